@@ -18,8 +18,8 @@ import type { JournalEntry } from './journal-frame.ts'
 import { type EpochEnd, type EpochStart, LeaderEpochs } from './leader-epochs.ts'
 import type { LogState } from './log-state.ts'
 import { Producers } from './producers.ts'
-import { DamagedRecords, damaged, fitting, joined, type SegmentLimits, spanOf } from './segment-file.ts'
-import type { Segments } from './segments.ts'
+import { DamagedRange, DamagedRecords, fitting, joined, type SegmentLimits, spanOf } from './segment-file.ts'
+import { Segments, type SegmentsParts } from './segments.ts'
 import { Tail } from './tail.ts'
 import { batchSince, latestBatch } from './time-search.ts'
 import { Transactions } from './transactions.ts'
@@ -27,12 +27,7 @@ import { Transactions } from './transactions.ts'
 /** Stands for all parts of the journal that were there at the start. */
 const OLD_PART = 0
 
-export type LogParts = {
-  readonly segments: Segments
-  readonly journal: (entry: JournalEntry) => void
-  /** Epoch milliseconds. */
-  readonly now: () => number
-}
+export type LogParts = SegmentsParts & { readonly journal: (entry: JournalEntry) => void }
 
 /**
  * The log of one partition: whole batches, each with its offset. The newest ones are in memory and in the journal, which all logs share;
@@ -70,7 +65,7 @@ export class PartitionLog {
     this.#created = state.created ?? state.log
     this.topicId = state.topicId
     this.partition = state.partition
-    this.segments = parts.segments
+    this.segments = new Segments(parts, state.segments, this)
     this.producers = new Producers(state.producers)
     this.transactions = new Transactions(state.transactions)
     this.#parts = parts
@@ -349,32 +344,21 @@ export class PartitionLog {
     return fitting(this.#tail.from(offset), bytesMax)
   }
 
-  /** Reads from segments, up to the first batch that is not in its place. */
   async #readSettled(offset: number, bytesMax: number): Promise<Buffer[]> {
     const batches = await this.segments.read(offset, bytesMax).catch((error: unknown) => {
       // The file may have been deleted meanwhile.
       if (offset < this.#start || offset >= this.#end) return []
       throw this.#noted(error, offset)
     })
-    let expected = offset
-    for (const [i, batch] of batches.entries()) {
-      if (!this.#isInPlace(batch, i === 0 ? Math.min(baseOffsetOf(batch), offset) : expected)) {
-        if (i > 0) return batches.slice(0, i)
-        throw this.#noted(damaged(this.segments.folder, offset), offset)
-      }
-      expected = lastOffsetOf(batch) + 1
-    }
-    return batches
+
+    const base = batches[0] === undefined ? offset : baseOffsetOf(batches[0])
+    if (base <= offset || this.resumesAt(base)) return batches
+    throw this.#noted(new DamagedRange(this.segments.folder, offset, base), offset)
   }
 
-  /**
-   * Whether a batch has the offset that is expected, and the leader epoch of its offset. Its checksum leaves out both. It may have a later offset behind
-   * a known gap.
-   */
-  #isInPlace(batch: Buffer, expected: number): boolean {
-    const base = baseOffsetOf(batch)
-    const follows = base === expected || this.gaps.endsAt(base)
-    return follows && [null, leaderEpochOf(batch)].includes(this.epochAt(base))
+  /** Whether records before this offset are known to be missing: they were deleted, or lost with the journal. */
+  resumesAt(offset: number): boolean {
+    return offset <= this.#start || this.gaps.endsAt(offset)
   }
 
   #noted(error: unknown, offset: number): unknown {
@@ -387,12 +371,7 @@ export class PartitionLog {
   async check(pause: (bytes: number) => Promise<void>): Promise<void> {
     for (const { base } of this.segments.state)
       try {
-        let expected = base
-        await this.segments.check(base, batch => {
-          if (!this.#isInPlace(batch, expected)) throw damaged(this.segments.folder, expected)
-          expected = lastOffsetOf(batch) + 1
-          return pause(batch.length)
-        })
+        await this.segments.check(base, batch => pause(batch.length))
         this.segments.note(base, false)
       } catch (error) {
         if (!(this.#noted(error, base) instanceof DamagedRecords)) throw error

@@ -1,22 +1,35 @@
-import type { AsyncDisk } from '../io/async-disk.ts'
+import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
 
 const SECTOR_BYTES = 4_096
 
 /** Reads a whole file, with 0xFF in the place of each sector that the disk cannot read. Zeros would say that nothing was ever written there. */
 export async function readReadable(disk: AsyncDisk, path: string): Promise<Buffer> {
   const whole = await disk.readFile(path).catch(unreadable)
-  return whole ?? readSectors(disk, path)
-}
+  if (whole !== null) return whole
 
-async function readSectors(disk: AsyncDisk, path: string): Promise<Buffer> {
   const file = await disk.open(path, 'existing')
   try {
-    const bytes = Buffer.alloc(await file.size(), 0xff)
-    for (let at = 0; at < bytes.length; at += SECTOR_BYTES)
-      await file.read(bytes.subarray(at, at + SECTOR_BYTES), at).catch(unreadable)
+    const bytes = Buffer.allocUnsafe(await file.size())
+    await readSectors(file, bytes, 0)
     return bytes
   } finally {
     await file.close()
+  }
+}
+
+/** Reads a part of a file in the same way. Resolves with the number of bytes in `target` that count. */
+export async function readAroundErrors(file: AsyncFile, target: Buffer, position: number): Promise<number> {
+  const count = await file.read(target, position).catch(unreadable)
+  if (count === null) await readSectors(file, target, position)
+  return count ?? target.length
+}
+
+async function readSectors(file: AsyncFile, target: Buffer, position: number): Promise<void> {
+  target.fill(0xff)
+  for (let at = 0; at < target.length; ) {
+    const end = at + SECTOR_BYTES - ((position + at) % SECTOR_BYTES)
+    await file.read(target.subarray(at, end), position + at).catch(unreadable)
+    at = end
   }
 }
 

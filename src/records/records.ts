@@ -16,7 +16,7 @@ import { isPassing, Patience } from './patience.ts'
 import { EXPIRY_MS } from './producers.ts'
 import type { RecordsOptions, RecordsParts } from './records-parts.ts'
 import { DamagedRecords } from './segment-file.ts'
-import { Segments } from './segments.ts'
+import { removeLogFolder } from './segments.ts'
 import { Settler } from './settler.ts'
 
 const MIB = 1024 * 1024
@@ -261,7 +261,7 @@ export class Records {
     const { disk, clock } = this.#parts
     const folder = join(this.#logsFolder, folderName(state))
     const log = new PartitionLog(state, {
-      segments: new Segments({ disk, files: this.#files, folder, now: () => clock.epoch() }, state.segments),
+      ...{ disk, files: this.#files, folder },
       journal: entry => {
         assert(!this.#isClosed, 'nothing is written to records that are closed')
         this.#settler.admitted(entry.bytes.length)
@@ -401,15 +401,13 @@ export class Records {
 
   /** Removes files that a crash has left behind: segments that no checkpoint knew yet, and logs that were deleted. */
   async #removeLeftovers(inJournal: Iterable<PartitionLog>): Promise<void> {
-    const { disk, clock } = this.#parts
+    const { disk } = this.#parts
     const compacted = [...this.#logs.values()].filter(({ compactedEnd }) => compactedEnd > 0)
     for (const log of new Set([...inJournal, ...compacted])) await log.segments.removeUnknown()
     const known = new Set(Array.from(this.#logs.values(), log => folderName(log.state)))
-    for (const name of await disk.list(this.#logsFolder)) {
-      if (known.has(name)) continue
-      const folder = join(this.#logsFolder, name)
-      await new Segments({ disk, files: this.#files, folder, now: () => clock.epoch() }, []).delete()
-    }
+    for (const name of await disk.list(this.#logsFolder))
+      if (!known.has(name))
+        await removeLogFolder({ disk, files: this.#files, folder: join(this.#logsFolder, name) })
   }
 }
 

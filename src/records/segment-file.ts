@@ -2,12 +2,11 @@ import type { AsyncFile } from '../io/async-disk.ts'
 import {
   BATCH_HEADER_BYTES,
   BATCH_LENGTH_END,
-  baseOffsetOf,
   batchBytes,
-  isSound,
   lastOffsetOf,
   timeOf,
 } from '../protocol/kafka/record-batch.ts'
+import { readAroundErrors } from './read-readable.ts'
 
 /** Bytes that are read at a time in a long search. */
 export const SCAN_BYTES = 1024 * 1024
@@ -27,6 +26,18 @@ export class DamagedRecords extends Error {
   }
 }
 
+/** Thrown when a file was read, and it is known how far the damage goes. */
+export class DamagedRange extends DamagedRecords {
+  /** The offset of the next sound batch; infinite: the segment has none. */
+  readonly to: number
+
+  constructor(path: string, from: number, to: number) {
+    const range = Number.isFinite(to) ? `offsets ${from} to ${to - 1}` : `offset ${from} and later`
+    super(`${path}: the disk does not return what was written at ${range}; it is failing`)
+    this.to = to
+  }
+}
+
 type Span = { readonly first: number; readonly latest: number; readonly end: number }
 
 /** Returns for whole batches: the time of the first, the latest time, and the offset after the last record. A batch without a time counts as written `now`. */
@@ -43,8 +54,7 @@ export function spanOf(batches: Buffer, now: number): Span {
 
 /** Copies batches that fill only a small part of what was read: else they would keep all of it in memory. */
 export function withoutSlack(batches: Buffer[]): Buffer[] {
-  const bytes = batches.reduce((sum, batch) => sum + batch.length, 0)
-  const isSmall = batches.length > 0 && bytes < batches[0]!.buffer.byteLength / 2
+  const isSmall = batches.length > 0 && bytesOf(batches) < batches[0]!.buffer.byteLength / 2
   return isSmall ? batches.map(batch => Buffer.from(batch)) : batches
 }
 
@@ -68,7 +78,7 @@ export async function readBatches(
   bytesMax: number,
 ): Promise<Buffer[]> {
   const chunk = Buffer.allocUnsafe(Math.min(Math.max(bytesMax, BATCH_LENGTH_END), end - position))
-  const count = await file.read(chunk, position)
+  const count = await readAroundErrors(file, chunk, position)
   if (count < BATCH_LENGTH_END) return []
   const first = batchBytes(chunk)
   if (first > count && first <= end - position && first > chunk.length)
@@ -84,16 +94,8 @@ export async function readBatches(
   return batches
 }
 
-/** Returns the batches before the first damaged one; throws if there are none. Every read from the disk is checked: nobody is given a damaged byte. */
-export function checked(batches: Buffer[], path: string): Buffer[] {
-  const bad = batches.findIndex(batch => !isSound(batch))
-  if (bad < 0) return batches
-  if (bad === 0) throw damaged(path, baseOffsetOf(batches[0]!))
-  return batches.slice(0, bad)
-}
-
-export function damaged(path: string, where: number): DamagedRecords {
-  return new DamagedRecords(`${path}: what lies at ${where} is not what was written; the disk is failing`)
+export function bytesOf(batches: readonly Buffer[]): number {
+  return batches.reduce((sum, batch) => sum + batch.length, 0)
 }
 
 /** Copies the batches into `space`, one after the other. A single one is not copied. */
@@ -102,21 +104,4 @@ export function joined(batches: readonly Buffer[], space: Buffer): Buffer {
   let bytes = 0
   for (const batch of batches) bytes += batch.copy(space, bytes)
   return space.subarray(0, bytes)
-}
-
-/** Finds the first batch, from a position of the file on, for which `isIt` is true; null: there is none. */
-export async function firstIn(
-  { path, bytes }: { readonly path: string; readonly bytes: number },
-  file: AsyncFile,
-  from: number,
-  isIt: (batch: Buffer) => boolean,
-): Promise<Buffer | null> {
-  for (let position = from; position < bytes; ) {
-    const batches = await readBatches(file, position, bytes, SCAN_BYTES)
-    if (batches.length === 0) throw damaged(path, position)
-    const found = batches.find(isIt)
-    if (found !== undefined) return checked([found], path)[0]!
-    position += batches.reduce((sum, batch) => sum + batch.length, 0)
-  }
-  return null
 }

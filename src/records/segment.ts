@@ -36,7 +36,7 @@ export function segmentFrom(folder: string, state: SegmentState): Segment {
     latest: Number.POSITIVE_INFINITY,
     ...state,
     path: pathOf(folder, state.base, state.round),
-    index: new SegmentIndex(),
+    index: new SegmentIndex(state.base),
     indexing: null,
   }
 }

@@ -2,22 +2,13 @@ import { join } from 'node:path'
 import { messageOf } from '../base/errors.ts'
 import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
 import { isShortage } from '../io/descriptors.ts'
-import { baseOffsetOf, isSound, lastOffsetOf, maxTimestampOf } from '../protocol/kafka/record-batch.ts'
+import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from '../protocol/kafka/record-batch.ts'
 import type { Gap } from './gaps.ts'
 import type { OpenFiles } from './open-files.ts'
 import { pathOf, type Segment, type SegmentState, segmentFrom, stateOf } from './segment.ts'
-import {
-  checked,
-  DamagedRecords,
-  damaged,
-  firstIn,
-  fitting,
-  readBatches,
-  SCAN_BYTES,
-  spanOf,
-  withoutSlack,
-} from './segment-file.ts'
-import { INTERVAL_BYTES, SegmentIndex } from './segment-index.ts'
+import { DamagedRange, DamagedRecords, fitting, SCAN_BYTES, spanOf, withoutSlack } from './segment-file.ts'
+import { type BatchPlace, INTERVAL_BYTES, SegmentIndex } from './segment-index.ts'
+import { type LogFacts, type Run, soundRuns } from './sound-runs.ts'
 
 /** Bytes that are read at a time when every record is looked at. */
 const PIECE_BYTES = 256 * 1024
@@ -33,6 +24,7 @@ export type SegmentsParts = {
 /** The settled part of a partition log. One writer at a time; readers see what was there when they began. */
 export class Segments {
   readonly #parts: SegmentsParts
+  readonly #log: LogFacts
   readonly #segments: Segment[]
   /** The segment that is being written to: it cannot be dropped now. */
   #growing: Segment | null = null
@@ -45,8 +37,9 @@ export class Segments {
   /** Files that compaction has replaced. The checkpoint still names them, so a restart may need them. */
   readonly #replaced = new Set<string>()
 
-  constructor(parts: SegmentsParts, known: readonly SegmentState[]) {
+  constructor(parts: SegmentsParts, known: readonly SegmentState[], log: LogFacts) {
     this.#parts = parts
+    this.#log = log
     this.#segments = known.map(state => segmentFrom(parts.folder, state))
     this.#round = known.reduce((latest, { round = 0 }) => Math.max(latest, round), 0)
   }
@@ -89,7 +82,7 @@ export class Segments {
     } finally {
       this.#growing = null
     }
-    if (last.index.end === last.bytes) last.index.add(batches)
+    if (last.index.end.position === last.bytes) last.index.add(batches)
     last.bytes += batches.length
     last.latest = Math.max(last.latest, latest)
   }
@@ -103,7 +96,7 @@ export class Segments {
     this.#replaced.delete(path)
     await files.use(path, file => file.writeDurably(batches, 0), 'create')
     await disk.syncFolder(folder)
-    const index = new SegmentIndex()
+    const index = new SegmentIndex(base)
     index.add(batches)
     const { first, latest } = spanOf(batches, this.#parts.now())
     this.#segments.push({ base, path, first, latest, bytes: batches.length, index, indexing: null })
@@ -140,27 +133,27 @@ export class Segments {
   async read(offset: number, bytesMax: number): Promise<Buffer[]> {
     const segment = this.#segments.findLast(({ base }) => base <= offset) ?? this.#segments[0]
     if (segment === undefined) return []
-    // Batches before the damage can still be read.
-    const index = await this.#indexOf(segment).catch((error: unknown) => {
-      if (error instanceof DamagedRecords) return segment.index
-      throw error
-    })
-    const reading = this.#reading(segment, async file => {
-      let position = index.positionOf(offset)
-      for (;;) {
-        const batches = await readBatches(file, position, segment.bytes, Math.max(bytesMax, INTERVAL_BYTES))
-        if (batches.length === 0 && position < segment.bytes) throw damaged(segment.path, position)
-        if (batches.length === 0) return this.#readNext(segment, offset, bytesMax)
-        const wanted = batches.findIndex(batch => lastOffsetOf(batch) >= offset)
-        if (wanted >= 0) return withoutSlack(checked(fitting(batches.slice(wanted), bytesMax), segment.path))
-        position += batches.reduce((sum, batch) => sum + batch.length, 0)
+
+    try {
+      const index = await this.#indexOf(segment)
+      const runs = this.#runs(segment, index.placeOf(offset), Math.max(bytesMax, INTERVAL_BYTES))
+      for await (const run of runs) {
+        const batches = batchesFrom(offset, run, segment)
+        if (batches.length > 0) return withoutSlack(fitting(batches, bytesMax))
       }
-    })
-    return reading.catch((error: unknown) => {
-      // Compaction has replaced it meanwhile, and its file may be gone.
+    } catch (error) {
+      // Compaction may have replaced the segment meanwhile, and removed its file.
       if (this.#segments.includes(segment)) throw error
-      return this.read(offset, bytesMax)
-    })
+    }
+    return this.#readNext(segment, offset, bytesMax)
+  }
+
+  #runs(segment: Segment, from: BatchPlace, bytesMax: number): AsyncIterable<Run> {
+    return soundRuns(
+      { segment, log: this.#log, reading: work => this.#reading(segment, work) },
+      from,
+      bytesMax,
+    )
   }
 
   /** Works with the file of a segment. Errors of the disk count as damage, and concern only readers of this segment. */
@@ -168,7 +161,6 @@ export class Segments {
     try {
       return await this.#parts.files.use(path, work)
     } catch (error) {
-      if (error instanceof DamagedRecords) throw error
       throw new DamagedRecords(`${path}: ${messageOf(error)}`, isShortage(error))
     }
   }
@@ -190,6 +182,8 @@ export class Segments {
     const segment = this.#segments.findLast(({ base }) => base <= offset)
     if (segment === undefined || (segment.isDamaged ?? false) === isDamaged) return false
     segment.isDamaged = isDamaged
+    // The disk gives back what it did not before, so the index may lack batches.
+    if (!isDamaged) segment.index = new SegmentIndex(segment.base)
     return true
   }
 
@@ -243,11 +237,10 @@ export class Segments {
     for (const segment of [...this.#segments]) {
       const index = await this.#indexOf(segment)
       if (index.maxTimestamp < timestamp) continue
-      const position = index.positionOfTime(timestamp)
-      const matches = (batch: Buffer): boolean =>
-        maxTimestampOf(batch) >= timestamp && lastOffsetOf(batch) >= from
-      const found = await this.#reading(segment, file => firstIn(segment, file, position, matches))
-      if (found !== null) return found
+      for await (const run of this.#runs(segment, index.placeOfTime(timestamp), SCAN_BYTES)) {
+        const found = batchesFrom(from, run, segment).find(batch => maxTimestampOf(batch) >= timestamp)
+        if (found !== undefined) return found
+      }
     }
     return null
   }
@@ -264,7 +257,7 @@ export class Segments {
   }
 
   async #indexOf(segment: Segment): Promise<SegmentIndex> {
-    while (segment.index.end < segment.bytes) {
+    while (segment.index.end.position < segment.bytes) {
       segment.indexing ??= this.#index(segment).finally(() => {
         segment.indexing = null
       })
@@ -274,18 +267,15 @@ export class Segments {
   }
 
   /** Adds the rest of a segment to its index. A segment that was cut ends at the cut. */
-  #index(segment: Segment): Promise<void> {
-    const { path, index, cut = Number.POSITIVE_INFINITY } = segment
-    return this.#reading(segment, async file => {
-      while (index.end < segment.bytes) {
-        const batches = await readBatches(file, index.end, segment.bytes, SCAN_BYTES)
-        if (batches.length === 0) throw damaged(path, index.end)
-        for (const batch of batches) {
-          if (baseOffsetOf(batch) < cut) index.add(batch)
-          else segment.bytes = index.end
-        }
-      }
-    })
+  async #index(segment: Segment): Promise<void> {
+    const { index, cut } = segment
+    for await (const { position, batches, damagedFrom } of this.#runs(segment, index.end, SCAN_BYTES)) {
+      if (damagedFrom !== null) index.skipTo(position)
+      for (const batch of batches) index.add(batch)
+      // From here on, `append` adds its batches itself.
+      if (index.end.position >= segment.bytes) return
+    }
+    if (cut !== undefined) segment.bytes = index.end.position
   }
 
   /**
@@ -305,7 +295,7 @@ export class Segments {
     const last = this.#segments.at(-1)
     if (last === undefined) return
     last.cut = Math.min(offset, last.cut ?? offset)
-    last.index = new SegmentIndex()
+    last.index = new SegmentIndex(last.base)
   }
 
   // Compaction.
@@ -329,18 +319,8 @@ export class Segments {
   async *batchesIn(segments: readonly Segment[], from = 0): AsyncGenerator<Buffer> {
     for (const segment of segments) {
       const index = await this.#indexOf(segment)
-      let position = index.positionOf(from)
-      while (position < segment.bytes) {
-        const batches = await this.#reading(segment, file =>
-          readBatches(file, position, segment.bytes, PIECE_BYTES),
-        )
-        if (batches.length === 0) throw damaged(segment.path, position)
-        for (const batch of batches) {
-          if (!isSound(batch)) throw damaged(segment.path, baseOffsetOf(batch))
-          if (lastOffsetOf(batch) >= from) yield batch
-          position += batch.length
-        }
-      }
+      for await (const run of this.#runs(segment, index.placeOf(from), PIECE_BYTES))
+        yield* batchesFrom(from, run, segment)
     }
   }
 
@@ -383,7 +363,7 @@ export class Segments {
     const segment: Segment = isFull
       ? {
           ...{ base, path: pathOf(folder, base, round), round, first, latest, bytes: 0 },
-          ...{ index: new SegmentIndex(), indexing: null },
+          ...{ index: new SegmentIndex(base), indexing: null },
         }
       : last
     if (isFull) fresh.push(segment)
@@ -423,10 +403,22 @@ export class Segments {
 
   /** Deletes all files of the log. */
   async delete(): Promise<void> {
-    const { disk, folder } = this.#parts
-    const left = (await disk.list(folder)).map(name => join(folder, name))
-    const own = this.#segments.splice(0).map(({ path }) => path)
-    await this.removeFiles([...left, ...own])
-    await disk.removeFolder(folder)
+    await this.removeFiles(this.#segments.splice(0).map(({ path }) => path))
+    await removeLogFolder(this.#parts)
   }
+}
+
+/** Removes the folder of a log, with the files that are left in it. */
+export async function removeLogFolder({ disk, files, folder }: Omit<SegmentsParts, 'now'>): Promise<void> {
+  const paths = (await disk.list(folder)).map(name => join(folder, name))
+  for (const path of paths) await disk.remove(path)
+  await files.close(paths)
+  await disk.removeFolder(folder)
+}
+
+/** Returns the batches of a run that have records from this offset on. Throws {@link DamagedRange} if such records before the run are damaged. */
+function batchesFrom(offset: number, { batches, damagedFrom }: Run, { path }: Segment): Buffer[] {
+  const soundFrom = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
+  if (damagedFrom !== null && soundFrom > offset) throw new DamagedRange(path, damagedFrom, soundFrom)
+  return batches.filter(batch => lastOffsetOf(batch) >= offset)
 }

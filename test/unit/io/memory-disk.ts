@@ -34,6 +34,8 @@ export class MemoryDisk implements Disk {
   readonly operations: Operation[] = []
   /** Called before an operation; may throw. */
   fault: Fault = () => {}
+  /** Called before a part of a file is read; may throw. Reads change nothing, and are not among the operations. */
+  readFault: Fault = () => {}
   /** Called whenever the disk has changed: at each of these moments the power may fail. */
   changed: () => void = () => {}
   #gate: Deferred<void> | null = null
@@ -380,6 +382,7 @@ class MemoryFile implements DiskFile {
 
   read(target: Buffer, position: number): number {
     this.#checkOpen()
+    this.#disk.readFault({ kind: 'read', path: this.#path, position, bytes: target.length })
     return this.#inode.seen.copy(target, 0, position)
   }
 

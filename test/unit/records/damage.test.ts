@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { baseOffsetOf } from '../../../src/protocol/kafka/record-batch.ts'
+import { BATCH_HEADER_BYTES, baseOffsetOf } from '../../../src/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { DamagedRecords } from '../../../src/records/segment-file.ts'
 import { MemoryDisk, systemError } from '../io/memory-disk.ts'
@@ -10,13 +10,13 @@ import { durable, logOf, openRecords, SMALL } from './store.ts'
 const BATCH_BYTES = 1_000
 const SEGMENT = '/data/logs/topic-0.1/00000000000000000000.log'
 
-/** Opens a log of nine batches in three segments, after `change` has damaged the second batch of the first segment. */
-async function damaged(change: (segment: Buffer, at: number) => void) {
+/** Opens a log of nine batches in three segments, after `change` has damaged the second batch of the first segment. `count`: records in a batch. */
+async function damaged(change: (segment: Buffer, at: number) => void, count = 1) {
   const disk = new MemoryDisk()
   const before = await openRecords(disk)
   const log = before.records.create('topic', 0)
   log.beginEpoch(1)
-  for (let i = 0; i < 9; i++) log.append(batchOf({ payload: Buffer.alloc(BATCH_BYTES - 61, i) }), 1)
+  for (let i = 0; i < 9; i++) log.append(batchOf({ count, payload: Buffer.alloc(BATCH_BYTES - 61, i) }), 1)
   await before.records.close()
   disk.damage(SEGMENT, bytes => change(bytes, BATCH_BYTES))
   const opened = await openRecords(disk)
@@ -43,13 +43,47 @@ for (const [what, change] of CHANGES)
     await assert.rejects(offsetAt(log, 1), DamagedRecords)
     for (let i = 0; i < 5; i++) await assert.rejects(offsetAt(log, 1), DamagedRecords)
     assert.equal(disk.count('close'), opened, 'the file stays open, once')
-    const others = [await offsetAt(log, 0), await offsetAt(log, 3), await offsetAt(log, 8)]
-    assert.deepEqual(others, [0, 3, 8])
+    const others = [0, 2, 3, 8]
+    assert.deepEqual(await Promise.all(others.map(offset => offsetAt(log, offset))), others)
 
     const { log: unread } = await damaged(change)
     await unread.check(async () => {})
     assert.ok(unread.isDamaged, 'a look at all records notices it too')
   })
+
+test('whichever bit of a header flips, no record is given under another offset, and the batches around it are served', async () => {
+  for (let bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit++) {
+    const { log } = await damaged((segment, at) => {
+      segment[at + (bit >> 3)]! ^= 1 << (bit & 7)
+    }, 10)
+    for (const offset of [10, 11, 19])
+      await assert.rejects(offsetAt(log, offset), DamagedRecords, `bit ${bit}`)
+    const others = await Promise.all([9, 20, 29].map(offset => offsetAt(log, offset)))
+    assert.deepEqual(others, [0, 20, 20], `bit ${bit}`)
+  }
+})
+
+test('a sector that the disk cannot read costs the batches in it, and no others', async () => {
+  const disk = new MemoryDisk()
+  const options = { ...SMALL, segmentBytes: 100_000 }
+  const before = await openRecords(disk, options)
+  const written = before.records.create('topic', 0)
+  written.beginEpoch(1)
+  for (let i = 0; i < 12; i++) written.append(batchOf({ payload: Buffer.alloc(BATCH_BYTES - 61, i) }), 1)
+  await before.records.close()
+
+  const log = logOf((await openRecords(disk, options)).records, 'topic')
+  disk.readFault = ({ path, position = 0, bytes = 0 }) => {
+    if (position < 8_192 && position + bytes > 4_096) throw systemError('EIO', path)
+  }
+  assert.deepEqual([await offsetAt(log, 3), await offsetAt(log, 9)], [3, 9])
+  await assert.rejects(offsetAt(log, 6), /offsets 4 to 8/)
+})
+
+test('a search by time does not pass damaged records, which may have that time', async () => {
+  const { log } = await damaged((segment, at) => void segment.fill(0, at, at + 100))
+  await assert.rejects(log.firstSince(2_000), DamagedRecords)
+})
 
 test('a damaged segment does not keep its log, nor any other, from being written', async () => {
   const disk = new MemoryDisk()

@@ -13,7 +13,7 @@ import { batchOf } from './batches.ts'
 test('an index leads to a place close before the batch, for each offset and each time', () => {
   const random = seeded(1)
   const upTo = (most: number): number => Math.floor(random() * most)
-  const index = new SegmentIndex()
+  const index = new SegmentIndex(0)
   const batches: { readonly batch: Buffer; readonly position: number }[] = []
   let offset = 0
   for (let position = 0; position < 10 * INTERVAL_BYTES; ) {
@@ -27,9 +27,10 @@ test('an index leads to a place close before the batch, for each offset and each
   const isClose = (from: number, found: number): boolean => from <= found && found - from < 2 * INTERVAL_BYTES
   for (const { batch, position } of batches)
     for (let one = baseOffsetOf(batch); one <= lastOffsetOf(batch); one++)
-      assert.ok(isClose(index.positionOf(one), position), `offset ${one}`)
+      assert.ok(isClose(index.placeOf(one).position, position), `offset ${one}`)
   for (let time = 0; time < 2_000; time++) {
     const first = batches.find(({ batch }) => maxTimestampOf(batch) >= time)
-    if (first !== undefined) assert.ok(isClose(index.positionOfTime(time), first.position), `time ${time}`)
+    if (first !== undefined)
+      assert.ok(isClose(index.placeOfTime(time).position, first.position), `time ${time}`)
   }
 })

@@ -1,0 +1,105 @@
+import type { AsyncFile } from '../io/async-disk.ts'
+import {
+  BATCH_HEADER_BYTES,
+  baseOffsetOf,
+  isSound,
+  lastOffsetOf,
+  leaderEpochOf,
+  mayBeBatch,
+} from '../protocol/kafka/record-batch.ts'
+import { readAroundErrors } from './read-readable.ts'
+import type { Segment } from './segment.ts'
+import { bytesOf, readBatches, SCAN_BYTES } from './segment-file.ts'
+import type { BatchPlace } from './segment-index.ts'
+
+/** Facts about a log that its batches must agree with. The checksum of a batch leaves out its offset and its leader epoch. */
+export type LogFacts = {
+  /** The leader epoch of the record with this offset; null: it is not known. */
+  epochAt(offset: number): number | null
+  /** Whether records before this offset are known to be missing. */
+  resumesAt(offset: number): boolean
+}
+
+/** Sound batches that follow each other in a segment. There are none if the segment ends with damage. */
+export type Run = {
+  /** Position of the first batch in the file, in bytes. */
+  readonly position: number
+  readonly batches: Buffer[]
+  /** The offset from which on records before this run are damaged; null: none are. */
+  readonly damagedFrom: number | null
+}
+
+export type RunParts = {
+  readonly segment: Pick<Segment, 'bytes' | 'cut'>
+  readonly log: LogFacts
+  /** Works with the file of the segment. */
+  readonly reading: <T>(work: (file: AsyncFile) => Promise<T>) => Promise<T>
+}
+
+/**
+ * Reads a segment from a batch on, about `bytesMax` at a time. Every reader of segments goes through here, so nobody is given a damaged byte. Behind
+ * damage it goes on with the next sound batch: one bad sector costs the batches in it, and no others.
+ */
+export async function* soundRuns(parts: RunParts, from: BatchPlace, bytesMax: number): AsyncGenerator<Run> {
+  const { segment, reading } = parts
+  for (let next = from; next.position < segment.bytes && !isCutOff(parts, next.offset); ) {
+    const run = await reading(file => runAt(parts, file, next, bytesMax))
+    yield { ...run, batches: run.batches.filter(batch => !isCutOff(parts, baseOffsetOf(batch))) }
+
+    const last = run.batches.at(-1)
+    if (last === undefined) return
+    next = { position: run.position + bytesOf(run.batches), offset: lastOffsetOf(last) + 1 }
+  }
+}
+
+async function runAt(parts: RunParts, file: AsyncFile, from: BatchPlace, bytesMax: number): Promise<Run> {
+  const { position, offset } = from
+  const found = await readBatches(file, position, parts.segment.bytes, bytesMax)
+  const firstBad = found.findIndex((batch, i) => {
+    const expected = i === 0 ? offset : lastOffsetOf(found[i - 1]!) + 1
+    return !isGenuine(parts, batch) || !follows(parts.log, expected, batch, found[i + 1])
+  })
+
+  const batches = firstBad < 0 ? found : found.slice(0, firstBad)
+  return batches.length > 0 ? { position, batches, damagedFrom: null } : runBehind(parts, file, from)
+}
+
+/** Whether the batch begins at the offset that is expected. It may begin later if the log lacks records there, and the next batch agrees. */
+function follows(log: LogFacts, expected: number, batch: Buffer, next: Buffer | undefined): boolean {
+  const base = baseOffsetOf(batch)
+  if (base <= expected) return base === expected
+  return log.resumesAt(base) && (next === undefined || baseOffsetOf(next) > lastOffsetOf(batch))
+}
+
+/** Finds the first sound batch behind a damaged one. The length of that one may be wrong, so every position is tried. */
+async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace): Promise<Run> {
+  const { bytes } = parts.segment
+  for await (const position of candidates(file, damaged, bytes)) {
+    const [batch] = await readBatches(file, position, bytes, BATCH_HEADER_BYTES)
+    if (batch !== undefined && isGenuine(parts, batch))
+      return { position, batches: [batch], damagedFrom: damaged.offset }
+  }
+  return { position: bytes, batches: [], damagedFrom: damaged.offset }
+}
+
+/** Yields the positions behind a batch whose bytes look like the header of a later one. */
+async function* candidates(file: AsyncFile, after: BatchPlace, end: number): AsyncGenerator<number> {
+  for (let start = after.position + BATCH_HEADER_BYTES; start < end; start += SCAN_BYTES) {
+    const chunk = Buffer.allocUnsafe(Math.min(SCAN_BYTES + BATCH_HEADER_BYTES - 1, end - start))
+    const count = await readAroundErrors(file, chunk, start)
+    for (let at = 0; at + BATCH_HEADER_BYTES <= count; at++)
+      if (mayBeBatch(chunk, at) && baseOffsetOf(chunk, at) > after.offset) yield start + at
+  }
+}
+
+/** Whether checksum and leader epoch are right. The log has forgotten the epochs of batches that were cut off. */
+function isGenuine(parts: RunParts, batch: Buffer): boolean {
+  if (!isSound(batch)) return false
+  const last = lastOffsetOf(batch)
+  const epoch = isCutOff(parts, last) ? null : parts.log.epochAt(last)
+  return epoch === null || epoch === leaderEpochOf(batch)
+}
+
+function isCutOff({ segment: { cut } }: RunParts, offset: number): boolean {
+  return cut !== undefined && offset >= cut
+}
