@@ -144,6 +144,7 @@ export class BrokerProcess implements Site {
       key,
       clock: this.clock,
       logOf: () => null,
+      lostRecords: () => this.broker!.lostRecords,
       groups: () => null,
       transactions: () => null,
       records: () => null,

@@ -291,6 +291,7 @@ export class BrokerRun extends Run {
       deleted: note('deletes'),
       notDeleted: wrong,
       kept: wrong,
+      givenUp: wrong,
       follows: note('copies'),
       leaderLost: note('copies not'),
       cut: event => {

@@ -13,12 +13,14 @@ import type { HeldPartition } from './held-partition.ts'
 import { IsrKeeper } from './isr-keeper.ts'
 import { Peers } from './peers.ts'
 import type { Place } from './place.ts'
-import { Repairer } from './repairer.ts'
+import { LostRecords } from './repair/lost-records.ts'
+import { PeerRecords } from './repair/peer-records.ts'
+import { Repairer } from './repair/repairer.ts'
 import { ReplicaFetcher } from './replica-fetcher.ts'
 import { REPLICA_FETCH, ReplicaSession } from './replica-session.ts'
 import { Replicas } from './replicas.ts'
 import { Retention } from './retention.ts'
-import { Scrubber } from './scrubber.ts'
+import { Scrubber } from './repair/scrubber.ts'
 
 /** Kafka's `replica.lag.time.max.ms`. */
 const LAG_MS = 30_000
@@ -53,6 +55,7 @@ export type Led = {
 export class Broker {
   /** Requests between storage nodes, beside the copying of records. */
   readonly peers: Peers
+  readonly lostRecords: LostRecords
   readonly #parts: BrokerParts
   readonly #replicas: Replicas
   readonly #isrs: IsrKeeper
@@ -97,7 +100,9 @@ export class Broker {
       hello: () => this.#hello(),
       url: brokerId => this.#urlOf(brokerId),
     })
-    this.#repairer = new Repairer({ ...parts, hasRoom, peers: this.peers, held: this.#replicas.of })
+    const peerRecords = new PeerRecords(this.peers, this.#replicas.of)
+    this.#repairer = new Repairer({ ...parts, hasRoom, peerRecords, held: this.#replicas.of })
+    this.lostRecords = new LostRecords({ ...parts, peerRecords })
   }
 
   get place(): Place {

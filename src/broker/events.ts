@@ -10,6 +10,13 @@ export type RecordEvents = {
     readonly to: number
     readonly brokerId: number
   }): void
+  /** An operator has given up damaged records, from `from` up to `to`. */
+  givenUp(event: {
+    readonly topicId: string
+    readonly partition: number
+    readonly from: number
+    readonly to: number
+  }): void
   /** The logs of replicas that this node does not hold any more were deleted. */
   deleted(event: { readonly partitions: number }): void
   /** The metadata has lost this topic. The logs that this node has of it stay. */

@@ -84,6 +84,13 @@ export function recordsLogger(log: Log): RecordEvents & ReplicationEvents {
         `partition ${event.partition} of topic ${event.topicId}: records from ${event.from} to ${event.to} are there again, copied from broker ${event.brokerId}`,
         event,
       ),
+    givenUp: event =>
+      log(
+        'warn',
+        'records.givenUp',
+        `partition ${event.partition} of topic ${event.topicId}: an operator has given up the damaged records at offsets ${event.from} to ${event.to - 1}`,
+        event,
+      ),
     deleted: event =>
       log(
         'info',

@@ -110,7 +110,17 @@ export async function startStorageServer(
   const groups = () => kafka?.groups ?? null
   const transactions = () => kafka?.transactions ?? null
   const recordAccess = () => kafka?.records ?? null
-  const context = { broker: node, key, clock, logOf, groups, transactions, records: recordAccess }
+  const lostRecords = () => broker.lostRecords
+  const context = {
+    broker: node,
+    key,
+    clock,
+    logOf,
+    lostRecords,
+    groups,
+    transactions,
+    records: recordAccess,
+  }
   const api = storageSessionApi(context, onBug)
   const quorum = () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata })
   const requests = new RequestMeasures()

@@ -90,7 +90,7 @@ export class TopicReader {
     const leader = this.#client.leaderOf(this.#topic, partition)
     return new DmqError(
       'RECORDS_UNREADABLE',
-      `${this.#topic}: broker ${leader} leads partition ${partition}, and cannot read its records from offset ${next} on. Its log has the reason (records.lost)`,
+      `${this.#topic}: broker ${leader} leads partition ${partition}, and cannot read its records from offset ${next} on. Its log has the reason (records.lost). See what is lost: dmq topic damage ${this.#topic}-${partition}`,
     )
   }
 

@@ -13,6 +13,7 @@ import {
   describeCoordinatedGroup,
   listCoordinatedGroups,
 } from './storage/consumer-groups.ts'
+import { giveUpDamage, showDamage } from './storage/damage.ts'
 import { storageFeatures } from './storage/features.ts'
 import { logEnds } from './storage/log-ends.ts'
 import { logs } from './storage/logs.ts'
@@ -35,6 +36,8 @@ export const STORAGE = [
   storageStatus,
   storageFeatures,
   storagePartition,
+  showDamage,
+  giveUpDamage,
   positions,
   logs,
   logEnds,

@@ -7,6 +7,7 @@ import type { TopicView } from '../../protocol/rest/schemas.ts'
 import type { RestClient } from '../rest-client.ts'
 import { clusterOptions, inSession, wholeNumber } from '../session.ts'
 import { sheet, table } from '../table.ts'
+import { damage } from './topic-damage.ts'
 import { timeText } from '../views.ts'
 
 type LogView = TopicLogs['partitions'][number]
@@ -25,6 +26,7 @@ export function topic(program: Command): void {
   describe(group)
   alter(group)
   remove(group)
+  damage(group)
 }
 
 function create(group: Command): void {

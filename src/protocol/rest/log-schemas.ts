@@ -53,3 +53,10 @@ export const CopyList = Type.Object({
   ),
 })
 export type CopyList = Static<typeof CopyList>
+
+export const LostRanges = Type.Object({
+  lost: Type.Array(
+    Type.Object({ from: Offset, to: Type.Integer({ description: 'the offset after the last lost record' }) }),
+  ),
+})
+export type LostRanges = Static<typeof LostRanges>

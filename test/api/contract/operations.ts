@@ -68,6 +68,8 @@ const BUILT = [
   'GET /api/v1/storage/status',
   'GET /api/v1/storage/features',
   'GET /api/v1/storage/partitions/{name}/{id}',
+  'GET /api/v1/storage/partitions/{name}/{id}/damage',
+  'DELETE /api/v1/storage/partitions/{name}/{id}/damage',
   'GET /health/live',
   'GET /health/ready',
   'GET /metrics',

@@ -72,6 +72,7 @@ export class Brokers {
       dialer: { dial: (url, hello, events) => this.#dial(url, hello, events) },
       events: {
         damaged: ignored,
+        givenUp: ignored,
         repaired: ({ brokerId }) => this.repaired.push(brokerId),
         ...{ deleted: ignored, kept: ignored, notDeleted: ({ error }) => this.failures.push(error) },
         ...{ follows: ignored, leaderLost: ({ reason }) => this.faults.push(reason) },

@@ -12,9 +12,13 @@ export const storagePartition = storageEndpoint({
     const { image, brokerId } = broker
     const partition = partitionOf(image, { brokerId, logOf }, name, id)
     if (partition !== null) return partition
-    throw new DmqError(
-      'UNKNOWN_PARTITION',
-      `this storage node holds no replica of partition ${name.slice(0, 300)}-${id}`,
-    )
+    throw noReplica(name, id)
   },
 })
+
+export function noReplica(topic: string, partition: number): DmqError {
+  return new DmqError(
+    'UNKNOWN_PARTITION',
+    `this storage node holds no replica of partition ${topic.slice(0, 300)}-${partition}`,
+  )
+}

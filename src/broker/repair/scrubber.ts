@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../io/clock.ts'
-import type { HeldPartition } from './held-partition.ts'
+import type { Clock, Timer } from '../../io/clock.ts'
+import type { HeldPartition } from '../held-partition.ts'
 
 /** Time from the end of a round to the start of the next one. */
 const EVERY_MS = 24 * 3_600_000

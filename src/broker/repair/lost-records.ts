@@ -1,0 +1,130 @@
+import { DmqError } from '../../base/errors.ts'
+import { rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
+import type { Gap } from '../../records/gaps.ts'
+import type { Records } from '../../records/records.ts'
+import { DamagedRange, DamagedRecords } from '../../records/segment-file.ts'
+import type { RecordEvents } from '../events.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import { isAlike, mended, rangesToMend } from './mended.ts'
+import { NotAtPeer, type PeerRecords } from './peer-records.ts'
+import type { Place } from '../place.ts'
+
+/** One batch covers at most this many offsets. */
+const COVERED_MAX = 2 ** 31 - 1
+
+export type LostRecordsParts = {
+  readonly place: Place
+  readonly records: Records
+  readonly peerRecords: PeerRecords
+  readonly events: Pick<RecordEvents, 'givenUp'>
+}
+
+/**
+ * Damaged records that no other replica can give. Consumers and new replicas wait at them until an operator gives them up. Then empty batches cover
+ * their offsets, as after a compaction. Nothing is given up by itself: the disk may give the records back later.
+ */
+export class LostRecords {
+  readonly #parts: LostRecordsParts
+
+  constructor(parts: LostRecordsParts) {
+    this.#parts = parts
+  }
+
+  /** Returns the lost offsets in the segments that are known to be damaged. Throws RECORDS_UNREADABLE if that cannot be told now. */
+  async find(held: HeldPartition): Promise<Gap[]> {
+    if (!held.hasLog) return []
+
+    const lost: Gap[] = []
+    try {
+      if (await this.#canBeCopiedWhole(held)) return []
+      for (const range of held.log.damaged) await drain(this.#salvaged(held, range, lost))
+    } catch (error) {
+      throw error instanceof DamagedRecords ? undecided(error) : error
+    }
+    return lost
+  }
+
+  /** Gives up the records that {@link find} returns, and returns their offsets. Throws RECORDS_UNREADABLE. */
+  async giveUp(held: HeldPartition): Promise<Gap[]> {
+    if ((await this.find(held)).length === 0) return []
+
+    const { records, events } = this.#parts
+    const all: Gap[] = []
+    for (const range of held.log.damaged) {
+      const lost: Gap[] = []
+      if (!(await records.repair(held.log, range, this.#salvaged(held, range, lost)))) throw notRewritten()
+      for (const gap of lost) events.givenUp({ topicId: held.topicId, partition: held.id, ...gap })
+      all.push(...lost)
+    }
+    return all
+  }
+
+  /** Whether the topic is compacted, and another replica has all that a repair needs. */
+  async #canBeCopiedWhole(held: HeldPartition): Promise<boolean> {
+    const { place, peerRecords } = this.#parts
+    const [range] = rangesToMend(place.image, held)
+    if (range === undefined || isAlike(place.image, held)) return false
+    return (await this.#fromAnyPeer(held, id => drain(peerRecords.all(id, held, range)))) !== null
+  }
+
+  /** Reads a range, with empty batches in the place of lost records. Adds their offsets to `lost`. */
+  #salvaged(held: HeldPartition, range: Gap, lost: Gap[]): AsyncIterable<Buffer> {
+    const { place, peerRecords } = this.#parts
+    const { log } = held
+    return mended(log, range, async (from, damage) => {
+      // The system has refused the file, so its records may be sound.
+      if (!(damage instanceof DamagedRange)) throw damage
+      const mayCopy = isAlike(place.image, held)
+      const copies = mayCopy ? await this.#fromAnyPeer(held, id => peerRecords.same(id, held, from)) : null
+      if (copies !== null) return copies
+
+      const leaderEpoch = log.epochAt(from) ?? -1
+      const to = Math.min(
+        damage.to,
+        range.to,
+        log.endOfEpoch(leaderEpoch)?.end ?? log.end,
+        from + COVERED_MAX,
+      )
+      if (to <= from) throw new DamagedRecords('the log was cut meanwhile')
+      lost.push({ from, to })
+      return [await rewrittenBatch({ base: from, last: to - 1, leaderEpoch, latest: -1, codec: 0 }, [])]
+    })
+  }
+
+  /** Asks one replica after the other. Null: all have answered that they lack the records. */
+  async #fromAnyPeer<T>(held: HeldPartition, ask: (brokerId: number) => Promise<T>): Promise<T | null> {
+    const { brokerId, image } = this.#parts.place
+    for (const other of held.replica.partition.replicas) {
+      if (other === brokerId || image.broker(other) === undefined) continue
+      if (!image.isActive(other)) throw new DamagedRecords(awayText(other))
+      try {
+        return await ask(other)
+      } catch (error) {
+        if (!(error instanceof NotAtPeer)) throw error
+      }
+    }
+    return null
+  }
+}
+
+async function drain(batches: AsyncIterable<Buffer>): Promise<void> {
+  for await (const _ of batches);
+}
+
+function awayText(brokerId: number): string {
+  return `broker ${brokerId} may have them, and is away. Start it. If it is gone for good: dmq broker remove ${brokerId} --force`
+}
+
+function undecided({ message }: DamagedRecords): DmqError {
+  return new DmqError(
+    'RECORDS_UNREADABLE',
+    `it is not known whether the damaged records are lost: ${message}`,
+  )
+}
+
+function notRewritten(): DmqError {
+  return new DmqError(
+    'RECORDS_UNREADABLE',
+    'a damaged segment could not be written anew: the disk has no room for it, or a compaction or a repair is under way. Try again',
+  )
+}

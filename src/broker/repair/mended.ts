@@ -1,0 +1,60 @@
+import type { Image } from '../../metadata/image.ts'
+import { configList } from '../../metadata/topic-config.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
+import type { Gap } from '../../records/gaps.ts'
+import type { PartitionLog } from '../../records/partition-log.ts'
+import { DamagedRange, DamagedRecords } from '../../records/segment-file.ts'
+import type { HeldPartition } from '../held-partition.ts'
+
+const BYTES_AT_ONCE = 1024 * 1024
+
+/** Resolves with at least one batch for the offset at which this disk has none. `damage`: the reason why it has none. */
+export type Filler = (offset: number, damage: DamagedRecords) => Promise<Buffer[]>
+
+/** Reads a range of a log: sound batches from this disk, and the others from `fill`. */
+export async function* mended(log: PartitionLog, { from, to }: Gap, fill: Filler): AsyncGenerator<Buffer> {
+  for (let offset = Math.max(from, log.start); offset < to; ) {
+    const own = await ownAt(log, offset)
+    for (const batch of own instanceof DamagedRecords ? await fill(offset, own) : own) {
+      // The range ends here, or there is a gap to fill.
+      if (baseOffsetOf(batch) > offset || offset >= to) break
+      yield batch
+      offset = lastOffsetOf(batch) + 1
+    }
+  }
+}
+
+async function ownAt(log: PartitionLog, offset: number): Promise<Buffer[] | DamagedRecords> {
+  try {
+    const batches = await log.read(offset, BYTES_AT_ONCE)
+    const base = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
+    return base <= offset ? batches : new DamagedRange(log.segments.folder, offset, base)
+  } catch (error) {
+    if (error instanceof DamagedRecords) return error
+    throw error
+  }
+}
+
+/**
+ * Whether all replicas have the same batches of the partition. A batch with the same offset and the same leader epoch is the same everywhere: each
+ * epoch has one leader, which gives each offset once. Compacted topics are different, since each replica compacts by itself.
+ */
+export function isAlike(image: Image, { topicId, log }: HeldPartition): boolean {
+  const topic = image.topicById(topicId)
+  const config = topic === undefined ? {} : image.configOf(topic)
+  return log.compactedEnd === 0 && !configList(config, 'cleanup.policy').includes('compact')
+}
+
+/**
+ * Returns the ranges that a repair writes anew. In a compacted topic, one replica may have deleted a record that says that a key is gone, while another
+ * one still has an older record of that key. So a part in the middle cannot be taken from another replica. Instead, everything is taken from the
+ * beginning of the log up to the offset after which nothing was compacted here.
+ */
+export function rangesToMend(image: Image, held: HeldPartition): readonly Gap[] {
+  const { damaged, ranges, compactedEnd } = held.log
+  const last = damaged.at(-1)
+  if (last === undefined || isAlike(image, held)) return damaged
+
+  const to = ranges.findLast(({ from }) => from <= last.from || from < compactedEnd)!.to
+  return [{ from: ranges[0]!.from, to }]
+}

@@ -1,0 +1,95 @@
+import type { Clock, Timer } from '../../io/clock.ts'
+import type { Gap } from '../../records/gaps.ts'
+import type { Records } from '../../records/records.ts'
+import type { RecordEvents } from '../events.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import { isAlike, mended, rangesToMend } from './mended.ts'
+import type { PeerRecords } from './peer-records.ts'
+import type { Place } from '../place.ts'
+
+/** Time until the other replicas are asked again for records that none of them could give. They may learn a moment later that these are committed. */
+const AGAIN_MS_MIN = 5_000
+/** The time doubles up to this one: each attempt may write most of a segment in vain. */
+const AGAIN_MS_MAX = 60_000
+
+export type RepairerParts = {
+  readonly place: Place
+  readonly clock: Clock
+  readonly records: Records
+  readonly peerRecords: PeerRecords
+  readonly events: Pick<RecordEvents, 'repaired'>
+  /** Whether the disk has room to rewrite segments. */
+  readonly hasRoom: () => boolean
+  /** Returns the replica of a partition; undefined: there is none here. */
+  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+}
+
+/**
+ * Replaces damaged records with copies from other replicas. No replica has to lead, to leave an ISR, or to cut its log for it. So a leader whose
+ * followers wait for the damaged records is repaired, although nothing can be committed before that.
+ */
+export class Repairer {
+  readonly #parts: RepairerParts
+  readonly #due = new Set<HeldPartition>()
+  /** Replicas that could not be repaired. They are due again after a while. */
+  readonly #unrepaired = new Set<HeldPartition>()
+  #isWorking = false
+  #isStopped = false
+  #againMs = AGAIN_MS_MIN
+  #timer: Timer | null = null
+
+  constructor(parts: RepairerParts) {
+    this.#parts = parts
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  damaged(held: HeldPartition): void {
+    if (!this.#unrepaired.has(held)) this.#againMs = AGAIN_MS_MIN
+    this.#due.add(held)
+    if (!this.#isWorking) void this.#work()
+  }
+
+  async #work(): Promise<void> {
+    this.#isWorking = true
+    for (const held of this.#due) {
+      this.#due.delete(held)
+      this.#unrepaired.delete(held)
+      // The replica may have moved away meanwhile.
+      if (this.#isStopped || this.#parts.held(held.topicId, held.id) !== held) continue
+      for (const range of rangesToMend(this.#parts.place.image, held)) await this.#repair(held, range)
+      if (held.log.isDamaged) this.#unrepaired.add(held)
+    }
+    this.#isWorking = false
+
+    this.#tryAgainLater()
+  }
+
+  #tryAgainLater(): void {
+    this.#timer?.cancel()
+    if (this.#unrepaired.size === 0 || this.#isStopped) return
+
+    this.#timer = this.#parts.clock.timer(this.#againMs, () => {
+      this.#againMs = Math.min(2 * this.#againMs, AGAIN_MS_MAX)
+      for (const held of [...this.#unrepaired]) this.damaged(held)
+    })
+  }
+
+  async #repair(held: HeldPartition, range: Gap): Promise<void> {
+    const { place, records, peerRecords, events, hasRoom } = this.#parts
+    const hasSameBatches = isAlike(place.image, held)
+    if (!hasRoom() || (!hasSameBatches && range.to > held.highWatermark)) return
+
+    for (const brokerId of held.replica.partition.replicas) {
+      if (brokerId === place.brokerId || !place.image.isActive(brokerId)) continue
+      const batches = hasSameBatches
+        ? mended(held.log, range, offset => peerRecords.same(brokerId, held, offset))
+        : peerRecords.all(brokerId, held, range)
+      if (!(await records.repair(held.log, range, batches))) continue
+      return events.repaired({ topicId: held.topicId, partition: held.id, ...range, brokerId })
+    }
+  }
+}
