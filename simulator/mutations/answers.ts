@@ -23,6 +23,7 @@ export const ANSWERS_BUGS: readonly Mutation[] = [
     'I20',
     CONSENSUS,
     `      for (const result of output.proposals) this.#proposals.taken(result)
+
       if (output.persist !== null) this.#persist(output.persist)
       this.#sendAll(output)
       for (const request of output.reads) this.#read(request)`,

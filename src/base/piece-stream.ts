@@ -95,16 +95,19 @@ export class PieceReader {
   #head(): Part | null {
     const fixed = this.#peek(FIXED_BYTES)
     if (fixed === null) return null
+
     if (!fixed.subarray(0, MAGIC.length).equals(MAGIC)) throw new Error('it does not begin as it should')
     const format = fixed.readUInt32LE(8)
     if (format !== FORMAT) throw new Error(`it has format ${format}, this release reads format ${FORMAT}`)
     const length = fixed.readUInt32LE(12)
     if (length > PIECE_BYTES_MAX) throw new Error(`its head claims ${length} bytes`)
+
     const whole = this.#peek(FIXED_BYTES + length)
     if (whole === null) return null
     const text = whole.subarray(FIXED_BYTES)
     this.#checksum = crc32(text)
     if (this.#checksum !== fixed.readUInt32LE(16)) throw new Error('its head fails its checksum')
+
     this.#drop(whole.length)
     return { kind: 'head', head: JSON.parse(text.toString()) }
   }
@@ -114,11 +117,14 @@ export class PieceReader {
     if (fixed === null) return null
     const length = fixed.readUInt32LE(0)
     if (length > PIECE_BYTES_MAX) throw new Error(`a piece claims ${length} bytes`)
+
     const whole = this.#peek(PIECE_HEADER_BYTES + length)
     if (whole === null) return null
+
     const piece = whole.subarray(PIECE_HEADER_BYTES)
     const checksum = length === 0 ? before : crc32(piece, before)
     if (checksum !== fixed.readUInt32LE(4)) throw new Error('a piece fails its checksum')
+
     this.#drop(whole.length)
     this.#checksum = checksum
     this.#ended = length === 0

@@ -83,6 +83,7 @@ export class Broker {
     const { place, clock, ages = clock, lagMs = LAG_MS } = parts
     this.#parts = parts
     this.#limits = { given: new CopyLimit(clock), taken: new CopyLimit(clock) }
+
     const fetcherOf = (leaderId: number): ReplicaFetcher => this.#fetcherOf(leaderId)
     const changed = (): void => {
       for (const session of this.#followers) session.metadataChanged()
@@ -91,10 +92,12 @@ export class Broker {
     const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
     const hasRoom = (): boolean => this.writeFault === null
     this.#replicas = new Replicas({ ...parts, fetcherOf, changed, followed, damaged })
+
     this.#isrs = new IsrKeeper({ place, clock, lagMs, led: () => this.#replicas.all })
     this.#retention = new Retention({ place, clock: ages, held: () => this.#replicas.all })
     this.#compactor = new Compactor({ ...parts, hasRoom, clock: ages, held: () => this.#replicas.all })
     this.#scrubber = new Scrubber({ clock, held: () => this.#replicas.all })
+
     this.peers = new Peers({
       dialer: parts.dialer,
       hello: () => this.#hello(),
@@ -205,6 +208,7 @@ export class Broker {
       progressed: held => this.#isrs.progressed(held),
     })
     this.#followers.add(session)
+
     const number = ++this.#sessions
     return {
       respond: (name, body) =>
@@ -257,9 +261,11 @@ export class Broker {
     this.#scrubber.stop()
     this.#repairer.stop()
     for (const limit of Object.values(this.#limits)) limit.stop()
+
     this.peers.stop('this storage node is stopping')
     for (const fetcher of this.#fetchers.values()) fetcher.stop('this storage node is stopping')
     for (const session of this.#followers) session.end('this storage node is stopping')
+
     for (const held of this.#replicas.all) held.resign()
     await this.#parts.records.close()
   }

@@ -65,9 +65,11 @@ export class Compactor {
         !one.hasLog
       )
         continue
+
       const config = place.image.configOf(topic)
       if (isCompacted(config)) await records.compact(one.log, this.#rulesFor(one, config))
     }
+
     this.#parts.rewriter?.end()
   }
 

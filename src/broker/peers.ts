@@ -39,6 +39,7 @@ export class Peers {
       const answer = await this.#answers.get(name)?.(body)
       return answer === undefined ? null : Buffer.concat(answer)
     }
+
     const queue = this.#queues.get(brokerId) ?? new Queue()
     this.#queues.set(brokerId, queue)
     await queue.enter()
@@ -62,6 +63,7 @@ export class Peers {
     if (known !== undefined) return known
     const url = this.#parts.url(brokerId)
     if (url === null) return Promise.resolve(null)
+
     const opening = new Promise<Session | null>(resolve => {
       this.#parts.dialer.dial(url, this.#parts.hello(), {
         respond: () => Promise.resolve({ status: 404, body: [] }),

@@ -138,6 +138,7 @@ export class ReplicaFetcher {
     const url = this.#parts.url()
     if (this.#dialled !== null || this.#retry !== null || this.#isStopped || this.isIdle) return
     if (url === null) return this.#retryLater()
+
     const hello = this.#parts.hello()
     const dialled = { hello, close: (reason: string): void => dialling.close(reason) }
     this.#dialled = dialled
@@ -248,10 +249,12 @@ export class ReplicaFetcher {
       return void this.#settle(followed, held.beginAt(logStartOffset))
     if (errorCode !== KAFKA_ERRORS.NONE) return this.#askAgain(followed, `error code ${errorCode}`)
     if (divergingEpoch.endOffset >= 0) return void this.#cut(followed, endInCommon(held, divergingEpoch))
+
     held.learned(highWatermark)
     const bytes = records[0] ?? Buffer.alloc(0)
     if (isMovedHere(held)) this.#parts.limit.count(bytes.length)
     if (isInside(held, bytes)) return void this.#goBack(followed, baseOffsetOf(bytes))
+
     // The records are copied out of the answer: they stay in memory until they are in a segment, and would keep the whole answer there.
     const fault = replicate(held, Buffer.from(bytes), followed.epoch)
     if (logStartOffset > held.start && logStartOffset <= held.end) void this.#delete(followed, logStartOffset)
@@ -331,6 +334,7 @@ function replicate(held: HeldPartition, records: Buffer, epoch: number): string 
     // The partition was named twice, and so the batch came twice.
     if (base <= held.end && !held.log.continues(batch)) return null
     if (leaderEpochOf(batch) > epoch) return `epoch ${leaderEpochOf(batch)} came in epoch ${epoch}`
+
     if (base > held.end) held.log.skipTo(base)
     held.log.replicate(batch)
     at += bytes
@@ -346,6 +350,7 @@ function requestOf(named: readonly Followed[]): Buffer {
     if (same === undefined) topics.set(topicId, [followed])
     else same.push(followed)
   }
+
   const writer = new WireWriter()
   fetch.request(FETCH_VERSION).write(writer, {
     ...plainFetch,

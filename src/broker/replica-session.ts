@@ -106,12 +106,15 @@ export class ReplicaSession {
       held.replica.epoch === wanted.currentLeaderEpoch &&
       held.replica.partition.replicas.includes(follower.brokerId)
     if (!isKnown) return void this.#unknown.add(position)
+
     this.#unknown.delete(position)
     position.held = held
     if (wanted.fetchOffset < held.start || divergence(held, wanted) !== null) return this.#isReady(position)
+
     held.heard(follower, wanted.fetchOffset, clock.monotonic())
     held.followerBeginsAt(follower.brokerId, wanted.logStartOffset)
     progressed(held)
+
     const { fetchOffset, logStartOffset } = wanted
     if (held.end > fetchOffset || held.start > logStartOffset) this.#isReady(position)
     else held.awaitMore(position)
@@ -147,15 +150,18 @@ export class ReplicaSession {
       if (left <= 0) break
       this.#ready.delete(position)
       if (this.#isHeldUp(position)) continue
+
       const { end } = position.held!
       const one = await read(position, left)
       if (one === null) continue
+
       found.push({ topicId: position.topicId, partition: one })
       position.committed = one.highWatermark
       if (one.highWatermark === end) this.#untold.delete(position)
       // The answer had no records. If some came meanwhile, they are told next.
       if (isNews(one) && position.held!.end > end) this.#isReady(position)
       else if (isNews(one)) position.held!.awaitMore(position)
+
       const bytes = one.records.reduce((sum, { length }) => sum + length, 0)
       if (this.#isMoved(position)) this.#parts.limit.count(bytes)
       left -= bytes
@@ -199,14 +205,17 @@ async function read({ held, wanted }: Position, bytesMax: number): Promise<typeo
   const { partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes } = wanted
   const isOver = (): boolean => !held!.replica.isLeader || held!.replica.epoch !== currentLeaderEpoch
   if (isOver()) return null
+
   const { highWatermark } = held!
   const state = { highWatermark, lastStableOffset: highWatermark, logStartOffset: held!.start }
   // The follower may have named the partition anew in another epoch by now: it is told which epoch this is about.
   const currentLeader = { leaderId: held!.replica.brokerId, leaderEpoch: currentLeaderEpoch }
   const answer = { ...fetched, ...state, currentLeader, partitionIndex: partition }
+
   if (fetchOffset < held!.start) return outOfRange(answer, held!.start)
   const divergingEpoch = divergence(held!, wanted)
   if (divergingEpoch !== null) return { ...answer, divergingEpoch }
+
   try {
     const records =
       fetchOffset === held!.end

@@ -127,6 +127,7 @@ export class Replicas {
     const { records, place, damaged, observer } = this.#parts
     const log = this.#found.get(topicId, id) ?? null
     this.#found.delete(topicId, id)
+
     const cut = (): void => this.#lookAgain(topicId, id)
     const held = new HeldPartition(
       { records, brokerId: place.brokerId, cut, damaged, observer },
@@ -166,11 +167,13 @@ export class Replicas {
     const row = image.topicById(topicId)?.rows[id]
     if (!serves || (row !== undefined && image.partition(row).replicas.includes(brokerId))) return
     if (this.#parts.place.changedPartitions.lostTopics.has(topicId)) return this.#keepLost(topicId, id)
+
     const held = this.#held.get(topicId, id)
     const log = this.#found.get(topicId, id)
     this.#held.delete(topicId, id)
     this.#found.delete(topicId, id)
     held?.fetcher?.forget(held)
+
     const deleting = held === undefined ? log && this.#parts.records.delete(log) : held.delete()
     deleting?.catch(error => this.#parts.events.notDeleted({ error }))
     if (log !== undefined || held?.hasLog === true) this.#deleted += 1

@@ -39,6 +39,7 @@ export async function askController<T>(
       client.preferred(url!)
       return answer
     }
+
     await pause(POLL_MS)
   } while (performance.now() < until)
   return null

@@ -31,6 +31,7 @@ export async function leaderView(
     await client.send(CONTROLLER, 0)
     throw new RequestFailed('NO_CONTROLLER', 'no node says that it is the controller')
   }
+
   client.alsoAsk(addressesOf(view, client.urls[0]!))
   return ofAnyRelease(view)
 }

@@ -53,6 +53,7 @@ export class RecordStream {
   /** Returns null when all is read, else why the node could not go on. */
   async *#recordsAt(turn: number): AsyncGenerator<RecordLine, RequestFailed | null> {
     if (this.#found >= this.#query.limit) return null
+
     const path = `/api/v1/storage/records/${encodeURIComponent(this.#topic)}`
     try {
       const urls = await storageNodeUrls(this.#session)
@@ -60,6 +61,7 @@ export class RecordStream {
       for await (const text of textLines(this.#http.stream({ url, idleMs: IDLE_MS }))) {
         const line = JSON.parse(text) as ReadLine
         if ('error' in line) return new RequestFailed(line.error.code, line.error.message)
+
         this.#heardAt = performance.now()
         if ('offset' in line) yield this.#passed(line)
         else if (line.state !== 'reading') return null

@@ -42,6 +42,7 @@ export async function inSession(command: Command, work: (session: Session) => Pr
     const text = json === true ? JSON.stringify({ note: { code, message } }) : `dmq: ${message}`
     process.stderr.write(`${text}\n`)
   }
+
   try {
     await work({ client, print, note, timeoutMs: timeout })
   } finally {

@@ -91,13 +91,16 @@ export class Consensus {
     this.#applied = restored.snapshots.at(-1)?.id.index ?? 0
     this.#proposals = new Proposals(clock)
     this.#succession = new Succession(clock)
+
     const firstToken = Math.floor(options.random() * 2 ** 48)
     const ask = (token: number): void => this.#step({ type: 'readIndex', token })
     this.#reads = new LinearizableReads(clock, firstToken, this.#applied, ask)
+
     const step = (input: Input): void => this.#step(input)
     const fail = (error: unknown): void => this.#fail(error)
     this.#snapshots = new Snapshots(options, { ...parts, step, fail, renew: () => this.#takeSnapshot() })
     this.#disk = new DiskWatch(clock, options.electionTimeoutMs / 2, () => this.#slowDisk())
+
     this.#leadership = this.#currentLeadership()
     this.#electionTimeoutMs = options.electionTimeoutMs
     this.#scheduleDrain()
@@ -257,12 +260,14 @@ export class Consensus {
       const output = this.#raft.takeOutput()
       // This comes before anything can fail: a proposal that is about to be written has an unknown outcome for its caller.
       for (const result of output.proposals) this.#proposals.taken(result)
+
       if (output.persist !== null) this.#persist(output.persist)
       this.#sendAll(output)
       for (const request of output.reads) this.#read(request)
       this.#carryOutSnapshots(output)
       for (const result of output.readIndexes) this.#reads.answered(result)
       for (const refusal of output.refusals) this.#refused(refusal)
+
       this.#applyTo = output.applyTo
       this.#setTimer(output.nextDeadline)
       this.#applyCommitted()

@@ -43,6 +43,7 @@ export class LinearizableReads {
   add(timeoutMs: number): Promise<number> {
     const read: Read = { done: deferred(), token: 0, index: null, retry: NO_TIMER }
     this.#reads.add(read)
+
     const deadline = this.#clock.timer(timeoutMs, () => read.done.reject(nobodyConfirmed(timeoutMs)))
     const settle = (): void => {
       deadline.cancel()
@@ -50,6 +51,7 @@ export class LinearizableReads {
       this.#asked.delete(read.token)
       this.#reads.delete(read)
     }
+
     const confirmed = (): void => {
       this.confirmed += 1
       settle()
@@ -59,6 +61,7 @@ export class LinearizableReads {
       settle()
     }
     read.done.promise.then(confirmed, unconfirmed)
+
     this.#askFor(read)
     return read.done.promise
   }

@@ -44,6 +44,7 @@ export function encodeEnvelope(envelope: Envelope, version: number = PROTOCOL.ne
   const { from, to, clusterId, recoveryEpoch, fromUuid, toUuid, message } = envelope
   const type = TYPES.indexOf(message.type)
   if (type >= TYPES_OF_VERSION[version]!) return null
+
   const writer = new ByteWriter(256)
   writer.u8(version)
   writer.u8(type)
@@ -53,6 +54,7 @@ export function encodeEnvelope(envelope: Envelope, version: number = PROTOCOL.ne
   writer.text(fromUuid)
   writer.text(toUuid ?? '')
   if (version >= 2) writer.u32(recoveryEpoch === null ? 0 : recoveryEpoch + 1)
+
   writeMessage(writer, message)
   return writer.finish()
 }
@@ -65,6 +67,7 @@ export function decodeEnvelope(bytes: Buffer): Envelope {
     throw new MalformedBytes(`protocol version ${version}, expected ${PROTOCOL.oldest} to ${PROTOCOL.newest}`)
   const type = TYPES.slice(0, TYPES_OF_VERSION[version])[reader.u8()]
   if (type === undefined) throw new MalformedBytes('unknown message type')
+
   const from = reader.u32()
   const to = reader.u32()
   const clusterId = reader.text() || null
@@ -72,6 +75,7 @@ export function decodeEnvelope(bytes: Buffer): Envelope {
   const toUuid = reader.text() || null
   const epoch = version >= 2 ? reader.u32() : 0
   const recoveryEpoch = epoch === 0 ? null : epoch - 1
+
   return { from, to, clusterId, recoveryEpoch, fromUuid, toUuid, message: readMessage(reader, type, version) }
 }
 

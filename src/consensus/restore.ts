@@ -37,6 +37,7 @@ export async function restore(
   const { snapshots, damaged } = usable(log, store, stateMachine)
   const newest = snapshots.at(-1)
   if (log.state === null && (newest !== undefined || damaged.length > 0)) throw withoutLog(damaged)
+
   if (newest !== undefined) await continueBehind(log, store, newest)
   else if (log.firstIndex > 1) throw missing(log, damaged)
   if (hardState.commit > Math.max(log.lastIndex, newest?.id.index ?? 0)) {
@@ -45,10 +46,12 @@ export async function restore(
         BEGIN_ANEW,
     )
   }
+
   const kept = snapshots.filter(({ id }) => id.index + 1 >= log.firstIndex)
   const base: EntryId = kept[0]?.id ?? BEFORE_FIRST
   const configurations = kept[0] === undefined ? [] : [kept[0].configuration]
   const read = readLog(log, base.index + 1, tailBytesMax)
+
   const restored = {
     hardState,
     base: { index: base.index, term: base.term },
@@ -111,6 +114,7 @@ async function continueBehind(log: Log, store: SnapshotStore, { id }: Snapshot):
   const reaches = log.lastIndex >= id.index
   // If the snapshot's last entry was dropped from the log, its term need not be compared: the log was known to continue it then.
   if (reaches && (log.firstIndex > id.index || termAt(log, id.index) === id.term)) return
+
   const received = store.list.find(({ name }) => name.index === id.index)?.origin === 'received'
   if (!received) {
     throw new DamagedLog(
@@ -118,6 +122,7 @@ async function continueBehind(log: Log, store: SnapshotStore, { id }: Snapshot):
         `${reaches ? ', and has another entry there' : ''}: its end is missing. ${BEGIN_ANEW}`,
     )
   }
+
   await log.append({ resetTo: id.index, truncateFrom: null, firstIndex: 0, records: [], state: null })
 }
 
@@ -145,18 +150,22 @@ function readLog(log: Log, first: number, tailBytesMax: number) {
   let tail: Entry[] = []
   let tailBytes = 0
   const configurations: Configuration[] = []
+
   for (const entry of entriesOf(log, first)) {
     if (entry.term > (runs.at(-1)?.term ?? 0)) runs.push({ term: entry.term, first: entry.index })
     const configuration = configurationOf(entry)
     if (configuration !== null) configurations.push(configuration)
+
     tail.push(entry)
     tailBytes += sizeOf(entry)
     if (tailBytes <= 2 * tailBytesMax) continue
+
     // Half of the tail is dropped at a time; the rest is at least as much as the core would keep.
     let dropped = 0
     while (tailBytes > tailBytesMax) tailBytes -= sizeOf(tail[dropped++]!)
     tail = tail.slice(dropped)
   }
+
   return { runs, tail, configurations }
 }
 

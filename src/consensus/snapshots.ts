@@ -67,6 +67,7 @@ export class Snapshots {
     this.#bytesMin = snapshotBytesMin
     this.#since = parts.clock.monotonic()
     this.#lastBytes = parts.store.list.at(-1)?.name.bytes ?? 0
+
     const { store, step } = parts
     this.#reads = new SnapshotReads({
       store,
@@ -113,12 +114,14 @@ export class Snapshots {
     const { store, clock, stateMachine, events, step } = this.#parts
     const began = clock.monotonic()
     const head = encodeSnapshotHead(id, configuration)
+
     try {
       const stored = await store.write(id, head, stateMachine.capture(), () => this.#pause())
       this.#lastBytes = stored.name.bytes
       this.lastMs = clock.monotonic() - began
       this.#since = clock.monotonic()
       this.counts.taken += 1
+
       events.snapshotTaken(stored.name, this.lastMs)
       step({ type: 'snapshotTaken', snapshot: snapshotOf(stored) })
       this.#reads.renewed()
@@ -175,6 +178,7 @@ export class Snapshots {
       store.discard(id)
       return step({ type: 'snapshotStored', part, offset: 0 })
     }
+
     await store.accept(id)
     this.#ready = { id, from: part.from, restoration: checked.restoration }
     step({ type: 'snapshotReceived', part, snapshot: checked.snapshot })

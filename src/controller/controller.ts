@@ -134,6 +134,7 @@ export class Controller {
     const proposer = new Proposer(this.#parts)
     const parts = { ...this.#parts, proposer }
     void raiseFoundingLevels(firstLevels, parts)
+
     const publisher = new Publisher(this.#identity(term), { ...this.#parts, counts: this.pushCounts })
     const brokers = new BrokerLifecycle(sessionTimeoutMs, {
       ...parts,
@@ -143,6 +144,7 @@ export class Controller {
       },
     })
     publisher.publish()
+
     const placing = { ...parts, resourcesOf: this.resourcesOf }
     const throttle = new MoveThrottle(this.#options.movesMax, parts)
     const moving = { ...placing, throttle }

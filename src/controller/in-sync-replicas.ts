@@ -116,10 +116,12 @@ export class InSyncReplicas {
     const { topic, partition: id, brokerId } = report
     const row = rowOf(image, report)
     if (typeof row !== 'number') return refused(row.rejected, row.message)
+
     const partition = image.partition(row)
     const bit = bitOf(partition.replicas, brokerId)
     if (bit === 0)
       return refused('INVALID_REQUEST', `partition ${topic}-${id}: broker ${brokerId} holds no replica of it`)
+
     const isIn = (partition.isr & bit) !== 0
     switch (report.updateType) {
       case 'PARTITION_BECAME_LEADER':
@@ -149,6 +151,7 @@ export class InSyncReplicas {
   #expansion({ nodeId, metadataVersion }: Sender, partition: Partition, report: IsrReport): Judged {
     const { image } = this.#parts.metadata
     const { topic, brokerId, leaderEpoch, partitionEpoch } = report
+
     if (partition.leader === null)
       return refused('LEADER_NOT_AVAILABLE', `partition ${topic}-${partition.id} has no leader to take it in`)
     if (partition.leader !== nodeId || leaderEpoch === undefined || partitionEpoch === undefined)
@@ -156,6 +159,7 @@ export class InSyncReplicas {
     const registeredAnew = newerThan(image.broker(brokerId), metadataVersion)
     if (registeredAnew !== null)
       return refused('INELIGIBLE_REPLICA', `partition ${topic}-${partition.id}: ${registeredAnew}`)
+
     const members = [...membersOf(partition.replicas, partition.isr), brokerId]
     const newIsr = members.map(id => ({ brokerId: id, brokerEpoch: image.broker(id)?.brokerEpoch ?? 0 }))
     const { topicId, id } = partition
@@ -182,6 +186,7 @@ function firstChanges(judged: readonly Judged[]): Judged[] {
   const changed = new Set<string>()
   return judged.map(one => {
     if (!('change' in one)) return one
+
     const { topic, partition } = one.change
     const name = `${topic}-${partition}`
     if (changed.has(name))
@@ -189,6 +194,7 @@ function firstChanges(judged: readonly Judged[]): Judged[] {
         'INVALID_UPDATE_VERSION',
         `partition ${name}: another report of this batch changes it; report this one anew`,
       )
+
     changed.add(name)
     return one
   })

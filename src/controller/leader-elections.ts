@@ -60,16 +60,19 @@ export class LeaderElections {
       electionType === 'UNCLEAN' &&
       metadata.image.cluster.features['metadata.version']! >= ELECTIONS_NAME_LEADERS
     const best = knowsBest ? await longestLogs(all) : new Map<string, number>()
+
     const command = (some: readonly TopicPartitionName[]) =>
       ({
         type: 'ElectLeadersCommand',
         electionType,
         partitions: some.map(name => withLeader(name, best)),
       }) as const
+
     if (partitions !== null) {
       const parts = await submitInParts(proposer, write, partitions, command)
       return parts.flatMap(({ some, outcome }) => resultsOf(some, outcome))
     }
+
     // One command, not several: when the request is repeated, "all" are other partitions.
     const outcome = await proposer.submit(write, () => command(all))
     if (outcome.replayed !== undefined) return []
@@ -100,8 +103,10 @@ export class LeaderElections {
       .brokers()
       .filter(({ status, statusSince }) => status === 'ONLINE' && statusSince <= settledSince)
       .map(({ brokerId }) => brokerId)
+
     const looked = `${image.version}:${ready.join()}`
     if (looked === this.#idle) return
+
     const partitions = ledByOthers(image, PER_TICK, id => ready.includes(id))
     if (partitions.length === 0) this.#idle = looked
     else

@@ -42,6 +42,7 @@ export class MetadataReports {
     const controllerVersion = this.#metadata.image.version
     const report = { nodeId, version, stateHash, at: this.#clock.epoch(), controllerVersion, agrees }
     this.#reports.set(nodeId, report)
+
     if (agrees === false && before?.agrees !== false) {
       const expected = this.#metadata.hashes.at(version)!
       this.#events.diverged({ kind: 'metadata', nodeId, version, stateHash: stateHash!, expected })

@@ -42,6 +42,7 @@ export class ProducerIdBlocks {
       }))
       return block
     })
+
     this.#last = allocated.catch(() => {})
     return allocated
   }

@@ -85,6 +85,7 @@ export class Proposer {
       return this.#inForce(decide())
     } catch (error) {
       if (!(error instanceof DmqError) || error.code === 'NOT_CONTROLLER') throw error
+
       const { code: rejected, message, details } = error
       return {
         type: 'NoteRejectionCommand',
@@ -98,12 +99,14 @@ export class Proposer {
   /** Resolves when the command is applied here. */
   async propose(intent: Intent, write: Write = OWN_WRITE): Promise<Outcome> {
     this.#assertGoesOn()
+
     const { idempotency, timeoutMs, by } = write
     const command = {
       ...this.#stamp(this.#inForce(intent)),
       ...(by === undefined ? {} : { by }),
       ...(idempotency === undefined ? {} : { idempotency }),
     }
+
     const { result } = await this.#parts.consensus.propose(
       command.type,
       Buffer.from(encodeCommand(command)),

@@ -54,6 +54,7 @@ export class Topics {
     // A taken name is reported first, even when there are too few brokers as well.
     if (this.#parts.metadata.image.topic(topicName) !== undefined)
       throw new DmqError('TOPIC_ALREADY_EXISTS', `topic ${topicName} exists already`)
+
     const assignments =
       'assignments' in request
         ? request.assignments
@@ -63,6 +64,7 @@ export class Topics {
         topicName,
         `it has ${INTERNAL_PARTITIONS} partitions, and storage nodes make it when they need it`,
       )
+
     return {
       type: 'CreateTopicCommand',
       topicName,
@@ -97,6 +99,7 @@ export class Topics {
       throw new DmqError('UNKNOWN_TOPIC', `topic ${JSON.stringify(topicName)} does not exist`)
     if (INTERNAL_TOPICS.has(topicName))
       throw internal(topicName, 'with another number of partitions nothing would be found there')
+
     const from = topic.rows.length
     const added = numPartitions - from
     if (added <= 0) {
@@ -115,6 +118,7 @@ export class Topics {
         `${added === 1 ? '1 partition is' : `${added} partitions are`} added, assignments has ${assignments.length}`,
       )
     }
+
     const lists = assignments ?? this.#place(added, topic.replicationFactor)
     return { type: 'CreatePartitionsCommand', topicName, from, assignments: lists }
   }

@@ -55,6 +55,7 @@ export function entryOf(
   const { partitions, partitionCount } = partitionChanges(image, changes)
   const statuses = statusChanges(image, changes, command)
   const { topics, brokers } = affected
+
   return {
     version,
     time,

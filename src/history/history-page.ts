@@ -53,10 +53,12 @@ export function historyPage(history: History, image: Image, filter: HistoryFilte
   const since = Math.max(after ?? 0, (from ?? 1) - 1)
   const open = from === undefined && after === undefined
   if (!open && since < history.from) throw compacted(since + 1, history.from)
+
   const known = open ? history.entries : history.entries.slice(history.positionAfter(since))
   const matching = known.filter(entry => entry.version <= to && matches(entry, image, filter))
   const entries = open ? matching.slice(-limit) : matching.slice(0, limit)
   const more = !open && entries.length < matching.length
+
   return {
     knownAfter: history.from,
     entries: entries.map(entry => entryView(entry, filter)),
@@ -113,6 +115,7 @@ function entryView(entry: HistoryEntry, { topic, broker }: HistoryFilter): Histo
       (topic === undefined || change.topic === topic) && (broker === undefined || isAbout(change, broker)),
   )
   const shown = asked.slice(0, filtered ? PARTITIONS_SHOWN_FILTERED : PARTITIONS_SHOWN)
+
   return {
     ...told,
     topics: topics.slice(0, NAMES_SHOWN),

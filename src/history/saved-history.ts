@@ -28,9 +28,11 @@ export function saveHistory({ entries, from }: Captured, bytesMax: number): Uint
     if (bytes > bytesMax) break
     texts.push(text)
   }
+
   const first = entries.length - texts.length
   const since = first === 0 ? from : entries[first - 1]!.version
   const json = `{"format":${FORMAT},"from":${since},"entries":[${texts.reverse().join(',')}]}`
+
   const body = new TextEncoder().encode(json)
   const piece = new Uint8Array(1 + body.length)
   piece[0] = HISTORY

@@ -124,6 +124,7 @@ function amendmentText(after: Of<'RegisterBrokerCommand'>, { image, changes }: D
       change.broker.status === before.status,
   )
   if (before === undefined || !isAmended) return null
+
   const { pairedMetadataServiceId: pair } = after
   if (pair !== before.pairedMetadataServiceId)
     return pair === null ? 'is paired with no metadata node now' : `is paired with metadata node ${pair} now`
@@ -143,6 +144,7 @@ function oneOrMany({ partitions, partitionCount }: Done, what: string): string {
 /** Says how many partitions changed. Moves that begin to wait, or are cancelled while they wait, are counted apart: no replicas change. */
 function oneOrManyMoves(done: Done): string {
   if (done.partitionCount === 1) return oneOrMany(done, 'replicas')
+
   const count = { waiting: 0, cancelled: 0, changed: 0 }
   for (const change of done.changes) {
     if (change.kind !== 'partitionChanged') continue
@@ -151,6 +153,7 @@ function oneOrManyMoves(done: Done): string {
     else if (isWaiting(before) && change.partition.reassignment === null) count.cancelled += 1
     else count.changed += 1
   }
+
   const told = [
     ...(count.changed > 0 ? [`replicas of ${counted(count.changed, 'partition')} changed`] : []),
     ...(count.waiting > 0 ? [`${counted(count.waiting, 'move')} to wait for a turn`] : []),

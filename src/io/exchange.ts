@@ -101,12 +101,14 @@ export class Exchange implements Session {
       return this.#stream.close()
     }
     if (kind !== REQUEST && kind !== ANSWER) throw new Error(`kind ${kind} is not known`)
+
     const id = reader.u32()
     if (kind === ANSWER) {
       const status = reader.u8() + reader.u8() * 256
       // The caller may have given up already.
       return this.#settle(id)?.answer.resolve({ status, body: this.#bodyOf(reader) })
     }
+
     const name = reader.bytes(reader.u8()).toString()
     if (this.#answering >= ANSWERING_MAX) throw new Error(`more than ${ANSWERING_MAX} requests at once`)
     void this.#answer(id, name, this.#bodyOf(reader))
@@ -132,6 +134,7 @@ export class Exchange implements Session {
       const error = { error: { code: 'BODY_TOO_LARGE', message } }
       return this.#answerFrame(id, { status: 413, body: this.#kind.isBinary ? [] : error })
     }
+
     const writer = new ByteWriter(7)
     writer.u8(ANSWER)
     writer.u32(id)

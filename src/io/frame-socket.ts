@@ -34,9 +34,11 @@ export class FrameSocket {
   constructor(socket: Socket, onFrame: (frame: Buffer) => void, onClose: (reason: string) => void) {
     this.#socket = socket
     this.#onFrame = onFrame
+
     let reason = 'closed by the other side'
     socket.setNoDelay(true)
     socket.setTimeout(0)
+
     socket.on('data', chunk => this.#receive(chunk))
     // A socket of an HTTP server stays open for writing after the other side has ended it. A stream needs both directions.
     socket.on('end', () => socket.destroy())
@@ -59,6 +61,7 @@ export class FrameSocket {
       this.#isStuck()
     )
       return false
+
     if (this.#outgoing.length === 0) process.nextTick(() => this.#flush())
     const length = Buffer.allocUnsafe(4)
     const bytes = frame.reduce((sum, piece) => sum + piece.length, 0)
@@ -101,9 +104,11 @@ export class FrameSocket {
 
   #receive(chunk: Buffer): void {
     if (this.#finished) return
+
     this.#received.push(chunk)
     this.#receivedBytes += chunk.length
     if (this.#receivedBytes < this.#wantedBytes) return
+
     let rest = this.#received.length === 1 ? chunk : Buffer.concat(this.#received)
     while (rest.length >= 4) {
       const length = rest.readUInt32LE(0)
@@ -114,10 +119,12 @@ export class FrameSocket {
         return
       }
       if (rest.length < 4 + length) break
+
       this.#onFrame(rest.subarray(4, 4 + length))
       if (this.#socket.destroyed || this.#finished) return
       rest = rest.subarray(4 + length)
     }
+
     this.#received = rest.length === 0 ? [] : [rest]
     this.#receivedBytes = rest.length
     this.#wantedBytes = rest.length < 4 ? 4 : 4 + rest.readUInt32LE(0)

@@ -46,6 +46,7 @@ export class NodeNetwork implements Network {
       over = true
       events.closed(reason, refused)
     }
+
     const dial = request({
       ...address(target),
       headers: { ...requestHeaders(ends, this.#protocols), 'DMQ-Url': this.#url },
@@ -55,6 +56,7 @@ export class NodeNetwork implements Network {
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
     dial.on('error', error => finish(error.message, (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
     dial.on('response', response => void refusalOf(response).then(finish))
+
     dial.on('upgrade', (response, socket, head) => {
       const acceptorNonce = String(response.headers['dmq-nonce'])
       const proof = String(response.headers['dmq-proof'])
@@ -63,18 +65,21 @@ export class NodeNetwork implements Network {
         finish('the other side has another cluster key')
         return
       }
+
       const protocol = Number(response.headers['dmq-protocol'] ?? 1)
       if (!speaks(this.#protocols, protocol)) {
         socket.destroy()
         finish(`it speaks protocol ${protocol}, this node ${rangeOf(this.#protocols)}`)
         return
       }
+
       stream = new FrameSocket(socket as Socket, frame => events.frame(frame), finish)
       stream.send(Buffer.from(this.#key.prove(...parts('dialer', ends, acceptorNonce))))
       events.opened(protocol)
       stream.accept(head)
     })
     dial.end()
+
     return {
       send: frame => stream?.send(frame) ?? false,
       close: () => {
@@ -92,35 +97,41 @@ export class NodeNetwork implements Network {
       refuse(socket, ends === null ? UPGRADE_EXPECTED : otherNodeText(this.#nodeId, ends.to))
       return false
     }
+
     const protocol = Math.min(ends.protocols.newest, this.#protocols.newest)
     if (!speaks(this.#protocols, protocol) || !speaks(ends.protocols, protocol)) {
       const text = `node ${ends.from} speaks Raft protocol ${rangeOf(ends.protocols)}, node ${ends.to} ${rangeOf(this.#protocols)}`
       refuse(socket, `${text}: these releases cannot be in one quorum; upgrade by a release between them`)
       return false
     }
+
     const acceptorNonce = ClusterKey.nonce()
     const proof = this.#key.prove(...parts('acceptor', ends, acceptorNonce))
     socket.write(
       `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${STREAM_PROTOCOL}\r\n` +
         `DMQ-Nonce: ${acceptorNonce}\r\nDMQ-Proof: ${proof}\r\nDMQ-Protocol: ${protocol}\r\n\r\n`,
     )
+
     let proven = false
     let opened: Accepted | null = null
     const onFrame = (frame: Buffer): void => {
       if (proven) return events.frame(ends.from, frame)
       proven = this.#key.verify(frame.toString('latin1'), ...parts('dialer', ends, acceptorNonce))
       if (!proven) return stream.close()
+
       clearTimeout(deadline)
       stream.frameBytesMax = FRAME_BYTES_MAX
       opened = { protocol, connection: stream }
       events.proven(ends.from, opened, ends.url)
     }
+
     const stream: FrameSocket = new FrameSocket(socket, onFrame, () => {
       clearTimeout(deadline)
       events.closed(stream, opened === null ? null : { from: ends.from, stream: opened })
     })
     stream.frameBytesMax = PROOF_BYTES_MAX
     const deadline = setTimeout(() => stream.close(), PROOF_TIMEOUT_MS)
+
     events.opened(stream)
     stream.accept(head)
     return true

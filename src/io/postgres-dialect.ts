@@ -124,6 +124,7 @@ class PostgresSession implements Driver, DatabaseConnection {
         reject(new Error(`PostgreSQL did not answer for ${ANSWER_TIMEOUT_MS / 1_000} s`))
       }, ANSWER_TIMEOUT_MS)
     })
+
     try {
       return await Promise.race([answer, silence])
     } finally {

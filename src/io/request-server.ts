@@ -259,6 +259,7 @@ class Connection implements Client {
   #read(bytes: Buffer): void {
     if (this.#isClosed) return
     this.#heardAt = this.#parts.clock.monotonic()
+
     let at = 0
     while (at < bytes.length && !this.#isClosed) {
       if (this.#request === null && (this.#slots.length >= PIPELINED_MAX || this.#held !== null)) {
@@ -269,6 +270,7 @@ class Connection implements Client {
       if (this.#request === null) at += this.#readLength(bytes, at)
       else at += this.#readRequest(this.#request, bytes, at)
     }
+
     if (!this.#mayRead) this.#socket.pause()
   }
 
@@ -276,14 +278,17 @@ class Connection implements Client {
     const count = bytes.copy(this.#length, this.#lengthRead, at)
     this.#lengthRead += count
     if (this.#lengthRead < LENGTH_BYTES) return count
+
     const length = this.#length.readInt32BE()
     if (length <= 0 || length > this.#parts.requestBytesMax) {
       this.close()
       this.#isClosed = true
       return count
     }
+
     this.#isPutBack = !this.#parts.hasRoom(length)
     if (this.#isPutBack) return this.#putBack(bytes.subarray(at + count))
+
     this.#parts.take(length)
     this.#request = Buffer.allocUnsafeSlow(length)
     this.#requestRead = 0
@@ -314,6 +319,7 @@ class Connection implements Client {
   #serve(request: Buffer): void {
     const slot: Slot = { response: null, isReady: false, bytes: request.length }
     this.#slots.push(slot)
+
     const ready = (response: Response): void => {
       const bytes = response?.reduce((sum, piece) => sum + piece.length, 0) ?? 0
       if (bytes >= LONG_ANSWER_BYTES && !this.#isClosed) {
@@ -324,6 +330,7 @@ class Connection implements Client {
       slot.isReady = true
       this.#writeSoon()
     }
+
     const response = this.#parts.handle(request, this)
     if (response instanceof Promise) response.then(ready, () => this.close())
     else ready(response)
@@ -349,6 +356,7 @@ class Connection implements Client {
       }
       this.#send(response ?? [], bytes)
     }
+
     this.#socket.uncork()
     this.resume()
   }

@@ -45,15 +45,19 @@ export function parseServices(json: unknown, path: string): Services {
   const [metadataKey, storageKey] = nested
     ? ['metadata-services', 'storage-services']
     : ['metadataServices', 'storageServices']
+
   onlyKeys(root, nested ? ['services', 'controller'] : [metadataKey, storageKey, 'controller'], path)
   onlyKeys(lists, nested ? [metadataKey, storageKey] : [metadataKey, storageKey, 'controller'], path)
+
   const metadata = serviceList(lists[metadataKey], 'pairedStorageServiceId', `${path}: ${metadataKey}`)
   const storage = serviceList(lists[storageKey] ?? [], 'pairedMetadataServiceId', `${path}: ${storageKey}`)
   if (metadata.length === 0)
     throw new FatalError(`${path}: ${metadataKey} is empty; at least one metadata node is needed`)
+
   checkPairs(storage, metadata, `${path}: ${storageKey}`, metadataKey)
   checkPairs(metadata, storage, `${path}: ${metadataKey}`, storageKey)
   checkAddresses([...metadata, ...storage], path)
+
   return { metadata, storage, electionTimeoutMs: electionTimeout(root.controller, `${path}: controller`) }
 }
 
@@ -72,12 +76,14 @@ function service(value: unknown, pairKey: string, at: string): Service {
   const item = object(value, at)
   const listenerKeys = pairKey === 'pairedMetadataServiceId' ? ['listeners', 'advertisedListeners'] : []
   onlyKeys(item, ['id', 'host', 'port', 'url', 'rack', pairKey, ...listenerKeys], at)
+
   const id = wholeNumber(item.id, `${at}.id`, 0, 2 ** 31 - 1)
   const { host, port } = address(item, at)
   const rack = item.rack === undefined ? null : text(item.rack, `${at}.rack`)
   const pairedId =
     item[pairKey] === undefined ? null : wholeNumber(item[pairKey], `${at}.${pairKey}`, 0, 2 ** 31 - 1)
   const listeners = listenerKeys.filter(key => item[key] !== undefined)
+
   return {
     ...{ id, host, port, url: httpUrl(host, port), rack, pairedId },
     ...Object.fromEntries(listeners.map(key => [key, text(item[key], `${at}.${key}`)])),
@@ -90,11 +96,13 @@ function address(item: Json, at: string): NodeAddress {
     host: item.host === undefined ? null : hostOf(text(item.host, `${at}.host`), `${at}.host`),
     port: item.port === undefined ? null : wholeNumber(item.port, `${at}.port`, 1, 65_535),
   }
+
   if (item.url === undefined) {
     if (given.host === null || given.port === null)
       throw new FatalError(`${at}: expected url, or host and port`)
     return { host: given.host, port: given.port }
   }
+
   const url = parseUrl(text(item.url, `${at}.url`), `${at}.url`)
   // URL writes hosts in lower case; upper case means nothing in them.
   const hostDiffers = given.host !== null && given.host.toLowerCase() !== url.host

@@ -63,10 +63,12 @@ export class SessionNetwork implements SessionDialer {
       over = true
       events.closed(exchange?.ended(reason) ?? reason, refused)
     }
+
     if (!url.startsWith('http://') || !URL.canParse(url)) {
       queueMicrotask(() => finish(`${JSON.stringify(url)} is no HTTP address`))
       return { close: finish }
     }
+
     const dial = request(`${url}${this.#kind.path}`, {
       headers: requestHeaders(this.#kind, hello, dialerNonce),
       timeout: CONNECT_TIMEOUT_MS,
@@ -74,6 +76,7 @@ export class SessionNetwork implements SessionDialer {
     })
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
     dial.on('error', error => finish(error.message, (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))
+
     const shown = (response: IncomingMessage, side: Side): KeyFinding => {
       const finding = this.#finding(response, side, hello, dialerNonce)
       if (!over) events.keyShown?.(finding)
@@ -83,6 +86,7 @@ export class SessionNetwork implements SessionDialer {
       shown(response, 'refuser')
       void refusalOf(response).then(finish)
     })
+
     dial.on('upgrade', (response, socket, head) => {
       const finding = shown(response, 'acceptor')
       if (over || finding !== 'same') {
@@ -93,6 +97,7 @@ export class SessionNetwork implements SessionDialer {
             : 'the other side does not prove the cluster key',
         )
       }
+
       const acceptorNonce = String(response.headers['dmq-nonce'])
       const stream = new FrameSocket(
         socket as Socket,
@@ -103,11 +108,13 @@ export class SessionNetwork implements SessionDialer {
       stream.send(
         Buffer.from(this.#key.prove(...parts(this.#kind, 'dialer', hello, dialerNonce, acceptorNonce))),
       )
+
       exchange = new Exchange(this.#kind, stream, events.respond)
       events.opened(exchange)
       stream.accept(head)
     })
     dial.end()
+
     return {
       close(reason) {
         exchange?.close(reason)
@@ -139,6 +146,7 @@ export class SessionNetwork implements SessionDialer {
     const { protocol } = this.#kind
     const offer = offerOf(incoming, protocol)
     if (offer === null) return refuse(socket, upgradeExpected(protocol))
+
     const { hello, dialerNonce } = offer
     const refused = events.refusal(hello)
     const acceptorNonce = ClusterKey.nonce()
@@ -149,14 +157,17 @@ export class SessionNetwork implements SessionDialer {
         `DMQ-Nonce: ${acceptorNonce}`,
         `DMQ-Proof: ${proof}`,
       ])
+
     socket.write(
       `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n` +
         `DMQ-Nonce: ${acceptorNonce}\r\nDMQ-Proof: ${proof}\r\n\r\n`,
     )
+
     let open: { exchange: Exchange; told: Omit<SessionEvents, 'opened'> } | null = null
     const prove = (frame: Buffer): void => {
       const expected = parts(this.#kind, 'dialer', hello, dialerNonce, acceptorNonce)
       if (!this.#key.verify(frame.toString('latin1'), ...expected)) return stream.close()
+
       clearTimeout(deadline)
       stream.frameBytesMax = this.#kind.frameBytesMax
       const exchange: Exchange = new Exchange(this.#kind, stream, (name, body) =>
@@ -164,6 +175,7 @@ export class SessionNetwork implements SessionDialer {
       )
       open = { exchange, told: events.proven(hello, exchange) }
     }
+
     const stream: FrameSocket = new FrameSocket(
       socket,
       frame => (open === null ? prove(frame) : open.exchange.take(frame)),

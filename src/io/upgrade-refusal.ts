@@ -12,6 +12,7 @@ export async function refusalOf(response: IncomingMessage): Promise<string> {
       body += chunk
       if (body.length > REFUSAL_BYTES_MAX) break
     }
+
     const { error } = JSON.parse(body) as { error?: { message?: unknown } }
     return typeof error?.message === 'string' ? `${status}: ${error.message}` : status
   } catch {

@@ -47,6 +47,7 @@ export class MetadataHeartbeats {
     const { leader } = leadership()
     const url = leader === null || leader === nodeId ? undefined : urlOf(leader)
     if (url === undefined) return
+
     const { version: metadataVersion, stateHash } = metadata.image
     const body = JSON.stringify({
       serviceId: nodeId,
@@ -55,6 +56,7 @@ export class MetadataHeartbeats {
       stateHash,
       timestamp: clock.epoch(),
     })
+
     const request = { method: 'POST' as const, path: SERVICE_HEARTBEAT_PATH, body }
     const authorization = authorize(key, clock.epoch(), request)
     await http.send({

@@ -101,11 +101,13 @@ export class MetadataNode {
         },
       },
     )
+
     this.electionTimeoutMs = options.raft.electionTimeoutMs
     this.#log = log
     this.#events = events
     this.metadata = metadata
     this.#rehearsal = new LossRehearsal(metadata, clock)
+
     const membersChanged = (members: Configuration): void => {
       this.#peers.setTargets(targetsOf(members, options))
       events.members?.(members)
@@ -118,6 +120,7 @@ export class MetadataNode {
       send: envelope => this.#peers.send(envelope),
       events: { ...events, membersChanged },
     })
+
     this.#peers = new Peers(network, clock, options.targets, {
       frame: (from, bytes) => this.frame(from, bytes),
       connected: nodeId => {

@@ -81,12 +81,14 @@ export class MetadataState implements StateMachine {
   apply(index: number, type: string, data: Uint8Array): Applied {
     const text = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString()
     const command = decode(index, type, text)
+
     let affected: Affected = { topics: [], brokers: [] }
     const applied = applyOnce(this.image, this.#keys, command, index, changes => {
       affected = affectedBy(this.image, changes)
       this.#tell(command, changes, affected, index)
     })
     if ('rejected' in applied || applied.changes.length === 0) return applied
+
     this.ring.add({ version: index, commandType: type, commandData: text, ...affected })
     this.#hashes.add(index, this.#image.hashLanes)
     for (const listener of this.#listeners) listener(command, applied.changes)

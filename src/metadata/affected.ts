@@ -35,10 +35,12 @@ export function affectedBy(image: Image, changes: readonly Change[]): Affected {
     else if (change.kind !== 'partitionsChanged' && change.kind !== 'clusterSet')
       topics.add(change.topic.name)
   }
+
   for (const change of changes) {
     if (change.kind === 'partitionsChanged')
       many = nameFirst(image, topics, image.topicNumbersOf(change.changed.rows))
   }
+
   const affected = { topics: [...topics], brokers: [...brokers] }
   return many === undefined ? affected : { ...affected, many }
 }

@@ -113,6 +113,7 @@ export class Overlay {
   #readers(): Readers {
     const broker = (brokerId: number) => this.#brokers.get(brokerId) ?? this.#below.broker(brokerId)
     const partition = (row: number) => this.#laid(row) ?? this.#below.partition(row)
+
     return {
       broker,
       partition,

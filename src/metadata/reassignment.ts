@@ -90,11 +90,13 @@ function withReplicas(state: Replication, replicas: readonly number[]): Replicat
     const members = membersOf(state.replicas, mask)
     return maskOf(replicas, id => members.includes(id))
   }
+
   const { leader, lastKnownLeader } = state
   const elr = carry(state.elr)
   // If the last leader is gone, an eligible replica stands in for it. Otherwise a lost disk would leave nobody to lead again.
   const last = lastKnownLeader === null || replicas.includes(lastKnownLeader) ? lastKnownLeader : null
   const standsIn = lastKnownLeader === null ? null : (membersOf(replicas, elr)[0] ?? null)
+
   return {
     ...state,
     replicas,

@@ -54,6 +54,7 @@ function smallCluster(): Image {
     const who = { incarnationId: null, pairedMetadataServiceId: null, previousBrokerEpoch: null }
     applyTo(image, { type: 'RegisterBrokerCommand', time: TIME, brokerId, ...at, ...who })
   }
+
   for (let topic = 0; topic < TOPICS; topic++) {
     const assignments = Array.from({ length: PARTITIONS }, (_, p) =>
       [0, 1 + (topic % 3), 4 + (topic % 4)].map(r => BROKERS[(p + r) % BROKERS.length]!),
@@ -61,6 +62,7 @@ function smallCluster(): Image {
     const named = { topicName: `rehearsal-${topic}`, topicId: `rehearsal-${topic}` }
     applyTo(image, { type: 'CreateTopicCommand', time: TIME, ...named, assignments, config: {} })
   }
+
   return image
 }
 

@@ -160,6 +160,7 @@ export class SnapshotReader {
         `the snapshot is at levels ${JSON.stringify(head.cluster.features)}, this release supports ${JSON.stringify(FEATURES)}. ` +
           'Start the release that wrote it, or a later one.',
       )
+
     this.#stateHash = head.stateHash
     this.#rows = head.table.rows
     this.image.load(head)

@@ -26,6 +26,7 @@ const JDBC_PARAMETERS: Readonly<Record<string, string>> = {
 export function mirrorAddress(given: string, credentials: Credentials = NOBODY): MirrorAddress {
   const url = given.replace(/^jdbc:/, '')
   const scheme = url.slice(0, Math.max(0, url.indexOf(':')))
+
   switch (scheme) {
     case 'sqlite':
       return sqliteAddress(url.slice('sqlite:'.length))

@@ -78,6 +78,7 @@ function smallBatch(
     partition: row => image.partition(row),
     topicNumber: row => image.topicNumber(row),
   }
+
   const rows = [...changedSteps(image, view, changes)]
   return {
     to: positionOf(image, recoveryEpoch),

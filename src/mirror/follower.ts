@@ -106,6 +106,7 @@ export class Follower {
       } catch (error) {
         if (!this.#stopped) this.#failed(error)
       }
+
       this.#connected = false
       await store.close().catch(() => {})
       await this.#pause(this.#retryMs())
@@ -114,12 +115,14 @@ export class Follower {
 
   async #follow(store: MirrorStore): Promise<void> {
     if (this.#stopped) return
+
     let position = await store.claim(this.#identity)
     this.#connected = true
     if (this.#failures === 0)
       this.#parts.events.following({ address: this.#address.shown, version: position.version })
     this.#arrived(position)
     if (this.#isCurrent(position)) this.#works(position)
+
     for (;;) {
       await this.#changed(position)
       if (this.#stopped) return
@@ -133,18 +136,21 @@ export class Follower {
     const { source, clock, events } = this.#parts
     const begun = clock.monotonic()
     const batch = nextBatch(source, from, this.#identity.recoveryEpoch)
+
     let rows = 0
     const told = (step: Step) => {
       if (this.#stopped) throw new Stopped()
       rows += 'rows' in step ? step.rows.length : 0
       return 'rows' in step && step.rows.length === 0 ? this.#giveWay() : undefined
     }
+
     try {
       const position = await store.write(this.#identity, from, batch, { time: clock.epoch(), told })
       // Changes that are not in this batch came after it was begun, so none of them has waited for longer.
       this.#behindSince = begun
       this.#arrived(position)
       this.#works(position)
+
       const { version } = position
       if (position === batch.to)
         events.written({ fromVersion: from.version, version, rows, ms: clock.monotonic() - begun })

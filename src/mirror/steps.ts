@@ -35,6 +35,7 @@ export function* changedSteps(image: Image, view: View, { commands, since }: Cha
   const names = yield* union(commands, ({ topics }) => topics)
   const ids = yield* union(commands, ({ brokers }) => brokers)
   const numbers = yield* union(commands, ({ many }) => Array.from(many?.numbers ?? []))
+
   const isNumbered = ({ rows }: Topic) => rows.length > 0 && numbers.has(view.topicNumber(rows[0]!))
   const topics: Topic[] = []
   for (const part of parts(view.topics, STEP_NAMES)) {
@@ -42,8 +43,10 @@ export function* changedSteps(image: Image, view: View, { commands, since }: Cha
     yield REST
   }
   const brokers = view.brokers.filter(({ brokerId }) => ids.delete(brokerId))
+
   const partition = (row: number) => view.partition(row)
   yield* viewSteps(image, { brokers, topics, partition }, since)
+
   // Names and ids that are left were touched, and are gone.
   if (ids.size > 0) yield { dropBrokers: [...ids] }
   for (const part of parts([...names], STEP_ROWS)) yield { dropTopics: part }
@@ -55,6 +58,7 @@ function* union<T>(
 ): Generator<Step, Set<T>> {
   const all = new Set<T>()
   let added = 0
+
   for (const command of commands) {
     for (const part of parts(of(command), STEP_NAMES)) {
       for (const each of part) all.add(each)
@@ -64,6 +68,7 @@ function* union<T>(
       yield REST
     }
   }
+
   return all
 }
 
@@ -85,17 +90,20 @@ export function* viewSteps(image: Image, view: Rows, since: number | null): Gene
 function* partitionSteps(image: Image, view: Rows, topics: readonly Topic[], since: number): Generator<Step> {
   let rows: Row[] = []
   let looks = 0
+
   for (const topic of topics) {
     for (const row of topic.rows) {
       const partition = view.partition(row)
       if (partition.modifiedAt >= since) rows.push(partitionRow(image, topic, partition))
       looks += 1
       if (looks < STEP_LOOKS && rows.length < STEP_ROWS) continue
+
       yield { table: PARTITIONS, rows }
       rows = []
       looks = 0
     }
   }
+
   yield { table: PARTITIONS, rows }
 }
 

@@ -112,6 +112,7 @@ export class MirrorStore {
       .$if(this.#flavour.locksRows, query => query.forUpdate())
       .executeTakeFirst()
     if (row === undefined) throw new Error('the row of mirror_state was deleted while it was in use')
+
     const state = {
       clusterId: row.cluster_id,
       recoveryEpoch: row.recovery_epoch,
@@ -119,6 +120,7 @@ export class MirrorStore {
       term: Number(row.term),
       time: Number(row.time),
     }
+
     refuseOthers(state, identity)
     return state
   }

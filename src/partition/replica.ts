@@ -202,10 +202,12 @@ export class Replica {
     if (!this.#isLeader) return null
     this.#review(image)
     if (this.#proposal !== null) return this.#proposal
+
     const { leaderEpoch, partitionEpoch, replicas } = this.#partition
     const isr = this.#isr
     const members = replicas.filter(id => id === this.brokerId || this.#belongs(id, isr, image, lagMs, now))
     if (members.length === isr.length && members.every(id => isr.includes(id))) return null
+
     this.#proposal = {
       leaderEpoch,
       partitionEpoch,

@@ -4,6 +4,7 @@ import type { Batch } from './raft-log.ts'
 export function mergeBatches(first: Batch, second: Batch): Batch {
   const state = second.state ?? first.state
   if (second.resetTo !== null) return { ...second, state }
+
   const { resetTo } = first
   const cut = second.truncateFrom
   if (cut === null) {
@@ -16,6 +17,7 @@ export function mergeBatches(first: Batch, second: Batch): Batch {
       state,
     }
   }
+
   const kept = first.records.slice(0, Math.max(0, cut - first.firstIndex))
   const reachesBack = first.records.length === 0 || cut < first.firstIndex
   const truncateFrom = reachesBack ? Math.min(cut, first.truncateFrom ?? cut) : first.truncateFrom

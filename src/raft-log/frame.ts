@@ -71,10 +71,12 @@ export function encodeFrame(frame: Frame, chainBefore: number, position: number)
   buffer.writeUInt32LE(frame.state?.length ?? NO_STATE, 36)
   buffer[42] = (frame.first ? FIRST : 0) | (frame.last ? LAST : 0) | (frame.reset ? RESET : 0)
   buffer[43] = 0xff
+
   const located = writeBody(buffer, frame)
   const mask = chooseMask(buffer, position)
   applyMaskTo(buffer.subarray(HEADER_BYTES), mask, HEADER_BYTES)
   buffer.writeUInt16LE(mask, 40)
+
   buffer.writeUInt32LE(headerChecksum(buffer, 0), 44)
   const chain = crc32(buffer.subarray(8), chainBefore)
   buffer.writeUInt32LE(chain, 4)
@@ -190,6 +192,7 @@ function readBody(frame: Buffer) {
   const stateBytes = frame.readUInt32LE(36)
   const mask = frame.readUInt16LE(40)
   applyMaskTo(frame.subarray(HEADER_BYTES), mask, HEADER_BYTES)
+
   const reader = new ByteReader(frame.subarray(HEADER_BYTES))
   const state = stateBytes === NO_STATE ? null : reader.bytes(stateBytes)
   const records: Buffer[] = []
@@ -202,6 +205,7 @@ function readBody(frame: Buffer) {
     if (crc32(record) !== crc) throw new MalformedBytes('a record fails its checksum')
     records.push(record)
   }
+
   return {
     first: (frame[42]! & FIRST) !== 0,
     last: (frame[42]! & LAST) !== 0,

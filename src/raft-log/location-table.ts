@@ -81,12 +81,14 @@ export class LocationTable {
     const kept = first > this.lastIndex ? this.#segments.at(-1)! : this.at(first).segment
     const dropped = this.#segments.filter(segment => segment.header.sequence < kept.header.sequence)
     if (dropped.length === 0) return dropped
+
     let gone = 0
     while (gone < this.#count && this.#columns[gone * COLUMNS]! < kept.header.sequence) gone += 1
     this.#columns = this.#columns.slice(gone * COLUMNS)
     this.#first += gone
     this.#count -= gone
     for (const masked of this.#masks.keys()) if (masked < this.#first) this.#masks.delete(masked)
+
     this.#segments = this.#segments.slice(dropped.length)
     return dropped
   }

@@ -80,6 +80,7 @@ export async function recover(disk: Disk, folder: string, owner: string): Promis
     parts: [],
   }
   let torn: Recovered['torn'] = null
+
   for (const [position, name] of names.entries()) {
     const newest = position === names.length - 1
     const path = join(folder, name)
@@ -87,15 +88,18 @@ export async function recover(disk: Disk, folder: string, owner: string): Promis
     const header = checkedHeader(cursor, bytes, path, owner)
     if (position === 0) beginAt(cursor, header)
     checkSequence(cursor, header, path)
+
     const file = disk.open(path, 'existing')
     const segment: Segment = { header, path, file, end: SEGMENT_HEADER_BYTES }
     cursor.table.addSegment(segment)
     const lastFrame = readFrames(cursor, segment, bytes)
     if (newest) await makeDurable(disk, folder, segment, bytes, lastFrame)
+
     if (isZero(bytes, segment.end)) continue
     if (!newest) refuse(cursor, path, segment.end, 'a frame before the newest segment is damaged')
     torn = await cutTornFrame(disk, cursor, segment, bytes)
   }
+
   const { table, state, nextBatch, chain } = cursor
   return { table, state, nextBatch, chain, torn }
 }
@@ -110,6 +114,7 @@ function checkedHeader(cursor: Cursor, bytes: Buffer, path: string, owner: strin
       `${path}: log format ${header.unknownVersion}, this release reads formats 1 to ${FORMAT_VERSION}. Start the release that wrote it.`,
     )
   }
+
   if (header.owner !== owner) {
     throw new DamagedLog(
       `${path}: written by ${header.owner}, opened as ${owner}. Point each node to its own data directory.`,
@@ -148,10 +153,12 @@ function readFrames(cursor: Cursor, segment: Segment, bytes: Buffer): number {
   for (;;) {
     const frame = decodeFrame(bytes, segment.end, cursor.chain, cursor.nextBatch)
     if (frame === null) return last
+
     // A batch that was begun and not finished was never acknowledged: the next one begins anew.
     if (frame.first) cursor.parts = []
     cursor.parts.push({ segment, position: segment.end, frame })
     if (frame.last) takeBatch(cursor)
+
     cursor.chain = frame.chain
     cursor.nextBatch += 1
     last = segment.end
@@ -181,10 +188,12 @@ function takeFrame(cursor: Cursor, { segment, position, frame }: FoundFrame): vo
     cursor.table.truncate(frame.truncateFrom)
     cursor.nextIndex = Math.min(cursor.nextIndex, frame.truncateFrom)
   }
+
   if (frame.records.length > 0 && frame.firstIndex !== cursor.nextIndex) {
     const what = `record ${cursor.nextIndex} is expected, the frame begins with ${frame.firstIndex}`
     refuse(cursor, segment.path, position, what)
   }
+
   const mask = frame.mask
   for (const { offset, bytes } of frame.located) {
     cursor.table.add({ segment, offset: position + offset, bytes, mask })

@@ -73,6 +73,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   writer.u8(header.state === null ? 0 : 1)
   writer.blob(header.state ?? Buffer.alloc(0))
   assert(writer.length <= SEGMENT_HEADER_BYTES, 'the segment header fits in its place')
+
   const bytes = Buffer.alloc(SEGMENT_HEADER_BYTES)
   writer.finish().copy(bytes)
   bytes.writeUInt32LE(crc32(bytes.subarray(16)), 12)
@@ -85,6 +86,7 @@ export function decodeSegmentHeader(bytes: Buffer): SegmentHeader | { unknownVer
   const format = bytes.readUInt32LE(8)
   if (format < 1 || format > FORMAT_VERSION) return { unknownVersion: format }
   if (crc32(bytes.subarray(16, SEGMENT_HEADER_BYTES)) !== bytes.readUInt32LE(12)) return null
+
   const reader = new ByteReader(bytes.subarray(16, SEGMENT_HEADER_BYTES))
   const sequence = reader.u64()
   const baseIndex = reader.u64()
@@ -94,6 +96,7 @@ export function decodeSegmentHeader(bytes: Buffer): SegmentHeader | { unknownVer
   const owner = reader.text()
   const hasState = reader.u8() === 1
   const state = Buffer.from(reader.blob())
+
   return {
     format,
     sequence,

@@ -127,6 +127,7 @@ export class SegmentedLog implements Log {
     const bytes = frameBytes(batch)
     assert(SEGMENT_HEADER_BYTES + bytes <= this.#segmentBytes, `a frame of ${bytes} bytes fits in a segment`)
     if (!this.#takes(bytes)) await this.#roll()
+
     const segment = this.#segment
     const start = segment.end
     const reset = batch.resetTo !== null
@@ -134,10 +135,12 @@ export class SegmentedLog implements Log {
     const frame = { ...batch, reset, truncateFrom, batch: this.#nextBatch, first, last }
     const { buffer, chain, mask, located } = encodeFrame(frame, this.#chain, start)
     await segment.file.writeDurably(buffer, start)
+
     this.#chain = chain
     this.#nextBatch += 1
     segment.end += bytes
     if (segment.end > segment.header.bytes / 2) void this.#prepareNext()
+
     const locations = located.map(({ offset, bytes }) => ({ segment, offset: start + offset, bytes, mask }))
     return { resetTo: batch.resetTo, truncateFrom: batch.truncateFrom, state: batch.state, locations }
   }
@@ -163,6 +166,7 @@ export class SegmentedLog implements Log {
   async #roll(): Promise<void> {
     const file = await this.#prepareNext()
     this.#preparing = null
+
     const header: SegmentHeader = {
       format: FORMAT_VERSION,
       sequence: (this.#table.segments.at(-1)?.header.sequence ?? 0) + 1,
@@ -173,10 +177,12 @@ export class SegmentedLog implements Log {
       owner: this.#owner,
       state: this.#state,
     }
+
     const path = join(this.#folder, segmentName(header))
     await file.writeDurably(encodeSegmentHeader(header), 0)
     this.#disk.rename(join(this.#folder, PREPARED), path)
     this.#disk.syncFolder(this.#folder)
+
     this.#table.addSegment({ header, path, file, end: SEGMENT_HEADER_BYTES })
   }
 
@@ -194,6 +200,7 @@ export class SegmentedLog implements Log {
       from >= this.firstIndex && from <= to && to <= this.lastIndex,
       `records ${from}-${to} are in the log`,
     )
+
     const records: Buffer[] = []
     let bytes = 0
     for (let index = from; index <= to; index++) {
@@ -211,6 +218,7 @@ export class SegmentedLog implements Log {
     const start = offset - RECORD_HEADER_BYTES
     const count = segment.file.read(buffer, start)
     applyMaskTo(buffer, mask, start)
+
     const record = buffer.subarray(RECORD_HEADER_BYTES)
     const sound =
       count === buffer.length && buffer.readUInt32LE(0) === bytes && buffer.readUInt32LE(4) === crc32(record)
@@ -254,6 +262,7 @@ async function prepareSegment(disk: Disk, folder: string, bytes: number): Promis
     file.close()
     disk.remove(path)
   }
+
   const aside = `${path}.tmp`
   if (disk.exists(aside)) disk.remove(aside)
   const file = disk.open(aside, 'create')
@@ -261,6 +270,7 @@ async function prepareSegment(disk: Disk, folder: string, bytes: number): Promis
     await file.write(ZEROS.subarray(0, Math.min(ZEROS.length, bytes - position)), position)
   }
   await file.sync()
+
   disk.rename(aside, path)
   disk.syncFolder(folder)
   return file

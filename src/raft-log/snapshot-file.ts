@@ -44,12 +44,14 @@ export async function writeSnapshot(
     await file.write(bytes, position)
     position += bytes.length
   }
+
   for (const piece of pieces) {
     checksum = crc32(piece, checksum)
     waiting.push(pieceHeader(piece.length, checksum), piece as Buffer)
     if (waiting.reduce((sum, part) => sum + part.length, 0) >= WRITE_BYTES) await flush()
     await pause()
   }
+
   waiting.push(pieceHeader(0, checksum))
   await flush()
   return { bytes: position, checksum }
@@ -85,11 +87,13 @@ export function readHead(
     const text = `${path}: snapshot format ${version}, this release reads format ${SNAPSHOT_FORMAT}`
     throw new DamagedLog(`${text}. Start the release that wrote it.`)
   }
+
   const length = reader.u32()
   const headChecksum = reader.u32()
   if (FIXED_BYTES + length + PIECE_HEADER_BYTES > file.size) throw damaged(path, 'it is too short')
   const head = readExactly(file, path, FIXED_BYTES, length)
   if (crc32(head) !== headChecksum) throw damaged(path, 'its head fails its checksum')
+
   const end = readExactly(file, path, file.size - PIECE_HEADER_BYTES, PIECE_HEADER_BYTES)
   if (end.readUInt32LE(0) !== 0) throw damaged(path, 'it has no end')
   return { head, checksum: end.readUInt32LE(4), firstPiece: FIXED_BYTES + length }
@@ -100,19 +104,23 @@ export function* readPieces(file: DiskFile, path: string): Generator<Buffer> {
   const { head, firstPiece } = readHead(file, path)
   const { size } = file
   let checksum = crc32(head)
+
   for (let position = firstPiece; ; ) {
     const header = readExactly(file, path, position, PIECE_HEADER_BYTES)
     position += PIECE_HEADER_BYTES
     const length = header.readUInt32LE(0)
     const claimed = header.readUInt32LE(4)
+
     if (length === 0) {
       if (claimed === checksum && position === size) return
       throw damaged(path, 'its end does not fit its pieces')
     }
+
     if (position + length > size) throw damaged(path, 'a piece reaches behind its end')
     const payload = readExactly(file, path, position, length)
     checksum = crc32(payload, checksum)
     if (checksum !== claimed) throw damaged(path, `the piece at offset ${position} fails its checksum`)
+
     position += length
     yield payload
   }

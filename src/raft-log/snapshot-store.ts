@@ -46,6 +46,7 @@ export class SnapshotStore {
   constructor(disk: Disk, folder: string) {
     this.#disk = disk
     this.#folder = folder
+
     disk.makeFolder(folder)
     for (const file of disk.list(folder)) {
       if (file.endsWith('.tmp')) disk.remove(join(folder, file))
@@ -57,6 +58,7 @@ export class SnapshotStore {
         this.#damaged.push({ path: join(folder, file), index: indexOf(file), reason: error.message })
       }
     }
+
     // If the previous process was killed after a rename, the new name may not be on disk yet.
     disk.syncFolder(folder)
   }

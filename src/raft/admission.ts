@@ -19,6 +19,7 @@ export function admit(core: Core, envelope: Envelope): boolean {
       `it is from node ${from} to node ${envelope.to}, this is ${core.options.id}`,
     )
   }
+
   if (message.type === 'foundingProbe' || message.type === 'foundingAnswer') return true
   if (clusterId === null) return refuse(core, envelope, 'foreignCluster', 'it belongs to no cluster yet')
   if (core.clusterId === null) return admitToEmpty(core, envelope, clusterId)
@@ -26,6 +27,7 @@ export function admit(core: Core, envelope: Envelope): boolean {
     const text = `it belongs to cluster ${clusterId}, this node to ${core.clusterId}`
     return refuse(core, envelope, 'foreignCluster', text)
   }
+
   const { recoveryEpoch } = envelope
   if (recoveryEpoch !== null && core.recoveryEpoch !== null && recoveryEpoch !== core.recoveryEpoch)
     return refuseEpoch(core, envelope, recoveryEpoch)
@@ -72,6 +74,7 @@ function uuidOfLeaver({ role, configurations }: Core, id: NodeId): string | null
  */
 function mayKnowMore(core: Core, { from, fromUuid, message }: Envelope): boolean {
   if (fromUuid === '') return false
+
   switch (message.type) {
     case 'voteRequest':
       return !atLeastAsUpToDate(core.log.last, message.last)
@@ -119,6 +122,7 @@ function refuseEpoch(core: Core, envelope: Envelope, epoch: number): false {
       undefined,
       fromUuid,
     )
+
   const who = epoch > own ? `this node (epoch ${own})` : `node ${from} (epoch ${epoch})`
   const text =
     `the cluster was recovered without ${who}: what it holds may contradict the cluster of epoch ${Math.max(own, epoch)}. ` +

@@ -81,6 +81,7 @@ export class Core {
     this.log = new LogView(restored)
     this.durability = new Durability(restored.last)
     this.now = now
+
     this.term = restored.hardState.term
     this.votedFor = restored.hardState.votedFor
     this.clusterId = restored.hardState.clusterId
@@ -94,6 +95,7 @@ export class Core {
       this.commit <= this.log.lastIndex,
       `the log ends at ${this.log.lastIndex}, before its commit index ${this.commit}`,
     )
+
     this.role =
       this.clusterId === null
         ? { kind: 'founding', answers: new Map(), objections: new Map(), probeAt: now }
@@ -129,6 +131,7 @@ export class Core {
   becomeLeader(): void {
     assert(this.role.kind === 'candidate' && !this.role.preVote, 'leaders come from elections')
     assert(this.votedFor === this.options.id, 'a leader voted for itself')
+
     const progress = new Map<NodeId, Progress>()
     for (const id of this.peers()) progress.set(id, new Progress(this.term, this.log.lastIndex + 1, this.now))
     this.role = {
@@ -144,6 +147,7 @@ export class Core {
       reads: new PendingReads(),
       leaversUntil: Number.POSITIVE_INFINITY,
     }
+
     this.campaignTimer.calm()
     this.appendOwn({ type: NO_OP, data: new Uint8Array(0) })
   }
@@ -155,11 +159,13 @@ export class Core {
       role.kind === 'follower' && (role.leader === null || role.leader === leader),
       'one leader per term',
     )
+
     role.leader = leader
     role.leaderHeardAt = this.now
     role.leaderLost = false
     role.madeWay = false
     role.calledUpon = false
+
     this.campaignTimer.calm()
     this.givenUp = null
     role.campaignAt = this.campaignTimer.campaignAt(this.now)
@@ -416,6 +422,7 @@ export class Core {
    */
   #takePersist(): Persist | null {
     if (!this.#dirty()) return null
+
     const { term, votedFor, clusterId } = this
     const persist: Persist = {
       write: this.durability.issue(this.log.lastIndex),
@@ -424,6 +431,7 @@ export class Core {
       entries: this.#unsaved,
       hardState: { term, votedFor, clusterId, commit: this.commit },
     }
+
     if (this.#hardStateDirty) this.#termWrite = persist.write
     this.#issuedLast = this.log.lastIndex
     this.#hardStateDirty = false

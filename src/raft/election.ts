@@ -51,6 +51,7 @@ export function campaignForTransfer(core: Core): void {
 function requestVotes(core: Core): void {
   const role = core.role
   assert(role.kind === 'candidate', 'only candidates ask for votes')
+
   const { term, options } = core
   const { preVote, transfer } = role
   if (preVote) {
@@ -60,6 +61,7 @@ function requestVotes(core: Core): void {
     }
     return
   }
+
   // A candidate asks for votes, and counts its own, only when its own vote and the log that its request names are on disk.
   for (const peer of core.electors()) {
     core.sendDurably(peer, { type: 'voteRequest', term, preVote, last: core.log.last, transfer })
@@ -135,11 +137,13 @@ export function receiveVoteReply(core: Core, { from }: Envelope, reply: VoteRepl
     core.becomeFollower(reply.term, null)
     return
   }
+
   const role = core.role
   if (role.kind !== 'candidate' || role.preVote !== reply.preVote) return
   const asked = role.preVote ? core.term + 1 : core.term
   if (reply.granted && reply.term !== asked) return
   if (!reply.granted && reply.term < core.term) return
+
   countVote(core, from, reply.granted)
 }
 

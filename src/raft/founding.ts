@@ -91,12 +91,14 @@ function foundIfAllAreEmpty(core: Core): void {
   const { id, uuid, configuredVoters, newClusterId } = core.options
   const role = core.role
   if (role.kind !== 'founding' || awaited(core).length > 0 || id !== Math.min(...configuredVoters)) return
+
   const voters = configuredVoters
     .toSorted((a, b) => a - b)
     .map(voter => ({
       id: voter,
       uuid: voter === id ? uuid : role.answers.get(voter)!,
     }))
+
   core.adoptCluster(newClusterId)
   core.becomeFollower(1, null)
   core.append({ index: 1, term: 1, type: FOUND_CLUSTER, data: encodeFounding(newClusterId, voters) })

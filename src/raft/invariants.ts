@@ -8,6 +8,7 @@ export function checkInvariants(core: Core): void {
   assert(core.durability.durable <= core.log.lastIndex, 'only what is in the log is durable')
   assert((core.snapshot?.id.index ?? 0) <= core.applied, 'snapshots hold what is applied')
   assert(core.log.base.index <= core.applied, 'what is forgotten is applied')
+
   if (core.role.kind !== 'leader') return
   assert(core.votedFor === core.options.id, 'a leader voted for itself')
   for (const progress of core.role.progress.values()) {

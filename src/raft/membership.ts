@@ -23,13 +23,16 @@ export function changeMembers(core: Core, change: MemberChange, token: number): 
   const refuse = (why: string): void => void core.out.proposals.push({ token, refused: 'membership', why })
   if (core.role.kind !== 'leader') return void core.out.proposals.push({ token, refused: 'notLeader' })
   if (core.role.transfer !== null) return void core.out.proposals.push({ token, refused: 'transferring' })
+
   const current = core.configuration!
   if (core.commit < core.role.firstIndex)
     return refuse('this controller has not committed anything yet; try again')
   if (current.outgoing !== null || current.index > core.commit)
     return refuse('another change of members is under way; wait until it is through')
+
   const next = applyChange(core, current, change)
   if (typeof next === 'string') return refuse(next)
+
   const { index, term } = appendConfiguration(core, next)
   core.out.proposals.push({ token, entry: { index, term } })
   advanceCommit(core)
@@ -80,13 +83,16 @@ function exchangeVoters(
       return `node ${id} lacks ${counted(lag, 'entry', 'entries')}; a voter must be caught up`
     joining.push(learner)
   }
+
   for (const id of remove)
     if (!current.voters.some(voter => voter.id === id)) return `node ${id} is not a voter`
+
   const voters = [...current.voters.filter(({ id }) => !remove.includes(id)), ...joining]
   if (voters.length === 0) return 'the last voter cannot be removed'
   if (joining.length + remove.length === 0) return 'nothing would change'
   const why = lacksMajority(core, current, voters)
   if (why !== null) return why
+
   const learners = current.learners.filter(({ id }) => !add.includes(id))
   return { ...current, voters: voters.sort((a, b) => a.id - b.id), outgoing: current.voters, learners }
 }

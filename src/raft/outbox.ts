@@ -27,6 +27,7 @@ export class Outbox {
   take(): Omit<Output, 'persist' | 'applyTo' | 'pinned' | 'nextDeadline'> {
     const { messages, reads, snapshotReads, snapshotParts, install, dropBefore } = this
     const { proposals, readIndexes, refusals } = this
+
     this.messages = []
     this.reads = []
     this.snapshotReads = []
@@ -36,6 +37,7 @@ export class Outbox {
     this.proposals = []
     this.readIndexes = []
     this.refusals = []
+
     return {
       messages,
       reads,

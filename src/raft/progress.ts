@@ -119,9 +119,11 @@ export class Progress {
       this.advancedAt = now
     }
     this.inflight.freeUpTo(this.match)
+
     // An old reply tells nothing about the snapshot under way: only a reply that reaches its last entry ends the transfer.
     const waits = this.state === 'snapshot' && this.match < this.transfer!.id.index
     if (waits) return news
+
     this.next = Math.max(this.next, this.match + 1)
     if (this.state !== 'replicate') this.#becomeReplicate(now)
     this.paused = false

@@ -281,6 +281,7 @@ function receiveFromLeader(core: Core, envelope: Envelope, message: FromLeader):
       ...(via === undefined ? {} : { via }),
     })
   }
+
   switch (message.type) {
     case 'append':
       return receiveAppend(core, envelope, message)

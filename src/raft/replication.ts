@@ -28,6 +28,7 @@ function sendAppend(core: Core, peer: NodeId, progress: Progress): boolean {
     readFromDisk(core, peer, progress)
     return false
   }
+
   const { lastIndex } = core.log
   const entries =
     progress.next > lastIndex ? [] : core.log.slice(progress.next, lastIndex, core.options.appendBytesMax)
@@ -61,10 +62,12 @@ function emitAppend(core: Core, peer: NodeId, progress: Progress, entries: reado
     entries,
     commit: core.commit,
   })
+
   if (progress.state === 'probe') {
     progress.paused = true
     return
   }
+
   if (progress.inflight.count === 0) progress.advancedAt = core.now
   progress.commitTold = Math.max(progress.commitTold, Math.min(core.commit, prevIndex + entries.length))
   progress.next += entries.length
@@ -207,6 +210,7 @@ export function receiveAppend(core: Core, envelope: Envelope, received: Append):
   const { from, via } = envelope
   followLeader(core, from)
   core.lag.told(core.term, received.commit, core.applied, core.now)
+
   const append = behindBase(core, received)
   const { term, session } = append
   if (!core.log.has(append.prev)) {
@@ -215,6 +219,7 @@ export function receiveAppend(core: Core, envelope: Envelope, received: Append):
     core.answerInTerm(envelope, { type: 'appendReply', term, session, success: false, rejected, hint })
     return
   }
+
   const missing = append.entries.findIndex(entry => !core.log.has(entry))
   if (missing >= 0 && append.entries[missing]!.index <= lastFixed(core)) {
     const { index } = append.entries[missing]!
@@ -224,6 +229,7 @@ export function receiveAppend(core: Core, envelope: Envelope, received: Append):
     return
   }
   if (missing >= 0) appendFrom(core, append.entries.slice(missing))
+
   // Only entries that this append verified count as matched and can be committed: later ones may be another leader's.
   const matched = append.prev.index + append.entries.length
   core.commitTo(Math.min(append.commit, matched))

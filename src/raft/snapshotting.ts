@@ -120,6 +120,7 @@ function install(core: Core, snapshot: Snapshot): void {
   const { id } = snapshot
   // A candidate's requests for votes name the end of its log. The log is about to change, so the campaign ends.
   if (core.role.kind === 'candidate') core.becomeFollower(core.term, null)
+
   if (core.log.termAt(id.index) !== id.term) {
     core.reset(snapshot)
     core.snapshots = [snapshot]
@@ -127,6 +128,7 @@ function install(core: Core, snapshot: Snapshot): void {
     core.snapshots = [...core.snapshots, snapshot].slice(-2)
     compact(core)
   }
+
   core.durability.covered(id.index)
   core.commitTo(id.index)
   core.applied = id.index

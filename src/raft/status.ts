@@ -57,6 +57,7 @@ export type VoterStatus = {
 export function statusOf(core: Core, now: Milliseconds): Status {
   const { configuration } = core
   const member = (voter: Voter): VoterStatus => memberStatus(core, voter, now)
+
   return {
     id: core.options.id,
     uuid: core.options.uuid,
@@ -106,6 +107,7 @@ function memberStatus(core: Core, { id, uuid, host, port }: Voter, now: Millisec
   }
   if (core.role.kind !== 'leader')
     return { ...member, match: null, next: null, known: false, contactAgeMs: null }
+
   const progress = core.role.progress.get(id)
   if (progress === undefined) {
     return {
@@ -116,6 +118,7 @@ function memberStatus(core: Core, { id, uuid, host, port }: Voter, now: Millisec
       contactAgeMs: 0,
     }
   }
+
   const { match, next, heard, state, contactAt } = progress
   const known = heard && (match > 0 || state !== 'probe')
   return { ...member, match, next, known, contactAgeMs: now - contactAt }

@@ -67,6 +67,7 @@ export class BrokerSessions {
       request: (name, body, timeoutMs) => session.request(name, body, timeoutMs),
       close: reason => session.close(reason),
     }
+
     // Checked again: something may have changed while the key was proved.
     const refused = this.#refusal(hello)
     if (refused !== null) session.close(refused.message)
@@ -76,6 +77,7 @@ export class BrokerSessions {
         brokerId,
       })
     }
+
     return {
       respond: (name: string, body: unknown) => {
         links.heard(link)

@@ -14,6 +14,7 @@ export const NODE_COMMANDS: readonly string[] = ['metadata', 'storage']
 /** Adds the commands that run nodes, or read what a node left on disk. Their code is loaded only when they run, so that the CLI starts faster. */
 export function addServerCommands(program: Command): void {
   up(program)
+
   node(program, 'metadata', 'run one metadata node', async options => {
     const { startMetadataServer } = await import('./metadata-server.ts')
     const { setUpNode } = await import('./node-setup.ts')
@@ -23,6 +24,7 @@ export function addServerCommands(program: Command): void {
       fatal: die,
     })
   })
+
   node(program, 'storage', 'run one storage node', async options => {
     const { startStorageServer } = await import('./storage-server.ts')
     const { setUpNode } = await import('./node-setup.ts')
@@ -32,6 +34,7 @@ export function addServerCommands(program: Command): void {
     const setup = setUpNode('storage', options, nodeWorld)
     return startStorageServer(options, setup, { ...nodeWorld, fatal: die, rewriter: new ThreadedRewriter() })
   })
+
   const log = program.command('log').description('look into the logs of stopped nodes')
   log
     .command('dump <folder>')
@@ -46,6 +49,7 @@ export function addServerCommands(program: Command): void {
       '\nExamples:\n  dmq log dump .dmq/metadata-1\n  dmq log dump .dmq/storage-101 --partition orders-0 --records',
     )
     .action(dump)
+
   recovery(program)
 }
 
@@ -99,11 +103,13 @@ function recovery(program: Command): void {
       const { recover } = await import('./recover.ts')
       const { recoveryText } = await import('./recovery-text.ts')
       const { giveToOwner } = await import('./folder-owner.ts')
+
       const { logStore, copy: copies, withoutCopies = false, nodeId = null, yes, json } = flags
       const place = { folder, logStore }
       const options = { copies, withoutCopies, nodeId, dryRun: yes !== true }
       const recovering = recover(nodeDisk, nodeWorld.random, place, options)
       const recovery = await recovering.finally(() => giveToOwner(folder))
+
       const text = json === true ? JSON.stringify(recovery, null, 2) : recoveryText(recovery)
       process.stdout.write(`${text}\n`)
     })
@@ -121,6 +127,7 @@ function node(
 ): void {
   const command = program.command(name).description(description)
   for (const option of Object.values(OPTIONS) as OptionSpec[]) command.addOption(flagOf(option))
+
   command
     .option('--config <file>', 'a YAML file with any of these options (DMQ_CONFIG)', process.env.DMQ_CONFIG)
     .addHelpText(

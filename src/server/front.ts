@@ -14,6 +14,7 @@ export function front(
 ): Pick<AppOptions, 'version' | 'ownHosts' | 'onCrowd' | 'onBug'> {
   const configured = [...metadata, ...storage].map(service => service.host)
   const named = (allowedHosts ?? '').split(',').map(name => name.trim())
+
   return {
     version: VERSION,
     ownHosts: new OwnHosts([...configured, ...named, ...(host === null ? [] : [host])]),

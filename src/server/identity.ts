@@ -24,6 +24,7 @@ export function openIdentity(
     disk.replaceFile(path, Buffer.from(`${JSON.stringify(identity)}\n`))
     return identity
   }
+
   const identity = readIdentity(disk, path)
   if (identity.kind === kind && identity.nodeId === nodeId) return identity
   throw new FatalError(

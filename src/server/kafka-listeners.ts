@@ -63,12 +63,14 @@ function parseListeners(text: string, what: string): Map<string, NodeAddress> {
   const listeners = new Map<string, NodeAddress>()
   for (const one of text.split(',').map(part => part.trim())) {
     if (one === '') continue
+
     const [, name, host, port] = /^([\w.-]+):\/\/(\[[^\]]*\]|[^:/]*):(\d{1,5})$/.exec(one) ?? []
     if (name === undefined || Number(port) > 65_535)
       throw new FatalError(
         `${what}: expected NAME://host:port, such as KAFKA://0.0.0.0:9092, got ${JSON.stringify(one)}`,
       )
     if (listeners.has(name)) throw new FatalError(`${what}: ${name} is there twice`)
+
     listeners.set(name, { host: plainHost(host!), port: Number(port) })
   }
   return listeners

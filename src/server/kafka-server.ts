@@ -78,6 +78,7 @@ export async function startKafkaServer(
     clock,
     (request, from) => api.answer(request, from),
   )
+
   const producerIds = new ProducerIds(() => node.controller.allocateProducerIds())
   const groups = new GroupCoordinator({
     ...{
@@ -89,6 +90,7 @@ export async function startKafkaServer(
     },
     createTopic: () => createInternalTopic(GROUPS_TOPIC, node, storageNodes),
   })
+
   const transactions = new TransactionCoordinator({
     ...{ broker, clock: ages, producerIds },
     createTopic: () => createInternalTopic(TRANSACTIONS_TOPIC, node, storageNodes),
@@ -100,6 +102,7 @@ export async function startKafkaServer(
     aborted: event => log('warn', 'transaction.lost', lostText(event), event),
   })
   const writeCheck = new WriteCheck(broker)
+
   const api = new KafkaApi(
     {
       ...{ broker, producerIds, groups, transactions, writeCheck },
@@ -111,9 +114,11 @@ export async function startKafkaServer(
   const client = new LeaderClient(broker, api)
   client.serve()
   const writer = new TopicWriter(client, () => producerIds.next())
+
   const listening = await Promise.all(listeners.map(listener => listen(server, listener)))
   kafkaMetrics(scrape, { api, server })
   groupMetrics(scrape, { groups, broker })
+
   return {
     listeners: listening,
     groups,
@@ -156,6 +161,7 @@ async function createInternalTopic(
   const all = image.brokers().map(({ brokerId }) => brokerId)
   const replicationFactor = Math.min(INTERNAL_REPLICAS, Math.max(storageNodes, all.length))
   if (all.length < replicationFactor) return
+
   const config = {
     'cleanup.policy': 'compact',
     'min.insync.replicas': replicationFactor === INTERNAL_REPLICAS ? '2' : '1',
@@ -166,6 +172,7 @@ async function createInternalTopic(
     live.length >= replicationFactor
       ? { numPartitions: INTERNAL_PARTITIONS, replicationFactor }
       : { assignments: listsWithAbsent(live, all, replicationFactor) }
+
   // If this fails, the caller asks again.
   await controller.change({ method: 'POST', path: '/topics', body: { topicName, config, ...where } })
 }

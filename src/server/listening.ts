@@ -30,10 +30,12 @@ export async function tellIfAlone(
 ): Promise<void> {
   const own = await Promise.all(addressesOf(app).map(({ address }) => isLoopback(address)))
   if (own.includes(false)) return
+
   const others = [...metadata, ...storage].filter(({ url }) => url !== self.url)
   const where = await Promise.all(others.map(({ host }) => isLoopback(host)))
   const elsewhere = others.find((_, i) => where[i] === false)
   if (elsewhere === undefined) return
+
   log(
     'warn',
     'listens.alone',

@@ -11,6 +11,7 @@ import { SqlLog } from '../raft-log/sql/sql-log.ts'
  */
 export function logStore(store: string, folder: string, nodeUuid: string): (() => Promise<Log>) | null {
   if (store === 'segments') return null
+
   const [scheme, ...rest] = store.split(':')
   const open = { codec: rowCodec, time: nodeClock.epoch }
   switch (scheme) {

@@ -24,6 +24,7 @@ export function createLogger({ node, level, format }: LoggerOptions): Log {
   const colours = stdout.isTTY === true || process.env.FORCE_COLOR === '1'
   const write = (line: string): void => output.write(story ? `${readableLine(line, colours)}\n` : line)
   const logger = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.epochTime }, { write })
+
   let dropped = 0
   return (level, event, text, fields = {}) => {
     if (!logger.isLevelEnabled(level)) return
@@ -31,12 +32,14 @@ export function createLogger({ node, level, format }: LoggerOptions): Log {
       dropped += 1
       return
     }
+
     if (dropped > 0)
       logger.warn(
         { event: 'log.dropped', dropped },
         `${counted(dropped, 'line')} of this log were dropped: nobody read them`,
       )
     dropped = 0
+
     logger[level]({ event, ...fields }, text)
   }
 }

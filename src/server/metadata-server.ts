@@ -143,8 +143,10 @@ export async function startMetadataServer(
       ownAddress.stop()
       heartbeats.stop()
       recovered.stop()
+
       // The next controller is at work before this one goes: nobody waits for an election timeout.
       await consensus.handOver(HAND_OVER_TIMEOUT_MS)
+
       controller.stop()
       await mirror?.stop()
       links.closeAll('the metadata node is stopping')
@@ -152,6 +154,7 @@ export async function startMetadataServer(
       streams.close()
       await app.close()
       http.close()
+
       await node.close()
       lock.release()
       log('info', 'stopped', 'stopped')
@@ -175,6 +178,7 @@ function openNode(
   const others = services.metadata.filter(({ id }) => id !== self.id)
   const openLog = logStore(options.logStore!, folder, identity.directoryUuid)
   const tellRefusal = refusalLogger(log)
+
   return MetadataNode.open(
     {
       raft: raftOptions(options, setup, world.random),

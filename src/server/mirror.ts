@@ -27,6 +27,7 @@ export async function prepareMirror(
 ): Promise<((parts: { consensus: Consensus; metadata: MetadataState }) => MirrorDuty) | null> {
   const address = addressOf(options, log)
   if (address === null) return null
+
   const { Mirror } = await import('../mirror/mirror.ts')
   return ({ consensus, metadata }) => {
     const days = options.mirrorHistoryDays ?? 0
@@ -37,6 +38,7 @@ export async function prepareMirror(
       ...(days === 0 ? {} : { historyMs: days * DAY_MS }),
     })
     metadata.onChange(() => mirror.wake())
+
     return {
       lag: () => mirror.lag(),
       stop: () => mirror.stop(),

@@ -31,6 +31,7 @@ export function stopOnSignals(server: Server): void {
     stopping = true
     server.stop().then(() => process.exit(EXIT.ok), die)
   }
+
   const supervised = process.env.DMQ_SUPERVISED === '1'
   const reload = (): void => server.reload()
   process.on('SIGTERM', stop)
@@ -39,6 +40,7 @@ export function stopOnSignals(server: Server): void {
   process.on('SIGHUP', supervised || outlivesHangUp() ? reload : stop)
   // Log rotation may be set up to send these. By default SIGUSR1 opens Node's debugger to everybody on the machine, and SIGUSR2 kills.
   for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) process.on(signal, reload)
+
   if (supervised) process.on('disconnect', stop)
   // The supervisor ended while this node started.
   if (supervised && process.connected === false) stop()

@@ -19,12 +19,14 @@ export async function quorumAt(
   { http, key, clock, nodes }: Asking,
 ): Promise<QuorumView | null> {
   if (url === null) return null
+
   const request = { method: 'GET', path: '/api/v1/raft/status' } as const
   const headers = { authorization: authorize(key, clock.epoch(), { ...request, body: '' }) }
   const answer = await http
     .send({ method: request.method, url: `${url}${request.path}`, headers, timeoutMs: QUORUM_MS })
     .catch(() => null)
   if (answer?.status !== 200) return null
+
   const view = answer.body as QuorumView
   // The quorum keeps no address of members that were there from the start.
   const voters = view.voters.map(voter => {

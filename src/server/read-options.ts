@@ -24,6 +24,7 @@ const PAIRS: readonly (readonly [OptionName, OptionName])[] = [
 export function readOptions({ flags, env, file }: OptionSources): { options: Options; warnings: string[] } {
   const yaml = file === null ? new Map<string, unknown>() : flatten(readYaml(file))
   const warnings = unknownKeys(yaml, file)
+
   const options = Object.fromEntries(
     Object.entries(OPTIONS as Record<string, OptionSpec>).map(([name, option]) => [
       name,
@@ -31,6 +32,7 @@ export function readOptions({ flags, env, file }: OptionSources): { options: Opt
     ]),
   )
   for (const pair of PAIRS) if (secondCounts(pair, flags)) options[pair[0]] = null
+
   const isGiven = (option: OptionSpec): boolean =>
     find(withoutDefault(option), flags, env, yaml, file) !== null
   checkHeartbeats(options as unknown as Options, isGiven)
@@ -89,12 +91,14 @@ function check(
     new FatalError(
       `${from}: expected ${expected}, got ${secret ? `a ${typeof value}; quote it` : JSON.stringify(value)}`,
     )
+
   if (type === 'integer') {
     const number = typeof value === 'string' && /^-?\d+$/.test(value.trim()) ? Number(value) : value
     if (typeof number === 'number' && Number.isInteger(number) && number >= min && number <= max)
       return number
     throw wrong(`a whole number from ${min} to ${max}`)
   }
+
   if (typeof value !== 'string' || value === '') throw wrong('a text')
   if (type === 'text' || type.oneOf.includes(value)) return value
   throw wrong(`one of ${type.oneOf.join(', ')}`)

@@ -36,8 +36,10 @@ export async function dumpRecords(
       known.add(nameOf(log))
       return partition === null || nameOf(log) === partition
     }
+
     for await (const stored of storedBatches(asyncDisk, join(folder, 'records'), wants))
       tell({ partition: nameOf(stored), ...(await batchLine(stored, withRecords)) })
+
     if (partition !== null && !known.has(partition))
       throw new FatalError(
         `${folder}: has nothing of ${partition}. It has ${[...known].sort().join(', ') || 'no partitions'}. Topics that are missing in the node's copy of the metadata are named by their ids`,

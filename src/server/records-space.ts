@@ -29,6 +29,7 @@ export class RecordsSpace {
         log('info', 'disk.room', 'there is room on the disk again: records are taken')
       },
     })
+
     this.#forCopies = new FreeSpaceWatch({ folder, freeBytesMin }, parts, {
       lowDisk(free) {
         broker.mayCopy(false)

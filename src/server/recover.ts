@@ -109,6 +109,7 @@ function describe(
 ): Recovery {
   const { hardState, snapshots, last } = restored
   const { clusterId, recoveryEpoch } = configuration
+
   return {
     nodeId,
     clusterId,
@@ -169,6 +170,7 @@ function lacks(
   const version = copy?.head.version ?? 0
   const isThere = (): boolean =>
     metadata.image.version === version && metadata.image.stateHash === copy?.head.stateHash
+
   // Everything in a snapshot was committed.
   let isInLog = metadata.image.version > version || isThere()
   for (let index = (snapshots.at(-1)?.id.index ?? 0) + 1; index <= last; )
@@ -178,6 +180,7 @@ function lacks(
       isInLog ||= isThere()
       index += 1
     }
+
   if (copy === null || copy.head.recoveryEpoch < recoveryEpoch) return false
   return copy.head.recoveryEpoch > recoveryEpoch || !isInLog
 }

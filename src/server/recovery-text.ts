@@ -55,6 +55,7 @@ export function recoveryText(recovery: Recovery): string {
       `done: node ${nodeId} is now the only voter, in recovery epoch ${recoveryEpoch}`,
       'start it, then empty the data directories of the other nodes (keep copies) and add them with dmq quorum add',
     ].join('\n')
+
   if (diverged !== null) return [...facts, logText(recovery), divergedText(diverged, nodeId)].join('\n')
   return [
     ...facts,

@@ -21,12 +21,14 @@ export async function withStoppedNode<T>(
   const identity = identityIn(disk, folder)
   if (identity.kind !== 'metadata')
     throw new FatalError(`${folder}: is the data directory of ${identity.kind} node ${identity.nodeId}`)
+
   const lock = LockFile.acquire(disk, folder)
   try {
     const { nodeId, directoryUuid } = identity
     const owner = `metadata-${nodeId} ${directoryUuid}`
     const openLog = logStore(store, folder, directoryUuid)
     const log = await (openLog?.() ?? SegmentedLog.open({ disk, folder: join(folder, 'raft'), owner }))
+
     try {
       return await work({ identity, log })
     } finally {

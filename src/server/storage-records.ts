@@ -48,6 +48,7 @@ export async function recoverRecords(
       new FatalError(`${folder}: cannot be written (${messageOf(error)}): no record is durable any more`),
     )
   const events = { damaged, lost, waits, failed }
+
   const { monotonic, afterPending, timer } = clock
   try {
     return await Records.open(

@@ -69,8 +69,10 @@ async function runCluster(options: UpOptions): Promise<void> {
   // Checked once here, and not by every node.
   if (options.mirror !== undefined) mirrorAddress(options.mirror)
   await checkPorts(services, options)
+
   if (options.fresh === true) rmSync(folder, { recursive: true, force: true })
   prepare(folder, services)
+
   const nodes = [
     ...services.metadata.map(service => startNode('metadata', service, options.folder, mirrored(options))),
     ...services.storage.map((service, i) =>
@@ -78,6 +80,7 @@ async function runCluster(options: UpOptions): Promise<void> {
     ),
   ]
   stopTogether(nodes)
+
   const controller = await ready(nodes)
   process.stdout.write(`\n${welcome(services, controller, options, performance.now() - begun)}\n\n`)
 }
@@ -94,6 +97,7 @@ function layout({ metadata, storage, metadataPort, storagePort }: UpOptions): Se
     port: storagePort + i,
     ...(metadata > 0 ? { pairedMetadataServiceId: (i % metadata) + 1 } : {}),
   }))
+
   return parseServices(
     { services: { 'metadata-services': metadataServices, 'storage-services': storageServices } },
     'dmq up',
@@ -125,6 +129,7 @@ function prepare(folder: string, { metadata, storage }: Services): void {
   mkdirSync(folder, { recursive: true })
   const keyFile = join(folder, 'cluster.key')
   if (!existsSync(keyFile)) writeFileSync(keyFile, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 })
+
   const entry = ({ id, host, port, pairedId }: Service) => ({
     id,
     host,
@@ -136,6 +141,7 @@ function prepare(folder: string, { metadata, storage }: Services): void {
     null,
     2,
   )
+
   const file = join(folder, 'services.json')
   const founded = existsSync(join(folder, 'metadata-1'))
   if (founded && existsSync(file) && metadataIds(readFileSync(file, 'utf8')) !== metadataIds(text)) {
@@ -143,6 +149,7 @@ function prepare(folder: string, { metadata, storage }: Services): void {
       `${folder} holds a cluster with another number of metadata nodes. Start it as it was, or add --fresh to forget it.`,
     )
   }
+
   writeFileSync(file, `${text}\n`)
 }
 
@@ -188,6 +195,7 @@ function startNode(
     DMQ_SUPERVISED: '1',
     ...(terminal ? { LOG_FORMAT: process.env.LOG_FORMAT ?? 'story', FORCE_COLOR: '1' } : {}),
   }
+
   const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
   return {
     kind,
@@ -247,8 +255,10 @@ function stopTogether(nodes: readonly Node[]): void {
       await stopAll(nodes.filter(node => node.kind === kind))
     process.exit(code)
   }
+
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void stop(EXIT.ok))
   if (!outlivesHangUp()) process.on('SIGHUP', () => void stop(EXIT.ok))
+
   for (const node of nodes) {
     node.process.on('exit', (code, signal) => {
       if (stopping) return
@@ -292,6 +302,7 @@ async function ready(nodes: readonly Node[]): Promise<number> {
       await new Promise(resolve => setTimeout(resolve, POLL_MS))
     }
   }
+
   const { body } = await http.send({
     method: 'GET',
     url: `${nodes[0]!.service.url}/api/v1/metadata/controller`,
@@ -317,6 +328,7 @@ function welcome(
 ): string {
   const url = metadata.find(({ id }) => id === controller)?.url ?? metadata[0]!.url
   const replicas = Math.min(3, storage.length)
+
   return [
     `The cluster is ready after ${(tookMs / 1_000).toFixed(1)} s. Metadata node ${controller} is the controller: ${url}`,
     `Data is kept in ${folder} for the next start. Ctrl-C stops everything.`,

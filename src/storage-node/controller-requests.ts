@@ -70,6 +70,7 @@ export class ControllerRequests {
     const place = this.#parts.place()
     const failed = (code: ErrorCode, message: string): Changed => ({ failure: { code, message }, version: 0 })
     if (place === null) return failed('NO_CONTROLLER', 'no controller is known')
+
     try {
       const answer = await this.#parts.client.send({
         method,

@@ -67,6 +67,7 @@ export class ControllerSession {
       close: reason => dialling.close(reason),
     }
     this.#dialled = dialled
+
     const dialling = dialer.dial(url, hello, {
       respond,
       keyShown: finding => keyShown?.(url, finding),
@@ -81,9 +82,11 @@ export class ControllerSession {
         const wasOpen = this.#session !== null
         this.#dialled = null
         this.#session = null
+
         const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(this.#failures, 10))
         this.#failures += 1
         this.#retryAt = wasOpen ? 0 : clock.monotonic() + delayMs
+
         if (wasOpen) lost(reason)
         else this.#refused(url, reason)
       },

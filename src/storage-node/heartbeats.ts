@@ -86,8 +86,10 @@ export class Heartbeats {
       },
       timeoutMs: TIMEOUT_MS,
     })
+
     if (answer.status === 404 || answer.status === 409) return { kind: 'forgotten' }
     if (answer.status !== 200) throw new Error(failureOf(answer).message)
+
     const { brokerStatus, currentVersion, instructions, timestamp } = answer.body as HeartbeatAnswer
     this.clockAheadMs = Math.max(0, this.#clock.epoch() - timestamp)
     this.#became(brokerStatus as BrokerStatus)

@@ -40,6 +40,7 @@ export class MetadataClient {
         url: `${url}/api/v1/metadata/controller`,
         timeoutMs: ASK_TIMEOUT_MS,
       })
+
       const { controllerId, url: controllerUrl, term } = answer.body as Partial<ControllerView>
       if (answer.status !== 200 || controllerId === undefined || !controllerUrl || term === undefined)
         return `${url}: ${failureOf(answer).message}`

@@ -76,6 +76,7 @@ export class Registration {
       body: JSON.stringify(this.#body(amendable)),
       timeoutMs: TIMEOUT_MS,
     })
+
     if (answer.status === 200 || answer.status === 201) {
       const { brokerEpoch } = answer.body as BrokerView
       if (brokerEpoch !== this.#brokerEpoch) {
@@ -89,6 +90,7 @@ export class Registration {
       this.#lastRefusal = ''
       return
     }
+
     const failure = failureOf(answer)
     if (answer.status === 503) throw new Error(failure.message)
     if (this.#lastRefusal !== failure.code) this.#events.registrationRefused(failure)

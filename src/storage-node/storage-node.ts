@@ -59,11 +59,13 @@ export class StorageNode {
     const { client, clock, events, disk } = parts
     const { brokerId } = options
     this.#disk = new DiskWatch(parts)
+
     const copy = parts.copy ?? new MetadataCopy()
     this.#copy = copy
     const pause = (): Promise<void> => new Promise(resolve => clock.afterPending(resolve))
     const file = new CopyFile(disk, options.folder, pause)
     this.#keeper = new CopyKeeper({ copy, file, clock, events })
+
     this.#pairing = new Pairing(
       client.nodes,
       brokerId,
@@ -72,6 +74,7 @@ export class StorageNode {
     )
     this.#registration = new Registration(options, parts)
     this.#key = new KeyCheck(parts)
+
     this.#session = new ControllerSession({
       ...parts,
       lost: () => this.#wake(0),
@@ -86,6 +89,7 @@ export class StorageNode {
     })
     const place = (): PlaceAtController | null => this.#placeAtController()
     this.controller = new ControllerRequests({ client, session: this.#session, place })
+
     this.#puller = new Puller({
       ...parts,
       copy,
@@ -186,6 +190,7 @@ export class StorageNode {
         `this storage node belongs to cluster ${this.#copy.clusterId}, the update is of cluster ${update.clusterId}`,
       )
     }
+
     const current = this.#heard({
       id: update.controllerId,
       url: update.controllerUrl,
@@ -193,6 +198,7 @@ export class StorageNode {
     })
     const outcome = current ? this.#take(update) : 'stale'
     this.measures.pushes[outcome] += 1
+
     const { version, stateHash } = this.#copy.image
     const gap = outcome === 'gap' || outcome === 'diverged'
     if (outcome === 'gap') void this.#puller.pull(update.version)
@@ -246,6 +252,7 @@ export class StorageNode {
   async #turn(): Promise<void> {
     if (this.#turning) return
     this.#turning = true
+
     const controller = await this.#currentController()
     // This turn serves a controller that it has just found; no other turn is needed.
     this.#turnAgain = false
@@ -256,6 +263,7 @@ export class StorageNode {
     } catch (error) {
       this.#lost(controller, messageOf(error))
     }
+
     this.#turning = false
     const settled = this.#faults().length === 0
     const { heartbeatIntervalMs } = this.#options
@@ -268,10 +276,12 @@ export class StorageNode {
     const amendable = { clusterId: this.#copy.clusterId, pairedMetadataServiceId: this.#pairing.pairedId }
     if (await this.#isStranger(url)) return
     if (this.#registration.isDue(amendable)) await this.#registration.register(url, amendable)
+
     const answer = await this.#beat(url, false)
     // This node was unregistered, or another process registered: the next turn registers anew.
     if (answer?.kind === 'forgotten') this.#registration.forget()
     if (answer?.kind !== 'heard') return
+
     await this.#catchUp(answer)
     // The controller lets it take part as soon as it hears that this node has caught up.
     if (!this.#heartbeats.isActive && this.metadataVersion > answer.said.version) this.#turnAgain = true
@@ -369,6 +379,7 @@ export class StorageNode {
   summary() {
     const { brokerId, incarnationId, host, port, rack } = this.#options
     const { image, controller, clusterId } = this.#copy
+
     return {
       brokerId,
       incarnationId,

@@ -52,6 +52,7 @@ export function partitionOf(image: Image, held: HeldReplicas, topic: string, id:
   const row = image.topic(topic)?.rows[id]
   const partition = row === undefined ? null : image.partition(row)
   if (partition === null || !partition.replicas.includes(brokerId)) return null
+
   const { partitionEpoch, replicas, isr } = partition
   const { start, bytes, files } = logOf(partition.topicId, id) ?? { start: 0, bytes: 0, files: [] }
   return {

@@ -71,6 +71,7 @@ export class ClusterNode<S extends Server> {
         if (!life.isOver) log(name, `has ended: ${error}`)
       },
     }
+
     try {
       this.#running = { life, server: await life.run(() => this.#start(options, this.#setup(), parts)) }
     } catch (error) {

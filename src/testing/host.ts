@@ -36,9 +36,11 @@ export class Host {
       })
       return null
     }
+
     const calls = await this.#clusters.get(cluster)
     if (calls === undefined) throw new Error('the cluster is stopped')
     if (name === 'stop') this.#clusters.delete(cluster)
+
     const methods = calls as unknown as Methods
     if (methods[name] === undefined)
       throw new Error(`${name} is done inside nodes: not with DMQ_TEST_PROCESSES=1`)

@@ -70,6 +70,7 @@ export class Life {
 
   #timer(clock: Clock, delayMs: number, callback: () => unknown): Timer {
     if (this.#isOver) return { cancel: () => {} }
+
     let isCancelled = false
     const timer = clock.timer(delayMs, () => {
       this.#timers.delete(timer)
@@ -78,6 +79,7 @@ export class Life {
       return this.#held.push(() => (isCancelled || this.#isOver ? null : callback()))
     })
     this.#timers.add(timer)
+
     return {
       cancel: () => {
         isCancelled = true

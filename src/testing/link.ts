@@ -42,11 +42,13 @@ export function linkToThread({ heard, ended }: LinkEvents): Link {
   const env = { ...process.env, NODE_OPTIONS: '', NODE_V8_COVERAGE: '' }
   // By default the space for new objects grows with each cluster, and is not given back.
   const resourceLimits = { maxYoungGenerationSizeMb: 4 }
+
   const worker = new Worker(THREAD, { execArgv: [], env, resourceLimits })
   worker.unref()
   worker.on('message', heard)
   worker.on('error', error => ended(error as Error))
   worker.on('exit', () => ended(new Error('the thread of the clusters has ended')))
+
   return {
     send: message => worker.postMessage(message),
     hold: isHeld => (isHeld ? worker.ref() : worker.unref()),

@@ -142,6 +142,7 @@ export function asyncDisk(disk: MemoryDisk): AsyncDisk {
     sync: () => file.sync(),
     close: async () => {},
   })
+
   return {
     makeFolder: async path => disk.makeFolder(path),
     list: async path => disk.list(path),

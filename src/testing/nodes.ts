@@ -81,6 +81,7 @@ export class Nodes {
         if (this.#story.length > STORY_MAX) this.#story = this.#story.slice(-STORY_MAX / 2)
       },
     }
+
     this.#metadata = metadata.map(self => new ClusterNode('metadata', self, common, startMetadataServer))
     this.#storage = storage.map(
       self =>
@@ -136,6 +137,7 @@ export class Nodes {
       'kafka-port': String(this.#ports.get(id) ?? 0),
     })
     this.#ports.set(id, node.server!.kafka!.listeners[0]!.port)
+
     await until(
       () => (node.server!.broker.place.serves ? true : null),
       PATIENCE_MS,

@@ -45,6 +45,7 @@ export class ProcessCalls {
     const { flags, shared } = settingsOf(config)
     const nodes = ProcessNodes.start(ports, { brokers, controllers, flags })
     const calls = new ProcessCalls(nodes)
+
     try {
       await calls.#ready()
       await calls.#known(await calls.#controller('PATCH', '/configs', { config: shared }))
@@ -96,6 +97,7 @@ export class ProcessCalls {
         const given = await answer(method, `${this.#nodes.controllerUrl}/api/v1/metadata${path}`, body)
         if (given.status === 0 || given.status === 503) return null
         if (given.status < 300) return given
+
         const { code, message } = JSON.parse(given.text).error
         // A running broker may count as gone, because it had no processor time for a while. It will be back.
         if (code === 'NOT_ENOUGH_BROKERS' && body!.replicationFactor! <= this.#nodes.urls.length) return null
@@ -198,6 +200,7 @@ export class ProcessCalls {
     )
     const all = new Map([...assigned, ...offsets].map(one => [`${one.topic}-${one.partition}`, one]))
     if (all.size === 0) return null
+
     const left = Array.from(all, async ([name, { topic, partition }]) => {
       const committed = offsets.find(one => one.topic === topic && one.partition === partition)
       const from = committed === undefined ? 'earliest' : committed.offset
@@ -281,6 +284,7 @@ async function answer(method: string, url: string, body?: object | string): Prom
   const sent = typeof body === 'string' ? body : JSON.stringify(body)
   // Any metadata node is asked. It forwards the request to the leader.
   const headers = { prefer: 'forward', ...(body === undefined ? {} : { 'content-type': type }) }
+
   try {
     const response = await fetch(url, {
       method,

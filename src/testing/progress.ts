@@ -92,6 +92,7 @@ export class Progress {
       const hasLeft = view.members.length === 0
       return [{ what: hasLeft ? 'its members have left, and committed nothing' : 'it has no topics yet' }]
     }
+
     const absent = [...wanted].filter(topic => image.topic(topic) === undefined)
     const left = topics
       .flatMap(topic => this.#partitionsOf(topic))
@@ -103,6 +104,7 @@ export class Progress {
         const records = await storedRecords(held, committed.offsets.get(one)?.offset)
         return records.length === 0 ? [] : { what: `${records.length} records of ${name}`, records }
       })
+
     return [
       ...absent.map(topic => ({ what: `there is no topic ${topic}` })),
       ...(await Promise.all(left)).flat(),

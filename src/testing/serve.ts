@@ -36,6 +36,7 @@ async function share(): Promise<string> {
     socket.on('error', () => {})
     socket.on('close', () => void host.stop())
   })
+
   await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
   return `${(server.address() as AddressInfo).port} ${secret}`
 }

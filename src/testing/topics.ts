@@ -80,6 +80,7 @@ export class Topics {
         throw error
       }
     })
+
     await until(
       () => this.#nodes.running.every(({ broker }) => broker.place.image.version >= version) || null,
       PATIENCE_MS,
@@ -121,6 +122,7 @@ export class Topics {
       const partition = record.partition ?? (await this.#partitionFor(topic, record))
       const held = await this.#led(topic, partition, true)
       const offset = held.append(this.#batchOf(topic, record))
+
       const committing = new Promise<boolean>(resolve => held.whenCommitted(offset + 1, resolve))
       const isCommitted = await within<boolean | null>(committing, WITHIN_MS, nodeClock, null)
       if (isCommitted === null)
@@ -131,6 +133,7 @@ export class Topics {
         throw new Error(
           `the leader of ${topic}-${partition} changed meanwhile: the record may be there, or not`,
         )
+
       positions.push({ partition, offset })
     }
     return positions

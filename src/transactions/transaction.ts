@@ -76,11 +76,13 @@ export function owned(
     changedAt: now,
     nextId: null,
   } as const
+
   if (known === null) return { ...fresh, producerId: newId, producerEpoch: 0, startedAt: now, previous: null }
   if (isEnding(known)) return 'CONCURRENT_TRANSACTIONS'
   if (claim !== null && known.previous !== null && isSame(claim, known.previous)) return known
   if (claim !== null && !isSame(claim, known)) return 'PRODUCER_FENCED'
   if (known.state === 'Ongoing') return abortedByUs(known, now)
+
   const owner = needsNewId(known)
     ? { producerId: newId, producerEpoch: 0 }
     : { producerId: known.producerId, producerEpoch: known.producerEpoch + 1 }
@@ -98,9 +100,11 @@ export function abortedByUs(known: Transaction, now: number): Transaction {
 export function extended(known: Transaction | null, owner: Owner, added: Partitions, now: number): Decision {
   const fault = faultOf(known, owner)
   if (fault !== null) return fault
+
   const { state, partitions, startedAt } = known!
   const isOngoing = state === 'Ongoing'
   if (isOngoing && hasAll(partitions, added)) return known!
+
   return {
     ...known!,
     state: 'Ongoing',
@@ -120,6 +124,7 @@ export function decided(
 ): Decision {
   const fault = ownerFault(known, owner)
   if (fault !== null) return fault
+
   const [prepared, complete] = isCommitted ? COMMITTED : ABORTED
   switch (known!.state) {
     case 'Ongoing':
@@ -155,9 +160,11 @@ export function decidedWithEpoch(
     if (known.state === prepared) return 'CONCURRENT_TRANSACTIONS'
     return known.state === complete ? known : 'INVALID_TXN_STATE'
   }
+
   const fault = faultOf(known, owner)
   if (fault !== null) return fault
   if (isCommitted && known!.state !== 'Ongoing') return 'INVALID_TXN_STATE'
+
   return {
     ...known!,
     state: prepared,

@@ -15,8 +15,10 @@ export function answerInTurn(app: FastifyInstance): void {
   app.addHook('onRequest', ({ raw: { socket } }, { raw: response }, done) => {
     // Node gives a response its socket when all earlier ones are sent.
     if (response.socket !== null) return done()
+
     const count = (waiting.get(socket) ?? 0) + 1
     if (count > WAITING_MAX) return void socket.destroy()
+
     waiting.set(socket, count)
     response.once('socket', () => {
       waiting.set(socket, waiting.get(socket)! - 1)

@@ -40,6 +40,7 @@ export class Answers {
     const { text, isWhole } = next(texts, WHOLE_CHARACTERS)
     void reply.type('application/json; charset=utf-8')
     if (isWhole) return reply.send(text)
+
     if (this.#longAnswers >= LONG_ANSWERS_MAX) {
       texts.return(undefined)
       throw new DmqError(
@@ -47,12 +48,14 @@ export class Answers {
         `${LONG_ANSWERS_MAX} long answers are being read from this node; try again`,
       )
     }
+
     this.#longAnswers += 1
     const stream = byteStream(this.#pieces(text, texts))
     stream.once('close', () => {
       this.#longAnswers -= 1
       texts.return(undefined)
     })
+
     endWhenIdle(stream, request.raw.socket, IDLE_MS)
     return reply.send(stream)
   }
@@ -63,11 +66,13 @@ export class Answers {
         'OVERLOADED',
         `${BYTE_STREAMS_MAX} ${what} are being read from this node; try again, or another node`,
       )
+
     this.#byteStreams += 1
     const stream = byteStream(make())
     stream.once('close', () => {
       this.#byteStreams -= 1
     })
+
     endWhenIdle(stream, request.raw.socket, IDLE_MS)
     return reply.header('connection', 'close').type(type).send(stream)
   }

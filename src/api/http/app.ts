@@ -52,6 +52,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
     showVersion(reply)
     return reply.status(ERRORS[final.code].status).send(bodyOf(final))
   }
+
   const app = fastify({
     bodyLimit: BODY_BYTES_MAX,
     routerOptions: { maxParamLength: 1_000 },
@@ -71,6 +72,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
     frameworkErrors: (error, _, reply) => answer(problemOf(error), reply as unknown as FastifyReply),
     schemaController: { compilersFactory: COMPILERS as object },
   })
+
   malformed.watch(app)
   options.requests.watch(app)
   new ConnectionBound(options.onCrowd).watch(app)
@@ -78,6 +80,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
   // An expectation that we do not know is ignored, as RFC 9110 allows.
   app.server.on('checkExpectation', (request, response) => app.server.emit('request', request, response))
   app.removeContentTypeParser('text/plain')
+
   app.addHook('onRequest', (request, _, done) =>
     done(hostFault(request) ?? foreignPageFault(request.raw, options.ownHosts)),
   )
@@ -85,6 +88,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
     showVersion(reply)
     done()
   })
+
   app.setErrorHandler((error, request: FastifyRequest, reply) => {
     const problem = problemOf(error)
     if (problem.code === 'INTERNAL') options.onBug(error, { method: request.method, url: request.url })
@@ -101,6 +105,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
       reply,
     ),
   )
+
   const openApi = new OpenApi(options)
   app.get('/openapi.json', async (_, reply) =>
     reply.type('application/json; charset=utf-8').send((await openApi.documents()).json),

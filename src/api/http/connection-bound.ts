@@ -41,6 +41,7 @@ export class ConnectionBound {
     app.server.on('timeout', socket => {
       if (!this.#working.has(socket)) socket.destroy()
     })
+
     // The first hook after the body has been read.
     app.addHook('preValidation', ({ raw: { socket } }, _, done) => {
       if (this.#waiting.delete(socket)) this.#working.add(socket)

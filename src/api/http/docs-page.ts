@@ -44,6 +44,7 @@ function section(
       row('body', name, schema, body?.required?.includes(name) === true),
     ),
   ]
+
   const table = rows.length === 0 ? '' : `<table>${rows.join('')}</table>`
   const statuses = Object.keys(responses).join(', ')
   return `<section><h2><b>${method}</b> <code>${html(path)}</code></h2>

@@ -18,6 +18,7 @@ export function foreignPageFault(
       'FORBIDDEN',
       `${JSON.stringify(host)} in the Host header is no name of this node. Use the one in services.json, or an address, or start the node with --allowed-hosts.`,
     )
+
   if (SAFE_METHODS.includes(method)) return undefined
   const site = headers['sec-fetch-site'] ?? 'none'
   const isForeign = !['none', 'same-origin'].includes(String(site))

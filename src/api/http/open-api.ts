@@ -38,6 +38,7 @@ export class OpenApi {
       openapi: { openapi: '3.1.0', info: this.#info },
       transform: ({ schema, url }) => ({ schema: withErrors(schema), url }),
     })
+
     // Other work of the node comes between the steps: all together take 100 ms.
     for (const { method, url, schema, handler } of this.#routes) {
       app.route({ method, url, schema: schema!, handler })
@@ -45,6 +46,7 @@ export class OpenApi {
     }
     await app.ready()
     await nextTurn()
+
     const document = app.swagger()
     return { json: Buffer.from(JSON.stringify(document)), page: Buffer.from(docsPage(document)) }
   }

@@ -21,6 +21,7 @@ export function problemOf(error: unknown): Problem {
       ...(error.details === undefined ? {} : { details: error.details }),
     }
   }
+
   const { code, statusCode, message } = error as Partial<FastifyError>
   const known = code === undefined ? undefined : FRAMEWORK_CODES[code]
   if (known !== undefined) return { code: known, message: `${ERRORS[known].meaning} ${message ?? ''}`.trim() }

@@ -14,6 +14,7 @@ export const addPartitions = handler(
     const { image } = broker.place
     const isKnown = (name: string, partition: number) => image.topic(name)?.rows[partition] !== undefined
     const areKnown = topics.every(({ name, partitions }) => partitions.every(each => isKnown(name, each)))
+
     const extend = async () => {
       const shard = await transactions.shardOf(transactionalId)
       const error =
@@ -21,6 +22,7 @@ export const addPartitions = handler(
       return transactionCodeOf(error, version >= KNOWS_FENCING_FROM)
     }
     const outcome = areKnown ? await extend() : KAFKA_ERRORS.OPERATION_NOT_ATTEMPTED
+
     const results = topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(partitionIndex => ({

@@ -36,6 +36,7 @@ export const changeConfigs = handler(
       const single = configs.find(({ name, configOperation }) => !isList(name) && isForLists(configOperation))
       if (single !== undefined)
         return `${single.name} is no list: nothing can be added to it, or taken away; set it`
+
       // Tools delete every config that they may have set: deleting one that is not set is no error.
       const wanted = configs.filter(each => each.configOperation !== OPERATION.delete || each.name in config)
       return Object.fromEntries(
@@ -84,6 +85,7 @@ async function altered<R extends Named>(
 ) {
   const isTwice = isRepeated(resources, ({ resourceType, resourceName }) => `${resourceType} ${resourceName}`)
   const known = await catchUp(context)
+
   const outcomeOf = async (resource: R): Promise<Outcome> => {
     const { image } = context.broker.place
     const topic = image.topic(resource.resourceName)
@@ -91,11 +93,13 @@ async function altered<R extends Named>(
     if (isTwice(resource)) return REPEATED
     const fault = faultOf(resource, topic !== undefined, validateOnly)
     if (fault !== null) return fault
+
     if (topic === undefined || resource.resourceType !== RESOURCE.topic)
       return alterBrokers(context, resource, validateOnly, changeOf)
     const config = changeOf(resource, { ...topic, inForce: image.configOf(topic) })
     return alter(context, `/topics/${encodeURIComponent(topic.name)}`, { config, validateOnly })
   }
+
   return Promise.all(
     resources.map(async resource => {
       const { resourceType, resourceName } = resource
@@ -155,6 +159,7 @@ function faultOf(
     errorCode: KAFKA_ERRORS.INVALID_REQUEST,
     errorMessage,
   })
+
   if (resourceType !== RESOURCE.topic && resourceType !== RESOURCE.broker)
     return refused('configs of topics can be changed, and those of all brokers')
   // The limit for moves can be named at each broker. Any other config can only be deleted there: none is set.
@@ -163,6 +168,7 @@ function faultOf(
     return refused(
       `broker ${resourceName} has no configs of its own: change them for all brokers (--entity-default)`,
     )
+
   const fault = changesFault(configs, validateOnly)
   if (fault !== null) return refused(fault)
   if (resourceType === RESOURCE.broker) return null

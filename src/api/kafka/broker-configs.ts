@@ -42,6 +42,7 @@ function ownConfigs({ broker: { place }, disk, createsTopics }: KafkaContext): D
   const { image, brokerId } = place
   const { listeners, rack } = image.broker(brokerId) ?? { listeners: [], rack: null }
   const addresses = listeners.map(({ name, host, port }) => `${name}://${host}:${port}`).join(',')
+
   const { boolean, int, list, string } = CONFIG_TYPE
   return [
     fixed('advertised.listeners', addresses, string),

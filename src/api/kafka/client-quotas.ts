@@ -23,6 +23,7 @@ export const describeQuotas = handler(describeClientQuotas, ({ broker }, { compo
       components.every(component => matches(quota, component)) &&
       (!strict || partsOf(quota).length === components.length),
   )
+
   return {
     throttleTimeMs: 0,
     ...DONE,
@@ -80,6 +81,7 @@ function faultOf(entity: Alteration['entity'], ops: Alteration['ops']): string |
   if (unknown !== undefined) return `a quota is for a user or a client-id, not for ${JSON.stringify(unknown)}`
   if (types.length === 0 || new Set(types).size < types.length)
     return 'a quota needs a user, a client-id, or one of each'
+
   const [wrong] = ops.filter(
     ({ key, value, remove }) =>
       !(QUOTA_LIMITS as readonly string[]).includes(key) ||

@@ -23,6 +23,7 @@ export async function commitTopics(
   retentionMs = -1,
 ) {
   const faults = topics.map(({ name, partitions }) => partitions.map(each => faultOf(broker, name, each)))
+
   const { image } = broker.place
   const time = broker.ages.epoch()
   const expiry = retentionMs < 0 ? {} : { expiresAt: time + retentionMs }
@@ -35,6 +36,7 @@ export async function commitTopics(
       })),
   )
   const outcome = await commit(sound)
+
   return topics.map(({ name, partitions }, i) => ({
     name,
     partitions: partitions.map(({ partitionIndex }, j) => ({

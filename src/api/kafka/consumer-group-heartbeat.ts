@@ -63,6 +63,7 @@ function heartbeatOf(request: Request, { clientId, client }: KafkaCall): Consume
   }
   const details = Object.fromEntries(Object.entries(said).filter(([, value]) => value !== null))
   if (details.pattern === '') details.pattern = null
+
   const saysTopics = said.topicNames !== null || said.pattern !== null
   return {
     ...{ memberId, epoch, instanceId },

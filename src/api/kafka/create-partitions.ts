@@ -6,6 +6,7 @@ export const createMorePartitions = handler(createPartitions, async (context, { 
   const isTwice = isRepeated(topics, ({ name }) => name)
   // A controller of an older release refuses fields that it does not know.
   const dryRun = validateOnly ? { validateOnly } : {}
+
   const results = topics.map(async topic => {
     const { name, count: numPartitions, assignments } = topic
     if (isTwice(topic)) return { name, ...REPEATED }
@@ -16,5 +17,6 @@ export const createMorePartitions = handler(createPartitions, async (context, { 
       ...(await change(context, { method: 'POST', path, body: { numPartitions, ...where, ...dryRun } })),
     }
   })
+
   return { throttleTimeMs: 0, results: await Promise.all(results) }
 })

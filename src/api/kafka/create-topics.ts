@@ -18,6 +18,7 @@ export const createNewTopics = handler(createTopics, async (context, { topics, v
   const isTwice = isRepeated(topics, ({ name }) => name)
   const outcomes = topics.map(topic => (isTwice(topic) ? REPEATED : created(context, topic, validateOnly)))
   const done = await Promise.all(outcomes)
+
   const { image } = context.broker.place
   return {
     throttleTimeMs: 0,
@@ -49,6 +50,7 @@ function created(context: KafkaContext, topic: NewTopic, validateOnly: boolean):
   if (assignments.some(({ partitionIndex }, i) => partitionIndex !== i)) return Promise.resolve(WITH_HOLES)
   const empty = configs.find(({ value }) => value === null)
   if (empty !== undefined) return Promise.resolve(withoutValue(empty.name))
+
   const config = Object.fromEntries(configs.map(({ name, value }) => [name, value]))
   const where =
     assignments.length === 0

@@ -25,9 +25,11 @@ async function deleted(broker: Broker, name: string, { partitionIndex, offset }:
   if ('refused' in led) return failed(codeOf(led))
   const { topic, held } = led
   if (!isDeleting(broker.place.image.configOf(topic))) return failed(KAFKA_ERRORS.POLICY_VIOLATION)
+
   const from = offset === ALL_COMMITTED ? held.highWatermark : offset
   if (from < 0 || from > held.highWatermark) return failed(KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)
   if (from > held.start) await held.deleteBefore(from)
+
   const everywhere = new Promise<boolean>(done => held.whenDeleted(from, done))
   const isDone = await within<boolean | null>(everywhere, timeoutMs, broker.clock, null)
   if (isDone === null) return failed(KAFKA_ERRORS.REQUEST_TIMED_OUT)

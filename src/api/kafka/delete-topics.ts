@@ -15,6 +15,7 @@ export const deleteNamedTopics = handler(deleteTopics, async (context, request, 
           name: topicId === NO_UUID ? name : (image.topicById(topicId)?.name ?? null),
           topicId,
         }))
+
   const isTwice = isRepeated(wanted, ({ name, topicId }) => name ?? topicId)
   const responses = wanted.map(async topic => {
     if (isTwice(topic)) return { ...topic, ...REPEATED }
@@ -23,5 +24,6 @@ export const deleteNamedTopics = handler(deleteTopics, async (context, request, 
     const path = `/topics/${encodeURIComponent(name)}`
     return { ...topic, ...(await change(context, { method: 'DELETE', path })) }
   })
+
   return { throttleTimeMs: 0, responses: await Promise.all(responses) }
 })

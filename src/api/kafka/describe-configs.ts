@@ -46,6 +46,7 @@ function found(context: KafkaContext, { resourceType, resourceName }: Wanted): F
     if (topic !== undefined) return { ...DONE, configs: configsOf(image, topic.config) }
     return failed(KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic ${resourceName}`)
   }
+
   if (resourceType !== RESOURCE.broker)
     return failed(KAFKA_ERRORS.INVALID_REQUEST, `resources of type ${resourceType} have no configs here`)
   if (resourceName === '') return { ...DONE, configs: configsOfAll(image) }
@@ -80,6 +81,7 @@ export function configsOf({ cluster }: Image, config: Readonly<Record<string, st
       ...(own === undefined ? [] : [{ name, value: own, source: SOURCE.topic }]),
       ...valuesAtBrokers(cluster.config, brokerNameOf(name), rule),
     ]
+
     const { value, source } = values[0]!
     return {
       ...{ ...describedConfig.initial, name, value, configSource: source },

@@ -18,6 +18,7 @@ export const describeDisk = handler(describeLogDirs, ({ broker, disk }, request)
       partitions: some.map(({ held }) => partitionOf(held)),
     }),
   )
+
   const { diskBytesTotal, diskBytesFree } = disk.space()
   const space = { totalBytes: diskBytesTotal, usableBytes: diskBytesFree }
   return {

@@ -14,6 +14,7 @@ export const describeControllers = handler(describeQuorum, async ({ quorum, brok
       errorCode: KAFKA_ERRORS.LEADER_NOT_AVAILABLE,
       ...{ errorMessage: 'no controller answers now', topics: [], nodes: [] },
     }
+
   const now = broker.clock.epoch()
   const partition = {
     ...{ partitionIndex: 0, errorCode: KAFKA_ERRORS.NONE, errorMessage: null },
@@ -27,6 +28,7 @@ export const describeControllers = handler(describeQuorum, async ({ quorum, brok
     nodeId,
     listeners: [{ name: 'CONTROLLER', host, port }],
   }))
+
   return {
     ...{ errorCode: KAFKA_ERRORS.NONE, errorMessage: null, nodes },
     topics: [{ topicName: TOPIC, partitions: [partition] }],

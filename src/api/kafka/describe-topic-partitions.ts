@@ -18,9 +18,11 @@ export const describeSomePartitions = handler(describeTopicPartitions, ({ broker
   const { image } = broker.place
   const reachable = new Set(brokersOf(image, client.listener).map(({ nodeId }) => nodeId))
   const view = { image, reachable, version: LATEST, creates: false }
+
   const { cursor } = request
   const all = request.topics.length === 0 ? image.topicNames : request.topics.map(({ name }) => name)
   const names = [...new Set(all)].sort().filter(name => cursor === null || name >= cursor.topicName)
+
   let left = Math.min(Math.max(1, request.responsePartitionLimit), PARTITIONS_MAX)
   const topics = []
   for (const name of names) {
@@ -28,6 +30,7 @@ export const describeSomePartitions = handler(describeTopicPartitions, ({ broker
     const from = name === cursor?.topicName ? cursor.partitionIndex : 0
     const nextCursor = { topicName: name, partitionIndex: from }
     if (left === 0) return { throttleTimeMs: 0, topics, nextCursor }
+
     topics.push(topic === undefined ? unknown(name) : described(view, topic, from, left))
     const end = from + left
     if (topic !== undefined && topic.rows.length > end)

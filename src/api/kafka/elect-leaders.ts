@@ -13,14 +13,17 @@ export const electNewLeaders = handler(electLeaders, async (context, request) =>
   const partitions = topicPartitions?.flatMap(({ topic, partitions }) =>
     partitions.map(partition => ({ topic, partition })),
   )
+
   const type = TYPES[electionType]
   if (type === undefined)
     return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.INVALID_REQUEST, replicaElectionResults: [] }
+
   const body = partitions === undefined ? { type } : { type, partitions }
   const isNobody = partitions?.length === 0
   const answer = isNobody
     ? { outcome: DONE, body: null }
     : await changeAnswered<ElectionsAnswer>(context, { method: 'POST', path: '/elections', body })
+
   const results = (answer.body?.results ?? []).filter(
     ({ error }) => partitions !== undefined || error?.code !== NOT_NEEDED,
   )

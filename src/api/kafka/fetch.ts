@@ -80,6 +80,7 @@ async function readAll(
 ): Promise<Found[][]> {
   let left = bytesMax
   const found: Found[][] = []
+
   for (const { name, topicId, partitions } of topics) {
     const { image } = broker.place
     const topic = topicId === NO_UUID ? image.topic(name) : image.topicById(topicId)
@@ -96,6 +97,7 @@ async function readAll(
     }
     found.push(some)
   }
+
   return found
 }
 
@@ -159,6 +161,7 @@ function more(broker: Broker, all: readonly Awaited[], ms: number): Promise<void
   // Records may have come while other partitions were read. Nothing tells this request of them, so it must look itself.
   if (all.some(({ held, answer }) => held.highWatermark > answer.highWatermark || !held.replica.isLeader))
     return Promise.resolve()
+
   return new Promise(resolve => {
     const stops: (() => void)[] = []
     const wake = (): void => {
@@ -166,6 +169,7 @@ function more(broker: Broker, all: readonly Awaited[], ms: number): Promise<void
       for (const stop of stops) stop()
       resolve()
     }
+
     const timer = broker.clock.timer(ms, wake)
     stops.push(broker.whenMetadata(wake))
     for (const { held } of all) stops.push(held.whenMore(wake))

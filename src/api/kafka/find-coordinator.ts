@@ -27,11 +27,13 @@ export const findCoordinators = handler(findCoordinator, async (context, request
 function coordinatorOf(key: string, broker: Broker, listener: string, { topic, shards }: Coordinators) {
   const failed = (errorCode: number, errorMessage: string) => ({ key, errorCode, errorMessage, ...NOWHERE })
   if (key === '') return failed(KAFKA_ERRORS.INVALID_GROUP_ID, 'an id is not empty')
+
   const { image } = broker.place
   const partition = shards.partitionOf(key)
   const row = partition === undefined ? undefined : image.topic(topic)?.rows[partition]
   const leader = row === undefined ? null : image.partition(row).leader
   const address = leader === null ? null : kafkaAddressOf(image, leader, listener)
+
   if (leader === null || address === null)
     return failed(
       KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE,

@@ -15,8 +15,10 @@ export const joinMember = handler(joinGroup, async ({ broker, groups }, request,
   const { config } = broker.place.image.cluster
   if (!isSession(config, sessionTimeoutMs)) return refused(memberId, KAFKA_ERRORS.INVALID_SESSION_TIMEOUT)
   if (isTooMuch(request.protocols)) return refused(memberId, KAFKA_ERRORS.INVALID_REQUEST)
+
   const shard = await groups.shardOf(groupId)
   if (typeof shard === 'string') return refused(memberId, groupCodeOf(shard))
+
   const { clientId, client, version } = call
   const answer = await shard.join(groupId, {
     memberId,

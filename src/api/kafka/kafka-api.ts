@@ -172,18 +172,22 @@ export class KafkaApi {
     const { clock } = this.#context.broker
     const began = clock.monotonic()
     let name = 'a request'
+
     try {
       const reader = new WireReader(request)
       const header = readHeader(reader)
       const found = this.#handlers.get(header.key)
       if (found === undefined) return CLOSE
       name = `${found.api.name} ${header.version}`
+
       const handled = this.#handle(found, { ...header, client }, reader)
       const beganMs = clock.monotonic() - began
       const content = await handled
+
       const encoding = clock.monotonic()
       const response = encoded(found.api, header, content)
       const end = clock.monotonic()
+
       this.latencies.get(found.api.name)!.observe(end - began)
       const usage = usageOf(found.api, request, response, beganMs + end - encoding)
       const throttleTimeMs = this.#throttled(usage, header, client)

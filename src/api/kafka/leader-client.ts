@@ -51,8 +51,10 @@ export class LeaderClient {
     writer.i16(-1)
     if (version >= api.flexible) writer.varint(0)
     api.request(version).write(writer, request)
+
     const answer = await this.broker.peers.ask(brokerId, KAFKA, Buffer.concat(writer.finish()))
     if (answer === null || answer.length === 0) return null
+
     const reader = new WireReader(answer.subarray(LENGTH_BYTES))
     reader.i32()
     if (version >= api.flexible) reader.varint()

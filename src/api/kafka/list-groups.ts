@@ -6,12 +6,14 @@ export const listAllGroups = handler(listGroups, async ({ groups }, { statesFilt
   const shards = await groups.shards()
   if (shards === null)
     return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.COORDINATOR_LOAD_IN_PROGRESS, groups: [] }
+
   const all = shards.flatMap(shard =>
     Array.from(shard.groups, kept => {
       const { type: groupType, state: groupState, protocolType } = groups.view(kept)
       return { groupId: kept.id, protocolType, groupState, groupType }
     }),
   )
+
   const isWanted = (filter: readonly string[], value: string): boolean =>
     filter.length === 0 || filter.some(each => each.toLowerCase() === value.toLowerCase())
   const wanted = all.filter(

@@ -52,10 +52,12 @@ async function offsetOf(broker: Broker, name: string, wanted: Wanted, { isolatio
   const led = broker.led(broker.place.image.topic(name), partitionIndex, currentLeaderEpoch)
   const failed = (errorCode: number) => ({ partitionIndex, errorCode, leaderEpoch: -1, ...NOTHING })
   if ('refused' in led) return failed(codeOf(led))
+
   const { knowsCommitted } = led.held.replica
   const end = readableEnd(led.held, isolationLevel)
   const answer = await find(led, timestamp, end).catch(unlessDamaged)
   if (answer === null) return failed(KAFKA_ERRORS.KAFKA_STORAGE_ERROR)
+
   const { offset, timestamp: at } = answer
   // Consumers may have seen more than this leader knows to be committed yet (KIP-207).
   if (!knowsCommitted && (timestamp === LATEST || offset < 0)) return failed(notAvailable(version))

@@ -22,12 +22,15 @@ export const describeMetadata = handler(metadata, async (context, request, { ver
   // The oldest version has no other way to ask for everything.
   const isAll = topics === null || (version === 0 && topics.length === 0)
   const wanted = isAll ? [] : distinct(topics)
+
   const isAllowed = version < CREATES_BY_REQUEST_FROM || request.allowAutoTopicCreation
   const creates = isAllowed && context.createsTopics
   if (creates) await createMissing(context, wanted)
+
   const { image } = place
   const brokers = brokersOf(image, client.listener)
   const view = { image, reachable: new Set(brokers.map(({ nodeId }) => nodeId)), version, creates }
+
   const topicOperations = allowedIfAsked(request.includeTopicAuthorizedOperations, 'topic')
   return {
     throttleTimeMs: 0,
@@ -49,6 +52,7 @@ async function createMissing(context: KafkaContext, wanted: readonly Wanted[]): 
   const names = wanted.flatMap(({ name }) =>
     name === null || image.topic(name) !== undefined || topicNameFault(name) !== null ? [] : name,
   )
+
   const size = topicDefaults(image)
   await Promise.all(
     names.map(topicName => {

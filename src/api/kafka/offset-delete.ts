@@ -14,9 +14,11 @@ export const deleteOffsets = handler(offsetDelete, async ({ groups }, { groupId,
   const failed = (errorCode: number) => ({ errorCode, throttleTimeMs: 0, topics: [] })
   if (typeof shard === 'string') return failed(groupCodeOf(shard))
   if (kept === undefined) return failed(KAFKA_ERRORS.GROUP_ID_NOT_FOUND)
+
   const read = new Set(groups.view(kept).members.flatMap(member => member.topics))
   const free = topics.filter(({ name }) => !read.has(name))
   const outcome = groupCodeOf(await shard.forget(groupId, free.flatMap(partitionsOf)))
+
   return {
     errorCode: KAFKA_ERRORS.NONE,
     throttleTimeMs: 0,

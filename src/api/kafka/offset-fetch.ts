@@ -41,10 +41,12 @@ async function offsetsOf(
   const error = typeof shard === 'string' ? shard : shard.fetchFault(groupId, caller)
   if (typeof shard === 'string' || error !== null)
     return { groupId, topics: [], errorCode: groupCodeOf(error) }
+
   const kept = shard.group(groupId)
   const offsets = new Offsets(kept && groups.offsetsOf(kept))
   const wanted =
     topics ?? offsets.topics.map(name => ({ name, partitionIndexes: offsets.partitionsOf(name) }))
+
   return {
     groupId,
     errorCode: KAFKA_ERRORS.NONE,

@@ -27,6 +27,7 @@ export const moveReplicas = handler(alterPartitionReassignments, async (context,
     partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
   )
   const begun = await begin(context, moves.filter(mayMove))
+
   const outcomeOf = (move: Move): Outcome | Promise<Outcome> => {
     if (move.replicas === null) return cancel(context, move)
     return mayMove(move) ? begun(move) : OTHER_FACTOR
@@ -73,6 +74,7 @@ export const listMoves = handler(listPartitionReassignments, ({ broker }, { topi
   const moves = broker.place.image
     .reassignments()
     .filter(({ topic, partition }) => wanted === null || wanted.get(topic.name)?.includes(partition.id))
+
   return {
     ...{ throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, errorMessage: null },
     topics: Array.from(

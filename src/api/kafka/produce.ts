@@ -170,6 +170,7 @@ function outcomes(all: readonly Appended[], { isCommitted, clock, timeoutMs }: C
       timer.cancel()
       resolve()
     }
+
     for (const one of all) {
       const done = (isReached: boolean): void => {
         one.errorCode = isReached ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER

@@ -8,6 +8,7 @@ export const syncMember = handler(syncGroup, async ({ groups }, request) => {
   if (groupId === '') return refused(KAFKA_ERRORS.INVALID_GROUP_ID)
   const shard = await groups.shardOf(groupId)
   if (typeof shard === 'string') return refused(groupCodeOf(shard))
+
   const answer = await shard.sync(groupId, {
     ...{ memberId, instanceId, generation },
     protocolType: request.protocolType,
@@ -17,6 +18,7 @@ export const syncMember = handler(syncGroup, async ({ groups }, request) => {
       assignment: Buffer.from(assignment),
     })),
   })
+
   if (answer === null) return refused(KAFKA_ERRORS.NOT_COORDINATOR)
   const { error, protocolType, protocol: protocolName, assignment } = answer
   const errorCode = groupCodeOf(error)

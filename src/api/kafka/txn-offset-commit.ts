@@ -10,15 +10,18 @@ export const commitOffsetsInTransaction = handler(txnOffsetCommit, async (contex
   const { broker, groups, writeCheck } = context
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request
   const { transactionalId, producerId, producerEpoch } = request
+
   const topics = await commitTopics(broker, request.topics, async offsets => {
     const shard = await groups.shardOf(groupId)
     if (typeof shard === 'string') return groupCodeOf(shard)
     const led = broker.led(broker.place.image.topic(GROUPS_TOPIC), shard.log.held.id)
     if ('refused' in led) return KAFKA_ERRORS.NOT_COORDINATOR
+
     const addsPartition = version >= OFFSETS_ADD_PARTITION_FROM
     const writer = { transactionalId, producerId, producerEpoch, addsPartition }
     const fault = await writeCheck.begin(led, writer)
     if (fault !== null && fault !== KAFKA_ERRORS.NONE) return fault
+
     const caller = { memberId, instanceId, generation }
     return groupCodeOf(
       await shard.commitInTransaction(groupId, caller, { producerId, producerEpoch }, offsets),

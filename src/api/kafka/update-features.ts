@@ -15,6 +15,7 @@ const KAFKA_FEATURES = [{ name: 'transaction.version', level: 2, from: TRANSACTI
 export function featuresOf({ cluster, version }: Image) {
   const ours = Object.entries(FEATURES).map(([name, range]) => ({ name: `${PREFIX}${name}`, ...range }))
   const inForce = KAFKA_FEATURES.filter(({ from }) => cluster.features['metadata.version']! >= from)
+
   return {
     supportedFeatures: [
       ...ours.map(({ name, min, max }) => ({ name, minVersion: min, maxVersion: max })),
@@ -41,6 +42,7 @@ export const raiseFeatures = handler(updateFeatures, async (context, { featureUp
       path: '/features',
       body: { features: levelsOf(featureUpdates), validateOnly },
     }))
+
   return {
     throttleTimeMs: 0,
     ...outcome,

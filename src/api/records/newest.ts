@@ -25,6 +25,7 @@ export async function* newestRanges(count: number, parts: Parts): AsyncGenerator
       places.splice(0, Math.max(0, places.length - count))
       yield []
     }
+
     if (places.length < count && !ranges.every(({ isWhole }) => isWhole)) continue
     const starts = new Map(places.toReversed().map(({ partition, offset }) => [partition, offset]))
     return ranges.map(range => ({ ...range, start: starts.get(range.partition) ?? range.end }))

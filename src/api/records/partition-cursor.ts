@@ -98,6 +98,7 @@ export class PartitionCursor {
     const all = [...batchesIn(answer)]
     this.wasEmpty = all.length === 0
     if (this.wasEmpty) return
+
     const seen = new Set(seenBatches(all, aborted))
     let left = bytesMax
     const tooMany = all.findIndex((bytes, i) => {
@@ -105,6 +106,7 @@ export class PartitionCursor {
       return left < 0 && !(this.isWanted && i === 0)
     })
     const kept = tooMany < 0 ? all : all.slice(0, tooMany)
+
     // Copies, where not all is kept: they would hold the whole answer in memory.
     this.#batches = kept.map(bytes => ({
       bytes: tooMany < 0 ? bytes : Buffer.from(bytes),
@@ -128,10 +130,12 @@ export class PartitionCursor {
       records.push(record)
       left -= sizeOf(record)
     }
+
     this.isWanted = false
     if (rest === undefined) this.#drop(1)
     else if (bytes.length > bytesMax) this.#drop(this.#batches.length)
     this.#show(rest === undefined ? records : records.map(copyOf))
+
     const coming = this.#batches[0]
     this.#after =
       rest === undefined

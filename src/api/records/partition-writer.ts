@@ -50,8 +50,10 @@ export class PartitionWriter {
     const { clock } = this.#parts.client.broker
     this.#producerId ??= await this.#newProducerId()
     if (this.#producerId === null) return unavailable('no controller has an id for this producer now')
+
     const producer = { producerId: this.#producerId, producerEpoch: 0 }
     const batch = batchWith(records, { timestamp: clock.epoch(), producer, baseSequence: this.#sequence })
+
     for (const end = clock.monotonic() + PATIENCE_MS; ; ) {
       const written = await this.#send(batch)
       if ('baseOffset' in written) {
@@ -62,6 +64,7 @@ export class PartitionWriter {
         await sleep(clock, RETRY_MS)
         continue
       }
+
       // The batch may be written or not: numbers begin anew, with another producer id.
       this.#producerId = null
       return written

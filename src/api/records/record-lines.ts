@@ -25,6 +25,7 @@ export function recordOf(line: string): (NewRecord & { readonly partition?: numb
   const parsed = parsedLine(line)
   if (!Value.Check(NewRecordLine, parsed))
     return 'a record is expected, as {"key":"o-1","value":"text","headers":[{"name":"n","value":"text"}]}; a text may also be {"base64":"..."} or null'
+
   const { key = null, value = null, headers = [], partition, offset, timestamp } = parsed
   return {
     key: bytesOf(key),

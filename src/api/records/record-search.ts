@@ -49,16 +49,19 @@ export class RecordSearch {
   async *lines(): AsyncGenerator<readonly ReadLine[]> {
     let saidAt = this.#clock.monotonic()
     let isPlaceTold = false
+
     try {
       for await (const chunk of this.#chunks()) {
         const { found, rest } = this.#look(chunk)
         const spent = this.#spent
         const mustSay = isPlaceTold !== (this.#reader !== null) || this.#clock.monotonic() - saidAt > SIGN_MS
         isPlaceTold = this.#reader !== null
+
         if (found.length > 0) yield found.map(recordLine)
         if (spent !== null) return yield [this.#state(spent, rest)]
         if (mustSay) yield [this.#state('reading')]
         if (mustSay || found.length > 0) saidAt = this.#clock.monotonic()
+
         // The node has other things to do as well.
         await new Promise<void>(resolve => this.#clock.afterPending(resolve))
       }

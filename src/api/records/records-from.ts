@@ -54,6 +54,7 @@ export async function rangesFrom(
     offsetsAt(LATEST),
     from.kind === 'time' ? offsetsAt(from.at) : null,
   ])
+
   return partitions.map(partition => {
     const [first, end] = [firsts.get(partition)!, ends.get(partition)!]
     const wanted = from.kind === 'offsets' ? (from.by.get(partition) ?? first) : startOf(from, first, end)
@@ -94,6 +95,7 @@ async function offsetsOf(
       return answer?.topics[0]?.partitions ?? []
     }),
   )
+
   const good = found.flat().filter(({ errorCode }) => errorCode === KAFKA_ERRORS.NONE)
   const offsets = new Map(good.map(({ partitionIndex, offset }) => [partitionIndex, offset]))
   const missing = partitions.filter(partition => !offsets.has(partition))

@@ -164,14 +164,17 @@ export class TopicReader {
       ...{ partition, fetchOffset, partitionMaxBytes: wasEmpty ? Math.max(share, BATCH_BYTES) : share },
       ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 },
     }))
+
     const answer = await this.#client.ask(leader, fetch, 11, {
       ...plainFetch,
       ...{ isolationLevel: READ_COMMITTED, maxWaitMs: waitMs, minBytes: 1, maxBytes: HELD_BYTES },
       topics: [{ name: this.#topic, topicId: NO_UUID, partitions }],
     })
+
     // Another topic may have the name now, and its offsets mean something else.
     if (this.#idNow !== this.#topicId) this.#isGone = true
     if (this.#isGone) return false
+
     const found = answer?.topics[0]?.partitions ?? []
     const byPartition = new Map(cursors.map(cursor => [cursor.partition, cursor]))
     let held = this.#held

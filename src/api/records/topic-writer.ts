@@ -37,6 +37,7 @@ export class TopicWriter {
       return []
     })
     this.#turn += 1
+
     const batches = [...Map.groupBy(placed, ({ partition }) => partition)].flatMap(([, some]) =>
       batchesOf(some),
     )

@@ -31,6 +31,7 @@ export function forwardWrites(scope: FastifyInstance, context: Context): void {
       !prefersForward(request)
     )
       return done()
+
     // `forward` sends the reply: the endpoint itself is not reached.
     forward(context, url, request, reply).catch((error: unknown) => done(error as Error))
   })
@@ -65,6 +66,7 @@ async function forward(
     .catch((error: unknown) => {
       throw unanswered(url, error)
     })
+
   const version = Number(answer.headers['x-metadata-version'] ?? 0)
   const done = answer.status < 300 && version > 0
   if (done && !(await context.metadata.reached(version, timeoutMs))) {
@@ -73,6 +75,7 @@ async function forward(
       `done as version ${version}, which this node did not reach within ${timeoutMs} ms`,
     )
   }
+
   for (const name of PASSED_BACK) {
     const value = answer.headers[name]
     if (value !== undefined) void reply.header(name, value)

@@ -187,6 +187,7 @@ function pointToController(
   header: (name: string, value: string) => void,
 ): Problem {
   if (problem.code !== 'NOT_CONTROLLER' && problem.code !== 'NO_CONTROLLER') return problem
+
   const { leader, term } = consensus.leadership
   const url = leader === null ? undefined : urlOf(leader)
   if (leader === null || url === undefined) {
@@ -195,6 +196,7 @@ function pointToController(
       message: `no controller is known in term ${term}; an election is under way, or too few metadata nodes run`,
     }
   }
+
   header('x-controller-leader', String(leader))
   header('x-controller-url', url)
   const [message, details] = remedied(

@@ -63,6 +63,7 @@ export async function storageApi(
   const metadataVersion = () => context.broker.metadataVersion
   const upgradePaths = [REPLICATION_SESSION.path]
   const app = await createApp({ ...common, title: 'DMQ storage node', metadataVersion, upgradePaths })
+
   const answers = new Answers(context.clock)
   await app.register(
     async scope => {

@@ -13,6 +13,7 @@ export function writeOf(context: Context, call: Call<unknown, { timeoutMs?: numb
   const by = call.operation
   const key = call.headers[IDEMPOTENCY_KEY]
   if (key === undefined) return { timeoutMs, by }
+
   if (typeof key !== 'string' || !/^[\x20-\x7e]{1,64}$/.test(key))
     throw new DmqError('INVALID_REQUEST', 'Idempotency-Key has 1 to 64 printable ASCII characters')
   return {

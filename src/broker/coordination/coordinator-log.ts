@@ -61,6 +61,7 @@ export class CoordinatorLog<R> {
     const { held } = this
     const { end } = held
     if (!(await this.#isCommitted(end))) throw new Error('another node leads the partition')
+
     for (let offset = held.start; offset < end; ) {
       const batches = await held.log.read(offset, READ_BYTES)
       if (batches.length === 0) throw new Error(`nothing is read at offset ${offset}`)

@@ -119,9 +119,11 @@ export class Shards<S extends Shard> {
     const held = this.#led(partition)
     const known = this.#shards.get(partition)
     if (known !== undefined && known.log.held === held && known.log.isOurs) return known
+
     known?.resign()
     this.#shards.delete(partition)
     if (held === null) return null
+
     const shard = this.#parts.make(held)
     this.#shards.set(partition, shard)
     // If loading fails, the next request tries again.

@@ -36,6 +36,7 @@ export function toConsumerGroup(
     const member: StoredConsumerMember = { details: { ...same, ...wish, classic }, target: assigned, holding }
     return [id, member] as const
   })
+
   const group = ConsumerGroup.from({ epoch, members: new Map(converted) }, topics, now)
   group.changeAll()
   return group
@@ -45,6 +46,7 @@ export function toConsumerGroup(
 export function toClassicGroup(group: ConsumerGroup, topics: ClusterTopics, since: number): StoredGroup {
   const members = [...group.members]
   const protocol = members.length === 0 ? null : electProtocol(members.map(protocolsOf))
+
   return {
     ...{ generation: group.epoch, protocolType: 'consumer', protocol, since },
     leader: members[0]?.id ?? null,

@@ -66,6 +66,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
           MINUTE_MS * clusterNumber(broker.place.image.cluster.config, 'offsets.retention.minutes'),
       })
     super({ broker, clock, topic: GROUPS_TOPIC, make, createTopic })
+
     this.topics = topics
     this.heartbeatMs = heartbeatMs
     this.#broker = broker

@@ -153,11 +153,13 @@ export class GroupMembers {
     const { log, clock, topics, initialDelayMs } = this.#parts
     const stored = toClassicGroup(group, topics, clock.epoch())
     const records = [...consumerTombstones(kept.id, kept.written.consumer), groupRecord(kept.id, stored)]
+
     const end = log.append(kept, records)
     if (end === null) {
       this.#watch(kept)
       return false
     }
+
     const next = Group.from(stored, initialDelayMs, this.#now)
     next.shareOutAnew(this.#now)
     kept.group = next

@@ -107,6 +107,7 @@ function detailsOf(value: ConsumerMemberValue): ConsumerDetails {
     sessionTimeoutMs: classicMemberMetadata.sessionTimeoutMs,
     protocols: classicMemberMetadata.supportedProtocols,
   }
+
   return {
     ...same,
     topicNames: subscribedTopicNames,

@@ -43,6 +43,7 @@ export class TopicPattern {
   /** Returns the names that match, among those that were looked at until now. */
   matching(names: readonly string[]): readonly string[] {
     if (names === this.#names && this.isDone) return this.#matching
+
     const before = this.#verdicts
     this.#verdicts = new Map()
     const end = this.#clock.monotonic() + LOOK_MS
@@ -51,6 +52,7 @@ export class TopicPattern {
       if (known !== undefined) this.#verdicts.set(name, known)
       else if (this.#clock.monotonic() < end) this.#verdicts.set(name, this.#matches(name))
     }
+
     this.isDone = this.#verdicts.size === names.length
     this.#names = names
     this.#matching = names.filter(name => this.#verdicts.get(name))

@@ -47,6 +47,7 @@ export class CoordinatorRequests {
   async #ask(producer: Producer, targets: readonly Target[], verifyOnly: boolean): Promise<number> {
     const coordinator = this.#coordinatorOf(producer.transactionalId)
     if (coordinator === null) return KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE
+
     const byTopic = Map.groupBy(targets, ({ topic }) => topic)
     const topics = Array.from(byTopic, ([name, some]) => ({
       name,
@@ -56,6 +57,7 @@ export class CoordinatorRequests {
       ...{ transactionalId: '', producerId: -1, producerEpoch: -1, topics: [] },
       transactions: [{ ...producer, verifyOnly, topics }],
     })
+
     if (answer === null) return KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE
     // All partitions have the same error code.
     return answer.transactions[0]!.topics[0]!.partitions[0]!.errorCode

@@ -52,6 +52,7 @@ export class MarkerSender {
     }))
     const request = { ...marker, transactionResult: marker.isCommitted, topics }
     const answer = await WRITE_MARKERS.ask(this.#broker.peers, leader, { markers: [request] })
+
     if (answer === null) return targets
     return answer.markers.flatMap(({ topics }) =>
       topics.flatMap(({ name, partitions }) =>

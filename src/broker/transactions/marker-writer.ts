@@ -53,6 +53,7 @@ export class MarkerWriter {
     const { place } = this.#broker
     const led = this.#broker.led(place.image.topic(topic), partition)
     if ('refused' in led) return KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
+
     const { held } = led
     const { producers, transactions } = held.log
     const { epoch = -1, coordinatorEpoch = -1 } = producers.of(marker.producerId) ?? {}
@@ -60,6 +61,7 @@ export class MarkerWriter {
     // The transaction of that epoch has ended here already.
     const isOpen = transactions.openOf(marker.producerId) !== undefined
     if (marker.producerEpoch < epoch && !isOpen) return KAFKA_ERRORS.NONE
+
     const isCommitted =
       topic === GROUPS_TOPIC ? await this.#endForGroups(partition, marker) : await this.#end(held, marker)
     return isCommitted ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.NOT_ENOUGH_REPLICAS

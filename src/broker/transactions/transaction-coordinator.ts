@@ -47,6 +47,7 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
     }
     super({ broker, clock, topic: TRANSACTIONS_TOPIC, make, createTopic })
     this.#clock = clock
+
     VERIFY.serve(broker.peers, async ({ transactions }) => ({
       ...{ throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, topics: [] },
       transactions: await Promise.all(transactions.map(asked => this.#answer(asked))),
@@ -62,6 +63,7 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
       (stateFilters.length === 0 || stateFilters.includes(state)) &&
       (producerIdFilters.length === 0 || producerIdFilters.includes(producerId)) &&
       (durationFilter < 0 || (state === 'Ongoing' && startedAt < openSince))
+
     return {
       throttleTimeMs: 0,
       errorCode: shards === null ? KAFKA_ERRORS.COORDINATOR_LOAD_IN_PROGRESS : KAFKA_ERRORS.NONE,

@@ -56,6 +56,7 @@ export class WriteCheck {
       ? await this.#coordinators.add(writer, target)
       : await this.#coordinators.verify(writer, target)
     if (errorCode !== KAFKA_ERRORS.NONE) return errorCode
+
     // The transaction that the coordinator has confirmed may have ended here meanwhile.
     const known = producers.of(writer.producerId)
     if (known !== undefined && known.epoch > writer.producerEpoch) return KAFKA_ERRORS.PRODUCER_FENCED
@@ -75,6 +76,7 @@ export class WriteCheck {
       this.#unchecked.delete(name)
       return errorCode
     }
+
     this.#unchecked.delete(name)
     // A write that is refused for good does not come again.
     if (FINAL.has(errorCode)) return errorCode

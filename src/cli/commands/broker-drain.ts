@@ -46,6 +46,7 @@ export function brokerDrain(group: Command): void {
             const progress = wait
               ? await untilDone(session, path, first)
               : await withRemaining(session, path, first)
+
             session.print(progress, () => progressText(progress))
             // The drain was ended meanwhile, so it will never be complete.
             if (wait && !progress.done) process.exitCode = 1
@@ -53,6 +54,7 @@ export function brokerDrain(group: Command): void {
         },
       )
   }
+
   clusterOptions(group.command('undrain'))
     .argument('<id>', 'broker id', wholeNumber)
     .description('end a drain or decommission: the broker takes part again')
@@ -70,6 +72,7 @@ export function brokerDrain(group: Command): void {
         )
       })
     })
+
   clusterOptions(group.command('remove'))
     .argument('<id>', 'broker id', wholeNumber)
     .description('remove a broker for good')
@@ -106,14 +109,17 @@ async function untilDone(session: Session, path: string, first: Progress): Promi
   const countdown = new Countdown()
   let progress = first
   let told = ''
+
   while (!progress.done && progress.mode !== null) {
     const remainingMs = countdown.remainingMs(progress.bytesLeft ?? 0, performance.now())
     const text = waitText({ ...progress, remainingMs })
     if (text !== told) process.stderr.write(process.stderr.isTTY ? `\r${text} \x1b[K` : `${text}\n`)
     told = text
+
     await pause(POLL_MS)
     progress = withoutRise(progress, await readAtController<Progress>(session, path))
   }
+
   if (process.stderr.isTTY) process.stderr.write('\r\x1b[K')
   return progress
 }
@@ -155,6 +161,7 @@ export function progressText({
   ...copying
 }: Progress): string {
   if (mode === null) return `broker ${brokerId} is ${status}, and is not drained`
+
   const toCopy = copyText(copying)
   const head = sheet([
     ['broker', `${brokerId}, ${status}`],
@@ -166,6 +173,7 @@ export function progressText({
     ],
   ])
   if (left.length === 0) return mode === 'DECOMMISSION' ? `${head}\n\n${removeText(brokerId, status)}` : head
+
   const reasons = [...Map.groupBy(left, ({ why }) => why)].slice(0, SHOWN_MAX)
   const told = reasons.reduce((sum, [, places]) => sum + places.length, 0)
   const total = mode === 'DRAIN' ? leaders.left : replicas.left

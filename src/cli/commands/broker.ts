@@ -24,6 +24,7 @@ export function broker(program: Command): void {
           session,
           `${BROKERS}?limit=10000`,
         )
+
         const rows = brokers.map(view => [
           view.brokerId,
           hostPort(view.host, view.port),

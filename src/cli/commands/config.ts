@@ -9,6 +9,7 @@ type Changes = Record<string, string | null>
 
 export function config(program: Command): void {
   const group = program.command('config').description('show and change what holds for all storage nodes')
+
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('list the configs that are set; all others have their defaults')
@@ -19,6 +20,7 @@ export function config(program: Command): void {
         print(config, () => configsText(config))
       })
     })
+
   clusterOptions(group.command('set'))
     .argument('<configs...>', "such as log.retention.ms=86400000, by Kafka's names for brokers", entry)
     .description('set configs, which count at once. Topics that have a config of their own keep it')
@@ -27,6 +29,7 @@ export function config(program: Command): void {
       '\nExamples:\n  dmq config set log.retention.ms=86400000\n  dmq config set num.partitions=6 group.min.session.timeout.ms=1000',
     )
     .action(change)
+
   clusterOptions(group.command('remove'))
     .argument('<names...>', 'such as log.retention.ms', name)
     .description('let configs have their defaults again')

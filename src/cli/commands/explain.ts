@@ -11,6 +11,7 @@ export function explain(program: Command): void {
   const group = program
     .command('explain')
     .description('say what is wrong with a partition, a broker or a consumer group, and why')
+
   clusterOptions(group.command('partition'))
     .argument('<partition>', 'such as orders-3', partitionName)
     .description('why a partition has no leader, is short of replicas, or is being moved')
@@ -21,6 +22,7 @@ export function explain(program: Command): void {
         show(session, await session.client.send<FindingsView>({ method: 'GET', path }))
       })
     })
+
   clusterOptions(group.command('broker'))
     .argument('<id>', 'broker id', wholeNumber)
     .description('why a broker is away, not drained, or not in sync')
@@ -30,6 +32,7 @@ export function explain(program: Command): void {
         show(session, await readAtController<FindingsView>(session, `${EXPLAIN}/broker/${id}`))
       })
     })
+
   clusterOptions(group.command('group'))
     .argument('<group>')
     .description('why a consumer group stands still, or lags behind')

@@ -10,6 +10,7 @@ type Features = Static<typeof FeaturesSchema>
 
 export function features(program: Command): void {
   const group = program.command('features').description('what the nodes of the cluster do alike, as levels')
+
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('show which levels are supported, and which are in force')
@@ -20,6 +21,7 @@ export function features(program: Command): void {
         print(answer.features, () => featuresText(answer))
       })
     })
+
   clusterOptions(group.command('upgrade'))
     .argument('[feature]', 'which', featureName, 'metadata.version')
     .option('--to <level>', 'the new level, if not the highest that the controller supports', wholeNumber)
@@ -31,6 +33,7 @@ export function features(program: Command): void {
         const before = await client.send<Features>({ method: 'GET', path: PATH })
         const known = before.features.find(each => each.feature === feature)
         const level = options.to ?? known?.supported.max ?? 1
+
         const validateOnly = options.dryRun === true
         const body = { features: { [feature]: level }, validateOnly }
         const answer = await client.send<Features>({ method: 'POST', path: PATH, body })

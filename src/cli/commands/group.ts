@@ -21,6 +21,7 @@ function pathOf(groupId: string): string {
 
 export function group(program: Command): void {
   const group = program.command('group').description('consumer groups: who reads, and how far')
+
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('list consumer groups')
@@ -32,6 +33,7 @@ export function group(program: Command): void {
         print(answer.groups, () => listText(answer))
       })
     })
+
   clusterOptions(group.command('describe'))
     .argument('<group>')
     .description('show the members of a group, what each partition lacks, and for how long')
@@ -42,7 +44,9 @@ export function group(program: Command): void {
         print(view, () => groupText(view))
       })
     })
+
   reset(group)
+
   clusterOptions(group.command('delete'))
     .argument('<group>')
     .description('forget a group without members, and what it has committed')
@@ -69,6 +73,7 @@ function reset(group: Command): void {
     )
     .action(async (groupId: string, { to, shift, topic, yes }: ResetOptions, command: Command) => {
       if (to === undefined && shift === undefined) command.error('error: --to or --shift says where to go on')
+
       const body: ResetBody = {
         ...{ dryRun: yes !== true, ...(to === undefined ? {} : { to }) },
         ...{
@@ -76,6 +81,7 @@ function reset(group: Command): void {
           ...(topic === undefined ? {} : { topics: [...topic] }),
         },
       }
+
       await inSession(command, async ({ client, print }) => {
         const path = `${pathOf(groupId)}/offsets`
         const answer = await client.send<ResetAnswer>({ method: 'POST', path, body })
@@ -118,6 +124,7 @@ function groupText({ groupId, state, protocol, members, offsets, coordinator }: 
       ),
     ),
   )
+
   const head = sheet([
     ['group', groupId],
     ['state', state],
@@ -125,6 +132,7 @@ function groupText({ groupId, state, protocol, members, offsets, coordinator }: 
     ['shared out by', protocol || null],
     ['coordinator', coordinator],
   ])
+
   const rows = offsets.map(({ topic, partition, offset, end, lag, lagMs }) => {
     const name = `${topic}-${partition}`
     return [
@@ -136,6 +144,7 @@ function groupText({ groupId, state, protocol, members, offsets, coordinator }: 
       owners.get(name) ?? null,
     ]
   })
+
   if (rows.length === 0) return `${head}\n\nit has committed nothing`
   return `${head}\n\n${table(['PARTITION', 'COMMITTED', 'END', 'LAG', 'BEHIND', 'MEMBER'], rows)}`
 }

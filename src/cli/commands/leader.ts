@@ -9,6 +9,7 @@ type Result = ElectionsAnswer['results'][number]
 
 export function leader(program: Command): void {
   const group = program.command('leader').description('elect leaders of partitions')
+
   clusterOptions(group.command('elect'))
     .argument('[partitions...]', 'as orders-3', partitionNames)
     .description('elect the preferred leaders, of all partitions or of those named (orders-3)')
@@ -20,14 +21,17 @@ export function leader(program: Command): void {
     .action(async (names: TopicPartition[], { unclean }: { unclean?: boolean }, command: Command) => {
       if (unclean === true && names.length === 0)
         command.error('error: --unclean may lose records: name the partitions')
+
       const body = {
         type: unclean === true ? 'UNCLEAN' : 'PREFERRED',
         ...(names.length === 0 ? {} : { partitions: names }),
       }
+
       await inSession(command, async ({ client, print }) => {
         const path = '/api/v1/metadata/elections'
         const answer = await client.send<ElectionsAnswer>({ method: 'POST', path, body })
         print(answer, () => resultsText(answer.results))
+
         // Fails if no leader could be elected for a partition that was named. A command for all partitions may leave some as they are.
         if (
           names.length > 0 &&

@@ -21,6 +21,7 @@ export function plan(program: Command): void {
       'after',
       '\nExamples:\n  dmq plan lose-broker 102\n  dmq plan lose-rack a\n  dmq plan create-topic orders -p 6 -r 3\n  dmq plan reassign orders-0=102,103',
     )
+
   byBroker(group, 'lose-broker', 'a broker is lost', id => `broker ${id} were lost`)
   byBroker(group, 'drain', 'a broker is drained', id => `broker ${id} were drained`)
   byBroker(
@@ -114,11 +115,13 @@ async function ask(command: Command, body: object, condition: string): Promise<v
 function planText(view: PlanView, condition: string): string {
   const { changed, newLeaders, version } = view
   if (view.moves !== undefined) return decommissionText(view, condition)
+
   // Earlier releases leave them out.
   const notes = view.notes ?? []
   const head = [`If ${condition} (planned on version ${version}, nothing is done):`, ...notes].join('\n\n')
   if (changed.count === 0 && view.refused.length === 0)
     return notes.length > 0 ? head : `${head}\n\nno partition would change.`
+
   return [
     `${head}\n\n${changesText(changed, newLeaders)}`,
     changed.count === 0 ? null : changedTable(changed),

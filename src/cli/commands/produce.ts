@@ -42,6 +42,7 @@ export function produce(program: Command): void {
         const url = `${node}/api/v1/storage/records/${encodeURIComponent(topic)}`
         const writer = new Writer(url)
         const isPiped = json && options.value === undefined
+
         try {
           for await (const line of input(options))
             await writer.add(isPiped ? line : JSON.stringify(recordOf(line, options)))
@@ -49,6 +50,7 @@ export function produce(program: Command): void {
         } finally {
           writer.close()
         }
+
         session.print(
           { written: writer.written },
           () => `${counted(writer.written, 'record')} written to ${topic}`,
@@ -102,10 +104,12 @@ class Writer {
     const body = this.#lines.join('\n')
     this.#lines = []
     this.#characters = 0
+
     const headers = { 'content-type': LINES }
     const request = { method: 'POST', url: this.#url, body, headers, timeoutMs: TIMEOUT_MS } as const
     const { status, body: answer } = await this.#http.send(request)
     if (status !== 200) throw failed((answer as Failed).error)
+
     // An answer of a single line is parsed already: it is JSON by itself.
     const lines = typeof answer === 'string' ? answer.trim().split('\n').map(parsed) : [answer as WrittenLine]
     const fault = lines.find(line => 'error' in line)

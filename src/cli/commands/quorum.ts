@@ -36,6 +36,7 @@ export function quorum(program: Command, readKey: ReadKey): void {
       '\nExamples:\n  dmq quorum\n  dmq quorum add 4 --url http://host4:9094\n  dmq quorum replace 3 4 --url http://host4:9094\n  dmq quorum transfer 2',
     )
     .action((_: unknown, command: Command) => withMembers(command, readKey, show))
+
   withKey(group.command('add <id>'))
     .description('add a metadata node: it gets the log as a learner, and then votes')
     .addHelpText('after', '\nExample:\n  dmq quorum add 4 --url http://host4:9094')
@@ -48,6 +49,7 @@ export function quorum(program: Command, readKey: ReadKey): void {
     .action((id: string, { url, learner }: { url: string; learner?: boolean }, command: Command) =>
       withMembers(command, readKey, members => add(members, { id: nodeId(id), url, vote: learner !== true })),
     )
+
   withKey(group.command('replace <old> <new>'))
     .description('put a new metadata node in the place of a voter, in one step')
     .addHelpText('after', '\nExample:\n  dmq quorum replace 3 4 --url http://host4:9094')
@@ -57,12 +59,14 @@ export function quorum(program: Command, readKey: ReadKey): void {
         add(members, { id: nodeId(id), url, vote: true, replaces: nodeId(old) }),
       ),
     )
+
   withKey(group.command('remove <id>'))
     .description('remove a voter or a learner; then stop it')
     .addHelpText('after', '\nExample:\n  dmq quorum remove 3')
     .action((id: string, _: unknown, command: Command) =>
       withMembers(command, readKey, members => remove(members, nodeId(id))),
     )
+
   withKey(group.command('transfer [id]'))
     .description('hand leadership to a voter, or to the one that is furthest')
     .addHelpText('after', '\nExample:\n  dmq quorum transfer 2')
@@ -103,6 +107,7 @@ async function withMembers(
       'UNAUTHENTICATED',
       'the quorum is shown to holders of the cluster key only; give --cluster-key-file',
     )
+
   await inSession(command, async session => {
     const { client, timeoutMs } = session
     const ask: Members['ask'] = request => client.send({ ...request, headers: proofs(key) })
@@ -134,6 +139,7 @@ async function add(members: Members, { id, url, vote, replaces }: Joining): Prom
   const isVoter = before.voters.some(voter => voter.id === id)
   // Checked before anything is done: a half-done change would have to be taken back.
   if (replaces !== undefined && !isVoter) assertVoter(before, replaces)
+
   if (known === undefined) {
     const directoryUuid = await directoryOf(members, id, url)
     const body = {
@@ -146,11 +152,13 @@ async function add(members: Members, { id, url, vote, replaces }: Joining): Prom
     await ask({ method: 'POST', path: '/api/v1/raft/members', body })
     progress(`node ${id} is a learner and gets the log`)
   }
+
   if (vote && !isVoter) {
     await caughtUp(members, id)
     const body = { nodeId: id, role: 'VOTER', ...(replaces === undefined ? {} : { replaces }) }
     await ask({ method: 'POST', path: '/api/v1/raft/members', body })
   }
+
   const view = await settled(members)
   print(view, () => quorumText(view))
 }
@@ -189,9 +197,11 @@ async function caughtUp({ leaderView }: Members, id: number): Promise<void> {
     const learner = learners.find(member => member.id === id)
     if (learner === undefined)
       throw new RequestFailed('MEMBERSHIP_CHANGE_REFUSED', `node ${id} is no learner any more`)
+
     const match = learner.matchIndex ?? 0
     // The node must have answered: in a short log, a node that has nothing yet lacks little as well.
     if (match > 0 && learner.lag !== null && learner.lag <= LAG_MAX) return
+
     const percent = Math.floor((100 * match) / lastLogIndex)
     if (percent !== told)
       progress(`node ${id} has ${percent} % of ${counted(lastLogIndex, 'entry', 'entries')}`)
@@ -258,6 +268,7 @@ export function quorumText(view: QuorumView): string {
     ...(awaited.length === 0 ? [] : [['not founded', awaitedText(awaited)] as [string, string]]),
     ...(changing ? [['members', 'a change is under way'] as [string, string]] : []),
   ])
+
   const row = (member: MemberView, role: string) => {
     const { id, matchIndex, lag, lastContactMs, uuid } = member
     const heardMsAgo = matchIndex === null ? null : lastContactMs
@@ -268,6 +279,7 @@ export function quorumText(view: QuorumView): string {
     if (!leads) return id === nodeId ? ownRole : '-'
     return id === leaderId ? 'LEADER' : 'FOLLOWER'
   }
+
   const rows = [
     ...voters.map(voter => row(voter, voterRole(voter.id))),
     ...learners.map(learner => row(learner, 'LEARNER')),

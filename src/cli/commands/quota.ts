@@ -13,6 +13,7 @@ export function quota(program: Command): void {
   const group = program
     .command('quota')
     .description("limit what Kafka's clients may use of each storage node")
+
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('list quotas')
@@ -23,6 +24,7 @@ export function quota(program: Command): void {
         print(quotas, () => quotasText(quotas))
       })
     })
+
   const set = group
     .command('set')
     .argument('<limits...>', `such as producer_byte_rate=1048576; the names are ${LIMITS}`, limit)
@@ -31,11 +33,13 @@ export function quota(program: Command): void {
       'after',
       '\nExamples:\n  dmq quota set --client reports consumer_byte_rate=10485760\n  dmq quota set --client-defaults request_percentage=50    # each client without a quota of its own',
     )
+
   const remove = group
     .command('remove')
     .argument('<limits...>', 'such as producer_byte_rate', noLimit)
     .description('remove limits')
     .addHelpText('after', '\nExample:\n  dmq quota remove --client reports consumer_byte_rate')
+
   for (const changing of [set, remove])
     clusterOptions(changing)
       .option('--client <client id>', 'all clients with this client id, together')

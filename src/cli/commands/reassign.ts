@@ -33,6 +33,7 @@ const OUTCOMES = {
 
 export function reassign(program: Command): void {
   const group = program.command('reassign').description('move replicas of partitions to other brokers')
+
   clusterOptions(group.command('start'))
     .argument('<moves...>', 'as orders-3=101,102,104', moves)
     .description('begin moves: PARTITION=BROKERS, the preferred leader first')
@@ -46,6 +47,7 @@ export function reassign(program: Command): void {
         if (answer.results.some(({ error }) => error !== undefined)) process.exitCode = 1
       })
     })
+
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('show the moves that are under way or wait for their turn, and what each waits for')
@@ -60,6 +62,7 @@ export function reassign(program: Command): void {
         const { copies } = await client
           .send<CopyList>({ method: 'GET', path: `${PATH}/copies` })
           .catch(() => ({ copies: [] }))
+
         const isOf =
           ({ topic, partition }: Move) =>
           (copy: Copy) =>
@@ -68,7 +71,9 @@ export function reassign(program: Command): void {
         print(moves, () => movesText(moves))
       })
     })
+
   throttle(group)
+
   clusterOptions(group.command('cancel'))
     .argument('<partitions...>', 'as orders-3', partitionNames)
     .description('cancel moves: the replicas are those of before')
@@ -102,6 +107,7 @@ function throttle(group: Command): void {
     .action(async (n: number | undefined, options: Limits, command: Command) => {
       if (n !== undefined && options.reset === true)
         command.error('error: give a number, or --reset, not both')
+
       const body = limitsOf(n, options)
       await inSession(command, async ({ client, print }) => {
         const path = `${PATH}/throttle`
@@ -166,10 +172,12 @@ async function cancel({ client, print }: Session, partitions: readonly TopicPart
       refused.push(error)
     }
   }
+
   if (cancelled.length > 0) {
     const answer = partitions.length === 1 ? { cancelled: cancelled[0] } : { cancelled }
     print(answer, () => cancelled.map(name => `the move of ${name} is cancelled`).join('\n'))
   }
+
   const [first] = refused
   if (first === undefined) return
   throw new RequestFailed(first.code, refused.map(({ message }) => message).join('\n'), first.details)
@@ -226,6 +234,7 @@ function startedText(
     error === undefined ? OUTCOMES[outcome] : inOurWords(error).message,
   ])
   const begun = table(['PARTITION', 'FROM', 'TO', 'RESULT'], rows)
+
   const goingOn = results.filter(({ outcome }) => outcome === 'MOVING' || outcome === 'WAITING').map(nameOf)
   if (goingOn.length === 0) return begun
   const [one] = goingOn

@@ -26,6 +26,7 @@ export function rebalance(program: Command): void {
     .action(async ({ dryRun, status, stop }: Flags, command: Command) => {
       await inSession(command, async session => {
         if (status === true || stop === true) return tellState(session, stop === true)
+
         const { client, print } = session
         const plan = await client.send<Plan>({
           method: 'POST',
@@ -55,6 +56,7 @@ function stateText({ state, since, moving, outlivesController }: State): string 
 
 function planText({ started, complete, copies, moves }: Plan): string {
   if (moves.length === 0) return 'nothing to do: the load is even'
+
   const rows = moves
     .slice(0, SHOWN_MAX)
     .map(({ topic, partition, from, to, reason }) => [
@@ -64,6 +66,7 @@ function planText({ started, complete, copies, moves }: Plan): string {
       reason,
     ])
   const more = moves.length > rows.length ? `\nand ${moves.length - rows.length} more` : ''
+
   const rest = complete ? '' : '; more follow when these are done'
   const state = started ? 'begun; dmq reassign list shows how far it is' : 'a plan: nothing was changed'
   const change = moves.length === 1 ? '1 partition changes' : `${moves.length} partitions change`

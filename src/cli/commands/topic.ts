@@ -101,6 +101,7 @@ function list(group: Command): void {
           topics.push(...page.topics)
           after = page.next
         } while (after !== undefined)
+
         const rows = topics.map(view => [
           view.topicName,
           view.numPartitions,
@@ -123,6 +124,7 @@ function describe(group: Command): void {
         const logs = await client
           .send<TopicLogs>({ method: 'GET', path: `${pathOf(name)}/logs` })
           .catch(() => ({ partitions: [] }))
+
         const logOf = new Map(logs.partitions.map(log => [log.partition, log]))
         const partitions = view.partitions.map(each => ({ ...each, log: logOf.get(each.id) ?? null }))
         print({ ...view, partitions }, () => describeText({ ...view, partitions }))
@@ -155,6 +157,7 @@ function alter(group: Command): void {
         const nothing = numPartitions === undefined && replicationFactor === undefined
         if (Object.keys(config).length === 0 && nothing)
           command.error('error: nothing to change; give --config, --partitions or --replication-factor')
+
         await inSession(command, async ({ client, print }) => {
           let view: TopicView | null = null
           if (Object.keys(config).length > 0)
@@ -170,6 +173,7 @@ function alter(group: Command): void {
               body: { numPartitions },
             })
           }
+
           print(view, () => describeText(view!))
         })
       },
@@ -208,12 +212,14 @@ function describeText(view: TopicWithLogs): string {
 function heldEntry({ partitions }: TopicWithLogs): [string, string][] {
   const logs = partitions.flatMap(({ log }) => log ?? [])
   if (logs.length === 0) return []
+
   // Compaction leaves out offsets, and the markers of transactions have some as well.
   const records = logs.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0)
   const bytes = logs.reduce((sum, log) => sum + log.bytes, 0)
   const silent = partitions.length - logs.length
   const without =
     silent === 0 ? '' : `; ${counted(silent, 'partition')} not counted: their leaders do not answer`
+
   return [
     [
       'holds',
@@ -228,6 +234,7 @@ function partitionTable({ partitions }: TopicWithLogs): string {
     ...['PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'ISR', 'ELR', 'OFFLINE'],
     ...(asksLogs ? ['OFFSETS', 'SIZE', 'LAST RECORD'] : []),
   ]
+
   const ids = (list: readonly number[]): string => (list.length === 0 ? '-' : list.join(','))
   const rows = partitions.map(({ id, leader, leaderEpoch, replicas, isr, elr, offlineReplicas, log }) => [
     id,
@@ -239,6 +246,7 @@ function partitionTable({ partitions }: TopicWithLogs): string {
     ids(offlineReplicas),
     ...(asksLogs ? logCells(log ?? null) : []),
   ])
+
   if (partitions.every(({ reassignment }) => reassignment === null)) return table(headers, rows)
   const targets = partitions.map(
     ({ reassignment }) => `${ids(reassignment?.target ?? [])}${reassignment?.waiting ? ' (waits)' : ''}`,

@@ -13,6 +13,7 @@ function pathOf(transactionalId: string): string {
 
 export function transaction(program: Command): void {
   const group = program.command('transaction').description('transactions: which are open, and since when')
+
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('list transactional ids')
@@ -27,6 +28,7 @@ export function transaction(program: Command): void {
         print(wanted, () => listText(wanted, open))
       })
     })
+
   clusterOptions(group.command('describe'))
     .argument('<transactional id>')
     .description('show a producer, and the partitions of its open transaction')
@@ -37,6 +39,7 @@ export function transaction(program: Command): void {
         print(view, () => transactionText(view))
       })
     })
+
   clusterOptions(group.command('abort'))
     .argument('<transactional id>')
     .description('end an open transaction; its producer is fenced, and has to begin anew')

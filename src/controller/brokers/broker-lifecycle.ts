@@ -90,9 +90,11 @@ export class BrokerLifecycle {
     const before = this.#parts.metadata.image.broker(brokerId)
     const repeat = before !== undefined && isRepeat(before, registration)
     if (before !== undefined && !repeat) await this.#refuseDuplicate(before, registration)
+
     const lacksRecords = before !== undefined && this.#lacksRecords(before, registration)
     if (lacksRecords && proof.previousBrokerEpoch !== null)
       this.#parts.events.brokerLacksRecords({ brokerId })
+
     // The session begins before the commit: if that is applied after the timeout, the session of an earlier process must not count for this one.
     this.sessions.heard(brokerId, this.#now())
     await this.#parts.proposer.submit(write, () => ({
@@ -100,6 +102,7 @@ export class BrokerLifecycle {
       ...registration,
       ...(lacksRecords ? { previousBrokerEpoch: null } : this.#inForce(proof)),
     }))
+
     // Not before the commit: what the process before has reported is needed for the next attempt.
     if (repeat) this.sessions.heard(brokerId, this.#now())
     else this.sessions.renew(brokerId, this.#now())
@@ -181,6 +184,7 @@ export class BrokerLifecycle {
     const { brokerId, brokerEpoch: epoch } = broker
     const begins = isActiveStatus(broker.status)
     if (begins) await this.#setStatus(broker, 'SHUTTING_DOWN', 'it asked to stop')
+
     // A broker that was fenced during its shutdown and came back begins anew: the others have to know the new changes.
     if (begins || this.sessions.shutdownOf(brokerId)?.epoch !== epoch)
       this.sessions.shutsDown(brokerId, {
@@ -188,6 +192,7 @@ export class BrokerLifecycle {
         version: this.#parts.metadata.image.version,
         since: this.#now(),
       })
+
     const mayStop = this.#othersKnow(brokerId)
     if (mayStop) {
       await this.#setStatus(this.#current(broker), 'OFFLINE', 'it stopped')
@@ -212,12 +217,14 @@ export class BrokerLifecycle {
   known(brokerId: number, epoch: number | undefined): Broker {
     const broker = this.#parts.metadata.image.broker(brokerId)
     if (broker === undefined) throw new DmqError('UNKNOWN_BROKER', ...notRegistered(brokerId))
+
     if (epoch === undefined && broker.incarnationId !== null) {
       throw new DmqError(
         'INVALID_REQUEST',
         `brokerEpoch is missing: broker ${brokerId} registered with an incarnation, so its heartbeats carry the epoch it got`,
       )
     }
+
     if (epoch === undefined || epoch === broker.brokerEpoch) return broker
     throw new DmqError(
       'STALE_BROKER_EPOCH',
@@ -272,6 +279,7 @@ export class BrokerLifecycle {
         'session timeout',
       )
     }
+
     this.#tellLate()
     this.#timer = this.#parts.clock.timer(CHECK_INTERVAL_MS, () => this.#checkSessions())
   }

@@ -89,9 +89,11 @@ export class LossWatch {
       gone.push(...some.filter((broker, j) => whyDead(broker, found[j]!) !== null))
       silent.push(...some.filter((_, j) => found[j] === 'silent'))
     }
+
     if (this.#stopped) return
     if (gone.length > 1 && gone.length > brokers.length / 2)
       return this.#parts.suspectsItself(gone.map(({ brokerId }) => brokerId))
+
     this.#parts.clock.timer(SECOND_LOOK_MS, () => {
       for (const { brokerId, brokerEpoch } of [...gone, ...silent])
         void this.#look(brokerId, brokerEpoch, began)

@@ -94,9 +94,11 @@ export class AutomaticMoves {
         )
       return { type: 'RebalanceCommand', wanted } as const
     }
+
     if (this.rebalanceIsKept) await this.#parts.proposer.submit(write, decide)
     // The log does not have this rebalance, so a repeat of a keyed write cannot be recognised: every keyed write is taken for one.
     else if (write.idempotency === undefined) decide()
+
     // A rebalance that began before the level was raised ends as well.
     if (!wanted) this.#rebalancingSince = null
     else if (!this.rebalanceIsKept) this.#rebalancingSince ??= this.#parts.proposer.now()
@@ -126,6 +128,7 @@ export class AutomaticMoves {
       await this.#giveUpForReturned()
       await this.#giveUpForLost()
       await this.#redirectForLost()
+
       // Partitions that have lost a replica come first: one more loss may cost all their records. Then come moves that operators wait for.
       const lost = this.#lost()
       const lostIds = new Set(lost.map(({ brokerId }) => brokerId))
@@ -136,6 +139,7 @@ export class AutomaticMoves {
     } catch {
       // Leadership may be lost meanwhile, or the disk be full: the next tick, or the next controller, looks again.
     }
+
     if (!this.#ended) this.#timer = this.#parts.clock.timer(TICK_MS, () => void this.#tick())
   }
 
@@ -171,10 +175,12 @@ export class AutomaticMoves {
     const { image } = this.#parts.metadata
     const away = this.#awayIds()
     if (away.size === 0 || !movesAreRedirected(image)) return
+
     const stuck = image
       .movesFor('MANUAL', 'RECOVERY', 'DECOMMISSION', 'REBALANCE')
       .filter(({ partition }) => partition.leader !== null && !canComplete(image, partition, away))
     if (stuck.length === 0) return
+
     const replacements = new Replacements({ brokers: brokerLoads(image, this.#parts.resourcesOf) })
     const changes = stuck.flatMap(move => {
       const { target } = move.partition.reassignment!

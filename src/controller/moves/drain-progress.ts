@@ -29,12 +29,14 @@ export function drainProgress(image: Image, broker: Broker, resourcesOf = asRegi
   const { brokerId, status, drain } = broker
   const { leaders: led, replicas: held } = image.countsOf(brokerId)
   const leaves = drain?.mode === 'DECOMMISSION'
+
   const waiting = drain === null ? 0 : leaves ? held : led
   const goes = ({ leader }: Partition): boolean => leaves || leader === brokerId
   const named = firstOn(image, brokerId, Math.min(waiting, NAMED_MAX), goes)
   const obstacles = leaves ? obstaclesOf(image, brokerId, named, resourcesOf) : null
   const why = (place: TopicPartition): string =>
     obstacles === null ? whyLed(image, brokerId, place.partition) : whyHeld(image, place, obstacles)
+
   const leaders = { atStart: drain?.leaders ?? led, left: led }
   const replicas = { atStart: drain?.replicas ?? held, left: held }
   const counted = leaves ? replicas : leaders

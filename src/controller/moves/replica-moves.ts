@@ -111,9 +111,11 @@ export class ReplicaMoves {
     const topic = image.topic(topicName)
     if (topic === undefined)
       throw new DmqError('UNKNOWN_TOPIC', `topic ${JSON.stringify(topicName)} does not exist`)
+
     const partitions = image.partitionsOf(topic)
     const moving = partitions.find(({ reassignment }) => reassignment?.cause === 'MANUAL')
     if (moving !== undefined) throw beingMoved(topicName, moving)
+
     const lists = withReplicationFactor(
       { brokers: brokerLoads(image, this.#parts.resourcesOf) },
       partitions,

@@ -57,12 +57,14 @@ export class WaitingMoves {
     const { image } = this.#parts.metadata
     const slots = this.#parts.throttle.room()
     const due: ReplicasChange[] = []
+
     for (const [row, move] of image.moves.waiting) {
       if (slots.free <= 0 || due.length === PARTITIONS_PER_COMMAND) break
       const partition = image.partition(row)
       if (!which(partition)) continue
       const begun = beginMove(partition, move.target, move)
       if (!slots.admits(partition, begun)) continue
+
       slots.take(partition, begun)
       due.push(changeOf(image.named(row), move.target))
     }

@@ -33,15 +33,18 @@ export class Assignments {
     let rows = new Int32Array(1_024)
     const starts: number[] = []
     let [count, done] = [0, 0]
+
     for (const topic of view.topics) {
       starts.push(count)
       if (count + topic.rows.length > rows.length) rows = grown(rows, count + topic.rows.length)
       rows.set(topic.rows, count)
       count += topic.rows.length
+
       if (count - done < ROWS_PER_STEP) continue
       done = count
       yield
     }
+
     return new Assignments(view, rows.subarray(0, count), starts)
   }
 

@@ -57,12 +57,14 @@ class Dealer {
     this.#deal = deal
     this.#members = Array.from(rackReplicas, () => [])
     for (const [broker, rack] of racks.entries()) this.#members[rack]!.push(broker)
+
     this.#left = Int32Array.from(replicas)
     this.#following = replicas.map((count, broker) => count - leaders[broker]!)
     this.#rackLeft = rackReplicas.map((count, rack) => count - partitions * shares.least[rack]!)
     this.#rackFollowing = Int32Array.from(this.#rackLeft)
     for (const [broker, rack] of racks.entries())
       if (shares.least[rack] === 0) this.#rackFollowing[rack]! -= leaders[broker]!
+
     this.#peaks = rackReplicas.map(() => partitions)
     this.#extras = replicationFactor - shares.least.reduce((sum, count) => sum + count, 0)
     this.#wanted = new Int32Array(rackReplicas.length)
@@ -112,6 +114,7 @@ class Dealer {
     const members = this.#members[rack]!
     const heirs = this.#brokerHeirs.of(list[0]!)
     const peak = this.#peaks[rack]!
+
     let [best, highest] = [-1, 0]
     for (let i = 0, at = turn % members.length; i < members.length; i++) {
       const broker = members[at]!
@@ -123,6 +126,7 @@ class Dealer {
       if (this.#left[best] === peak && heirs[best] === 0 && this.#following[best]! > 0)
         return this.#take(best)
     }
+
     this.#peaks[rack] = highest
     return this.#take(best)
   }

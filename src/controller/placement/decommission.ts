@@ -58,6 +58,7 @@ export function* decommissionSteps(
   const moves: ReplicaMove[] = []
   const stuck: StuckReplica[] = []
   let [stuckCount, moving, left] = [0, 0, 0]
+
   for (const { topic, partition, row } of replicasOn(view, brokerId)) {
     if (++left % REPLICAS_PER_STEP === 0) yield
     const from = view.replicas(row)
@@ -74,6 +75,7 @@ export function* decommissionSteps(
       else if (++stuckCount <= limit) stuck.push({ topic, partition, obstacle: found.obstacle })
     }
   }
+
   return { moves, stuck, stuckCount, moving, left }
 }
 

@@ -42,6 +42,7 @@ export class Levelling {
   *#wayDown(start: number): Generator<void, Way> {
     this.#open.sort((a, b) => levelWith(this.#board, a) - levelWith(this.#board, b) || a - b)
     const before = new Map([[start, start]])
+
     for (let givers = [start]; givers.length > 0; ) {
       const next: number[] = []
       for (const to of this.#open) {
@@ -53,6 +54,7 @@ export class Levelling {
       }
       givers = next
     }
+
     return { before, end: null }
   }
 

@@ -23,10 +23,12 @@ export function placePartitions(
 ): number[][] {
   const takers = brokers.filter(broker => broker.unavailable === null)
   if (takers.length < replicationFactor) throw notEnough(brokers, takers, replicationFactor)
+
   const racks = rackNumbers(takers)
   const shares = rackShares(rackSizes(racks), replicationFactor)
   const replicas = replicaQuotas(takers, racks, shares, { partitions, replicationFactor, seed })
   const leaders = leaderQuotas(takers, racks, replicas.given, { partitions, seed })
+
   const lists = dealLists({
     racks,
     shares,

@@ -36,6 +36,7 @@ export class Quotas {
     this.#claims = claims
     this.given = new Int32Array(racks.length)
     this.#chance = loads.map((_, broker) => scatter(seed, broker))
+
     const members: number[][] = rackSizes(racks).map(() => [])
     for (const [broker, rack] of racks.entries()) members[rack]!.push(broker)
     const sum = (of: readonly number[]) =>
@@ -43,6 +44,7 @@ export class Quotas {
     this.#rackLoads = sum(loads)
     this.#rackWeights = sum(weights)
     this.givenToRack = new Int32Array(members.length)
+
     const free = members.map(rack => rack.filter(broker => claims.most(broker) > 0))
     this.#open = free.map(rack => new Heap(rack, (a, b) => this.#compare(a, b) < 0))
   }

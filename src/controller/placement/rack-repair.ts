@@ -24,16 +24,19 @@ export function* repairRacks(
   const repair = new RackRepair(board, assignments, takers)
   const found = new Map<number, Crowd>()
   if (!repair.hasRacks) return { found, all: true }
+
   for (let partition = 0; partition < assignments.count; partition++) {
     if (partition % ROWS_PER_STEP === ROWS_PER_STEP - 1) yield
     const crowd = repair.crowd(partition)
     if (crowd.replicas < 2 || assignments.isFixed(partition)) continue
+
     for (let move = repair.find(partition); move !== null; move = repair.find(partition)) {
       if (!found.has(partition) && assignments.changes >= changesMax) return { found, all: false }
       found.set(partition, crowd)
       board.move(partition, move.from, move.to)
     }
   }
+
   return { found, all: true }
 }
 
@@ -81,6 +84,7 @@ class RackRepair {
       return byCrowd || this.#level(b, 0) - this.#level(a, 0)
     })
     if (from === null) return null
+
     const crowd = this.#inRackOf(members, from)
     const to = best(this.#targets(members, crowd), (a, b) => {
       const byCrowd = this.#inRackOf(members, a) - this.#inRackOf(members, b)

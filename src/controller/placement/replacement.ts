@@ -122,10 +122,12 @@ export class Replacements {
     const available = this.#takers.map(number => this.#brokers[number]!.brokerId).filter(id => id !== leaving)
     const unavailable = unavailableText(this.#brokers.filter(({ brokerId }) => brokerId !== leaving))
     const rest = unavailable === '' ? '' : ` (${unavailable})`
+
     if (available.length === 0) {
       const text = `no broker but ${leaving} takes new replicas${rest}. Start another broker.`
       return obstacle('NO_BROKER_AVAILABLE', text)
     }
+
     const needed = others.length + 1
     return obstacle(
       'TOO_FEW_BROKERS',

@@ -31,6 +31,7 @@ export async function compareCopies(
   const metadataCopies = await Promise.all(nodeIds.map(id => metadataCopy(id, version, stateHash, ask)))
   const storageCopies = publisher.subscribers().map(subscriber => storageCopy(metadata, version, subscriber))
   const nodes = [...metadataCopies, ...storageCopies]
+
   const differing = nodes.filter(({ state }) => state === 'DIFFERS')
   const compared = nodes.filter(({ state }) => state === 'CONSISTENT' || state === 'DIFFERS')
   return {
@@ -77,6 +78,7 @@ function storageCopy(
     stateHash,
     expected,
   }
+
   if (failures > 0) return { ...node, state: 'UNREACHABLE' }
   if (repair || (stateHash !== null && expected !== null && stateHash !== expected))
     return { ...node, state: 'DIFFERS' }

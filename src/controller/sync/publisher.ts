@@ -115,12 +115,14 @@ export class Publisher {
   reported(brokerId: number, version: number, stateHash?: string): boolean {
     const subscriber = this.#subscribers.get(brokerId)
     if (subscriber === undefined) return true
+
     // A known version that this node has not reached is from before a recovery of the cluster: it counts no more.
     const { version: known } = subscriber
     // The node has pulled what a push could not bring: the next push need not wait.
     if (known !== null && version > known && subscriber.failures === 0) subscriber.retryAt = 0
     if (known === null || version > known || known > this.#parts.metadata.image.version)
       subscriber.version = version
+
     if (stateHash === undefined) return true
     subscriber.stateHash = stateHash
     this.#compare(subscriber, version, stateHash)
@@ -201,11 +203,13 @@ export class Publisher {
     // This request does not serve callers that ask for everything after this point.
     const whole = subscriber.whole.splice(0)
     subscriber.lastPushAt = clock.epoch()
+
     try {
       const answer = await this.#deliver(subscriber.broker, url, body)
       const { version, stateHash = null } = (answer.body ?? {}) as Partial<StorageUpdateAnswer>
       if (answer.status !== 200 || typeof version !== 'number')
         throw new Error(`it answered ${answer.status}${toldBy(answer.body)}`)
+
       this.#succeeded(subscriber, url, version, stateHash)
       for (const waiting of whole) waiting.resolve({ version, stateHash })
     } catch (error) {
@@ -228,6 +232,7 @@ export class Publisher {
     const { brokerId } = subscriber.broker
     this.#parts.counts.done += 1
     if (subscriber.failures > 0) events.pushRecovered({ brokerId, url, version })
+
     // A node that has a gap pulls by itself. Another push at once would only be in its way.
     const stuck = subscriber.version === version && version < metadata.image.version
     subscriber.failures = 0
@@ -237,6 +242,7 @@ export class Publisher {
     subscriber.version = version
     subscriber.stateHash = stateHash
     subscriber.retryAt = stuck ? clock.monotonic() + RETRY_MS_MIN : 0
+
     if (stateHash !== null) this.#compare(subscriber, version, stateHash)
     if (subscriber.repair) subscriber.retryAt = clock.monotonic() + REPAIR_RETRY_MS
   }
@@ -244,14 +250,17 @@ export class Publisher {
   /** Compares only the hashes of our storage nodes. Plain clients do not keep our hash: what they report is shown, and nothing follows from it. */
   #compare(subscriber: Subscriber, version: number, stateHash: string): void {
     if (subscriber.broker.incarnationId === null) return
+
     const { metadata, events, clock } = this.#parts
     const agrees = this.#isAheadForLong(subscriber, version)
       ? false
       : metadata.hashes.agrees(version, stateHash)
     if (agrees === null) return
+
     const begins = !agrees && !subscriber.repair
     subscriber.repair = !agrees
     if (!begins) return
+
     const expected = metadata.hashes.at(version) ?? `none: version ${version} is not reached yet`
     subscriber.divergences += 1
     subscriber.lastDivergence = { at: clock.epoch(), version, stateHash, expected }
@@ -271,12 +280,14 @@ export class Publisher {
     this.#parts.counts.failed += 1
     subscriber.failures += 1
     subscriber.lastFailure = reason
+
     const { brokerId } = subscriber.broker
     // A failure is expected while the broker is OFFLINE. It is reported once the broker is active and still takes nothing.
     if (!subscriber.failureIsTold && metadata.image.isActive(brokerId)) {
       subscriber.failureIsTold = true
       events.pushFailed({ brokerId, url, reason })
     }
+
     const delayMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(subscriber.failures, 10))
     subscriber.retryAt = clock.monotonic() + delayMs
   }

@@ -34,10 +34,12 @@ function draft(identity: ControllerIdentity, metadata: MetadataState, subscriber
   const { broker, version: fromVersion, stateHash, repair, whole } = subscriber
   const { image, ring } = metadata
   const common = commonOf(identity, metadata)
+
   if (repair && stateHash !== null && fromVersion !== null)
     return { ...mustPull(common), repair: { version: fromVersion, stateHash } }
   if (whole.length > 0) return wholeOf(common, metadata)
   if (fromVersion === null) return { ...common, updateType: 'CONTROLLER_CHANGED', fromVersion: image.version }
+
   const commands = ring.since(fromVersion)
   if (commands === null) return wholeOf(common, metadata)
   // Our storage nodes replay commands: the loss of a broker costs them 200 bytes. Other clients get the rows.

@@ -76,12 +76,14 @@ export class Group {
     group.#protocolType = stored.protocolType
     group.#protocol = stored.protocol
     group.#leader = stored.leader
+
     for (const { id, subscription, assignment, ...details } of members) {
       const protocols = [{ name: stored.protocol ?? '', metadata: subscription }]
       const member = { ...newMember(id, { ...details, protocols }), assignment }
       member.heardUntil = now + details.sessionTimeoutMs
       group.#members.set(id, member)
     }
+
     group.#state = members.length === 0 ? 'Empty' : 'Stable'
     return group
   }
@@ -151,14 +153,17 @@ export class Group {
     // A member that finds the group full has lost its place in it.
     if (error === 'GROUP_MAX_SIZE_REACHED') this.leave({ memberId: request.memberId, instanceId: null }, now)
     if (error !== null) return this.#answers.refuseJoin(ticket, request.memberId, error)
+
     const member = this.#members.get(request.memberId)
     if (member !== undefined) return this.#joinAgain(member, request, ticket, now)
     const before = request.memberId === '' ? instanceOf(this.#members, request.instanceId) : undefined
     if (before !== undefined) return this.#replace(before, request, ticket, now)
+
     if (request.memberId === '' && request.instanceId === null && request.asksForId) {
       this.#pending.set(request.newMemberId, now + request.sessionTimeoutMs)
       return this.#answers.refuseJoin(ticket, request.newMemberId, 'MEMBER_ID_REQUIRED')
     }
+
     this.#pending.delete(request.memberId)
     this.#add(newMember(request.memberId || request.newMemberId, detailsOf(request)), request, ticket, now)
   }
@@ -202,12 +207,15 @@ export class Group {
   #replace(before: Member, request: JoinRequest, ticket: number, now: number): void {
     const member = { ...before, ...newMember(request.newMemberId, detailsOf(request)) }
     member.assignment = before.assignment
+
     if (before.joining !== null) this.#answers.refuseJoin(before.joining, before.id, 'FENCED_INSTANCE_ID')
     if (before.syncing !== null) this.#answers.refuseSync(before.syncing, 'FENCED_INSTANCE_ID')
+
     this.#members.delete(before.id)
     this.#members.set(member.id, member)
     const wasLeader = this.#leader === before.id
     if (wasLeader) this.#leader = member.id
+
     const all = Array.from(this.#members.values(), ({ details }) => details.protocols)
     if (this.#state === 'Stable' && electProtocol(all) === this.#protocol) {
       this.#isToStore = true
@@ -215,6 +223,7 @@ export class Group {
       this.#answers.whenStored({ ticket, join: this.#joinAnswer(member, wasLeader) })
       return
     }
+
     member.joining = ticket
     if (this.#state === 'PreparingRebalance') this.#endRoundIfAllJoined(now)
     else this.#beginRound(now)
@@ -223,13 +232,16 @@ export class Group {
   sync(request: SyncRequest, ticket: number): void {
     const error = this.#callerFault(request) ?? this.#syncFault(request)
     if (error !== null) return this.#answers.refuseSync(ticket, error)
+
     const member = this.#members.get(request.memberId)!
     member.isAwaited = false
     if (this.#state === 'Stable') return this.#answerSync(member, ticket)
+
     // A member that asks again has given up on its earlier request.
     if (member.syncing !== null) this.#answers.refuseSync(member.syncing, 'UNKNOWN_MEMBER_ID')
     member.syncing = ticket
     if (member.id !== this.#leader) return
+
     const assignments = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]))
     for (const each of this.#members.values()) each.assignment = assignments.get(each.id) ?? NOTHING
     this.#isToStore = true
@@ -377,15 +389,19 @@ export class Group {
   #endRound(now: number): void {
     for (const { id, joining, details } of this.#members.values())
       if (joining === null && details.instanceId === null) this.#members.delete(id)
+
     const members = [...this.#members.values()]
     const joined = members.filter(({ joining }) => joining !== null)
     if (joined.length === 0 && members.length > 0) return this.#goOnWaiting(now)
+
     this.#generation += 1
     if (joined.length === 0) return this.#becomeEmpty()
+
     this.#protocol = electProtocol(members.map(({ details }) => details.protocols))
     if (!joined.some(({ id }) => id === this.#leader)) this.#leader = joined[0]!.id
     this.#state = 'CompletingRebalance'
     this.#roundEnds = now + this.#patienceMs()
+
     for (const member of joined) {
       this.#answerJoin(member, member.joining!, now)
       member.joining = null

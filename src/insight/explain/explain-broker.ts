@@ -104,6 +104,7 @@ function lateFinding({ brokerId }: Broker, lateness: Lateness): Finding {
 
 function drainFindings({ brokerId, drain }: Broker, progress: DrainProgress): Finding[] {
   if (drain === null) return []
+
   const { left, done, leaders, replicas } = progress
   const { since } = drain
   const decommission = drain.mode === 'DECOMMISSION'
@@ -112,6 +113,7 @@ function drainFindings({ brokerId, drain }: Broker, progress: DrainProgress): Fi
     return [
       finding('DRAINED', `broker ${brokerId} is ${verb}: nothing is left on it that was to go`, { since }),
     ]
+
   const kept = decommission
     ? `holds ${counted(replicas.left, 'replica')}`
     : `leads ${counted(leaders.left, 'partition')}`
@@ -121,6 +123,7 @@ function drainFindings({ brokerId, drain }: Broker, progress: DrainProgress): Fi
     const names = places.slice(0, NAMED_MAX).map(({ topic, partition }) => `${topic}-${partition}`)
     return finding('NOT_DRAINED', `${firstOf(names, places.length, ofFirst)}: ${why}`)
   })
+
   return [
     finding('NOT_DRAINED', `broker ${brokerId} is not ${verb} yet: it still ${kept}`, { since, because }),
   ]
@@ -144,12 +147,14 @@ function withoutLeader(image: Image, { brokerId }: Broker, { leaderless }: Held)
 /** Counts the replicas that are not in sync. While the broker is away, that needs no explanation. */
 function notInSync(image: Image, history: History, { brokerId }: Broker, { outOfSync }: Held): Finding[] {
   if (outOfSync.count === 0) return []
+
   const because = image.isActive(brokerId)
     ? outOfSync.first.map(partition => {
         const topic = image.topicById(partition.topicId)!
         return whyNotInSync(caseOf(image, history, { topic, partition }), brokerId)
       })
     : []
+
   return [
     finding(
       'NOT_IN_SYNC',

@@ -73,6 +73,7 @@ function nobodyReads({ groupId, offsets }: KnownGroup): Finding {
 /** Explains a rebalance. Members may read nothing meanwhile: that depends on their assignor. */
 function rebalancing({ groupId, state, members }: KnownGroup): Finding[] {
   if (state === 'Stable') return []
+
   const awaited = members.filter(({ isAwaited }) => isAwaited)
   const because = awaited.map(member =>
     finding('MEMBER_AWAITED', `it waits for ${nameOf(member)}`, {
@@ -80,6 +81,7 @@ function rebalancing({ groupId, state, members }: KnownGroup): Finding[] {
         'look at that process: it answers when it has processed the records that it has, and is removed from the group after its max.poll.interval.ms',
     }),
   )
+
   const what =
     state === 'Reconciling'
       ? `group ${groupId} hands partitions over, and goes on reading the others`
@@ -103,6 +105,7 @@ function lags(offset: KnownOffset, members: readonly KnownMember[]): Finding {
   const reader = members.find(({ assignment }) =>
     assignment.some(one => one.topic === topic && one.partitions.includes(partition)),
   )
+
   const why =
     reader === undefined
       ? finding('NOBODY_READS', 'no member reads it', {
@@ -112,6 +115,7 @@ function lags(offset: KnownOffset, members: readonly KnownMember[]): Finding {
           since: committedAt,
           remedy: 'look at that process: it is slow, or one record fails again and again',
         })
+
   const what = `${topic}-${partition} is behind by ${counted(lag!, 'record')}, the first of them ${durationText(lagMs!)} old`
   return finding('LAGS', what, { because: [why] })
 }

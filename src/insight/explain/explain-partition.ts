@@ -38,9 +38,11 @@ function shortOfReplicas(one: Case): Finding[] {
   const { topic, partition, past, name } = one
   const absent = partition.replicas.filter(id => !isAdded(partition, id) && !isInSync(partition, id))
   const why = absent.map(id => whyNotInSync(one, id))
+
   const minIsr = minIsrOf(partition, { minIsr: minInsyncReplicas(topic.config) })
   const members = countOf(partition.isr)
   if (members >= minIsr) return why
+
   return [
     finding(
       'UNDER_MIN_ISR',
@@ -55,6 +57,7 @@ function ledByAnother(one: Case): Finding[] {
   const { leader } = partition
   const preferred = partition.replicas[0]!
   if (leader === null || leader === preferred || isMoving(partition)) return []
+
   const away = whyAway(image, history, preferred)
   const because = away ?? whyItDoesNotLead(one, preferred)
   return [
@@ -80,6 +83,7 @@ function whyItDoesNotLead(one: Case, preferred: number): Finding {
         since: broker.drain?.since ?? broker.statusSince,
       },
     )
+
   if (!isInSync(partition, preferred)) return whyNotInSync(one, preferred)
   return finding('BALANCE_DUE', `broker ${preferred} is up and in sync again`, {
     since: broker.statusSince,

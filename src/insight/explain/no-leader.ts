@@ -11,9 +11,11 @@ import { whyLeft } from './replica.ts'
 export function whyNobodyLeads(one: Case): Finding {
   const { image, partition, past, name, topic } = one
   if (awaitsReplicas(image, partition)) return whyItWaits(one)
+
   const { lastKnownLeader, replicas, modifiedAt } = partition
   const cause = past.leaderSince(lastKnownLeader)
   const origin = cause === null ? { since: modifiedAt } : originOf(cause)
+
   const replicaCauses = replicas.map(id => whyItCannotLead(one, id))
   const unclean = uncleanElectionAllowed(topic.config)
     ? []
@@ -23,6 +25,7 @@ export function whyNobodyLeads(one: Case): Finding {
           'unclean.leader.election.enable is false: only a replica that holds every committed record may lead',
         ),
       ]
+
   return finding('NO_LEADER', `${name} has no leader`, {
     ...origin,
     remedy: remedyOf(one),
@@ -47,10 +50,12 @@ function whyItCannotLead(one: Case, brokerId: number): Finding {
   const left = whyLeft(one, brokerId)
   // One history entry may be the cause of both. It is named once.
   const because = [away, left?.version === away?.version ? null : left].filter(each => each != null)
+
   if (isEligible(partition, brokerId))
     return finding('ELIGIBLE', `broker ${brokerId} holds every committed record (ELR), and is away`, {
       because,
     })
+
   const last = partition.lastKnownLeader === brokerId && elrOf(partition).length === 0
   const what = last
     ? `broker ${brokerId} led last, and nobody else may lead now; it is away`
@@ -64,8 +69,10 @@ function remedyOf({ image, topic, partition, name }: Case): string {
   const wanted = elr.length > 0 ? elr : lastKnownLeader === null ? [] : [lastKnownLeader]
   const isHere = (id: number): boolean => image.broker(id) !== undefined
   const lossy = `dmq leader elect ${name} --unclean gives up what only others hold`
+
   if (!replicas.some(isHere))
     return `every broker that held ${name} was removed: delete ${topic.name} (dmq topic delete ${topic.name}) and create it again`
+
   const startable = wanted.filter(isHere)
   if (wanted.length === 0 && replicas.every(id => image.isActive(id)))
     return `no replica is known to hold every committed record: ${lossy}`

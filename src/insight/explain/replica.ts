@@ -10,6 +10,7 @@ export function whyNotInSync(one: Case, brokerId: number): Finding {
   const away = whyAway(image, history, brokerId)
   const what = `the replica of ${name} on broker ${brokerId} is not in sync`
   if (away !== null) return finding('NOT_IN_SYNC', what, { ...originIn(left, away), because: [away] })
+
   const { leader } = partition
   const next =
     leader === null

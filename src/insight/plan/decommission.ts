@@ -31,6 +31,7 @@ export async function decommissionDraft(
   const view = placementView(image, resourcesOf)
   const steps = decommissionSteps(view, brokerId, MOVES_PLANNED)
   const { moves, stuck, stuckCount, moving, left } = await inSteps(steps, clock)
+
   const changes = moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }))
   const drain: Intent = { type: 'DrainBrokerCommand', brokerId, mode: 'DECOMMISSION' }
   const move: Intent[] = inParts(changes).map(some => ({
@@ -38,6 +39,7 @@ export async function decommissionDraft(
     cause: 'DECOMMISSION',
     changes: some,
   }))
+
   const stays = stuck
     .slice(0, SHOWN)
     .map(({ topic, partition, obstacle }) => ({ topic, partition, why: obstacle.text }))

@@ -119,9 +119,11 @@ class OutcomeCounts {
       before: before === null ? null : stateView(before),
       after: stateView(after),
     }))
+
     if (before !== null && leader !== null && leader !== before.leader) this.#newLeaders += 1
     if (leader === null && before?.leader !== null) this.#leaderless.add(() => name)
     if (isShort(topic, after) && !isShort(topic, before)) this.#underMinIsr.add(() => name)
+
     this.#count(before, -1)
     this.#count(after, 1)
   }
@@ -147,6 +149,7 @@ class OutcomeCounts {
       const after = { leaders: before.leaders + more.leaders, replicas: before.replicas + more.replicas }
       return { brokerId, before, after }
     })
+
     this.#changed.first.sort(byPlace)
     return {
       changed: this.#changed,

@@ -42,6 +42,7 @@ export async function planOf(parts: Parts, commands: Commands): Promise<Plan> {
       drafted.release()
     }
   }
+
   throw new DmqError(
     'OVERLOADED',
     'the metadata changes faster than this plan can be made; try again a little later',

@@ -51,20 +51,24 @@ export function decide(image: Image, command: AlterReplicasCommand, moment: Mome
   const seen = new Set<number>()
   const planned: Change[] = []
   const unchanged: number[] = []
+
   const results = changes.map((change, i) => {
     const row = rowOf(image, change)
     if (typeof row !== 'number') return row
     if (seen.has(row)) return namedTwice(change)
     seen.add(row)
+
     const before = image.partition(row)
     const fault = faultOf(image, before, change, cause)
     if (fault !== null) return fault
+
     const wanted = settle(altered(before, change.replicas, command, moment), rulesFor(image, before, image))
     const partition = revised(before, place(before, wanted), moment)
     if (partition === before) unchanged.push(i)
     else planned.push({ kind: 'partitionChanged', row, partition })
     return null
   })
+
   const plan = { changes: [...planned, ...replicationFactors(image, planned, moment)], results }
   return unchanged.length === 0 ? plan : { ...plan, unchanged }
 }
@@ -117,12 +121,14 @@ function faultOf(
       'INVALID_UPDATE_VERSION',
       `partition ${nameOf(change)}: partition epoch is ${before.partitionEpoch}, ${partitionEpoch} was given`,
     )
+
   if (replicas === null) {
     if (moving === null)
       return reject('NO_REASSIGNMENT_IN_PROGRESS', `partition ${nameOf(change)} is not being moved`)
     if (cause !== 'MANUAL' && moving.cause === 'MANUAL' && !moving.waiting) return movingFault(moving, change)
     return dataFault(image, before, change, 'the move cannot be cancelled')
   }
+
   const fault = replicasFault(image, replicas, replicas.length, change.partition)
   if (fault !== null) return fault
   if (new Set([...originalReplicas(before), ...replicas]).size > REPLICATION_FACTOR_MAX)
@@ -130,6 +136,7 @@ function faultOf(
       'INVALID_REPLICA_ASSIGNMENT',
       `partition ${nameOf(change)}: with those of before these are more than ${REPLICATION_FACTOR_MAX} replicas`,
     )
+
   if (moving === null || moving.target.join() === replicas.join()) return null
   if (isRedirected(image, moving, cause))
     return dataFault(image, before, change, 'the move under way cannot be given up')

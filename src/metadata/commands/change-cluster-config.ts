@@ -21,6 +21,7 @@ export function decide({ cluster }: Image, command: ChangeClusterConfigCommand):
     if (checked.value === null) delete after[name]
     else after[name] = checked.value
   }
+
   // Sorted, so that all nodes hash the same state.
   const entries = Object.entries(after).sort(([a], [b]) => (a < b ? -1 : 1))
   if (JSON.stringify(entries) === JSON.stringify(Object.entries(before))) return { changes: [] }

@@ -27,6 +27,7 @@ export function decide(
     const message = `topic ${topicName} has ${counted(topic.rows.length, 'partition')}, not ${from}: they were changed at the same time. Look again, then repeat.`
     return reject('INVALID_PARTITIONS', message)
   }
+
   const fault = assignmentFault(image, assignments, from)
   if (fault !== null) return fault
   if (assignments[0]!.length !== topic.replicationFactor) {
@@ -36,6 +37,7 @@ export function decide(
       `${counted(given, 'replica')} given, topic ${topicName} has ${topic.replicationFactor} of each partition`,
     )
   }
+
   const partitions = assignments.map((replicas, i) => newPartition(image, topic.id, from + i, replicas, time))
   return { changes: [{ kind: 'partitionsAdded', topic: { ...topic, modifiedAt: time }, partitions }] }
 }

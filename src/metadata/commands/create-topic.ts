@@ -23,6 +23,7 @@ export const PARTITIONS_PER_REQUEST_MAX = 10_000
 export function decide(image: Image, command: CreateTopicCommand, { time }: Moment): Decision {
   const { topicName: name, topicId: id, assignments } = command
   assert(typeof id === 'string', 'a topic has an id')
+
   const fault = topicNameFault(name)
   if (fault !== null) return reject('INVALID_TOPIC', fault)
   const like = image.topicLike(name)
@@ -32,12 +33,15 @@ export function decide(image: Image, command: CreateTopicCommand, { time }: Mome
       'INVALID_TOPIC',
       `topic ${name} differs from topic ${like} only in "." and "_"; choose another name`,
     )
+
   // Ids are random, so a used one is a bug of the proposer. If it were found only when writing, it would end every node.
   const holder = image.topicById(id)
   if (holder !== undefined)
     return reject('TOPIC_ALREADY_EXISTS', `topic id ${id} belongs to topic ${holder.name}`)
+
   const badAssignment = assignmentFault(image, assignments, 0)
   if (badAssignment !== null) return badAssignment
+
   const replicationFactor = assignments[0]!.length
   const checked = checkConfig(
     image.cluster.features['metadata.version']!,
@@ -46,6 +50,7 @@ export function decide(image: Image, command: CreateTopicCommand, { time }: Mome
     replicationFactor,
   )
   if ('rejected' in checked) return checked
+
   const topic = { name, id, config: checked.config, replicationFactor, createdAt: time, modifiedAt: time }
   const partitions = assignments.map((replicas, partition) =>
     newPartition(image, id, partition, replicas, time),
@@ -76,6 +81,7 @@ export function assignmentFault(
       `${counted(assignments.length, 'partition')}; expected 1 to ${PARTITIONS_PER_REQUEST_MAX} in one request`,
     )
   }
+
   const replicationFactor = assignments[0]!.length
   for (const [offset, replicas] of assignments.entries()) {
     const fault = replicasFault(image, replicas, replicationFactor, first + offset)
@@ -92,13 +98,16 @@ export function replicasFault(
 ): Rejection | null {
   const wrong = (what: string) =>
     reject('INVALID_REPLICA_ASSIGNMENT', `partition ${partition}: replicas [${replicas.join(', ')}]: ${what}`)
+
   if (replicas.length < 1 || replicas.length > REPLICATION_FACTOR_MAX)
     return wrong(`expected 1 to ${REPLICATION_FACTOR_MAX} brokers`)
   if (replicas.length !== replicationFactor)
     return wrong(`expected ${counted(replicationFactor, 'broker')}, as for the partitions before it`)
   if (new Set(replicas).size !== replicas.length) return wrong('a broker is named twice')
+
   const unknown = replicas.filter(id => image.broker(id) === undefined)
   if (unknown.length > 0) return wrong(`not registered: ${unknown.join(', ')}`)
+
   if (replicas.some(image.isActive)) return null
   return reject(
     'NOT_ENOUGH_BROKERS',

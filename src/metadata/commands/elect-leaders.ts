@@ -29,22 +29,26 @@ export function decide(
 ): Decision {
   const seen = new Map<number, Rejection | null>()
   const changes: Change[] = []
+
   const results = partitions.map(named => {
     const row = rowOf(image, named)
     if (typeof row !== 'number') return row
     const result = seen.get(row)
     if (result !== undefined) return result
+
     const before = image.partition(row)
     const elected =
       electionType === 'PREFERRED'
         ? preferred(before, rulesFor(image, before, image))
         : unclean(image, before, named.leader ?? null)
+
     const rejection = 'rejected' in elected ? atPartition(elected, named) : null
     seen.set(row, rejection)
     if ('rejected' in elected) return rejection
     changes.push({ kind: 'partitionChanged', row, partition: revised(before, elected, moment) })
     return null
   })
+
   return { changes, results }
 }
 

@@ -38,6 +38,7 @@ export function brokerLeaves(
     after: active ? withBroker(image, broker) : null,
     time: moment.time,
   }
+
   const rows = new RowSet(damaged)
   const left = partitionLeft(image, broker, loss, moment)
   const hurt = partitionLeft(image, broker, 'some', moment)
@@ -178,6 +179,7 @@ export function rulesOf(config: Readonly<Record<string, string>>, { isActive, is
  */
 export function revised(before: Partition, after: Replication, { time }: Moment): Partition {
   if (sameReplication(before, after)) return before
+
   const newLeaderEpoch =
     after.leader !== before.leader || before.replicas.some(id => !after.replicas.includes(id))
   return {

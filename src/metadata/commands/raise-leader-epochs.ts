@@ -26,6 +26,7 @@ export type RaiseLeaderEpochsCommand = {
 export function decide(image: Image, command: RaiseLeaderEpochsCommand, { time }: Moment): Decision {
   const raised = (epoch: number): number =>
     'leap' in command ? epoch + command.leap : Math.max(epoch + 1, command.firstEpoch)
+
   const changes = image.topicNames.flatMap(name => {
     const topic = image.topic(name)!
     // An unclean election would take any replica that is there: the one that led last is the better choice.
@@ -37,6 +38,7 @@ export function decide(image: Image, command: RaiseLeaderEpochsCommand, { time }
       modifiedAt: time,
     }))
   })
+
   if ('leap' in command) return { changes }
   return { changes: [...changes, { kind: 'clusterSet', cluster: { ...image.cluster, recoveredAt: time } }] }
 }

@@ -62,6 +62,7 @@ function newBroker(
     registeredAt: time,
     modifiedAt: time,
   }
+
   return plain ? withStatus(broker, 'ONLINE', 'registered', time) : broker
 }
 

@@ -43,6 +43,7 @@ export function decide(
   const broker = image.broker(brokerId)
   if (broker === undefined) return unknownBroker(brokerId)
   if (broker.brokerEpoch !== brokerEpoch) return staleEpoch(broker, brokerEpoch)
+
   const seen = new Set<number>()
   const planned: Change[] = []
   const results = changes.map(change => {
@@ -50,16 +51,19 @@ export function decide(
     if (typeof row !== 'number') return row
     if (seen.has(row)) return reject('INVALID_REQUEST', `partition ${nameOf(change)} is named twice`)
     seen.add(row)
+
     const partition = image.partition(row)
     const fault =
       'removed' in change
         ? removalFault(partition, change)
         : (epochFault(partition, brokerId, change) ?? isrFault(image, partition, change))
     if (fault !== null) return fault
+
     const after = revised(partition, underIsr(image, partition, isrMask(partition, change)), moment)
     if (after !== partition) planned.push({ kind: 'partitionChanged', row, partition: after })
     return null
   })
+
   return { changes: planned, results }
 }
 
@@ -67,6 +71,7 @@ export function decide(
 function epochFault(partition: Partition, brokerId: number, change: IsrChange): Rejection | null {
   const { leader, leaderEpoch, partitionEpoch } = partition
   const at = `partition ${nameOf(change)}`
+
   if (change.leaderEpoch > leaderEpoch || change.partitionEpoch > partitionEpoch) {
     return reject(
       'NOT_CONTROLLER',
@@ -93,11 +98,13 @@ function isrFault(image: Image, { replicas, leader }: Partition, change: IsrChan
   const members = change.newIsr.map(({ brokerId }) => brokerId)
   const wrong = (what: string): Rejection =>
     reject('INVALID_REQUEST', `partition ${nameOf(change)}: ISR [${members.join(', ')}]: ${what}`)
+
   if (leader === null || !members.includes(leader)) return wrong(`it must hold the leader ${leader}`)
   if (new Set(members).size !== members.length) return wrong('a broker is named twice')
   const stranger = members.find(brokerId => !replicas.includes(brokerId))
   if (stranger !== undefined)
     return wrong(`broker ${stranger} holds no replica; replicas are ${replicas.join(', ')}`)
+
   for (const { brokerId, brokerEpoch } of change.newIsr) {
     const broker = image.broker(brokerId)
     if (image.isActive(brokerId) && broker?.brokerEpoch === brokerEpoch) continue

@@ -22,6 +22,7 @@ export type UpdateTopicConfigCommand = {
 export function decide(image: Image, command: UpdateTopicConfigCommand, moment: Moment): Decision {
   const topic = image.topic(command.topicName)
   if (topic === undefined) return unknownTopic(command.topicName)
+
   const checked = checkConfig(
     image.cluster.features['metadata.version']!,
     topic.config,
@@ -30,6 +31,7 @@ export function decide(image: Image, command: UpdateTopicConfigCommand, moment: 
   )
   if ('rejected' in checked) return checked
   if (sameConfig(topic.config, checked.config)) return { changes: [] }
+
   const changed = { ...topic, config: checked.config, modifiedAt: moment.time }
   return {
     changes: [{ kind: 'topicChanged', topic: changed }, ...underNewConfig(image, topic, changed, moment)],

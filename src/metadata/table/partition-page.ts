@@ -73,6 +73,7 @@ export class PartitionPage {
       elr: column('elr'),
       lastKnownLeader: column('lastKnownLeader'),
     }
+
     this.topics = from?.topics.slice() ?? new Int32Array(PAGE_ROWS).fill(-1)
     this.createdAt = from?.createdAt.slice() ?? new Float64Array(PAGE_ROWS)
     this.modifiedAt = from?.modifiedAt.slice() ?? new Float64Array(PAGE_ROWS)
@@ -115,8 +116,10 @@ export class PartitionPage {
   keep(at: number): void {
     if (this.#kept === null || this.#kept[at] === 1) return
     this.#kept[at] = 1
+
     const from = this.#changes * ROW_WORDS
     if (from === this.#before.length) this.#before = grown(this.#before)
+
     this.#before[from] = at
     for (let i = 0; i < INT_COLUMNS.length; i++) this.#before[from + 1 + i] = this.ints[INT_COLUMNS[i]!][at]!
     const rest = from + 1 + INT_COLUMNS.length
@@ -125,6 +128,7 @@ export class PartitionPage {
       this.#before[rest + 1 + word] = this.createdWords[2 * at + word]!
       this.#before[rest + 3 + word] = this.modifiedWords[2 * at + word]!
     }
+
     this.#changes += 1
   }
 

@@ -55,6 +55,7 @@ export class PartitionScan {
   rowsLedByOthers(max: number, mayLead: (brokerId: number) => boolean): number[] {
     const first = this.#table.lists.firstMembers(mayLead)
     const rows: number[] = []
+
     for (const [number, { ints }] of this.#table.pages.entries()) {
       const from = number * PAGE_ROWS
       const end = rowsOfPage(this.#table.rows, number)
@@ -66,6 +67,7 @@ export class PartitionScan {
         if (rows.length === max) return rows
       }
     }
+
     return rows
   }
 
@@ -108,6 +110,7 @@ export class PartitionScan {
     const everyone = this.#table.lists.fullMasks()
     const first = this.#table.lists.firstMembers(() => true)
     const { minIsr: minIsrs } = this.#table.topics.columns
+
     for (const [number, page] of this.#table.pages.entries()) {
       const { leader, replicas, isr } = page.ints
       const end = rowsOfPage(this.#table.rows, number)
@@ -115,10 +118,12 @@ export class PartitionScan {
         const list = replicas[at]!
         const preferred = leader[at] !== NOBODY && leader[at] === first[list]
         if (list < 0 || (preferred && isr[at] === everyone[list])) continue
+
         const row = number * PAGE_ROWS + at
         const adding = this.#table.moves.of(row)?.adding ?? 0
         const original = countOf(everyone[list]! & ~adding)
         const minIsr = Math.min(original, minIsrs[page.topics[at]!]!)
+
         if (leader[at] === NOBODY) health.offline += 1
         if (countOf(isr[at]! & ~adding) < original) health.underReplicated += 1
         if (countOf(isr[at]!) < minIsr) health.underMinIsr += 1
@@ -126,6 +131,7 @@ export class PartitionScan {
         if (couldLead && !preferred) health.ledByOthers += 1
       }
     }
+
     return health
   }
 

@@ -56,6 +56,7 @@ export class PartitionTable {
   add(partition: Partition): number {
     const row = this.#free.pop() ?? this.#rows++
     if (pageOf(row) === this.#pages.length) this.#pages.push(new PartitionPage())
+
     const page = this.#writable(row)
     const at = rowInPage(row)
     page.topics[at] = this.#topics.intern(partition.topicId)
@@ -63,6 +64,7 @@ export class PartitionTable {
     page.ints.replicas[at] = this.#lists.intern(partition.replicas)
     page.createdAt[at] = partition.createdAt
     page.write(at, partition)
+
     this.#moves.set(row, partition.reassignment)
     this.#count += 1
     return row
@@ -89,12 +91,14 @@ export class PartitionTable {
       this.#topics.id(page.topics[at]!) === partition.topicId && page.ints.partition[at] === partition.id,
       'a row keeps its key',
     )
+
     const list = page.ints.replicas[at]!
     if (this.#lists.at(list) !== partition.replicas) {
       // The new list is interned before the old one is released: a list that both have keeps its id.
       page.ints.replicas[at] = this.#lists.intern(partition.replicas)
       this.#lists.release(list)
     }
+
     this.#moves.set(row, partition.reassignment)
     page.write(at, partition)
   }

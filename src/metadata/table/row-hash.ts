@@ -52,6 +52,7 @@ export class RowHashes {
     let highBefore = this.#high
     let lowAfter = lowBefore
     let highAfter = highBefore
+
     // The four lanes do not depend on each other: in one loop the processor works on all of them at once, which is faster.
     for (let i = 0; i < STATE_WORDS; i++) {
       lowBefore = mixed(lowBefore, before[i]!, LOW_FACTOR)
@@ -66,6 +67,7 @@ export class RowHashes {
       lowAfter = mixed(lowAfter, low, LOW_FACTOR)
       highAfter = mixed(highAfter, high, HIGH_FACTOR)
     }
+
     this.low = (this.low + avalanche(lowAfter) - avalanche(lowBefore)) | 0
     this.high = (this.high + avalanche(highAfter) - avalanche(highBefore)) | 0
   }
@@ -74,10 +76,12 @@ export class RowHashes {
     const { ints, createdWords } = page
     const topic = page.topics[at]!
     const list = ints.replicas[at]!
+
     const key = this.#key
     key[0] = ints.partition[at]!
     key[1] = createdWords[2 * at]!
     key[2] = createdWords[2 * at + 1]!
+
     this.#low = lane(mixed(this.#topics.low[topic]!, this.#lists.low[list]!, LOW_FACTOR), key, LOW_FACTOR)
     this.#high = lane(
       mixed(this.#topics.high[topic]!, this.#lists.high[list]!, HIGH_FACTOR),

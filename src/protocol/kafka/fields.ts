@@ -209,6 +209,7 @@ function structCodec<F extends Fields>(
     .map(([name, field]): Named => ({ ...field, name, codec: field.codec(version, flexible) }))
   const plain = present.filter(({ tag }) => tag === null)
   const tagged = present.filter(({ tag }) => tag !== null)
+
   return {
     read(reader) {
       const value: Record<string, unknown> = { ...initial }

@@ -16,8 +16,10 @@ function murmur2(bytes: Uint8Array): number {
     word = Math.imul(word ^ (word >>> 24), FACTOR)
     hash = Math.imul(hash, FACTOR) ^ word
   }
+
   for (let at = bytes.length - 1; at >= whole; at--) hash ^= bytes[at]! << (8 * (at - whole))
   if (whole < bytes.length) hash = Math.imul(hash, FACTOR)
+
   hash = Math.imul(hash ^ (hash >>> 13), FACTOR)
   return hash ^ (hash >>> 15)
 }

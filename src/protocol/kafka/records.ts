@@ -151,6 +151,7 @@ export function sealedBatch(
   batch.writeInt16BE(producer?.producerEpoch ?? -1, 51)
   batch.writeInt32BE(baseSequence, 53)
   batch.writeInt32BE(count, 57)
+
   batch.writeUInt32BE(checksumOf(batch), 17)
   return batch
 }

@@ -98,6 +98,7 @@ function partitionOf(topicId: string, view: PartitionView): Partition {
   const isr = maskOf(replicas, brokerId => view.isr.includes(brokerId))
   const elr = maskOf(replicas, brokerId => view.elr.includes(brokerId))
   const adding = maskOf(replicas, brokerId => view.addingReplicas.includes(brokerId))
+
   return {
     topicId,
     id,

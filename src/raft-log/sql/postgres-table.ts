@@ -47,6 +47,7 @@ export class PostgresTable implements LogTable {
       onnotice: () => {},
       connection: { application_name: 'dmq raft log', synchronous_commit: 'on' },
     })
+
     try {
       const sql = await pool.reserve()
       await makeTables(sql)
@@ -92,6 +93,7 @@ export class PostgresTable implements LogTable {
         INSERT INTO raft_state VALUES (${id}, 1, ${state})
         ON CONFLICT (node_uuid) DO UPDATE SET state = excluded.state`)
     }
+
     await this.#transaction(queries)
   }
 

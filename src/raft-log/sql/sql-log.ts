@@ -75,6 +75,7 @@ export class SqlLog implements Log {
       state,
       time: this.#time(),
     })
+
     if (resetTo !== null) {
       this.#records = []
       this.#first = resetTo + 1

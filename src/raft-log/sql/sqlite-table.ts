@@ -28,6 +28,7 @@ export class SqliteTable implements LogTable {
   constructor(path: string, nodeUuid: string) {
     this.#nodeUuid = nodeUuid
     mkdirSync(dirname(resolve(path)), { recursive: true })
+
     try {
       this.#database = new DatabaseSync(path, { timeout: 0 })
       this.#database.exec(
@@ -65,8 +66,10 @@ export class SqliteTable implements LogTable {
       }
       if (deleteFrom !== null)
         this.#run('DELETE FROM raft_log WHERE node_uuid = ? AND log_index >= ?', id, deleteFrom)
+
       const insert = this.#database.prepare('INSERT INTO raft_log VALUES (?, ?, ?, ?, ?, ?)')
       for (const { index, term, type, data } of rows) insert.run(id, index, term, type, data, time)
+
       if (state === null) return
       const keep =
         'INSERT INTO raft_state VALUES (?, 1, ?) ON CONFLICT (node_uuid) DO UPDATE SET state = excluded.state'

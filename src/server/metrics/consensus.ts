@@ -17,6 +17,7 @@ function proposalMetrics(exposition: Exposition, { proposals }: Measures): void 
     },
     proposals.latencyMs,
   )
+
   exposition.gauge(
     { name: 'dmq_raft_proposals_in_flight', help: 'Proposals of this node that wait for their commit.' },
     () => proposals.inFlight,
@@ -31,6 +32,7 @@ function proposalMetrics(exposition: Exposition, { proposals }: Measures): void 
       for (const [reason, count] of Object.entries(proposals.refused)) tell(count, { reason })
     },
   )
+
   exposition.counter(
     {
       name: 'dmq_raft_proposals_timed_out_total',
@@ -73,6 +75,7 @@ function logMetrics(exposition: Exposition, { disk }: Measures): void {
     },
     () => disk.oldestMs / 1_000,
   )
+
   exposition.gauge(
     { name: 'dmq_disk_slow', help: '1: a write of the log takes longer than half an election timeout.' },
     () => Number(disk.isSlow),
@@ -98,6 +101,7 @@ function snapshotMetrics(exposition: Exposition, { snapshots }: Measures): void 
     { name: 'dmq_snapshot_duration_seconds', help: 'Time that the last snapshot took to write.' },
     () => (snapshots.lastMs === null ? null : snapshots.lastMs / 1_000),
   )
+
   exposition.counters(
     {
       name: 'dmq_snapshots_total',

@@ -27,6 +27,7 @@ export function controllerMetrics(exposition: Exposition, controller: Watched, v
     },
     () => controller.heartbeats.late,
   )
+
   exposition.counters(
     {
       name: 'dmq_broker_heartbeats_total',
@@ -37,6 +38,7 @@ export function controllerMetrics(exposition: Exposition, controller: Watched, v
       for (const [result, count] of controller.heartbeats.counts) tell(count, { result })
     },
   )
+
   exposition.counters(
     {
       name: 'dmq_pushes_total',

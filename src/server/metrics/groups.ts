@@ -33,6 +33,7 @@ export function groupMetrics(
           tell(offset, { group: kept.id, topic, partition })
     },
   )
+
   exposition.gauges(
     {
       name: 'dmq_partition_end_offset',

@@ -20,6 +20,7 @@ export function kafkaMetrics(exposition: Exposition, { api, server }: Watched): 
       for (const [name, latencyMs] of api.latencies) tell(latencyMs, { api: name })
     },
   )
+
   exposition.gauge(
     { name: 'dmq_kafka_connections', help: "Connections of Kafka's clients." },
     () => server.connections,

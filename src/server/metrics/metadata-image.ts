@@ -27,6 +27,7 @@ export function versionMetrics(
 export function imageMetrics(exposition: Exposition, image: () => Image): void {
   versionMetrics(exposition, image)
   brokerMetrics(exposition, image)
+
   exposition.gauge({ name: 'dmq_topics', help: 'Topics.' }, () => image().topicCount)
   exposition.gauge({ name: 'dmq_partitions', help: 'Partitions.' }, () => image().partitionCount)
   exposition.gauge(
@@ -40,6 +41,7 @@ export function imageMetrics(exposition: Exposition, image: () => Image): void {
     },
     () => image().moves.waiting.size,
   )
+
   healthMetrics(exposition, healthOf(image))
 }
 

@@ -28,6 +28,7 @@ export function metadataMetrics(watched: Watched): Exposition {
   const { id, node, controller, leaderships, requests, readiness } = watched
   const { consensus, metadata, freeSpace } = node
   const exposition = new Exposition()
+
   nodeMetrics(exposition, { id, kind: 'metadata', version: VERSION }, readiness)
   quorumMetrics(exposition, { consensus, leaderships, isConnected: peer => node.isConnected(peer) })
   consensusMetrics(exposition, consensus.measures)
@@ -36,5 +37,6 @@ export function metadataMetrics(watched: Watched): Exposition {
   controllerMetrics(exposition, controller, () => metadata.image.version)
   requestMetrics(exposition, requests)
   nodeProcessMetrics(exposition)
+
   return exposition
 }

@@ -14,6 +14,7 @@ export function nodeProcessMetrics(exposition: Exposition): void {
   const startedAt = Date.now() / 1_000 - process.uptime()
   const cpu = exposition.once(() => process.cpuUsage())
   const memory = exposition.once(() => process.memoryUsage())
+
   exposition.gauge(
     { name: 'process_start_time_seconds', help: 'Start of the process, since the epoch.' },
     () => startedAt,
@@ -26,6 +27,7 @@ export function nodeProcessMetrics(exposition: Exposition): void {
     { name: 'process_cpu_system_seconds_total', help: 'CPU time in the kernel.' },
     () => cpu().system / 1e6,
   )
+
   exposition.gauge(
     { name: 'process_resident_memory_bytes', help: 'Memory of the process that is in RAM.' },
     () => memory().rss,
@@ -46,6 +48,7 @@ export function nodeProcessMetrics(exposition: Exposition): void {
     },
     () => memory().external,
   )
+
   eventLoopMetrics(exposition)
   garbageCollectionMetrics(exposition)
 }
@@ -79,6 +82,7 @@ const delayMonitors = onceInProcess((): readonly [DelayMonitor, DelayMonitor] =>
     return monitor
   }
   const monitors: [DelayMonitor, DelayMonitor] = [begin(), begin()]
+
   const rotate = (): void => {
     monitors.reverse()
     monitors[1].reset()
@@ -93,6 +97,7 @@ function eventLoopMetrics(exposition: Exposition): void {
     monitors[0].count === 0
       ? null
       : Math.max(0, nanoseconds(monitors[0]) / NANOSECONDS - RESOLUTION_MS / 1_000)
+
   const last = 'of the last 30 to 60 seconds'
   exposition.gauge(
     { name: 'nodejs_eventloop_lag_p50_seconds', help: `Delay of the event loop: median ${last}.` },

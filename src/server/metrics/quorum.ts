@@ -15,6 +15,7 @@ type Quorum = {
 export function quorumMetrics(exposition: Exposition, quorum: Quorum): void {
   const { consensus } = quorum
   const status = exposition.once(() => consensus.status())
+
   leadershipMetrics(exposition, quorum)
   exposition.gauge({ name: 'dmq_raft_term', help: 'Current term.' }, () => status().term)
   exposition.gauges(
@@ -34,6 +35,7 @@ export function quorumMetrics(exposition: Exposition, quorum: Quorum): void {
     },
     () => status().counters.readRounds,
   )
+
   positionMetrics(exposition, status)
   healthMetrics(exposition, status)
   peerMetrics(exposition, quorum, status)
@@ -64,6 +66,7 @@ function leadershipMetrics(exposition: Exposition, { consensus, leaderships }: Q
     },
     () => leaderships.changes,
   )
+
   exposition.counter(
     { name: 'dmq_raft_prevotes_total', help: 'Times that this node asked whether it could win an election.' },
     () => counters().preVotes,
@@ -91,6 +94,7 @@ function positionMetrics(exposition: Exposition, status: ReadStatus): void {
     { name: 'dmq_raft_durable_index', help: 'Last log entry that is on the disk of this node.' },
     () => status().durable,
   )
+
   exposition.gauge(
     {
       name: 'dmq_raft_log_first_index',
@@ -106,6 +110,7 @@ function positionMetrics(exposition: Exposition, status: ReadStatus): void {
 
 function healthMetrics(exposition: Exposition, status: ReadStatus): void {
   const seconds = (ms: number | null | undefined): number | null => (ms == null ? null : ms / 1_000)
+
   exposition.gauge(
     { name: 'dmq_raft_leader_heard_age_seconds', help: 'Time since a follower last heard the controller.' },
     () => seconds(status().health.leaderHeardAgeMs),
@@ -124,6 +129,7 @@ function healthMetrics(exposition: Exposition, status: ReadStatus): void {
     },
     () => seconds(status().health.behind?.ms),
   )
+
   exposition.gauge(
     {
       name: 'dmq_raft_quorum_heard_age_seconds',
@@ -145,6 +151,7 @@ function peerMetrics(exposition: Exposition, { isConnected }: Quorum, status: Re
     const { id, voters, learners } = status()
     return [...voters, ...learners].filter(member => member.id !== id)
   }
+
   exposition.gauge(
     { name: 'dmq_raft_voters', help: 'Metadata nodes that vote.' },
     () => status().voters.length,
@@ -153,6 +160,7 @@ function peerMetrics(exposition: Exposition, { isConnected }: Quorum, status: Re
     { name: 'dmq_raft_learners', help: 'Metadata nodes that get the log and do not vote.' },
     () => status().learners.length,
   )
+
   exposition.gauges(
     {
       name: 'dmq_raft_peer_connected',

@@ -10,6 +10,7 @@ type Watched = Pick<StorageNode, 'summary' | 'measures' | 'image' | 'brokerId'>
 export function storageNodeMetrics(exposition: Exposition, node: Watched): void {
   const summary = exposition.once(() => node.summary())
   versionMetrics(exposition, () => ({ version: summary().metadataVersion, stateHash: summary().stateHash }))
+
   exposition.gauges(
     {
       name: 'dmq_storage_status',
@@ -27,6 +28,7 @@ export function storageNodeMetrics(exposition: Exposition, node: Watched): void 
   exposition.gauge({ name: 'dmq_storage_controller_known', help: '1: it knows who the controller is.' }, () =>
     Number((summary().controller?.url ?? '') !== ''),
   )
+
   partitionMetrics(exposition, node, () => summary().metadataVersion)
   exchangeMetrics(exposition, node)
 }
@@ -63,6 +65,7 @@ function exchangeMetrics(exposition: Exposition, { measures }: Watched): void {
       for (const [result, count] of Object.entries(measures.heartbeats)) tell(count, { result })
     },
   )
+
   exposition.counters(
     {
       name: 'dmq_storage_pushes_total',

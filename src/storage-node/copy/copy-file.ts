@@ -59,6 +59,7 @@ export class CopyFile {
     } finally {
       file.close()
     }
+
     this.#disk.rename(this.#aside, this.path)
     this.#disk.syncFolder(this.#folder)
   }

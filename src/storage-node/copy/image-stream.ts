@@ -14,6 +14,7 @@ export async function readImageStream(
   const reader = new PieceReader()
   const snapshot = new SnapshotReader()
   let head: ImageHead | null = null
+
   for await (const chunk of chunks) {
     for (const part of reader.take(chunk)) {
       if (part.kind === 'head') head = headOf(part.head)
@@ -22,6 +23,7 @@ export async function readImageStream(
       await pause()
     }
   }
+
   reader.finish()
   return { head: head!, image: snapshot.finish().image }
 }

@@ -125,9 +125,11 @@ export class MetadataCopy {
       )
     }
     if (force ? this.#isElsewhere(head) : this.#isOlder(head)) return 'stale'
+
     if (force) this.#noteLost(image)
     for (const id of this.changedPartitions.lostTopics)
       if (image.topicById(id) !== undefined) this.changedPartitions.lostTopics.delete(id)
+
     this.image = image
     this.changedPartitions.noteAll()
     this.#clusterId = head.clusterId

@@ -114,11 +114,13 @@ export class Puller {
     for (;;) {
       const { head } = copy
       if (head === null) return this.#readWhole(url)
+
       const { outcome, more, version } = await this.#readDelta(url, head)
       if (copy.image.version > head.version) {
         events.metadata({ version: copy.image.version, by: 'pull' })
         this.#parts.changed()
       }
+
       if (outcome === 'diverged') return this.#wrong(version)
       if (outcome === 'gap') return this.#readWhole(url)
       if (!more || copy.image.version === head.version) return
@@ -144,9 +146,11 @@ export class Puller {
     const stream = client.stream(`${url}${SNAPSHOT}${query}`, IDLE_MS)
     const { head, image } = await readImageStream(stream, () => this.#pause())
     if (!copy.isOurs(head.clusterId)) throw this.#elsewhere(head.clusterId)
+
     const force = wrongBelow !== null && wrongBelow === this.#wrongBelow
     if (copy.install(head, image, force) !== 'applied') return
     if (force) this.#wrongBelow = null
+
     this.#parts.measures.pulls.snapshot += 1
     events.metadata({ version: copy.image.version, by: 'snapshot' })
     // Versions of another recovery epoch mean something else.

@@ -12,6 +12,7 @@ export function brokerView(
   const brokers = context.controller.dutiesOrNull?.brokers
   const ageMs = brokers?.heardAgeMs(broker.brokerId) ?? null
   const held = counts.get(broker.brokerId)
+
   return {
     ...broker,
     resources: context.controller.resourcesOf(broker),

@@ -30,6 +30,7 @@ export const summarizeCluster = metadataEndpoint({
   },
   async handle(context, { query }) {
     await awaitFreshness(context, query)
+
     const { image } = context.metadata
     const { offline: leaderless, underReplicated } = image.partitionHealth()
     const { begun, waiting } = image.moves

@@ -53,6 +53,7 @@ export async function groupWithLag(context: Context, groupId: string): Promise<G
     context,
     group.offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
   )
+
   return {
     ...group,
     offsets: group.offsets.map(each => {
@@ -96,6 +97,7 @@ async function resetPlan(
 ): Promise<ResetAnswer['offsets']> {
   if (to === undefined && shift === 0)
     throw new DmqError('INVALID_REQUEST', 'neither `to` nor `shift` says where the group is to go on')
+
   const place = typeof to === 'string' ? placeOf(to) : undefined
   const found = await positionsOf(
     context,
@@ -105,11 +107,13 @@ async function resetPlan(
       ...(place === undefined ? {} : { to: place }),
     })),
   )
+
   return wanted.map(({ topic, partition }) => {
     const name = nameOf({ topic, partition })
     const at = found.get(name)
     if (at === undefined)
       throw new DmqError('LEADER_NOT_AVAILABLE', `nobody leads ${name} now; nothing was changed`)
+
     const known = before.get(name) ?? null
     const from = at.to ?? (typeof to === 'number' ? to : known)
     if (from === null)

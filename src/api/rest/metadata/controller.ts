@@ -14,6 +14,7 @@ export const describeController = metadataEndpoint({
     const { leader, term, role } = consensus.leadership
     if (leader === null)
       throw new DmqError('NO_CONTROLLER', `no controller is known in term ${term}; an election is under way`)
+
     // A learner follows like the others, and has no vote.
     const isLearner = role !== 'LEADER' && consensus.configuration?.learners.some(({ id }) => id === nodeId)
     return {

@@ -46,6 +46,7 @@ export function topicRequest({
 }: Omit<CreateTopicBody, 'validateOnly'>): TopicRequest {
   const fault = topicNameFault(topicName)
   if (fault !== null) throw new DmqError('INVALID_TOPIC', fault)
+
   const base = { topicName, config: configOf(config ?? {}) as Record<string, string> }
   if (assignments !== undefined) {
     if (numPartitions === undefined && replicationFactor === undefined) return { ...base, assignments }
@@ -54,6 +55,7 @@ export function topicRequest({
       'assignments already says how many partitions and replicas there are; leave out numPartitions and replicationFactor',
     )
   }
+
   if (numPartitions !== undefined && replicationFactor !== undefined)
     return { ...base, numPartitions, replicationFactor }
   throw new DmqError(

@@ -28,8 +28,10 @@ export const explainABroker = metadataEndpoint({
     const { controller } = context
     const drained = knownBroker(context, params.brokerId)
     const progress = drainProgress(context.metadata.image, drained, controller.resourcesOf)
+
     // The next step looks at all replicas of the broker once more.
     await nextTurn(context.clock)
+
     const { image, history } = context.metadata
     const broker = knownBroker(context, params.brokerId)
     // Heartbeats are heard at the controller alone.

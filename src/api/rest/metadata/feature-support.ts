@@ -15,10 +15,12 @@ type Ranges = ReadonlyMap<string, FeatureRange>
  */
 export async function assertSupported(context: Context, levels: FeatureLevels): Promise<void> {
   if (Object.keys(levels).length === 0) return
+
   const asked = othersOf(context)
   const found = await Promise.all(asked.map(each => whyNot(context, each, levels)))
   const against = found.filter(why => why !== null)
   if (against.length === 0) return
+
   const wanted = Object.entries(levels)
     .map(([name, level]) => `${name} ${level}`)
     .join(', ')
@@ -35,6 +37,7 @@ function othersOf({ nodeId, consensus, metadata, urlOf }: Context): Asked[] {
   const metadataNodes = [...voters, ...learners]
     .filter(({ id }) => id !== nodeId)
     .map(({ id }) => ({ name: `metadata node ${id}`, url: withPath(urlOf(id), 'metadata') }))
+
   // A plain client keeps no copy of the metadata.
   const storageNodes = metadata.image
     .brokers()
@@ -43,6 +46,7 @@ function othersOf({ nodeId, consensus, metadata, urlOf }: Context): Asked[] {
       name: `storage node ${brokerId}`,
       url: withPath(httpUrl(host, port), 'storage'),
     }))
+
   return [...metadataNodes, ...storageNodes]
 }
 

@@ -73,8 +73,10 @@ export const storageControllerHeartbeat = metadataEndpoint({
       .map(({ topic, partition, lag }) => ({ topic, partition, lag }))
     const said = { brokerId, metadataVersion, brokerEpoch, health: { laggingPartitions } }
     const { currentVersion, controllerTerm, brokerStatus } = await heard(context, said)
+
     const { image } = context.metadata
     const disagreements = partitions.flatMap(report => disagreement(image, brokerId, report))
+
     const inSync = metadataVersion >= currentVersion
     return {
       success: disagreements.length === 0,

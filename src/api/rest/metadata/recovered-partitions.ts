@@ -33,11 +33,13 @@ export class RecoveredPartitions {
     const { metadata, controller } = this.#context
     const { image } = metadata
     if (controller.dutiesOrNull === null || image.cluster.recoveredAt === undefined) return
+
     const leaderless = image.partitionsWithoutLeader(PARTITIONS_MAX, this.#skipped)
     this.#skipped = leaderless.length < PARTITIONS_MAX ? 0 : this.#skipped + PARTITIONS_MAX
     const waiting = leaderless
       .filter(({ partition }) => awaitsReplicas(image, partition))
       .map(({ topic, partition }) => ({ topic: topic.name, partition: partition.id }))
+
     const best = waiting.length === 0 ? new Map() : await longestLogs(this.#context, waiting, 'all')
     const known = waiting.filter(({ topic, partition }) => best.has(`${topic}-${partition}`))
     if (known.length === 0) return

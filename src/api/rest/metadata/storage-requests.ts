@@ -101,9 +101,11 @@ export async function askStorage<T>(
   const text = body === undefined ? '' : JSON.stringify(body)
   const proof = authorize(key, clock.epoch(), { method, path: new URL(url).pathname, body: text })
   const request = { method, url, timeoutMs, headers: { authorization: proof } }
+
   const answer = await http.send(body === undefined ? request : { ...request, body: text }).catch(() => null)
   if (answer === null) throw new DmqError('COORDINATOR_NOT_AVAILABLE', `broker ${brokerId} does not answer`)
   if (answer.status < 300) return answer.body as T
+
   const { error } = answer.body as {
     error: { code: never; message: string; details?: Record<string, unknown> }
   }

@@ -80,10 +80,12 @@ function metadataNode(context: Context, { id, known, contactAgeMs, ...voter }: V
   const report = context.controller.duties.reports.of(id)
   const version = self ? image.version : (report?.version ?? null)
   const agrees = self ? true : (report?.agrees ?? null)
+
   // The log may go further than the last version: some entries change no metadata.
   const hasAll = match !== null && match >= image.version
   const state =
     agrees === false ? 'DIVERGED' : hasAll ? 'IN_SYNC' : match === null ? 'UNKNOWN' : 'CATCHING_UP'
+
   return {
     ...NEVER,
     serviceType: 'METADATA',

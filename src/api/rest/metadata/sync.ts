@@ -65,15 +65,18 @@ async function changesSince(context: Context, since: number, query: SyncQuery) {
   const { waitMs = 0, recoveryEpoch } = query
   const elsewhere = recoveryEpoch !== undefined && recoveryEpoch !== originOf(context).recoveryEpoch
   if (waitMs > 0 && !elsewhere) await nextVersion(context, since, waitMs)
+
   const { image, ring } = context.metadata
   const commands = elsewhere ? null : since > image.version ? [] : ring.since(since)
   const at = { ...now(context), fromVersion: since }
   if (commands === null) return { ...at, snapshot: SNAPSHOT_PATH }
+
   if (query.form !== 'commands') {
     return partitionsTouched(image, commands) > JSON_PARTITIONS_MAX
       ? { ...at, snapshot: SNAPSHOT_PATH }
       : { ...at, changes: delta(image, commands), commands: commands.map(bare) }
   }
+
   const part = firstBytes(commands, COMMANDS_BYTES_MAX)
   if (part.length === commands.length) return { ...at, commands: part.map(bare) }
   // An answer that ends before the newest version has no hash to compare with.

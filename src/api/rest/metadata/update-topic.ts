@@ -25,6 +25,7 @@ export const updateTopic = metadataEndpoint({
     const { config, replicationFactor, validateOnly = false } = call.body
     const write = writeOf(context, call)
     const { topics, moves } = context.controller.duties
+
     if (config !== undefined && replicationFactor !== undefined)
       throw new DmqError(
         'INVALID_REQUEST',
@@ -35,6 +36,7 @@ export const updateTopic = metadataEndpoint({
         'INVALID_REQUEST',
         'validateOnly is for configs; `dmq plan` shows what moves would do',
       )
+
     if (config !== undefined) await topics.updateConfig(name, configOf(config), validateOnly ? null : write)
     if (replicationFactor !== undefined) await moves.setReplicationFactor(name, replicationFactor, write)
     return new JsonParts(topicText(context.metadata.image, name))

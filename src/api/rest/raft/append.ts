@@ -21,9 +21,11 @@ export const append = metadataEndpoint({
   async handle(context, call) {
     const { consensus } = context
     if (!hasProof(call, context)) return { term: consensus.leadership.term, success: false, matchIndex: 0 }
+
     const { body } = call
     const reply = await consensus.request(envelopeOf(context, body.leaderId, body, appendOf(body)))
     assert(reply.type === 'appendReply', 'an append is answered by an append reply')
+
     if (reply.success) return { term: reply.term, success: true, matchIndex: reply.matched }
     return {
       term: reply.term,
@@ -43,12 +45,14 @@ function appendOf(body: AppendBody): Append {
     type: commandType,
     data: Buffer.from(commandData),
   }))
+
   checkCommands(body)
   try {
     checkEntries(body.term, prev, entries)
   } catch (error) {
     throw new DmqError('INVALID_REQUEST', `body: ${messageOf(error)}`)
   }
+
   return {
     type: 'append',
     term: body.term,

@@ -19,6 +19,7 @@ export function envelopeOf(
     const text = `voterUuid ${body.voterUuid} was given, the log of node ${nodeId} records ${uuid ?? 'none yet'} for it`
     throw new DmqError('VOTER_MISMATCH', `the message is refused: ${text}`)
   }
+
   const sender = [...voters, ...learners].find(member => member.id === from)
   if (body.clusterId !== undefined && body.clusterId !== clusterId) {
     const text = `it belongs to cluster ${body.clusterId}, this node to ${clusterId ?? 'none yet'}`
@@ -29,6 +30,7 @@ export function envelopeOf(
       'VOTER_MISMATCH',
       `the message is refused: node ${from} is not a member of this cluster`,
     )
+
   return {
     from,
     to: nodeId,

@@ -21,6 +21,7 @@ export const installSnapshot = metadataEndpoint({
         'INVALID_REQUEST',
         `body.checksum: ${crc32(data)} is that of the data, ${body.checksum} was given`,
       )
+
     const reply = await context.consensus.request(
       envelopeOf(context, body.leaderId, body, {
         type: 'installSnapshot',
@@ -31,6 +32,7 @@ export const installSnapshot = metadataEndpoint({
         data,
       }),
     )
+
     // An append reply says that this node has the whole snapshot, or follows a later term.
     const nextOffset = reply.type === 'snapshotReply' ? reply.offset : body.snapshotId.bytes
     return { term: context.consensus.status().term, nextOffset }

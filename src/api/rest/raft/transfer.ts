@@ -17,6 +17,7 @@ export const transferLeadership = metadataEndpoint({
   async handle(context, call) {
     const { nodeId, consensus, timeoutMs } = context
     const target = call.body.nodeId ?? null
+
     if (consensus.leadership.role !== 'LEADER')
       throw new DmqError('NOT_CONTROLLER', 'this node is not the controller')
     const voters = consensus.configuration?.voters ?? []
@@ -29,6 +30,7 @@ export const transferLeadership = metadataEndpoint({
         'MEMBERSHIP_CHANGE_REFUSED',
         `node ${nodeId} is the only voter: there is no other that could take over`,
       )
+
     if (target === nodeId) return quorumView(context)
     if (await consensus.transfer(target, call.query.timeoutMs ?? timeoutMs)) return quorumView(context)
     throw new DmqError(
