@@ -21,7 +21,7 @@ addServerCommands(program)
 addClusterCommands(program, readClusterKey)
 // Files of a node (data, keys, sockets) are for its own user alone.
 process.umask(0o077)
-// The reader in `dmq ... | head` ends when it has read what it wanted. A node goes on without a reader (`LogOutput`).
+// A command ends when its output is closed, as in `dmq ... | head`. A node keeps running (see `LogOutput`).
 program.hook('preAction', (_, command) => {
   if (!NODE_COMMANDS.includes(command.name())) process.stdout.on('error', endWithReader)
 })

@@ -1,4 +1,7 @@
-/** Number of the `count` positions for which `isBefore` is true; all of them must come first. A binary search. */
+/**
+ * Binary search: returns the first position for which `isBefore` is false, or `count` if there is none. `isBefore` must be
+ * false for all later positions too.
+ */
 export function lowerBound(count: number, isBefore: (position: number) => boolean): number {
   let low = 0
   let high = count

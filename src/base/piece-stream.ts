@@ -65,7 +65,7 @@ export type Part =
   | { readonly kind: 'piece'; readonly piece: Buffer }
   | { readonly kind: 'end' }
 
-/** Reads such a stream from chunks of any size. Throws at the first part that is not what was written. */
+/** Reads the output of {@link encodePieces} from chunks of any size. Throws at the first damaged part. */
 export class PieceReader {
   #chunks: Buffer[] = []
   #bytes = 0

@@ -114,8 +114,10 @@ export class HeldPartition implements LogEnds {
   }
 
   /**
-   * Whether a move brings a replica to this broker that still lacks committed records. `end`: the end of that replica. The limit for moves is for
-   * such replicas alone. No commit waits for them: members of the ISR, and brokers that are proposed for it, lack nothing that is committed.
+   * Whether a move adds a replica on this broker, and that replica still lacks committed records. `end`: its end offset.
+   *
+   * Only such replicas are throttled. This delays no commit: members of the ISR, and brokers that are proposed for it,
+   * have all committed records.
    */
   isMovedTo(brokerId: number, end: number): boolean {
     const { committed, partition } = this.replica

@@ -11,7 +11,10 @@ type Look = { readonly left: number; readonly at: number }
 export class Countdown {
   #looks: Look[] = []
 
-  /** `left`: the amount that is left. Null: nothing was done yet, so nobody knows. */
+  /**
+   * Estimates the remaining time from recent progress. `left`: the amount still to do at time `at`. Null: there was no
+   * progress lately.
+   */
   remainingMs(left: number, at: number): number | null {
     this.#looks = [...this.#looks.filter(look => look.at >= at - WINDOW_MS), { left, at }]
     const [first] = this.#looks as [Look]

@@ -5,7 +5,7 @@ const ERASE = '\r\u001b[K'
 
 type Screen = { readonly isTTY?: boolean; write(text: string): unknown }
 
-/** Tells people at a terminal how many records went by, in a line that is written anew each second. Programs that read the errors get nothing. */
+/** Shows the number of records so far, in one line that is updated each second. Prints nothing if stderr is not a terminal. */
 export class Rate {
   readonly #screen: Screen
   readonly #timer: NodeJS.Timeout | undefined

@@ -1,6 +1,6 @@
 import { StringDecoder } from 'node:string_decoder'
 
-/** Splits UTF-8 text at `\n` alone. Records may have all other characters in which some programs see the end of a line. */
+/** Splits UTF-8 text at `\n` only. Other line separators, such as `\r`, may be part of a record. */
 export async function* textLines(bytes: AsyncIterable<Buffer>): AsyncGenerator<string> {
   const decoder = new StringDecoder('utf8')
   let rest = ''

@@ -291,7 +291,10 @@ export class Consensus {
     )
   }
 
-  /** Hands leadership to the voter with the longest log: it has a better disk. If no voter takes over, this node goes on. */
+  /**
+   * Tries to hand leadership to the voter with the longest log, whose disk is probably faster. If no voter takes over,
+   * this node goes on leading.
+   */
   #slowDisk(): void {
     this.#parts.events.slowDisk()
     if (this.#leadership.role === 'LEADER') this.#step({ type: 'transfer', target: null })

@@ -197,7 +197,7 @@ export class Snapshots {
     return { snapshot, restoration }
   }
 
-  /** Ends the wait for the core's decision on the last received snapshot: it is taken over, or not needed any more. */
+  /** Carries out the core's decision on the last received snapshot: installs it, or forgets it if `install` is null. */
   settle(install: Snapshot | null): void {
     const ready = this.#ready
     this.#ready = null

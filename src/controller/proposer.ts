@@ -30,7 +30,10 @@ export function ownWrite(by: string): Write {
   return { ...OWN_WRITE, by }
 }
 
-/** `replayed`: the write was done before, at this version. The results are then those of the parts that the first request named. */
+/**
+ * Outcome of a write. `replayed` is set if the write repeats an earlier request, and is the version of that one. The
+ * results are then those of the earlier request.
+ */
 export type Outcome = Plan & Pick<Applied, 'replayed'>
 
 type Parts = { readonly consensus: Consensus; readonly metadata: MetadataState; readonly clock: Clock }

@@ -30,7 +30,7 @@ type Parts = {
   readonly resourcesOf: ResourcesOf
 }
 
-/** Creates, changes and deletes topics. Where a `write` may be null, that only checks: it throws the error that the change would. */
+/** Creates, changes and deletes topics. A `write` of null means a dry run: nothing changes, but the same errors are thrown. */
 export class Topics {
   readonly #parts: Parts
 

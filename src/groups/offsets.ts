@@ -7,7 +7,7 @@ export type CommittedOffset = {
   readonly metadata: string
   /** Time of the commit, in epoch milliseconds. */
   readonly time: number
-  /** Time when the offset is forgotten, in epoch milliseconds. Left out: when the group has not needed it for long. */
+  /** Time when the offset is forgotten, in epoch milliseconds. Left out: `offsets.retention.minutes` decides. */
   readonly expiresAt?: number
   /** Id of the topic that was read: one that is created again with the same name is another topic. Null: not known. */
   readonly topicId: string | null

@@ -72,7 +72,7 @@ export function entryOf(
   }
 }
 
-/** Returns an entry in place of one that could not be made, which is a bug. */
+/** Returns a placeholder for a command whose entry could not be made. Only a bug leads here. */
 export function untold(
   { type: commandType, by }: Command,
   affected: Affected,

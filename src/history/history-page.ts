@@ -28,7 +28,10 @@ type StateView = ReturnType<typeof stateView>
 export type HistoryEntryView = Omit<HistoryEntry, 'statuses' | 'partitions'> & {
   /** Partitions that the filter asks for; the first few if it asks for none. */
   readonly partitions: readonly PartitionChangeView[]
-  /** True if `partitions` has all of them: an entry keeps only the first. */
+  /**
+   * True if `partitions` lacks none of the changes that were asked for. Long lists are cut, in the history and on the
+   * page.
+   */
   readonly complete: boolean
 }
 
@@ -95,8 +98,8 @@ function roleOf({ replicas, isr, elr, leader }: Partition, brokerId: number): st
 }
 
 /**
- * Returns whether an entry that keeps only some of its topics may be about this one as well. It may if the topic existed, and a partition
- * that has changed since then has a replica on a broker that the entry is about.
+ * Guesses whether an entry whose list of topics was cut is also about this topic. The topic must have existed then. One of
+ * its partitions must have changed then or later, and have a replica on a broker that the entry names.
  */
 function mayTouch({ topics, topicCount, brokers, time }: HistoryEntry, image: Image, name: string): boolean {
   if (topics.length === topicCount) return false

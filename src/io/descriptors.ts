@@ -25,7 +25,7 @@ function keepBack(): void {
   try {
     while (spare.length < SPARE && process.platform !== 'win32') spare.push(fs.openSync('/dev/null', 'r'))
   } catch {
-    // Fewer are kept back when the system gives no more.
+    // The system has no more descriptors: the reserve stays smaller.
   }
 }
 

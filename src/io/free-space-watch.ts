@@ -9,7 +9,10 @@ export type FreeSpaceEvents = {
 }
 
 const LOOK_MS = 1_000
-/** Factor on the least at which there is enough again: so the state does not change with every file that comes and goes. */
+/**
+ * A low disk has enough room again at `freeBytesMin` times this factor. The margin keeps the state from flipping with
+ * every file.
+ */
 const MARGIN = 1.25
 
 /**

@@ -1,4 +1,4 @@
-/** Options that name an IPv6 host apart from the URL: the driver takes the text before the first colon for the host. */
+/** Returns `host` and `port` options if the URL has an IPv6 address. The driver would cut that address at its first colon. */
 export function postgresHost(given: string): object {
   const url = URL.parse(given)
   if (!url?.hostname.startsWith('[')) return {}

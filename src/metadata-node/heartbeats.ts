@@ -30,7 +30,7 @@ export class MetadataHeartbeats {
 
   start(): void {
     this.#timer = this.#parts.clock.timer(INTERVAL_MS, () => {
-      // The controller misses a heartbeat that does not arrive. There is nothing to do here.
+      // A failure needs no handling: the next heartbeat is sent anyway.
       void this.beat().catch(() => {})
       if (!this.#stopped) this.start()
     })

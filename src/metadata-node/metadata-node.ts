@@ -72,7 +72,7 @@ export class MetadataNode {
     const store = new SnapshotStore(world.disk, join(options.folder, 'snapshots'))
     const { snapshotBytesMin } = options.raft
     const metadata = new MetadataState(world.clock, {
-      // A small part of what is written between two snapshots: so the history never decides when the next one is due.
+      // A larger snapshot delays the next one. This limit keeps the history too small to cause that by itself.
       savedHistoryBytes: snapshotBytesMin / 4,
       ...(options.changeRingBytes === undefined ? {} : { ringBytes: options.changeRingBytes }),
     })

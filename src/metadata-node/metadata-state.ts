@@ -14,7 +14,7 @@ import { type Applied, applyOnce } from '../metadata/metadata.ts'
 import { RecentHashes } from '../metadata/recent-hashes.ts'
 import { SnapshotReader, writeImage, writeSnapshot } from '../metadata/snapshot.ts'
 
-/** Maximum bytes of the history in a snapshot. Less is saved if snapshots are due after few bytes: a long history would put off the next one. */
+/** Maximum bytes of the history in a snapshot. `savedHistoryBytes` can lower it. */
 const SAVED_HISTORY_BYTES = 1024 * 1024
 
 /** Bounds for the past that is kept. */
@@ -169,8 +169,8 @@ export class MetadataState implements StateMachine {
 }
 
 /**
- * Adds the history as the second piece. It is not the last: that is still the end of the state. It is not the first either: a
- * reader that stops early must have begun to read `state`, because otherwise its capture would never be released.
+ * Adds the history as the second piece. It cannot be the last, which marks the end of the state. It cannot be the first: a
+ * reader that stopped there would never start `state`, so its capture would never be released.
  */
 function* withHistory(state: Iterable<Uint8Array>, history: () => Uint8Array): Generator<Uint8Array> {
   let told = false

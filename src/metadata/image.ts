@@ -49,7 +49,7 @@ export class Image implements WritableImage {
   readonly #brokers = new Map<number, Broker>()
   /** Topics by the numbers that the partition table gives them: every topic has a partition. */
   readonly #topics = new TopicTable()
-  /** Topic names with a `.`, each by the same name with `_` in its place. */
+  /** Topic names that contain a `.`, by their collision key: `a_b` maps to `a.b`. */
   readonly #collisionKeys = new Map<string, string>()
   readonly #names = new SortedNames()
   readonly #partitions = new PartitionTable()

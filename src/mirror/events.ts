@@ -4,7 +4,7 @@ export type MirrorEvents = {
   following(event: { address: string; version: number }): void
   /** A transaction went through: the tables are as the image was at `version`. */
   written(event: { fromVersion: number; version: number; rows: number; ms: number }): void
-  /** The database does not answer, or not well; told once until it does. */
+  /** The database does not answer, or answers with an error. Reported once for each outage. */
   failed(event: { address: string; reason: string }): void
   recovered(event: { address: string; version: number }): void
   /** A later controller has written already. */

@@ -146,7 +146,7 @@ export class Follower {
 
     try {
       const position = await store.write(this.#identity, from, batch, { time: clock.epoch(), told })
-      // Changes that are not in this batch came after it was begun, so none of them has waited for longer.
+      // The lag now counts from the start of this batch: all earlier changes are written.
       this.#behindSince = begun
       this.#arrived(position)
       this.#works(position)

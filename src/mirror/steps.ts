@@ -47,7 +47,7 @@ export function* changedSteps(image: Image, view: View, { commands, since }: Cha
   const partition = (row: number) => view.partition(row)
   yield* viewSteps(image, { brokers, topics, partition }, since)
 
-  // Names and ids that are left were touched, and are gone.
+  // The remaining names and ids occur in commands but not in the view, so they were deleted.
   if (ids.size > 0) yield { dropBrokers: [...ids] }
   for (const part of parts([...names], STEP_ROWS)) yield { dropTopics: part }
 }

@@ -84,7 +84,10 @@ export class Replica {
     return Math.max(this.#highWatermark, this.#log.start)
   }
 
-  /** The same, even if this replica does not have all these records. */
+  /**
+   * The highest offset before which all records are known to be committed. Unlike {@link highWatermark}, it may lie beyond
+   * the end of this log.
+   */
   get committed(): number {
     return Math.max(this.highWatermark, this.#committedElsewhere)
   }
@@ -119,7 +122,8 @@ export class Replica {
 
   #lead(now: number): void {
     this.#isLeader = true
-    // This replica may lack some records before that offset. As the leader, it writes other records there.
+    // The old leader's high watermark may lie beyond this log. It must not cover the new records that this leader writes
+    // there.
     this.#committedElsewhere = 0
     this.#epochStart = this.#log.end
     // Members of the ISR have all committed records. They count as caught up now, and must prove it later.
@@ -148,7 +152,7 @@ export class Replica {
     this.#counted = [...new Set([...this.#isr, ...proposed])].filter(id => id !== this.brokerId)
   }
 
-  // The leader.
+  // Methods for a replica that leads.
 
   /** Notes that a follower has synced all records before this offset, and that they are the same as in this log. */
   heard({ brokerId, brokerEpoch }: Member, offset: number, now: number): void {
@@ -232,7 +236,7 @@ export class Replica {
     return heard === UNHEARD ? (image.broker(id)?.brokerEpoch ?? UNHEARD) : heard
   }
 
-  // The follower.
+  // Methods for a replica that follows.
 
   /** Notes the high watermark that the leader has told. */
   learned(highWatermark: number): void {
@@ -250,7 +254,10 @@ function newFollower(endThen: number, now: number): Follower {
   return { end: 0, brokerEpoch: UNHEARD, caughtUpAt: now, endThen }
 }
 
-/** Whether a proposal was accepted or overtaken, or can never be accepted any more: it names a process that is gone for good. */
+/**
+ * Whether a proposal is decided. Either the partition has changed since, by this proposal or otherwise, or a member was
+ * removed or has registered anew.
+ */
 function isOver({ partitionEpoch, members }: IsrProposal, partition: Partition, image: Image): boolean {
   if (partition.partitionEpoch > partitionEpoch) return true
   return members.some(

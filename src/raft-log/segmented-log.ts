@@ -230,7 +230,8 @@ export class SegmentedLog implements Log {
 
   /** Deletes the oldest segment first. Each deletion is durable before the next begins, so a crash leaves no gap. */
   dropBefore(index: number): Promise<void> {
-    // This never runs while a batch is written: its first frames may lie in a segment of which the table has no record yet.
+    // Segments are dropped only between batches. A half-written batch is not in the table yet, so its segment could look
+    // unused.
     return this.#commits.between(async () => {
       for (const { path, file } of this.#table.dropBefore(index)) {
         file.close()

@@ -93,10 +93,12 @@ function mayKnowMore(core: Core, { from, fromUuid, message }: Envelope): boolean
 }
 
 /**
- * Refuses a message for another disk. The sender may mean the disk that was here before: its message must not end a node
- * whose new disk the others have recorded since. The leader that first addressed this disk had recorded it, and so has every
- * later leader, unless it has recorded another disk since. A message of that first term may still be from before. A
- * candidate's message may be from any time: a removed candidate may have a longer log than a newcomer.
+ * Refuses a message that is addressed to another disk of this node. The message may be old, and mean the previous disk. So
+ * it ends this node only if it comes from the leader of a later term.
+ *
+ * That leader knows the truth: it has recorded this disk, or one that replaced it. A message of the current term may have
+ * been sent before this disk was recorded. A candidate proves nothing: a removed one may have a longer log than a
+ * newcomer.
  */
 function refuseOtherDisk(core: Core, envelope: Envelope, toUuid: string): false {
   const { message } = envelope

@@ -40,8 +40,8 @@ export type Status = {
 }
 
 /**
- * Only a leader knows `match`, `next` and `contactAgeMs`. `known`: the member has told the leader in this term how far its log is;
- * until then the match is 0, and the age may be that of the leadership.
+ * Status of a member. Only a leader knows `match`, `next` and `contactAgeMs`. `known`: the member has told the leader in
+ * this term where its log ends. Until then `match` is 0, and `contactAgeMs` may count from the election.
  */
 export type VoterStatus = {
   readonly id: NodeId

@@ -40,7 +40,10 @@ export function keySource(file: string | null, secret: string | null): string {
   return secret !== null ? 'CLUSTER_KEY or --cluster-key' : `the file ${file ?? LOCAL_KEY_FILE}`
 }
 
-/** Returns how many keys a node has. Two keys in one line, with no line break between them, are one key that no other node has. */
+/**
+ * Returns a text such as `2 cluster keys`, for the log. The count reveals a missing line break in the key file, which
+ * joins two keys into a wrong one.
+ */
 export function keysText({ count }: ClusterKey): string {
   return counted(count, 'cluster key')
 }

@@ -35,8 +35,9 @@ export function keepHeapTight(): void {
 }
 
 /**
- * Makes buffers wait for a collection that is worth it, like objects. By default the whole heap is collected each time that some 20 MiB of
- * records went through buffers. That took a storage node more processor time than all other work on records.
+ * Makes V8 count buffers towards the same limit as objects, so that it collects garbage less often. By default it collects
+ * the whole heap after about every 20 MiB of buffers. That cost a storage node more processor time than all other work on
+ * records.
  */
 export function collectBuffersRarely(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit')

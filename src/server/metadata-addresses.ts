@@ -19,7 +19,7 @@ export class MetadataAddresses {
   }
 
   of(nodeId: number): string | undefined {
-    // A node that is not where the file says has moved, and says itself where it is.
+    // A node that is not connected may have moved. The address that it has announced then comes before the configured one.
     const moved = this.#node.isConnected(nodeId) ? undefined : this.#announced.get(nodeId)
     return moved ?? this.#configured.get(nodeId) ?? this.#recorded(nodeId)
   }

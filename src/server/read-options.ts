@@ -130,7 +130,10 @@ function flatten(value: unknown, outer: readonly unknown[] = [], prefix = ''): M
   return flat
 }
 
-/** Checks for unknown keys. A key that nobody reads is a mistake. `spring.*` keys come with files of other systems, and are only named. */
+/**
+ * Throws for an unknown key. Unknown `spring.*` keys come from files of other systems: they only cause the warnings that
+ * are returned.
+ */
 function unknownKeys(yaml: ReadonlyMap<string, unknown>, file: string | null): string[] {
   const known = Object.values(OPTIONS).map(option => option.key as string)
   const unknown = [...yaml.keys()].filter(key => !known.includes(key))

@@ -40,7 +40,7 @@ function removedFault({ id, uuid, leader }: Status, configuration: Configuration
   return removedText(configuration)
 }
 
-/** Returns whether a node, with this data directory, votes or learns. */
+/** Returns whether the node, with this data directory, is a voter or a learner. */
 export function isMember(configuration: Configuration, { id, uuid }: Pick<Status, 'id' | 'uuid'>): boolean {
   return membersOf(configuration).some(member => member.id === id && member.uuid === uuid)
 }

@@ -21,7 +21,7 @@ export type RecordsDump = {
   readonly withRecords: boolean
 }
 
-/** Tells every batch in the partition logs of a storage node, as it lies on the disk. */
+/** Calls `tell` for each batch in the partition logs of a stopped storage node. */
 export async function dumpRecords(
   { disk, asyncDisk }: { readonly disk: Disk; readonly asyncDisk: AsyncDisk },
   { folder, partition, withRecords }: RecordsDump,

@@ -9,7 +9,7 @@ const LOOKS = 5
 export type DiskWatchParts = {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly events: Pick<BrokerEvents, 'diskHangs'>
-  /** The number of the write of records that is under way, another one for each write; null: there is none. */
+  /** Returns a number that identifies the write of records that is under way; null: there is none. */
   readonly recordsWrite?: () => number | null
 }
 

@@ -37,7 +37,7 @@ export class KeyCheck {
     return `the controller at ${this.#url} has another cluster key: give this node the cluster key file of the metadata nodes, and start it again`
   }
 
-  /** Result of the key check: the answer to a dialled session shows it. */
+  /** Notes whether the node at `url` has the same key, as its answer to a new session has shown. */
   shown(url: string, finding: KeyFinding): void {
     const before = this.#finding
     if (this.#wasSame && finding === 'unproven') return

@@ -35,7 +35,7 @@ export class LastRegistration {
   /** The disk knows the newest registration. */
   #isKnown = true
 
-  /** `folder`: of the node's data; `records`: the one in it for records. */
+  /** `folder`: the data directory of the node. `records`: the folder of the records inside it. */
   constructor(disk: Disk, folder: string, records: string) {
     this.#disk = disk
     this.#path = join(records, NAME)

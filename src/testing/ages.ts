@@ -5,7 +5,7 @@ type Waiting = { readonly at: number; readonly callback: () => unknown; timer: T
 
 /** A clock that goes on as usual, and leaps when a test says so. */
 export class Ages implements Clock {
-  /** Milliseconds that it has leapt: since the start, and since the last {@link reset}. */
+  /** Sum of all leaps, in milliseconds. `#datesAhead` counts only those since the last {@link reset}. */
   #ahead = 0
   #datesAhead = 0
   readonly #waiting = new Set<Waiting>()

@@ -2,7 +2,7 @@ import type { Calls } from './calls.ts'
 import type { Link, LinkEvents } from './link.ts'
 import type { ClusterOptions } from './types.ts'
 
-/** A call without an answer yet. `call` is an error that was made where the test has called, and so has its line. */
+/** A call that has no answer yet. `call` keeps the caller's stack, so that a failure points to the line of the test. */
 type Waiting = { resolve(value: unknown): void; reject(error: Error): void; readonly call: Error }
 type Method = (...args: never[]) => unknown
 type Names = { [Name in keyof Calls]: Calls[Name] extends Method ? Name : never }[keyof Calls]

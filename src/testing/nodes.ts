@@ -150,7 +150,7 @@ export class Nodes {
     const { server } = node
     this.#known = this.image
     node.kill()
-    // Callers in this process that wait for a record would wait for ever.
+    // Resigning wakes callers in this process that wait for a record. Otherwise they would wait for ever.
     if ('broker' in server!) for (const held of server.broker.replicas) held.resign()
   }
 

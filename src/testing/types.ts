@@ -216,7 +216,7 @@ export interface Cluster extends AsyncDisposable {
    * what was there, and what the cluster did meanwhile.
    */
   records(topic: string, query?: Within & { readonly atLeast?: number }): Promise<StoredRecord[]>
-  /** Waits until the group has committed everything that its topics hold. The group may still have to come. */
+  /** Waits until the group has committed everything that its topics hold. The group need not exist yet. */
   consumed(group: string, within?: Within): Promise<void>
   /** Waits until partitions have leaders, replicas are in sync, and groups are stable. */
   settled(within?: Within): Promise<void>
@@ -261,8 +261,8 @@ export interface Broker extends Node {
 
 /** A fault that was made on purpose. */
 export interface Fault extends AsyncDisposable {
-  /** Returns how many requests it has met. */
+  /** Returns how many requests the fault has affected. */
   hits(): Promise<number>
-  /** Ends the fault: it meets no more requests. */
+  /** Ends the fault: later requests are not affected. */
   heal(): Promise<void>
 }

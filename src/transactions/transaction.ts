@@ -1,4 +1,4 @@
-/** Kafka's states, by its names, and in the order of the numbers that its records have for them. */
+/** States of a transaction, named as in Kafka. The index of a state is its number in Kafka's records. */
 export const TRANSACTION_STATES = [
   'Empty',
   'Ongoing',
@@ -44,7 +44,10 @@ const NO_PARTITIONS: Partitions = new Map()
 /** The last epoch that a producer gets. There is one more, which is left for fencing. */
 export const EPOCH_MAX = 32_766
 
-/** States of a transaction that is decided: first until all partitions know, then after that. */
+/**
+ * The two states of a decided transaction: `Prepare` while its markers are written, `Complete` when all partitions have
+ * them.
+ */
 const COMMITTED = ['PrepareCommit', 'CompleteCommit'] as const
 const ABORTED = ['PrepareAbort', 'CompleteAbort'] as const
 
@@ -89,7 +92,7 @@ export function owned(
   return { ...known, ...fresh, ...owner, previous: claim }
 }
 
-/** Aborts an open transaction without its producer, which is fenced: it took too long, or another one has come. */
+/** Aborts an open transaction and fences its producer, for example after a timeout, or when another producer takes the id. */
 export function abortedByUs(known: Transaction, now: number): Transaction {
   if (known.state !== 'Ongoing') return known
   const producerEpoch = known.producerEpoch + 1

@@ -11,7 +11,10 @@ const WHOLE_CHARACTERS = 4 * PIECE_CHARACTERS
 const LONG_ANSWERS_MAX = 64
 /** Each takes memory for as long as its client reads. */
 const BYTE_STREAMS_MAX = 16
-/** A client that reads nothing for this long is cut off: until it has read all, rows that change are kept twice. */
+/**
+ * A client that reads nothing for this long is cut off. An unfinished answer costs memory: the old values of rows that
+ * change are kept for it.
+ */
 const IDLE_MS = 30_000
 
 /**

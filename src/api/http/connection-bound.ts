@@ -74,7 +74,7 @@ export class ConnectionBound {
     const [longestWorking] = this.#working
     const closed = this.#longestStill() ?? longestWorking ?? newest
     closed.destroy()
-    // The event comes later, and the next new connection may be here before it.
+    // The socket's `close` event comes later. The next connection may arrive before it, and must not count this one.
     this.#forget(closed)
     if (!this.#isTold) this.#full(this.#max)
     this.#isTold = true

@@ -43,7 +43,10 @@ export class MalformedHttp {
   }
 }
 
-/** Returns whether the client waits for this response: its request has arrived whole, or it has no socket yet, since others come before it. */
+/**
+ * Returns whether the client waits for this response. It does if its whole request has arrived, or if the response is
+ * queued behind others (it has no socket yet).
+ */
 function isAwaited(response: Response | undefined): boolean {
   if (response === undefined || response.writableFinished) return false
   return response.req.complete || response.socket === null

@@ -96,7 +96,10 @@ async function find({ held }: Led, timestamp: number, end: number): Promise<Foun
   }
 }
 
-/** The record of this batch that reaches the timestamp; nothing if consumers cannot read the batch yet. */
+/**
+ * Finds the first record of the batch with this timestamp or a later one. Returns NOTHING if consumers may not read the
+ * batch yet.
+ */
 async function since(batch: Buffer, timestamp: number, { start }: Led['held'], end: number): Promise<Found> {
   if (lastOffsetOf(batch) >= end) return NOTHING
   const found = await recordSince(batch, timestamp)

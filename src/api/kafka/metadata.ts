@@ -85,7 +85,7 @@ export function brokersOf(image: Image, listener: string) {
 /** The cluster as one client sees it. */
 export type View = {
   readonly image: Image
-  /** The brokers that it can reach. */
+  /** Brokers that the client can reach: they have the listener that it uses. */
   readonly reachable: ReadonlySet<number>
   /** The version of its request. */
   readonly version: number

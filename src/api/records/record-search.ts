@@ -87,7 +87,7 @@ export class RecordSearch {
     return { found, rest: [] }
   }
 
-  /** The part of the budget that is spent; null: none. */
+  /** The limit that the search has reached (`limit`: the number of records); null: none. */
   get #spent(): 'limit' | 'bytes' | 'time' | null {
     if (this.#found >= this.#budget.records) return 'limit'
     if (this.#bytes >= this.#budget.bytes) return 'bytes'

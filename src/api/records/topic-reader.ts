@@ -21,7 +21,10 @@ const PATIENCE_MS = 10_000
 const CHUNK_RECORDS = 500
 const CHUNK_BYTES = 256 * 1024
 
-/** Reads the partitions of one topic, wherever their leaders are. While it searches, it gives out empty lists: its caller can then stop it, or tell that it lives. */
+/**
+ * Reads the partitions of one topic, wherever their leaders are. It yields empty lists while it searches, so that the
+ * caller can stop it, or send a sign of life to its client.
+ */
 export class TopicReader {
   readonly #client: LeaderClient
   readonly #topic: string

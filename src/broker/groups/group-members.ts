@@ -128,7 +128,7 @@ export class GroupMembers {
     if (!isJoining) return 'UNKNOWN_MEMBER_ID'
     if (group.state === 'Empty') return new ConsumerGroup(topics, group.generation)
     if (group.protocolType !== 'consumer') return 'GROUP_ID_NOT_FOUND'
-    // A round has to end first. Clients ask again.
+    // A classic group cannot be converted during a rebalance. Clients retry after this error.
     if (group.state !== 'Stable') return 'COORDINATOR_LOAD_IN_PROGRESS'
     return toConsumerGroup(group.storedForm(0), topics, this.#now)
   }

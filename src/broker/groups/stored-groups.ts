@@ -57,7 +57,10 @@ export async function readGroups(
   return groups
 }
 
-/** Whether an offset differs from what is known. A log that is rewritten repeats known offsets: these overtake nothing. */
+/**
+ * Whether the record is a new commit of an offset. A rewrite of the log repeats old commits, and these must not displace
+ * the offsets of open transactions.
+ */
 export function isNewOffset(record: GroupRecord, group: WrittenGroup | undefined): record is OffsetRecord {
   if (record.kind !== 'offset' || record.value === null) return false
   const known = group?.offsets.get(record.key)

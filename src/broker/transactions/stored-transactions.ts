@@ -64,7 +64,10 @@ export function transactionOf(value: TransactionValue): Transaction {
   }
 }
 
-/** Returns the producer that has ended the transaction. Its epoch is not in the record: it is the one before, or the last that there is. */
+/**
+ * Returns the id and epoch with which the producer ended the transaction. The record has only the epoch that came next. If
+ * that is 0, the producer used the last epoch of its previous id.
+ */
 function previousOf(value: TransactionValue): Owner | null {
   const { producerId, producerEpoch, previousProducerId, status, clientTransactionVersion } = value
   if (clientTransactionVersion < ENDS_WITH_EPOCH || !HAS_ENDED.has(TRANSACTION_STATES[status]!)) return null

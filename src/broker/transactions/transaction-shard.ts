@@ -197,7 +197,10 @@ export class TransactionShard implements Shard {
     return this.#isOver ? 'NOT_COORDINATOR' : 'COORDINATOR_NOT_AVAILABLE'
   }
 
-  /** Writes a new state. Resolves with whether it is committed by now; it may be later. Null: it is not even written. */
+  /**
+   * Writes a new state. Resolves with whether it is committed. After false, it may still be committed later. Returns null
+   * if nothing was written.
+   */
   #keep(kept: Kept, next: Transaction): Promise<boolean> | null {
     const records = [transactionRecord(kept.id, next)]
     const end = this.#isOver ? null : this.log.append({ records, transaction: null })

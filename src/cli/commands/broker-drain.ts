@@ -124,7 +124,10 @@ async function untilDone(session: Session, path: string, first: Progress): Promi
   return progress
 }
 
-/** Keeps the number of bytes from going up: a finished copy counts as left until the next heartbeat of the broker says that it holds less. */
+/**
+ * Keeps `bytesLeft` from rising between two polls. It could rise, because a finished copy is counted again until the
+ * broker's next heartbeat reports fewer bytes.
+ */
 function withoutRise({ bytesLeft }: Progress, now: Progress): Progress {
   return bytesLeft == null || now.bytesLeft == null
     ? now

@@ -105,7 +105,7 @@ function recordText({ partition, offset, timestamp, key, value, headers, unreada
   return columns.filter((text, i) => i < 4 || text !== '').join('  ')
 }
 
-/** Shows content that is no text as bytes. */
+/** Shows text as it is, other bytes in hexadecimal, and null as `-`. */
 function textOf(content: Content): string {
   if (content === null) return '-'
   return typeof content === 'string' ? content : `0x${Buffer.from(content.base64, 'base64').toString('hex')}`

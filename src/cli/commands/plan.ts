@@ -116,7 +116,7 @@ function planText(view: PlanView, condition: string): string {
   const { changed, newLeaders, version } = view
   if (view.moves !== undefined) return decommissionText(view, condition)
 
-  // Earlier releases leave them out.
+  // Controllers of earlier releases send no notes.
   const notes = view.notes ?? []
   const head = [`If ${condition} (planned on version ${version}, nothing is done):`, ...notes].join('\n\n')
   if (changed.count === 0 && view.refused.length === 0)

@@ -95,7 +95,8 @@ export class BrokerLifecycle {
     if (lacksRecords && proof.previousBrokerEpoch !== null)
       this.#parts.events.brokerLacksRecords({ brokerId })
 
-    // The session begins before the commit: if that is applied after the timeout, the session of an earlier process must not count for this one.
+    // The session begins before the commit, because the command may be applied after this request has timed out. The new
+    // process must not be fenced then for the silence of the old one.
     this.sessions.heard(brokerId, this.#now())
     await this.#parts.proposer.submit(write, () => ({
       type: 'RegisterBrokerCommand',

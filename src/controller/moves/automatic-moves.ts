@@ -300,7 +300,10 @@ export class AutomaticMoves {
     return inSteps(rebalanceSteps(this.#view(), { movesMax }), this.#parts.clock)
   }
 
-  /** Begins the first moves. Moves without room, and those beyond one command, are planned again. Returns whether anything was done. */
+  /**
+   * Proposes as many moves as fit in one command. The rest, and moves that the throttle holds back, are planned again
+   * later. Returns whether anything changed.
+   */
   async #alter({ cause, changes: all }: Planned): Promise<boolean> {
     const changes = all.slice(0, PARTITIONS_PER_COMMAND)
     const by = ownWrite(cause.toLowerCase())

@@ -76,8 +76,8 @@ export class ReplicaMoves {
   }
 
   /**
-   * Returns why some partition cannot have so many replicas; null: all can. Checks a thousand in one turn of the event loop, and begins anew if a broker
-   * has come or gone meanwhile.
+   * Returns why some partition cannot have this replication factor; null: all can. Checks a thousand partitions in each
+   * turn of the event loop. Starts again if a broker has come or gone meanwhile.
    */
   async #refusal(topicName: string, replicationFactor: number): Promise<unknown> {
     const { proposer, clock } = this.#parts

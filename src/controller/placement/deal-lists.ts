@@ -137,7 +137,10 @@ class Dealer {
     return broker
   }
 
-  /** Puts the follower in front that inherited least: the first one leads when the leader is lost. */
+  /**
+   * Chooses the second broker of the list, which takes over when the leader is lost. It is the follower that was second to
+   * this leader least often.
+   */
   #ordered(list: number[]): number[] {
     if (list.length === 1) return list
     const heirs = this.#brokerHeirs.of(list[0]!)

@@ -79,7 +79,10 @@ export function* decommissionSteps(
   return { moves, stuck, stuckCount, moving, left }
 }
 
-/** Replaces brokers that stay away as well, as long as others can take over and the list has room. */
+/**
+ * Also replaces the brokers in `away`. Stops when no broker can take over, or when old and new replicas together would
+ * exceed REPLICATION_FACTOR_MAX.
+ */
 function replaceMore(
   replacements: Replacements,
   begun: Replacement,

@@ -22,7 +22,7 @@ import type {
   SyncRequest,
 } from './messages.ts'
 
-/** Kafka's names. */
+/** States of a classic group, named as in Kafka. */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
 const NEVER = Number.POSITIVE_INFINITY

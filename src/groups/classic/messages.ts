@@ -57,7 +57,7 @@ export type JoinAnswer = {
     readonly instanceId: string | null
     readonly metadata: Uint8Array
   }[]
-  /** True: the leader has come back, and does not assign partitions anew. */
+  /** True: the leader has restarted with the same instance id. The assignment stays, so it need not compute one. */
   readonly skipsAssignment: boolean
 }
 
@@ -68,7 +68,7 @@ export type SyncAnswer = {
   readonly assignment: Uint8Array
 }
 
-/** Answer to a request that has waited, or has just come. */
+/** Answer to a join or sync request. `ticket` identifies the request. */
 export type Answer =
   | { readonly ticket: number; readonly join: JoinAnswer }
   | { readonly ticket: number; readonly sync: SyncAnswer }

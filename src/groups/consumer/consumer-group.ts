@@ -391,7 +391,7 @@ function nameOf({ id, details }: ConsumerMember): string {
   return details.instanceId ?? id
 }
 
-/** Returns the partitions that no other member can have. */
+/** Returns the partitions that the member holds, including those that it still has to give up. */
 function allOf({ holding }: ConsumerMember): Partitions {
   return joined(holding.assigned, holding.revoking)
 }

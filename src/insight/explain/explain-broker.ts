@@ -43,7 +43,7 @@ export function explainBroker(
 type Held = {
   readonly led: number
   readonly replicas: number
-  /** The first of each kind, and how many there are. */
+  /** Partitions with a problem. This field and the next two each keep a count, and the first few as examples. */
   readonly leaderless: Some
   readonly outOfSync: Some
   readonly ledByOthers: Some

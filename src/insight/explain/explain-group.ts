@@ -70,7 +70,7 @@ function nobodyReads({ groupId, offsets }: KnownGroup): Finding {
   )
 }
 
-/** Explains a rebalance. Members may read nothing meanwhile: that depends on their assignor. */
+/** Explains a rebalance. Whether members can go on reading during it depends on their assignor. */
 function rebalancing({ groupId, state, members }: KnownGroup): Finding[] {
   if (state === 'Stable') return []
 

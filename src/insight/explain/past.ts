@@ -15,8 +15,8 @@ export function originOf(cause: Cause | HistoryEntry | null): Origin {
 }
 
 /**
- * The past of one partition, as far as the history knows it: its changes from the newest back, as long as each leads to the
- * one after it. An entry may have changed more partitions than it keeps: then it is found by the time of the change.
+ * The changes of one partition that the history knows, newest first, back to the first gap. A large entry does not list
+ * all partitions that it changed. It is then found by the time of the change.
  */
 export class PartitionPast {
   readonly #history: History

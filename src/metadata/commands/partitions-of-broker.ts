@@ -109,7 +109,10 @@ export function partitionRemoved(
   }
 }
 
-/** Changes most rows at once, on integers. Rows that are being moved, and those of `except`, are changed one by one. */
+/**
+ * Changes most rows at once, in the columns of the table. Rows that are being moved, and those of `except`, go through
+ * `next` one by one.
+ */
 function departed(
   image: Image,
   departure: Departure,

@@ -29,7 +29,8 @@ export function decide(image: Image, command: RaiseLeaderEpochsCommand, { time }
 
   const changes = image.topicNames.flatMap(name => {
     const topic = image.topic(name)!
-    // An unclean election would take any replica that is there: the one that led last is the better choice.
+    // A topic that allows unclean elections keeps its leaders. Otherwise any live replica would be elected at once, and
+    // the last leader is the better choice.
     const keepsLeaders = 'leap' in command || uncleanElectionAllowed(image.configOf(topic))
     return changedPartitions(image, topic.rows, partition => ({
       ...(keepsLeaders ? partition : withoutLeader(partition)),

@@ -145,8 +145,8 @@ export class PartitionScan {
   }
 }
 
-// The loops over the rows of one page are functions of their own. The engine makes a function fast when it is called often. It
-// would make a loop within a loop fast anew with every page.
+// Each loop over the rows of one page is a function of its own, for speed. V8 optimizes a function once, when it is called
+// often. It would optimize a nested loop again for every page.
 
 function countLeaders({ ints }: PartitionPage, end: number, counts: Map<number, number>): void {
   const { leader, replicas } = ints

@@ -1,7 +1,7 @@
 import type { Topic } from '../topic.ts'
 import { PAGE_TOPICS, pageOfTopic, TopicPage, topicInPage } from './topic-page.ts'
 
-/** Topics as they were when they were captured. An array is one, too. */
+/** A read-only list of topics, as they were when captured. A plain array also fits this type. */
 export type Topics = Iterable<Topic> & {
   readonly length: number
   at(index: number): Topic | undefined

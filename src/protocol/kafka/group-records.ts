@@ -26,7 +26,7 @@ const offset = {
   /** Time when the offset is forgotten; -1: as the broker is configured. Kafka has it in version 1 alone, which has no leader epoch. */
   expireTimestamp: i64.since(1).until(1).or(-1),
   topicId: uuid.tagged(0, 4),
-  /** The same. Only we write it: Kafka skips tags that it does not know. */
+  /** Like `expireTimestamp`, from version 4 on. Only DMQ writes it: Kafka skips tags that it does not know. */
   expiresAt: i64.or(-1).tagged(1_000, 4),
 }
 

@@ -70,7 +70,7 @@ export function renderImage(image: Image) {
 
 /** Builds `image`, which is empty, from a rendered one. The caller compares the state hashes. */
 export function readImage(image: Image, view: ImageView): void {
-  // A controller of an earlier release does not send it.
+  // A controller of an earlier release does not send `cluster`.
   if (view.cluster !== undefined) image.putCluster(checked(view.cluster))
   for (const broker of view.brokers) image.putBroker(brokerOf(broker))
   for (const topic of view.topics) {

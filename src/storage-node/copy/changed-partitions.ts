@@ -14,11 +14,11 @@ export class ChangedPartitions {
   #topicIds = new Set<string>()
   #isAll = true
   /**
-   * Ids of topics that the metadata had, and that are missing in an image which took its place although it does not follow from it. Nobody has deleted
-   * them: the cluster went back in time. It may be recovered, and then has them again.
+   * Ids of topics that vanished when the image was replaced by force. Nobody has deleted them: the cluster went back in
+   * time. A recovery may bring them back.
    */
   readonly lostTopics = new Set<string>()
-  /** Configs of all brokers: they hold for every partition. Null: not known, since another image has come. */
+  /** The cluster config as last seen. A change of it affects every partition. Null: not seen yet for this image. */
   #config: ClusterConfig | undefined | null = null
 
   note(changes: readonly Change[]): void {

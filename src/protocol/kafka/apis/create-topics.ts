@@ -1,7 +1,7 @@
 import { bool, i8, i16, i32, list, struct, text, uuid } from '../fields.ts'
 import { api } from './api.ts'
 
-/** Creates topics. -1 partitions, or replicas: as many as the cluster gives by default. */
+/** Creates topics. A `numPartitions` or `replicationFactor` of -1 means the default of the cluster. */
 export const createTopics = api({
   key: 19,
   name: 'CreateTopics',
