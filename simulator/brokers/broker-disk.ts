@@ -5,6 +5,9 @@ import type { Chance } from '../chance.ts'
 import type { ProcessLife } from '../world/process-life.ts'
 import type { Timeline } from '../world/timeline.ts'
 
+/** A stuck call looks this often whether it may end: the peace frees a disk before its time. */
+const STUCK_LOOK_MS = 50
+
 export type BrokerDiskParts = {
   readonly disk: MemoryDisk
   readonly life: ProcessLife
@@ -21,10 +24,11 @@ export function brokerDisk({ disk, life, timeline, chance, callMs, stuckUntil }:
   const device = asyncDisk(disk)
   const late = <T>(work: () => Promise<T>): Promise<T> =>
     new Promise((resolve, reject) => {
-      const end = timeline.now + chance.fraction() * callMs
-      timeline.at(Math.max(end, stuckUntil()), () =>
-        life.enter('disk', () => void work().then(resolve, reject)),
-      )
+      const finish = (): void => {
+        if (timeline.now < stuckUntil() && life.alive) timeline.after(STUCK_LOOK_MS, finish)
+        else life.enter('disk', () => void work().then(resolve, reject))
+      }
+      timeline.after(chance.fraction() * callMs, finish)
     })
   const lateFile = (file: AsyncFile): AsyncFile => ({
     size: () => late(() => file.size()),

@@ -1,4 +1,4 @@
-import { type Fault, MemoryDisk } from '../../test/unit/io/memory-disk.ts'
+import { type Fault, MemoryDisk, systemError } from '../../test/unit/io/memory-disk.ts'
 import type { Chance } from '../chance.ts'
 import type { MachineClock } from '../world/virtual-clock.ts'
 import type { BrokerProcess } from './broker-process.ts'
@@ -16,6 +16,8 @@ export class BrokerMachine {
   #disk = emptyDisk()
   /** Fault of the disk at present. It outlives the processes, and what is on the disk. */
   diskFault: Fault = () => {}
+  /** Paths of files whose sectors cannot be read. A new file of the same name can. */
+  readonly unreadable = new Set<string>()
   /** No call to the disk ends before this time. */
   diskStuckUntil = 0
   /** Contents of the record logs on the disk, for the checks. */
@@ -46,7 +48,13 @@ export class BrokerMachine {
   }
 
   #use(disk: MemoryDisk): void {
-    disk.fault = operation => this.diskFault(operation)
+    disk.fault = operation => {
+      this.diskFault(operation)
+      if (operation.kind === 'create') this.unreadable.delete(operation.path)
+    }
+    disk.readFault = ({ path }) => {
+      if (this.unreadable.has(path)) throw systemError('EIO', path)
+    }
     this.#disk = disk
   }
 

@@ -8,6 +8,7 @@ import { ProducerIds } from '../../src/broker/producer-ids.ts'
 import { MarkerWriter } from '../../src/broker/transactions/marker-writer.ts'
 import { TransactionCoordinator } from '../../src/broker/transactions/transaction-coordinator.ts'
 import { WriteCheck } from '../../src/broker/transactions/write-check.ts'
+import type { Clock } from '../../src/io/clock.ts'
 import type { ClusterKey } from '../../src/io/cluster-key.ts'
 import type { Image } from '../../src/metadata/image.ts'
 import type { PartitionLog } from '../../src/records/partition-log.ts'
@@ -24,9 +25,9 @@ import { hostOf, metadataUrl, STORAGE_PORT } from './addresses.ts'
 import { brokerDisk } from './broker-disk.ts'
 import { type BrokerMachine, DATA_FOLDER, RECORDS_FOLDER } from './broker-machine.ts'
 import { EndpointTable } from './endpoint-table.ts'
+import { type FollowedLogsParts, followLogs } from './followed-logs.ts'
 import type { BrokerPlan } from './plan.ts'
-import { produceAnswer, produceRequest } from './producer-call.ts'
-import { followLogs } from './stored-log.ts'
+import { produceAnswer, produceRequest } from './record-calls.ts'
 import { VirtualHttp } from './virtual-http.ts'
 import { type Offer, VirtualDialer } from './virtual-sessions.ts'
 import { WatchedCopy } from './watched-copy.ts'
@@ -42,6 +43,7 @@ export type BrokerProcessParts = {
   readonly metadataIds: readonly number[]
   readonly events: BrokerEvents
   readonly observer: ReplicaObserver
+  readonly checkLog: FollowedLogsParts['check']
   readonly replication: RecordEvents & ReplicationEvents
   readonly copied: (brokerId: number, version: number, hash: string) => void
   /** Called when the disk has failed, which ends the process. */
@@ -59,7 +61,16 @@ const PRODUCE_TIMEOUT_MS = 2_500
 const CLIENT = { host: '', listener: '', isOpen: true, hold() {} }
 
 /** Small, so that a run comes through many parts of the journal, and many segments. */
-const RECORDS_OPTIONS = { folder: RECORDS_FOLDER, partBytesMin: 8 * 1024, segmentBytes: 4 * 1024 }
+const RECORDS_OPTIONS = {
+  folder: RECORDS_FOLDER,
+  partBytesMin: 8 * 1024,
+  segmentBytes: 4 * 1024,
+  unsettledBytesMax: 16 * 1024,
+}
+/** Retention and compaction look so many times as often as in a real cluster: a run lasts half a minute. */
+const HASTE = 100
+/** Compaction leaves the records of the last five minutes alone, so producers date theirs back. */
+const AGE_MS = 3_600_000
 
 /** One run of a storage node, assembled as `server/storage-server.ts` does it, on the virtual clock, disk and wire. */
 export class BrokerProcess implements Site {
@@ -80,6 +91,8 @@ export class BrokerProcess implements Site {
   #damagedAtStart = new Set<PartitionLog>()
   #kafka: KafkaApi | null = null
   #coordinators: readonly { stop(): void }[] = []
+  /** Requests that have no answer yet. */
+  readonly unanswered = new Set<Request>()
   listens = false
   isStopping = false
 
@@ -173,6 +186,7 @@ export class BrokerProcess implements Site {
       place: this.node,
       records,
       clock: this.clock,
+      ages: hasty(this.clock),
       dialer: new VirtualDialer(wire, this, plan.stuckMs),
       lagMs: plan.lagMs,
       observer: held => this.#watched.changed(held),
@@ -240,7 +254,8 @@ export class BrokerProcess implements Site {
         failed: diskFailed,
       },
     })
-    await followLogs(records, logs)
+    const isRegistered = () => this.copy.image.broker(id)?.brokerEpoch === this.node.brokerEpoch
+    await followLogs(records, { brokerId: id, logs, isRegistered, check: this.#parts.checkLog })
     this.#damagedAtStart = new Set([...records.logs].filter(({ isDamaged }) => isDamaged))
     return records
   }
@@ -274,6 +289,11 @@ export class BrokerProcess implements Site {
   }
 
   serve(_from: number, request: Request): Promise<Answer> {
+    this.unanswered.add(request)
+    return this.#serve(request).finally(() => this.unanswered.delete(request))
+  }
+
+  #serve(request: Request): Promise<Answer> {
     if (request.path === KAFKA_PATH) return this.#answer(request.body as Buffer)
     if (request.path === PRODUCE_PATH) return this.#produce(request.body as { key: string; value: number })
     if (request.path === DELETE_PATH) return this.#deleteRecords(request.body as { key: string })
@@ -298,11 +318,20 @@ export class BrokerProcess implements Site {
     const [topicId, partition] = key.split('/') as [string, string]
     const topic = this.copy.image.topicById(topicId)
     if (topic === undefined || this.#kafka === null) return { status: 503, body: null }
-    const record = { value, timestamp: this.clock.epoch() }
+    const record = { value, timestamp: this.clock.epoch() - AGE_MS }
     const request = produceRequest(topic.name, Number(partition), record, PRODUCE_TIMEOUT_MS)
     const response = await this.#kafka.answer(request, CLIENT)
     const { errorCode, baseOffset: offset } = produceAnswer(response!)
     if (errorCode !== 0) return { status: 503, body: { errorCode } }
     return { status: 200, body: { offset, epoch: this.machine.logs.get(key)!.records[offset]!.epoch } }
+  }
+}
+
+function hasty(clock: Clock): Clock {
+  return {
+    monotonic: () => clock.monotonic(),
+    epoch: () => clock.epoch(),
+    afterPending: callback => clock.afterPending(callback),
+    timer: (ms, callback) => clock.timer(ms / HASTE, callback),
   }
 }

@@ -4,6 +4,8 @@ export const BROKER_COUNTERS = {
   recordsRefused: 'must',
   recordsUnknown: 'must',
   recordsDeleted: 'must',
+  batchesConsumed: 'must',
+  compactedRecordsRead: 'must',
   brokersRegistered: 'must',
   brokerKills: 'must',
   commitsDelayed: 'must',

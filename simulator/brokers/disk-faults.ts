@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import { BATCH_HEADER_BYTES, batchBytes, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
-import { type Fault, type MemoryDisk, systemError } from '../../test/unit/io/memory-disk.ts'
+import { type Fault, type MemoryDisk, SECTOR_BYTES, systemError } from '../../test/unit/io/memory-disk.ts'
 import type { Chance } from '../chance.ts'
+import type { BrokerMachine } from './broker-machine.ts'
 
 type Place = { readonly at: number; readonly bytes: number }
 
@@ -17,22 +18,27 @@ export const full: Fault = ({ kind, path }) => {
   if (needsSpace) throw systemError('ENOSPC', path)
 }
 
-/** One write or sync fails soon, and only that one. After a failed sync, the system takes the data for written. */
+/** One write or sync fails soon, and only that one. A failed write ends after some of its sectors. After a failed sync, the system takes the data for written. */
 export function failedWrite(chance: Chance): Fault {
   let left = chance.between(1, OPERATIONS_MAX)
-  return ({ kind, path }) => {
+  return ({ kind, path, position = 0, bytes = 0 }) => {
     if (kind !== 'write' && kind !== 'sync') return
     left -= 1
-    if (left === 0) throw systemError('EIO', path)
+    if (left !== 0) return
+
+    const end = position + chance.between(0, bytes)
+    const written = Math.max(0, end - (end % SECTOR_BYTES) - position)
+    throw Object.assign(systemError('EIO', path), { written })
   }
 }
 
 /**
- * Damages a random batch of a random segment: flips a bit, or puts another batch in its place, as a write does that lands elsewhere. `committedEnd`: returns the offset up to which a log, of this folder, is committed. Other records may
- * be on this disk alone, and then nobody could repair them. Returns the path of the segment; null: nothing was found to damage.
+ * Damages a random segment: flips a bit, puts a batch in the place of another, as a write does that lands elsewhere, or makes the file unreadable.
+ * `committedEnd`: returns the offset up to which a log, of this folder, is committed. Other records may be on this disk alone, and then nobody could
+ * repair them. Returns the path of the segment; null: nothing was found to damage.
  */
 export function damageRecords(
-  disk: MemoryDisk,
+  { disk, unreadable }: BrokerMachine,
   folder: string,
   committedEnd: (log: string) => number,
   chance: Chance,
@@ -44,13 +50,21 @@ export function damageRecords(
   const path = join(logs, log, name)
   const batches = committedBatches(disk.readFile(path), committedEnd(log))
   if (batches.length === 0) return null
+
+  const isClosed = name !== disk.list(join(logs, log)).at(-1)
+  const isCommitted = batches.reduce((sum, { bytes }) => sum + bytes, 0) === disk.readFile(path).length
+  if (isClosed && isCommitted && chance.happens(0.4)) unreadable.add(path)
+  else damageBatch(disk, path, batches, chance)
+  return path
+}
+
+function damageBatch(disk: MemoryDisk, path: string, batches: readonly Place[], chance: Chance): void {
   const damaged = chance.pick(batches)
   const others = batches.filter(({ at, bytes }) => at !== damaged.at && bytes === damaged.bytes)
   disk.damage(path, bytes => {
     if (others.length > 0 && chance.happens(0.3)) putAnother(bytes, damaged.at, chance.pick(others))
     else flipBit(bytes, chance.between(damaged.at, damaged.at + damaged.bytes - 1), chance.between(0, 7))
   })
-  return path
 }
 
 function putAnother(segment: Buffer, at: number, other: Place): void {

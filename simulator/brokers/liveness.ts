@@ -2,6 +2,7 @@ import type { Image } from '../../src/metadata/image.ts'
 import { countOf } from '../../src/metadata/replication.ts'
 import { keyOf, show } from '../invariants/brokers-names.ts'
 import { violated } from '../invariants/violation.ts'
+import { type BrokerMachine, RECORDS_FOLDER } from './broker-machine.ts'
 import type { BrokerRun } from './run.ts'
 
 /** Long enough for streams that are stuck, calls that wait, and moves that go through a few at a time. */
@@ -9,6 +10,8 @@ const PEACE_MS = 60_000
 /** Time for a second try, if another replica could not give the records at first. */
 const HEAL_MS = 130_000
 const LOOK_EVERY_MS = 100
+/** Parts that a journal needs: the one that is written, and the one before it. */
+const JOURNAL_PARTS_MAX = 2
 const WRITE_MS = 10_000
 const WRITE_AGAIN_MS = 500
 
@@ -31,7 +34,27 @@ export class BrokerLiveness {
     await this.comeRight()
     await this.#disksHeal()
     await this.#writesEverywhere()
+    await this.#nothingPilesUp()
     this.#run.coverage.add('peaceReached')
+  }
+
+  /** Waits until every request has its answer, and the journals have let go of their old parts. */
+  async #nothingPilesUp(): Promise<void> {
+    for (const machine of this.#run.world.machines) {
+      const { id, process } = machine
+      await this.#soon('P17', `broker ${id} has answered all requests`, () => process!.unanswered.size === 0)
+      await this.#soon(
+        'P18',
+        `the journal of broker ${id} is short`,
+        () => journalParts(machine) <= JOURNAL_PARTS_MAX,
+      )
+    }
+  }
+
+  async #soon(invariant: string, what: string, isSo: () => boolean): Promise<void> {
+    const { timeline } = this.#run
+    for (const end = timeline.now + PEACE_MS; !isSo(); await this.#run.advance(timeline.now + LOOK_EVERY_MS))
+      if (timeline.now > end) violated(invariant, `not within ${PEACE_MS} ms of peace: ${what}`)
   }
 
   /** Damages a disk, and reads all records on every one. Those that are damaged must be copied from other replicas. */
@@ -177,4 +200,8 @@ export class BrokerLiveness {
       await this.#run.advance(timeline.now + WRITE_AGAIN_MS)
     }
   }
+}
+
+function journalParts({ disk }: BrokerMachine): number {
+  return disk.list(`${RECORDS_FOLDER}/journal`).filter(name => /^\d+\.journal$/.test(name)).length
 }

@@ -216,7 +216,7 @@ export class BrokerNemesis {
   #damage(machine: BrokerMachine): boolean {
     const { world, coverage, trace, chance, isCopied } = this.#parts
     if (!isCopied(machine)) return false
-    const path = damageRecords(machine.disk, RECORDS_FOLDER, log => world.committedEnd(log), chance)
+    const path = damageRecords(machine, RECORDS_FOLDER, log => world.committedEnd(log), chance)
     if (path === null) return false
     this.#damaged = machine
     machine.isDamaged = true

@@ -9,6 +9,7 @@ import type { BrokerWorld } from './world.ts'
 const TIMEOUT_MS = 5_000
 const PARTITIONS_MAX = 12
 const TOPICS_MAX = 4
+const CLEANUPS = [{}, {}, { 'retention.bytes': '6000' }, { 'cleanup.policy': 'compact,delete' }]
 
 export type OperatorParts = {
   readonly world: BrokerWorld
@@ -95,6 +96,7 @@ export class Operator {
     if ((this.image?.topicCount ?? 0) >= TOPICS_MAX) return
     const replicationFactor = Math.min(world.machines.length, chance.pick([2, 3, 3]))
     const config = {
+      ...chance.pick(CLEANUPS),
       'min.insync.replicas': String(Math.min(replicationFactor, world.plan.minIsr)),
       ...(world.plan.allowsLoss && chance.happens(0.3) ? { 'unclean.leader.election.enable': 'true' } : {}),
     }

@@ -1,4 +1,5 @@
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
+import type { HeldPartition } from '../../src/broker/held-partition.ts'
 import type { ControllerEvents } from '../../src/controller/events.ts'
 import type { Command } from '../../src/metadata/command.ts'
 import type { Image } from '../../src/metadata/image.ts'
@@ -8,6 +9,7 @@ import type { Chance } from '../chance.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { BrokerInvariants, type VersionObserver } from '../invariants/brokers.ts'
 import { checkFencing } from '../invariants/brokers-fencing.ts'
+import { checkEnds, LogInvariants } from '../invariants/brokers-logs.ts'
 import { show } from '../invariants/brokers-names.ts'
 import { PaceInvariants } from '../invariants/brokers-pace.ts'
 import { RecordInvariants } from '../invariants/brokers-records.ts'
@@ -67,8 +69,10 @@ export class BrokerRun extends Run {
     this.recordInvariants = new RecordInvariants(this.invariants.trust, () =>
       coverage.add('committedRecordsLost'),
     )
+    const logs = new LogInvariants(this.recordInvariants, () => coverage.add('compactedRecordsRead'))
     this.world = new BrokerWorld(this.cluster, this.brokerPlan, chance.fork(), {
       replicas: this.#replicaObserver(),
+      checkLog: work => this.#guarded(() => work(logs)),
       replication: brokerId => this.#replicationEvents(brokerId),
       brokers: brokerId => this.#brokerEvents(brokerId),
       controller: this.#controllerEvents(),
@@ -256,6 +260,7 @@ export class BrokerRun extends Run {
           `${replica.key} in epoch ${replica.epoch}, end ${replica.log.records.length}, committed ${replica.log.highWatermark}`,
       )
     return {
+      changed: (held: HeldPartition) => this.#guarded(() => checkEnds(held)),
       leads: (replica: ActingReplica) =>
         this.#guarded(() => {
           const { key, brokerId, epoch, log } = replica

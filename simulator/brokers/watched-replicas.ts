@@ -12,6 +12,8 @@ export type ActingReplica = {
 
 /** Hears what leaders do, as seen from outside. */
 export type ReplicaObserver = {
+  /** Called for followers, too. */
+  changed(held: HeldPartition): void
   leads(replica: ActingReplica): void
   leadsNoMore(replica: ActingReplica): void
   commits(replica: ActingReplica): void
@@ -31,8 +33,11 @@ export class WatchedReplicas {
     this.#observer = observer
   }
 
-  changed({ topicId, id, replica: { isLeader, epoch, highWatermark } }: HeldPartition): void {
-    const key = keyOf({ topicId, id })
+  changed(held: HeldPartition): void {
+    this.#observer.changed(held)
+
+    const { isLeader, epoch, highWatermark } = held.replica
+    const key = keyOf(held)
     const before = this.#leading.get(key)
     if (before !== undefined && (!isLeader || before.epoch !== epoch)) this.#resigned(before)
     if (!isLeader) return

@@ -1,10 +1,13 @@
 import type { Image } from '../../src/metadata/image.ts'
+import { baseOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
 import type { Chance } from '../chance.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import type { RecordInvariants } from '../invariants/brokers-records.ts'
 import { ProcessLife } from '../world/process-life.ts'
-import { DELETE_PATH, PRODUCE_PATH } from './broker-process.ts'
+import { DELETE_PATH, KAFKA_PATH, PRODUCE_PATH } from './broker-process.ts'
 import type { BrokerCoverage } from './coverage.ts'
+import { fetchedBatches, fetchRequest } from './record-calls.ts'
+import { storedIn } from './stored-log.ts'
 import type { Answer, Caller, Request } from './wire.ts'
 import type { BrokerWorld } from './world.ts'
 
@@ -12,7 +15,9 @@ import type { BrokerWorld } from './world.ts'
 const CLIENT = 1_000
 const TIMEOUT_MS = 3_000
 /** Probability that old records are deleted when one is written. */
-const DELETIONS = 0.02
+const DELETIONS = 0.01
+/** Probability that a consumer reads then. */
+const READS = 0.2
 
 export type WorkloadParts = {
   readonly world: BrokerWorld
@@ -21,7 +26,7 @@ export type WorkloadParts = {
   readonly coverage: BrokerCoverage
 }
 
-/** Producers with acks=all. No two of their records have the same value. Each record goes to the broker that its producer takes for the leader. */
+/** Producers with acks=all, and consumers. No two of their records have the same value. Each record goes to the broker that its producer takes for the leader. */
 export class BrokerWorkload implements Caller {
   readonly nodeId = CLIENT
   readonly life = new ProcessLife()
@@ -45,8 +50,26 @@ export class BrokerWorkload implements Caller {
       const partition = this.#somePartition(chance)
       if (partition === null) return this.#produceLater(chance)
       if (chance.happens(DELETIONS)) void this.#deleteRecords(partition.key, partition.leader)
+      if (chance.happens(READS)) void this.#consume(partition.key, partition.leader, chance)
       void this.produce(partition.key, partition.leader).then(() => this.#produceLater(chance))
     })
+  }
+
+  /** Reads the newest records of the leader, or any. */
+  async #consume(key: string, leader: number, chance: Chance): Promise<void> {
+    const { world, records, coverage } = this.#parts
+    const [topicId, partition] = key.split('/') as [string, string]
+    const end = world.machine(leader).logs.get(key)?.records.length ?? 0
+    const offset = chance.between(chance.pick([0, Math.max(0, end - 10)]), end)
+
+    const body = fetchRequest(topicId, Number(partition), offset)
+    const answer = await this.ask(leader, { method: 'POST', path: KAFKA_PATH, body }, TIMEOUT_MS)
+    if (answer?.status !== 200) return
+
+    for (const batch of fetchedBatches(answer.body as Buffer)) {
+      coverage.add('batchesConsumed')
+      for (const [i, record] of storedIn(batch).entries()) records.shown(key, baseOffsetOf(batch) + i, record)
+    }
   }
 
   async #deleteRecords(key: string, leader: number): Promise<void> {
@@ -85,7 +108,7 @@ export class BrokerWorkload implements Caller {
     }
     const { offset, epoch } = answer.body as { offset: number; epoch: number }
     coverage.add('recordsAcknowledged')
-    records.acknowledged(key, offset, epoch, value)
+    records.acknowledged(key, offset, { epoch, key: '', value: String(value) })
     return true
   }
 

@@ -10,12 +10,14 @@ import { MachineClock } from '../world/virtual-clock.ts'
 import { BrokerMachine } from './broker-machine.ts'
 import { BrokerProcess } from './broker-process.ts'
 import { ControllerDesk } from './controller-desk.ts'
+import type { FollowedLogsParts } from './followed-logs.ts'
 import type { BrokerPlan } from './plan.ts'
 import type { ReplicaObserver } from './watched-replicas.ts'
 import { type Request, type Site, Wire } from './wire.ts'
 
 export type WorldObserver = {
   readonly replicas: ReplicaObserver
+  readonly checkLog: FollowedLogsParts['check']
   readonly replication: (brokerId: number) => RecordEvents & ReplicationEvents
   readonly brokers: (brokerId: number) => BrokerEvents
   readonly controller: ControllerEvents
@@ -109,7 +111,7 @@ export class BrokerWorld {
   start(machine: BrokerMachine): void {
     if (machine.process !== null) return
     machine.powered = true
-    const { replicas: observer, brokers, copied, replication, bug: onBug } = this.#observer
+    const { replicas: observer, checkLog, brokers, copied, replication, bug: onBug } = this.#observer
     const process = new BrokerProcess(machine, {
       timeline: this.cluster.timeline,
       wire: this.wire,
@@ -119,6 +121,7 @@ export class BrokerWorld {
       metadataIds: this.cluster.ids,
       events: brokers(machine.id),
       observer,
+      checkLog,
       copied,
       replication: replication(machine.id),
       diskFailed: error => this.#observer.diskFailed(machine, error),

@@ -1,4 +1,4 @@
-import { DELETED, type StoredLog, type StoredRecord } from '../brokers/stored-log.ts'
+import { type StoredLog, type StoredRecord, same, show } from '../brokers/stored-log.ts'
 import type { Trust } from './brokers-trust.ts'
 import { violated } from './violation.ts'
 
@@ -112,6 +112,7 @@ export class RecordInvariants {
       if (known === undefined) committed.push({ record, by: epoch })
     }
     acting.checked = log.highWatermark
+    checkSynced(key, log.highWatermark, [[brokerId, log], ...inSync])
   }
 
   #heldByLater(key: string, brokerId: number, epoch: number, offset: number, record: StoredRecord): void {
@@ -124,18 +125,40 @@ export class RecordInvariants {
   }
 
   /** Checks the offset that a producer is told for its record. */
-  acknowledged(key: string, offset: number, epoch: number, value: number): void {
-    if (epoch < this.#trust.lossyEpoch(key)) return
+  acknowledged(key: string, offset: number, record: StoredRecord): void {
+    if (record.epoch < this.#trust.lossyEpoch(key)) return
     const known = this.#of(key)[offset]?.record
-    if (!same({ epoch, value }, known))
+    if (!same(record, known))
       violated('B1', `record ${offset} of ${key} is acknowledged, but ${show(known)} is committed`)
+  }
+
+  /** Checks a record that a consumer is given. */
+  shown(key: string, offset: number, record: StoredRecord): void {
+    const committed = this.committedOf(key)
+    const known = committed?.[offset]?.record
+    if (committed !== null && !same(record, known))
+      violated(
+        'P4',
+        `a consumer sees ${show(record)} as record ${offset} of ${key}, ${show(known)} is committed`,
+      )
+  }
+
+  /** Returns the committed records of a partition; null: an unclean election may have taken some back. */
+  committedOf(key: string): readonly Committed[] | null {
+    return this.#trust.lossyEpoch(key) < 0 ? this.#of(key) : null
   }
 }
 
-function same(a: StoredRecord, b: StoredRecord | undefined): boolean {
-  return b !== undefined && (a === DELETED || b === DELETED || (a.epoch === b.epoch && a.value === b.value))
-}
-
-function show(record: StoredRecord | undefined): string {
-  return record === undefined ? 'none' : `${record.value} of epoch ${record.epoch}`
+/** Checks that a leader, and the members of its ISR, have synced all that it commits. */
+function checkSynced(
+  key: string,
+  highWatermark: number,
+  logs: readonly (readonly [number, StoredLog])[],
+): void {
+  for (const [brokerId, { durableEnd }] of logs)
+    if (durableEnd < highWatermark)
+      violated(
+        'P5',
+        `${highWatermark} records of ${key} are committed, broker ${brokerId} has synced ${durableEnd}`,
+      )
 }

@@ -12,7 +12,7 @@ import type { Disk, DiskFile } from '../../../src/io/disk.ts'
  * Two methods show what a failure leaves, at any moment: `killed()` returns the disk after the process died (everything it
  * wrote is seen, nothing more is durable), `outages()` returns the disks that a power failure could leave.
  */
-const SECTOR_BYTES = 512
+export const SECTOR_BYTES = 512
 
 /** Decides, anew for every outage, whether a pending change is lost or kept. See {@link MemoryDisk.outage}. */
 export type Fate = (change: number, versions: number) => number

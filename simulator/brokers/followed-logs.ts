@@ -1,0 +1,135 @@
+import type { PartitionLog } from '../../src/records/partition-log.ts'
+import type { Records } from '../../src/records/records.ts'
+import { DamagedRecords } from '../../src/records/segment-file.ts'
+import type { LogInvariants, NamedLog } from '../invariants/brokers-logs.ts'
+import { keyOf } from '../invariants/brokers-names.ts'
+import { DELETED, StoredLog, storedLog } from './stored-log.ts'
+
+const READ_BYTES = 100_000
+
+export type FollowedLogsParts = {
+  readonly brokerId: number
+  /** The stored logs of the machine, by partition. */
+  readonly logs: Map<string, StoredLog>
+  /** Whether the process has metadata with its own registration. */
+  readonly isRegistered: () => boolean
+  /** Runs a check, and fails the run if it throws. */
+  readonly check: (work: (invariants: LogInvariants) => void) => void
+}
+
+/** Keeps the stored logs equal to the records of a process, and checks each step of these. Resolves when what is on the disk has been read. */
+export async function followLogs(records: Records, parts: FollowedLogsParts): Promise<void> {
+  const { brokerId, logs, check } = parts
+  const found = new Map<string, StoredLog>()
+  for (const log of records.logs) {
+    const { key, stored } = followed(log, found, parts)
+    await readInto(stored, log, logs.get(key))
+  }
+
+  for (const [key, before] of logs)
+    check(invariants =>
+      invariants.restarted({ brokerId, key, stored: found.get(key) ?? new StoredLog() }, before),
+    )
+  logs.clear()
+  for (const [key, stored] of found) logs.set(key, stored)
+  followWholeLogs(records, parts)
+}
+
+/** `before`: contents as the last process knew them. They stand for records that are damaged now. */
+async function readInto(stored: StoredLog, log: PartitionLog, before = new StoredLog()): Promise<void> {
+  const { records } = stored
+  stored.skipTo(log.start)
+  while (records.length < log.end)
+    try {
+      for (const batch of await log.read(records.length, READ_BYTES)) stored.add(batch)
+    } catch (error) {
+      if (!(error instanceof DamagedRecords)) throw error
+      records.push(before.records[records.length] ?? DELETED)
+    }
+}
+
+function followWholeLogs(records: Records, parts: FollowedLogsParts): void {
+  const { brokerId, logs, check, isRegistered } = parts
+  const { create, delete: remove, cut } = records
+  records.create = (topicId, partition) => {
+    const log = create.call(records, topicId, partition)
+    followed(log, logs, parts)
+    return log
+  }
+
+  records.delete = log => {
+    check(invariants => invariants.deletes({ brokerId, key: keyOfLog(log) }, isRegistered()))
+    storedLog(logs, keyOfLog(log)).isDeleted = true
+    logs.delete(keyOfLog(log))
+    return remove.call(records, log)
+  }
+
+  records.cut = (log, offset) => {
+    storedLog(logs, keyOfLog(log)).cutAt = offset
+    return cut.call(records, log, offset)
+  }
+}
+
+function followed(log: PartitionLog, logs: Map<string, StoredLog>, parts: FollowedLogsParts): NamedLog {
+  const key = keyOfLog(log)
+  const named = { brokerId: parts.brokerId, key, stored: storedLog(logs, key) }
+  named.stored.real = log
+  for (const follow of [followWrites, followRemovals, followReads]) follow(log, named, parts)
+  return named
+}
+
+function followWrites(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
+  const { append, replicate } = log
+  log.append = (batch, epoch) => {
+    const offset = append.call(log, batch, epoch)
+    check(invariants => invariants.appends(named, batch))
+    named.stored.add(batch)
+    return offset
+  }
+
+  log.replicate = batch => {
+    replicate.call(log, batch)
+    check(invariants => invariants.copies(named, batch))
+    named.stored.add(batch)
+  }
+}
+
+function followRemovals(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
+  const { cut, startAt } = log
+  const { stored } = named
+  log.cut = (offset, number) => {
+    check(invariants => invariants.cuts(named, offset))
+    stored.records.length = offset
+    stored.cutAt = Number.POSITIVE_INFINITY
+    // An unclean election gives up committed records.
+    stored.highWatermark = Math.min(stored.highWatermark, offset)
+    return cut.call(log, offset, number)
+  }
+
+  log.startAt = offset => {
+    check(invariants => invariants.startsAt(named, offset))
+    stored.skipTo(offset)
+    return startAt.call(log, offset)
+  }
+}
+
+function followReads(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
+  const { read } = log
+  log.read = (offset, bytesMax) => {
+    const { number } = log
+    const isThere = offset < log.end
+    const checked = (batches: Buffer[]): Buffer[] => {
+      // A cut gives the log another number. Readers drop what was cut off or deleted meanwhile.
+      const stays = log.number === number && offset >= log.start && !named.stored.isDeleted
+      if (isThere && stays) check(invariants => invariants.reads(named, offset, batches))
+      return batches
+    }
+
+    const batches = read.call(log, offset, bytesMax)
+    return Array.isArray(batches) ? checked(batches) : batches.then(checked)
+  }
+}
+
+function keyOfLog({ topicId, partition: id }: PartitionLog): string {
+  return keyOf({ topicId, id })
+}

@@ -1,0 +1,52 @@
+import { fetch, plainFetch } from '../../src/protocol/kafka/apis/fetch.ts'
+import { produce } from '../../src/protocol/kafka/apis/produce.ts'
+import { batchBytes } from '../../src/protocol/kafka/record-batch.ts'
+import { batchWith } from '../../src/protocol/kafka/records.ts'
+import { requestBytes, responseIn } from '../clients/kafka-message.ts'
+
+const PRODUCE_VERSION = 9
+const FETCH_VERSION = 13
+const ALL = -1
+const RECORDS_MAX = 3
+const KEYS = 40
+const FETCH_BYTES = 1_000
+
+/** A request of a producer with acks=all, for a few records. The first has this value, and all have this time (epoch milliseconds). */
+export function produceRequest(
+  topic: string,
+  partition: number,
+  { value, timestamp }: { readonly value: number; readonly timestamp: number },
+  timeoutMs: number,
+): Buffer {
+  const records = Array.from({ length: 1 + (value % RECORDS_MAX) }, (_, i) => ({
+    key: Buffer.from(String((value + i) % KEYS)),
+    value: Buffer.from(`${value}${'+'.repeat(i)}`),
+  }))
+  const topics = [
+    { name: topic, partitions: [{ index: partition, records: batchWith(records, { timestamp }) }] },
+  ]
+  return requestBytes(produce, PRODUCE_VERSION, { transactionalId: null, acks: ALL, timeoutMs, topics })
+}
+
+export function produceAnswer(pieces: readonly Buffer[]): { errorCode: number; baseOffset: number } {
+  return responseIn(produce, PRODUCE_VERSION, Buffer.concat(pieces)).topics[0]!.partitions[0]!
+}
+
+/** A request of a consumer. */
+export function fetchRequest(topicId: string, partition: number, fetchOffset: number): Buffer {
+  const epochs = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 }
+  const partitions = [{ partition, fetchOffset, partitionMaxBytes: FETCH_BYTES, ...epochs }]
+  return requestBytes(fetch, FETCH_VERSION, {
+    ...plainFetch,
+    ...{ maxWaitMs: 100, minBytes: 1, maxBytes: FETCH_BYTES },
+    topics: [{ name: '', topicId, partitions }],
+  })
+}
+
+export function* fetchedBatches(answer: Buffer): Generator<Buffer> {
+  const bytes = Buffer.concat(
+    responseIn(fetch, FETCH_VERSION, answer).topics[0]?.partitions[0]?.records ?? [],
+  )
+  for (let at = 0; at < bytes.length; at += batchBytes(bytes, at))
+    yield bytes.subarray(at, at + batchBytes(bytes, at))
+}

@@ -1,0 +1,159 @@
+import type { HeldPartition } from '../../src/broker/held-partition.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
+import { DELETED, type StoredLog, type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
+import { keyOf } from './brokers-names.ts'
+import type { RecordInvariants } from './brokers-records.ts'
+import { violated } from './violation.ts'
+
+/** The log of one broker for the partition `key`. */
+export type NamedLog = { readonly brokerId: number; readonly key: string; readonly stored: StoredLog }
+
+/** A record as its leader took it, and the one before it there. */
+type Written = { readonly record: StoredRecord; readonly before: StoredRecord }
+
+/** Checks each step of each partition log. The numbers are those of the table in docs/records.md. */
+export class LogInvariants {
+  readonly #records: RecordInvariants
+  /** Every record that any leader has taken, by partition, offset and epoch. */
+  readonly #written = new Map<string, Written>()
+  /** Partitions of which some replica has given out compacted batches. */
+  readonly #compacted = new Set<string>()
+  readonly #onCompacted: () => void
+
+  /** `onCompacted` is called when compacted batches are read. */
+  constructor(records: RecordInvariants, onCompacted: () => void) {
+    this.#records = records
+    this.#onCompacted = onCompacted
+  }
+
+  /** Checks a batch that a leader takes. */
+  appends(log: NamedLog, batch: Buffer): void {
+    const { records } = log.stored
+    const base = baseOffsetOf(batch)
+    const fresh = storedIn(batch)
+    if (base !== records.length) wrong('P6', log, `gives offset ${base} after ${records.length} records`)
+    checkEpoch(log, fresh[0]!)
+    checkSequence(log, fresh[0]!)
+
+    for (const [i, record] of fresh.entries()) {
+      const id = idOf(log, base + i, record)
+      if (this.#written.has(id)) wrong('P6', log, `gives offset ${base + i} twice in epoch ${record.epoch}`)
+      this.#written.set(id, { record, before: fresh[i - 1] ?? records.at(-1) ?? DELETED })
+    }
+  }
+
+  /** Checks a batch that a follower takes. */
+  copies(log: NamedLog, batch: Buffer): void {
+    const { records, real } = log.stored
+    const base = baseOffsetOf(batch)
+    const first = storedIn(batch)[0]!
+    if (base > records.length) wrong('P6', log, `copies offset ${base} after ${records.length} records`)
+    this.#checkWritten('P14', log, batch)
+    if (first === DELETED || base <= real!.start) return
+
+    const { before } = this.#written.get(idOf(log, base, first))!
+    if (!same(before, records[base - 1]))
+      wrong('P2', log, `has ${show(records[base - 1])} before offset ${base}, its leader had ${show(before)}`)
+  }
+
+  /** Checks batches that a log gives to a reader. */
+  reads(log: NamedLog, offset: number, batches: readonly Buffer[]): void {
+    const [first] = batches
+    if (first === undefined || baseOffsetOf(first) > offset || lastOffsetOf(first) < offset)
+      wrong(
+        'P19',
+        log,
+        `is asked for offset ${offset}, and gives [${batches.map(each => baseOffsetOf(each))}]`,
+      )
+
+    for (const batch of batches) {
+      this.#checkWritten('P15', log, batch)
+      for (const [i, record] of storedIn(batch).entries())
+        if (record === DELETED) this.#checkReplaced(log, baseOffsetOf(batch) + i)
+    }
+  }
+
+  #checkWritten(invariant: string, log: NamedLog, batch: Buffer): void {
+    for (const [i, record] of storedIn(batch).entries()) {
+      const offset = baseOffsetOf(batch) + i
+      if (record !== DELETED && !same(record, this.#written.get(idOf(log, offset, record))?.record))
+        wrong(invariant, log, `has ${show(record)} at offset ${offset}, which no leader of it took there`)
+    }
+  }
+
+  /** Checks that a record which compaction has removed has a newer one with the same key. */
+  #checkReplaced(log: NamedLog, offset: number): void {
+    this.#compacted.add(log.key)
+    this.#onCompacted()
+    const committed = this.#records.committedOf(log.key)
+    if (committed === null) return
+
+    const key = committed[offset]?.record.key
+    if (committed.findLastIndex(({ record }) => record.key === key) <= offset)
+      wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
+  }
+
+  /** A follower that is far behind may begin anew, or go back to where a compacted batch of its leader begins. */
+  cuts(log: NamedLog, offset: number): void {
+    const { start, committed, compactedEnd } = log.stored.real!
+    const mayGoBack = offset <= start || compactedEnd > 0 || this.#compacted.has(log.key)
+    if (offset < committed && !mayGoBack && this.#records.committedOf(log.key) !== null)
+      wrong('P8', log, `cuts at ${offset}, and knows that ${committed} records are committed`)
+  }
+
+  startsAt(log: NamedLog, offset: number): void {
+    const committed = this.#records.committedOf(log.key)?.length ?? offset
+    if (offset > committed)
+      wrong('P12', log, `deletes ${offset} records, of which ${committed} are committed`)
+  }
+
+  deletes(log: Omit<NamedLog, 'stored'>, isRegistered: boolean): void {
+    if (!isRegistered) wrong('P16', log, 'is deleted on the word of metadata that is older than the process')
+  }
+
+  /** Checks what a process finds on its disk against what was durable when the one before it ended. */
+  restarted(log: NamedLog, before: StoredLog): void {
+    const { records, real } = log.stored
+    const start = Math.min(before.real?.durableStart ?? 0, before.cutAt)
+    if ((real?.start ?? 0) < start) wrong('P11', log, `began at ${start}, and now at ${real?.start}`)
+
+    const end = Math.min(before.durableEnd, before.cutAt)
+    for (let offset = before.real?.start ?? 0; offset < end; offset++)
+      if (!same(before.records[offset]!, records[offset]))
+        wrong(
+          'P11',
+          log,
+          `had synced ${show(before.records[offset])} at ${offset}, and finds ${show(records[offset])}`,
+        )
+  }
+}
+
+export function checkEnds(held: HeldPartition): void {
+  const { start, highWatermark, durableEnd, end, replica, isCutting } = held
+  const isInOrder =
+    start <= highWatermark && highWatermark <= Math.max(start, durableEnd) && durableEnd <= end
+  const log = { brokerId: replica.brokerId, key: keyOf(held) }
+  if (!isInOrder && !isCutting)
+    wrong('P3', log, `has ${JSON.stringify({ start, highWatermark, durableEnd, end })}`)
+}
+
+function checkEpoch(log: NamedLog, { epoch }: StoredRecord): void {
+  const last = log.stored.records.at(-1)?.epoch ?? -1
+  if (epoch < last) wrong('P7', log, `writes in epoch ${epoch} after ${last}`)
+}
+
+function checkSequence(log: NamedLog, { numbered }: StoredRecord): void {
+  if (numbered === undefined) return
+  const { producer, sequence } = numbered
+  const last = log.stored.records.findLast(record => record.numbered?.producer === producer)?.numbered
+  if (last !== undefined && sequence !== last.sequence + 1)
+    wrong('P10', log, `takes sequence ${sequence} of producer ${producer} after ${last.sequence}`)
+}
+
+function idOf({ key }: NamedLog, offset: number, { epoch }: StoredRecord): string {
+  return `${key} ${offset} ${epoch}`
+}
+
+function wrong(invariant: string, { brokerId, key }: Omit<NamedLog, 'stored'>, text: string): never {
+  return violated(invariant, `the log of ${key} on broker ${brokerId} ${text}`)
+}
