@@ -18,6 +18,7 @@ import { InSyncReplicas } from './in-sync-replicas.ts'
 import { LeaderElections } from './leader-elections.ts'
 import { MetadataReports } from './metadata-reports.ts'
 import { type AutomaticMoveOptions, AutomaticMoves } from './moves/automatic-moves.ts'
+import { InternalReplicas } from './moves/internal-replicas.ts'
 import { MoveThrottle } from './moves/move-throttle.ts'
 import { ReplicaMoves } from './moves/replica-moves.ts'
 import type { ResourcesOf } from './placement/image-view.ts'
@@ -62,6 +63,7 @@ export type Duties = {
   readonly moves: ReplicaMoves
   readonly throttle: MoveThrottle
   readonly automaticMoves: AutomaticMoves
+  readonly internalReplicas: InternalReplicas
   readonly producerIds: ProducerIdBlocks
   readonly publisher: Publisher
   readonly linkWatch: LinkWatch
@@ -110,6 +112,7 @@ export class Controller {
     duties.brokers.end()
     duties.elections.end()
     duties.automaticMoves.end()
+    duties.internalReplicas.end()
     duties.linkWatch.end()
     duties.publisher.stop()
   }
@@ -148,6 +151,8 @@ export class Controller {
     const placing = { ...parts, resourcesOf: this.resourcesOf }
     const throttle = new MoveThrottle(this.#options.movesMax, parts)
     const moving = { ...placing, throttle }
+    const topics = new Topics(placing)
+    const moves = new ReplicaMoves(moving)
     return {
       term,
       proposer,
@@ -156,12 +161,13 @@ export class Controller {
       linkWatch: new LinkWatch(sessionTimeoutMs, parts),
       reports: new MetadataReports(parts),
       clocks: new ClockWatch(parts),
-      topics: new Topics(placing),
+      topics,
       producerIds: new ProducerIdBlocks(parts),
       isrs: new InSyncReplicas({ ...parts, brokers }),
       elections: new LeaderElections(leaderBalanceDelayMs, parts),
       throttle,
-      moves: new ReplicaMoves(moving),
+      moves,
+      internalReplicas: new InternalReplicas({ ...parts, topics, moves }),
       automaticMoves: new AutomaticMoves(this.#options.moves, moving),
     }
   }

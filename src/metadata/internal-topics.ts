@@ -6,6 +6,13 @@ export const TRANSACTIONS_TOPIC = '__transaction_state'
 export const INTERNAL_TOPICS: ReadonlySet<string> = new Set([GROUPS_TOPIC, TRANSACTIONS_TOPIC])
 /** Partitions of an internal topic. This number never changes: it decides which partition keeps an id. */
 export const INTERNAL_PARTITIONS = 50
+/** Replicas of an internal topic, if there are so many storage nodes. */
+export const INTERNAL_REPLICAS = 3
+
+/** Returns `min.insync.replicas` of an internal topic: with fewer than three replicas, groups go on while one node is away. */
+export function internalMinIsr(replicas: number): number {
+  return replicas < INTERNAL_REPLICAS ? 1 : 2
+}
 
 /** Returns the partition that keeps a group or a transactional id: by Java's `String.hashCode`, without its sign, as Kafka's tools find it. */
 export function partitionOfId(id: string, partitions: number): number {

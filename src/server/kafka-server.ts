@@ -16,7 +16,13 @@ import { connectionsMax } from '../io/descriptors.ts'
 import { nodeRandom } from '../io/node-random.ts'
 import { RequestServer } from '../io/request-server.ts'
 import type { Listener } from '../metadata/broker.ts'
-import { GROUPS_TOPIC, INTERNAL_PARTITIONS, TRANSACTIONS_TOPIC } from '../metadata/internal-topics.ts'
+import {
+  GROUPS_TOPIC,
+  INTERNAL_PARTITIONS,
+  INTERNAL_REPLICAS,
+  internalMinIsr,
+  TRANSACTIONS_TOPIC,
+} from '../metadata/internal-topics.ts'
 import type { StorageNode } from '../storage-node/storage-node.ts'
 import type { KafkaListener } from './kafka-listeners.ts'
 import type { Log } from './logger.ts'
@@ -148,7 +154,6 @@ async function listen(server: RequestServer, listener: KafkaListener): Promise<L
   return { name, host: advertised.host, port: advertised.port ?? listens }
 }
 
-const INTERNAL_REPLICAS = 3
 /** Small, because records that are not needed any more are deleted by segments. */
 const INTERNAL_SEGMENT_BYTES = 4 * MIB
 
@@ -164,7 +169,7 @@ async function createInternalTopic(
 
   const config = {
     'cleanup.policy': 'compact',
-    'min.insync.replicas': replicationFactor === INTERNAL_REPLICAS ? '2' : '1',
+    'min.insync.replicas': String(internalMinIsr(replicationFactor)),
     'segment.bytes': String(INTERNAL_SEGMENT_BYTES),
   }
   const live = all.filter(image.isActive)
