@@ -77,12 +77,12 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'a leader has no network',
-    async run({ cluster, topic }, chance) {
-      const node = await leaderOf(cluster, topic, chance.between(0, PARTITIONS - 1))
-      node.tell('cut')
-      await pause(chance.between(...FAULT_MS))
-      node.tell('heal')
-    },
+    run: async ({ cluster, topic }, chance) =>
+      cutOff(await leaderOf(cluster, topic, chance.between(0, PARTITIONS - 1)), chance),
+  },
+  {
+    name: 'the controller has no network',
+    run: async ({ cluster }, chance) => cutOff(await cluster.controller(), chance),
   },
   {
     name: 'the topic gets another partition, and a storage node is killed meanwhile',
@@ -132,6 +132,12 @@ async function killed(nodes: readonly NodeProcess[], chance: Chance): Promise<vo
   await Promise.all(nodes.map(node => node.end('SIGKILL')))
   await pause(chance.between(...FAULT_MS))
   for (const node of nodes) node.start()
+}
+
+async function cutOff(node: NodeProcess, chance: Chance): Promise<void> {
+  node.tell('cut')
+  await pause(chance.between(...FAULT_MS))
+  node.tell('heal')
 }
 
 async function stoodStill(node: NodeProcess, chance: Chance): Promise<void> {

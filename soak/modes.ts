@@ -1,3 +1,4 @@
+import { FAULTS } from './faults.ts'
 import { load } from './load.ts'
 import { minority } from './minority.ts'
 import { records } from './records.ts'
@@ -91,12 +92,21 @@ export const MODES: Readonly<Record<string, Mode>> = {
   records: {
     purpose:
       'storage nodes and controllers are killed, stopped, cut off, drained and wiped, and partitions move, while producers write with acks=all',
-    options: { minutes: MINUTES, seed: SEED, clients: clients(6) },
+    options: {
+      faults: {
+        what: 'one after the other; by default each kind five times',
+        default: 5 * FAULTS.length,
+        least: 1,
+        most: 100_000,
+      },
+      seed: SEED,
+      clients: clients(6),
+    },
     flags: { power: 'a storage node that is killed loses what it has not synced, as in a loss of power' },
     shows: 'every acknowledged record is there, once and in order',
-    run: ({ values: { minutes, seed, clients }, flags, tell }) => {
+    run: ({ values: { faults, seed, clients }, flags, tell }) => {
       const losesPower = flags.has('power')
-      return records({ seconds: minutes! * 60, seed: seed!, clients: clients!, losesPower, tell })
+      return records({ faultsMax: faults!, seed: seed!, clients: clients!, losesPower, tell })
     },
   },
   rejoin: {

@@ -12,8 +12,9 @@ const QUICK = ['--election-timeout-ms', '1000', '--session-timeout-ms', '6000', 
 
 /** Starts a cluster of three metadata nodes and four storage nodes, with these topics. */
 export async function startWithTopics(topics: readonly string[], losesPower = false): Promise<Cluster> {
-  const modules = ['./cut-off.ts', ...(losesPower ? ['./volatile-disk.ts'] : [])]
-  const preloaded = modules.map(module => import.meta.resolve(module))
+  const cutOff = import.meta.resolve('./cut-off.ts')
+  const disks = losesPower ? [import.meta.resolve('./volatile-disk.ts')] : []
+  const preloaded = { metadata: [cutOff], storage: [cutOff, ...disks] }
   const cluster = await startKafkaCluster(STORAGE_NODES, QUICK, 3, preloaded)
   for (const topicName of topics) {
     const body = { topicName, numPartitions: PARTITIONS, replicationFactor: REPLICAS }

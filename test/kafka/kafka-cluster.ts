@@ -54,21 +54,22 @@ export class InnerCluster implements Reachable {
 }
 
 /**
- * Starts metadata nodes, and storage nodes that serve Kafka's protocol. Each keeps its port when it restarts. `preloaded`: modules that the storage
- * nodes load first.
+ * Starts metadata nodes, and storage nodes that serve Kafka's protocol. Each keeps its port when it restarts. `preloaded`: modules that the nodes
+ * of each kind load first.
  */
 export async function startKafkaCluster(
   storage = 1,
   args: readonly string[] = [],
   metadata = 1,
-  preloaded: readonly string[] = [],
+  preloaded: Readonly<Record<'metadata' | 'storage', readonly string[]>> = { metadata: [], storage: [] },
 ): Promise<Cluster> {
   const cluster = await Cluster.prepare({ metadata, storage })
   const ports = await freePorts(storage)
   for (const [i, node] of cluster.storage.entries()) {
     node.ownArgs = ['--kafka-port', String(ports[i]), ...NO_DELAY, ...args]
-    node.preloaded = preloaded
+    node.preloaded = preloaded.storage
   }
+  for (const node of cluster.metadata) node.preloaded = preloaded.metadata
   return cluster.startAll()
 }
 
