@@ -3,10 +3,9 @@
 // Three brokers each, with default settings. One client writes record after record with acks=all. The leader of the partition is killed
 // (SIGKILL), and the client tries the others until one takes its next record. Needs Java 17 and Maven.
 import { setTimeout as pause } from 'node:timers/promises'
-import { RawClient } from '../test/kafka/raw-client.ts'
 import { type Target, withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
-import { leaderOf, writeOne } from './lib/one-by-one.ts'
+import { isWritten, leaderOf } from './lib/one-by-one.ts'
 import { benchOptions } from './lib/options.ts'
 import { until } from './lib/servers.ts'
 import { median } from './lib/stats.ts'
@@ -15,21 +14,6 @@ const values = benchOptions('leader-loss', 'How long do producers wait when a br
   runs: [5, 'kills for each'],
 })
 const AGAIN_MS = 5
-
-/** Writes one record to whoever leads now. Resolves with whether somebody took it. */
-async function isWritten(ports: readonly number[], topic: string): Promise<boolean> {
-  for (const port of ports)
-    try {
-      const leader = await leaderOf(port, topic)
-      if (leader === null) continue
-      const client = await RawClient.connect(leader.port)
-      const errorCode = await writeOne(client, topic).finally(() => client.close())
-      if (errorCode === 0) return true
-    } catch {
-      // The leader is the broker that was killed, or the metadata still names it.
-    }
-  return false
-}
 
 /** Kills the leader. Resolves with the time until the next record was acknowledged, in milliseconds. */
 async function lose({ servers, ports, topic }: Target): Promise<number> {

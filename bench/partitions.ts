@@ -1,83 +1,79 @@
-// How much do 10,000 partitions cost a storage node? npm run bench -- partitions [--partitions N]
+// How much do 10,000 partitions cost a broker, beside Apache Kafka? npm run bench -- partitions [--topics N]
 //
-// One node, one copy, a record in each partition. The same node without any partitions is measured for comparison.
-import { readdirSync, readFileSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+// One broker, one copy, a record in each partition. The same broker is measured before it has them. Kafka's process is its controller, too.
+// Needs Java 17 and Maven, and a descriptor for each of Kafka's partitions (`ulimit -n`).
+import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
+import { createTopic, type Target, withTargets } from './lib/kafka-targets.ts'
 import { cpuSeconds, machineLine } from './lib/machine.ts'
+import { isWritten } from './lib/one-by-one.ts'
 import { benchOptions } from './lib/options.ts'
-import { freePorts, type Member, request, startDmq, startStorage, until } from './lib/servers.ts'
+import { type Figures, printRuns } from './lib/rows.ts'
+import { LAST_SIGNAL, type Member, until } from './lib/servers.ts'
 
-const values = benchOptions('partitions', 'What do many partitions cost a storage node?', {
-  partitions: [10_000, 'of the topic'],
-  seconds: [10, 'in which the node is watched while nobody uses it'],
+/** Kafka refuses a topic of 10,000 partitions. */
+const PARTITIONS = 2_500
+
+const values = benchOptions('partitions', 'What do many partitions cost a broker, beside Apache Kafka?', {
+  topics: [4, `of ${PARTITIONS} partitions each`],
+  seconds: [10, 'in which the broker is watched while nobody uses it'],
 })
-const BROKER = 101
-const folder = join('.dmq', `bench-${process.pid}`)
 
-type Cost = { readonly mib: number; readonly descriptors: number; readonly cpuPercent: number }
-
-/** Measures memory, descriptors and processor time of a node that nobody uses. */
-async function costOf({ pid }: Member): Promise<Cost> {
+/** Measures memory, descriptors and processor time of a broker that nobody uses. It gets as long again to finish what it has begun. */
+async function costOf({ pid }: Member): Promise<Figures> {
+  await pause(values.seconds * 1_000)
   const before = cpuSeconds(pid)
   await pause(values.seconds * 1_000)
+
   const [, kib] = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))!
   return {
-    mib: Number(kib) / 1024,
+    'memory MiB': Number(kib) / 1024,
     descriptors: readdirSync(`/proc/${pid}/fd`).length,
-    cpuPercent: (100 * (cpuSeconds(pid) - before)) / values.seconds,
+    'idle CPU %': (100 * (cpuSeconds(pid) - before)) / values.seconds,
   }
 }
 
-async function writeToEach(port: number): Promise<void> {
-  const kafka = new Kafka({ brokers: [`127.0.0.1:${port}`], logLevel: logLevel.NOTHING })
-  const producer = kafka.producer()
+async function fill(port: number, topic: string): Promise<void> {
+  await createTopic({ port, topic }, { brokers: 1, partitions: PARTITIONS })
+
+  const patience = { requestTimeout: 300_000, retry: { retries: 300, maxRetryTime: 1_000 } }
+  const producer = new Kafka({
+    brokers: [`127.0.0.1:${port}`],
+    logLevel: logLevel.NOTHING,
+    ...patience,
+  }).producer()
   await producer.connect()
-  const messages = Array.from({ length: values.partitions }, (_, partition) => ({ partition, value: 'x' }))
-  await producer.send({ topic: 'bench', messages, timeout: 60_000 })
+  const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: 'x' }))
+  await producer.send({ topic, messages, timeout: 60_000 })
   await producer.disconnect()
 }
 
-async function isReady({ url }: Member): Promise<true | null> {
-  return (await request('GET', `${url}/health/ready`)).status === 200 ? true : null
+/** Kills the broker. Returns the milliseconds from its start until it acknowledges a record. */
+async function restartMs({ servers: [server], ports, topic }: Target): Promise<number> {
+  await server!.end('SIGKILL')
+  const began = performance.now()
+  server!.restart()
+  await until('the broker takes a record', async () => (await isWritten(ports, topic)) || null)
+  return performance.now() - began
+}
+
+async function whenFull(target: Target): Promise<Figures> {
+  const server = target.servers[0]!
+  for (let i = 0; i < values.topics; i++) await fill(target.port, `many-${i}`)
+  const figures = { ...(await costOf(server)), 'start after kill -9, ms': await restartMs(target) }
+  // Its work in the background would hold up the next one.
+  await server.end(LAST_SIGNAL)
+  return figures
 }
 
 console.log(machineLine())
-const [port] = (await freePorts(1)) as [number]
-const group = await startDmq(folder, [BROKER])
-const [node] = startStorage(folder, [BROKER], () => ['--kafka-port', String(port)]) as [Member]
-try {
-  await until('the node is ready', () => isReady(node))
-  const empty = await costOf(node)
+await withTargets({ brokers: 1, partitions: 1 }, async all => {
+  const targets = all.slice(0, 2)
+  const empty = await Promise.all(targets.map(async ({ servers }) => [await costOf(servers[0]!)]))
+  printRuns('before', targets, empty)
 
-  const base = `${(await group.leader()).url}/api/v1/metadata`
-  const topic = { topicName: 'bench', numPartitions: values.partitions, replicationFactor: 1 }
-  await request('POST', `${base}/topics`, topic)
-  await writeToEach(port)
-  const full = await costOf(node)
-
-  await node.end('SIGKILL')
-  const killed = performance.now()
-  node.restart()
-  await until('the node is ready again', () => isReady(node))
-  const startMs = performance.now() - killed
-
-  console.log(`\n                    memory MiB  descriptors  idle CPU %`)
-  for (const [name, { mib, descriptors, cpuPercent }] of Object.entries({ empty, full })) {
-    const cells = [
-      mib.toFixed(0).padStart(10),
-      String(descriptors).padStart(12),
-      cpuPercent.toFixed(1).padStart(11),
-    ]
-    console.log(
-      [(name === 'empty' ? 'no partitions' : `${values.partitions} partitions`).padEnd(19), ...cells].join(
-        ' ',
-      ),
-    )
-  }
-  console.log(`\nready ${Math.round(startMs)} ms after a start that followed kill -9`)
-} finally {
-  await Promise.all([node.end('SIGKILL'), group.stop()])
-  rmSync(folder, { recursive: true, force: true })
-}
+  const full: Figures[][] = []
+  for (const target of targets) full.push([await whenFull(target)])
+  printRuns(`${values.topics * PARTITIONS} partitions`, targets, full)
+})

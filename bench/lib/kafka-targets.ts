@@ -63,17 +63,24 @@ async function startTheirs(folder: string, { brokers, partitions }: Shape, stops
   stops.push(() => Promise.all(servers.map(server => server.end('SIGKILL'))))
   const ports = servers.map(({ port }) => port)
   const port = ports[0]!
-  const size = ['--partitions', String(partitions), '--replication-factor', String(brokers)]
-  const create = (topic: string, config: readonly string[]): Promise<string> =>
-    runKafka('org.apache.kafka.tools.TopicCommand', [
-      ...['--bootstrap-server', `127.0.0.1:${port}`, '--create', '--topic', topic, ...size, ...config],
-    ])
-  await create('bench', [])
-  await create('synced', ['--config', 'flush.messages=1'])
+  await createTopic({ port, topic: 'bench' }, { brokers, partitions })
+  await createTopic({ port, topic: 'synced' }, { brokers, partitions }, ['--config', 'flush.messages=1'])
   return [
     { name: 'Kafka', servers, port, ports, topic: 'bench', folder },
     { name: 'Kafka, synced', servers, port, ports, topic: 'synced', folder },
   ]
+}
+
+/** Creates a topic with Kafka's own tool. `more`: further arguments for it. */
+export async function createTopic(
+  { port, topic }: Pick<Target, 'port' | 'topic'>,
+  { brokers, partitions }: Shape,
+  more: readonly string[] = [],
+): Promise<void> {
+  await runKafka('org.apache.kafka.tools.TopicCommand', [
+    ...['--bootstrap-server', `127.0.0.1:${port}`, '--create', '--topic', topic],
+    ...['--partitions', String(partitions), '--replication-factor', String(brokers), ...more],
+  ])
 }
 
 /** Measures all targets in turns, so that a slow minute of the machine hits them all. Returns the runs of each, without the first round, which warms up. */

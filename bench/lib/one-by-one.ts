@@ -27,11 +27,26 @@ export async function leaderOf(
 }
 
 /** Writes one record to partition 0, with acks=all. Resolves with the error code. */
-export async function writeOne(client: RawClient, topic: string): Promise<number> {
+async function writeOne(client: RawClient, topic: string): Promise<number> {
   const records = batchWith([{ key: null, value: Buffer.alloc(100, 'x') }], { timestamp: Date.now() })
   const topics = [{ name: topic, partitions: [{ index: 0, records }] }]
   const answer = await client.ask(produce, 9, { transactionalId: null, acks: ALL, timeoutMs: 5_000, topics })
   return answer.topics[0]!.partitions[0]!.errorCode
+}
+
+/** Writes one record to whoever leads now. Resolves with whether somebody took it. */
+export async function isWritten(ports: readonly number[], topic: string): Promise<boolean> {
+  for (const port of ports)
+    try {
+      const leader = await leaderOf(port, topic)
+      if (leader === null) continue
+      const client = await RawClient.connect(leader.port)
+      const errorCode = await writeOne(client, topic).finally(() => client.close())
+      if (errorCode === 0) return true
+    } catch {
+      // The leader is the broker that was killed, or the metadata still names it.
+    }
+  return false
 }
 
 /** Writes records one after the other. Returns how long one takes, and how long the smallest request: medians, in milliseconds. */

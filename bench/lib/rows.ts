@@ -1,0 +1,43 @@
+import { table } from '../../src/cli/table.ts'
+import type { Target } from './kafka-targets.ts'
+import { median } from './stats.ts'
+
+/** One measurement: figures by the heading of their column. */
+export type Figures = Readonly<Record<string, number>>
+
+/**
+ * Prints the medians of each target's runs. The last column compares the first figure with that of the first target, round by round. `limits`: further
+ * rows, by name.
+ */
+export function printRuns(
+  title: string,
+  targets: readonly Pick<Target, 'name'>[],
+  runs: readonly (readonly Figures[])[],
+  limits: Readonly<Record<string, Figures>> = {},
+): void {
+  const ours = runs[0]!
+  const headings = Object.keys(ours[0]!)
+  const first = headings[0]!
+  const rowOf = (name: string, rounds: readonly Figures[]) => [
+    name,
+    ...headings.map(heading => cellOf(rounds.map(run => run[heading]!))),
+    cellOf(rounds.map((run, round) => run[first]! / ours[round]![first]!)),
+  ]
+
+  const rows = [
+    ...targets.map(({ name }, i) => rowOf(name, runs[i]!)),
+    ...Object.entries(limits).map(([name, figures]) =>
+      rowOf(
+        name,
+        ours.map(() => figures),
+      ),
+    ),
+  ]
+  console.log(`\n${table([title, ...headings, 'ratio to DMQ'], rows)}`)
+}
+
+function cellOf(values: readonly number[]): number | null {
+  const value = median(values)
+  if (!Number.isFinite(value)) return null
+  return value >= 100 ? Math.round(value) : Number(value.toPrecision(3))
+}
