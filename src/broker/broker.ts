@@ -16,11 +16,11 @@ import type { Place } from './place.ts'
 import { LostRecords } from './repair/lost-records.ts'
 import { PeerRecords } from './repair/peer-records.ts'
 import { Repairer } from './repair/repairer.ts'
+import { Scrubber } from './repair/scrubber.ts'
 import { ReplicaFetcher } from './replica-fetcher.ts'
 import { REPLICA_FETCH, ReplicaSession } from './replica-session.ts'
 import { Replicas } from './replicas.ts'
 import { Retention } from './retention.ts'
-import { Scrubber } from './repair/scrubber.ts'
 
 /** Kafka's `replica.lag.time.max.ms`. */
 const LAG_MS = 30_000

@@ -5,9 +5,9 @@ import type { Records } from '../../records/records.ts'
 import { DamagedRange, DamagedRecords } from '../../records/segment-file.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import type { Place } from '../place.ts'
 import { isAlike, mended, rangesToMend } from './mended.ts'
 import { NotAtPeer, type PeerRecords } from './peer-records.ts'
-import type { Place } from '../place.ts'
 
 /** One batch covers at most this many offsets. */
 const COVERED_MAX = 2 ** 31 - 1

@@ -3,9 +3,9 @@ import type { Gap } from '../../records/gaps.ts'
 import type { Records } from '../../records/records.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import type { Place } from '../place.ts'
 import { isAlike, mended, rangesToMend } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
-import type { Place } from '../place.ts'
 
 /** Time until the other replicas are asked again for records that none of them could give. They may learn a moment later that these are committed. */
 const AGAIN_MS_MIN = 5_000

@@ -7,8 +7,8 @@ import type { TopicView } from '../../protocol/rest/schemas.ts'
 import type { RestClient } from '../rest-client.ts'
 import { clusterOptions, inSession, wholeNumber } from '../session.ts'
 import { sheet, table } from '../table.ts'
-import { damage } from './topic-damage.ts'
 import { timeText } from '../views.ts'
+import { damage } from './topic-damage.ts'
 
 type LogView = TopicLogs['partitions'][number]
 /** `log`: null if the leader did not answer; left out if no leader was asked. */
