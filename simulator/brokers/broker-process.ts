@@ -85,6 +85,7 @@ export class BrokerProcess implements Site {
   readonly #parts: BrokerProcessParts
   readonly #watched: WatchedReplicas
   readonly #endpoints: EndpointTable<StorageContext>
+  readonly #sessionApi: ReturnType<typeof storageSessionApi>
   /** Null while its records are being recovered. */
   broker: Broker | null = null
   #records: Records | null = null
@@ -136,12 +137,10 @@ export class BrokerProcess implements Site {
       {
         client: new MetadataClient(nodes, new VirtualHttp(wire, this).client),
         dialer: new VirtualDialer(wire, this, plan.stuckMs),
-        respond: (name, body) => api.answer(name, body, null),
         disk: machine.disk,
         clock: this.clock,
         events,
         copy: this.copy,
-        changed: () => this.broker?.metadataChanged(),
         recordsWrite: () => this.#records?.writing ?? null,
         lastRegistration: {
           registers: incarnationId => registration.registers(incarnationId),
@@ -163,7 +162,7 @@ export class BrokerProcess implements Site {
       records: () => null,
     }
     this.#endpoints = new EndpointTable('/api/v1/storage', STORAGE, context, onBug)
-    const api = storageSessionApi(context, onBug)
+    this.#sessionApi = storageSessionApi(context, onBug)
   }
 
   get nodeId(): number {
@@ -227,7 +226,10 @@ export class BrokerProcess implements Site {
     )
     await this.node.load()
     this.listens = true
-    this.node.start()
+    this.node.start({
+      respond: (name, body) => this.#sessionApi.answer(name, body, null),
+      changed: () => broker.metadataChanged(),
+    })
   }
 
   /** The checks read all logs before the broker holds them. So it hears only now what they have found. */

@@ -4,12 +4,14 @@ import { listen } from '../api/http/app.ts'
 import { RequestMeasures } from '../api/http/request-measures.ts'
 import type { KafkaGate } from '../api/kafka/kafka-api.ts'
 import { storageApi, storageSessionApi } from '../api/rest/storage-api.ts'
+import type { StorageContext } from '../api/rest/storage-context.ts'
 import { Broker, type BrokerParts } from '../broker/broker.ts'
 import type { Clock } from '../io/clock.ts'
 import { HttpClient } from '../io/http-client.ts'
 import { REPLICATION_SESSION } from '../io/session.ts'
 import { SessionNetwork } from '../io/session-network.ts'
 import type { World } from '../io/world.ts'
+import type { Records } from '../records/records.ts'
 import type { RecordsEvents } from '../records/records-parts.ts'
 import type { Rewriter } from '../records/rewriter.ts'
 import { LastRegistration } from '../storage-node/last-registration.ts'
@@ -47,124 +49,63 @@ export type StorageServer = Server & { readonly broker: Broker; readonly kafka: 
 /** Builds a storage node from its options and starts it. */
 export async function startStorageServer(
   options: Options,
-  { services, self, key, log, folder, lock, diskSpace }: NodeSetup,
-  { disk, asyncDisk, clock, ages = clock, random, fatal, gate, rewriter }: StorageParts,
+  setup: NodeSetup,
+  parts: StorageParts,
 ): Promise<StorageServer> {
-  const port = options.port ?? self.port
+  const { services, self, key, log, folder, lock, diskSpace } = setup
+  const { disk, asyncDisk, clock, ages = clock, fatal, gate, rewriter } = parts
   const listeners = kafkaListeners(options, self)
   const common = front(options, services, log)
+  const onBug = (error: unknown, url: string): void => common.onBug(error, { method: 'SESSION', url })
 
   // Records are recovered before the node registers: the registration says whether everything is there.
   const recordsIn = recordsFolder(folder)
   const registration = new LastRegistration(disk, folder, recordsIn)
   const lost: RecordsEvents['lost'] = logs => registration.lost(logs)
   const records = await recoverRecords(recordsIn, { disk: asyncDisk, clock, ages, log, lost, fatal })
-  const last = registration.find()
-  const incarnationId = last?.incarnationId ?? random.uuid()
+
   const http = new HttpClient()
-  let kafka: KafkaServer | null = null
-  const node: StorageNode = new StorageNode(
-    {
-      brokerId: self.id,
-      host: self.host,
-      port,
-      rack: self.rack,
-      resources: () => ({
-        ...diskSpace(),
-        recordsBytes: records.bytes,
-        journalFrames: records.nextFrame,
-      }),
-      listeners: () => kafka?.listeners ?? [],
-      pairedMetadataServiceId: self.pairedId,
-      pairTimeoutMs: options.pairTimeoutMs!,
-      heartbeatIntervalMs: options.heartbeatMs!,
-      folder,
-      incarnationId,
-      previousBrokerEpoch: last?.brokerEpoch ?? null,
-      damaged: last?.damaged ?? [],
-    },
-    {
-      client: new MetadataClient(services.metadata, http),
-      dialer: new SessionNetwork(key),
-      // Called only once the node has started, and by then the endpoints are there.
-      respond: (name, body) => api.answer(name, body, null),
-      disk,
-      clock,
-      events: brokerLogger(log, keySource(options.clusterKeyFile, options.clusterKey)),
-      changed: () => broker.metadataChanged(),
-      lastRegistration: registration,
-      recordsFault: () => space.fault,
-      recordsWrite: () => records.writing,
-    },
-  )
+  const node = newStorageNode(options, setup, { ...parts, records, registration, http })
+  await node.load()
+
   const replication = new SessionNetwork(key, REPLICATION_SESSION)
-  const events = recordsLogger(log)
   const broker = new Broker({
-    ...{ place: node, records, clock, ages, dialer: replication, events },
+    ...{ place: node, records, clock, ages, dialer: replication, events: recordsLogger(log) },
     ...(rewriter === undefined ? {} : { rewriter }),
   })
   const freeBytesMin = options.freeBytesMin!
   const space = new RecordsSpace({ folder: recordsIn, freeBytesMin }, { disk, clock, log }, broker)
-  const onBug = (error: unknown, url: string): void => common.onBug(error, { method: 'SESSION', url })
-  const logOf = (topicId: string, partition: number) => broker.held(topicId, partition) ?? null
-  const groups = () => kafka?.groups ?? null
-  const transactions = () => kafka?.transactions ?? null
-  const recordAccess = () => kafka?.records ?? null
-  const lostRecords = () => broker.lostRecords
-  const context = {
-    broker: node,
-    key,
-    clock,
-    logOf,
-    lostRecords,
-    groups,
-    transactions,
-    records: recordAccess,
-  }
-  const api = storageSessionApi(context, onBug)
-  const quorum = () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata })
+
   const requests = new RequestMeasures()
   const scrape = storageMetrics(self.id, node, requests)
-  const app = await storageApi(context, { ...common, requests, scrape })
-
-  acceptReplicas(app, replication, broker)
   recordsMetrics(scrape, records)
 
-  await node.load()
-  if (listeners.length > 0)
-    kafka = await startKafkaServer(
-      {
-        listeners,
-        groupDelayMs: options.groupDelayMs!,
-        groupHeartbeatMs: options.groupHeartbeatMs!,
-        createsTopics: options.autoCreateTopics === 'true',
-      },
-      {
-        ...{ clock, ages },
-        node,
-        storageNodes: services.storage.length,
-        broker,
-        disk: { folder: recordsIn, space: diskSpace },
-        quorum,
-        gate,
-        onBug,
-        log,
-        scrape,
-      },
-    )
-  await listen(app, options.host ?? self.host, port)
-  const started = { url: self.url, folder, version: VERSION }
-  log(
-    'info',
-    'started',
-    `serves at ${self.url} (${listeningAt(app)}); data in ${folder}; ${keysText(key)}`,
-    started,
-  )
-  for (const { name, host, port } of kafka?.listeners ?? [])
-    log('info', 'kafka.started', `serves Kafka's protocol at ${host}:${port}`, { listener: name, port })
+  const kafkaParts = {
+    ...{ clock, ages, node, broker, gate, onBug, log, scrape },
+    storageNodes: services.storage.length,
+    disk: { folder: recordsIn, space: diskSpace },
+    quorum: () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata }),
+  }
+  const kafka =
+    listeners.length === 0
+      ? null
+      : await startKafkaServer({ listeners, ...clientOptions(options) }, kafkaParts)
+
+  const context = { broker: node, key, clock, ...recordsContext(broker, kafka) }
+  const sessionApi = storageSessionApi(context, onBug)
+  const app = await storageApi(context, { ...common, requests, scrape })
+  acceptReplicas(app, replication, broker)
+  await listen(app, options.host ?? self.host, options.port ?? self.port)
+
+  logStart(setup, app, kafka)
   void warnOfOpenListeners(listeners, log)
   void tellIfAlone(app, self, services, log)
-  node.start()
+  node.start({
+    listeners: () => kafka?.listeners ?? [],
+    respond: (name, body) => sessionApi.answer(name, body, null),
+    changed: () => broker.metadataChanged(),
+    recordsFault: () => space.fault,
+  })
 
   return {
     broker,
@@ -181,6 +122,77 @@ export async function startStorageServer(
       log('info', 'stopped', 'stopped')
     },
   }
+}
+
+type NodeParts = World & {
+  readonly records: Records
+  readonly registration: LastRegistration
+  readonly http: HttpClient
+}
+
+function newStorageNode(
+  options: Options,
+  { services, self, key, log, folder, diskSpace }: NodeSetup,
+  { disk, clock, random, records, registration, http }: NodeParts,
+): StorageNode {
+  const last = registration.find()
+  return new StorageNode(
+    {
+      brokerId: self.id,
+      host: self.host,
+      port: options.port ?? self.port,
+      rack: self.rack,
+      resources: () => ({ ...diskSpace(), recordsBytes: records.bytes, journalFrames: records.nextFrame }),
+      pairedMetadataServiceId: self.pairedId,
+      pairTimeoutMs: options.pairTimeoutMs!,
+      heartbeatIntervalMs: options.heartbeatMs!,
+      folder,
+      incarnationId: last?.incarnationId ?? random.uuid(),
+      previousBrokerEpoch: last?.brokerEpoch ?? null,
+      damaged: last?.damaged ?? [],
+    },
+    {
+      client: new MetadataClient(services.metadata, http),
+      dialer: new SessionNetwork(key),
+      disk,
+      clock,
+      events: brokerLogger(log, keySource(options.clusterKeyFile, options.clusterKey)),
+      lastRegistration: registration,
+      recordsWrite: () => records.writing,
+    },
+  )
+}
+
+function clientOptions(options: Options) {
+  return {
+    groupDelayMs: options.groupDelayMs!,
+    groupHeartbeatMs: options.groupHeartbeatMs!,
+    createsTopics: options.autoCreateTopics === 'true',
+  }
+}
+
+function recordsContext(
+  broker: Broker,
+  kafka: KafkaServer | null,
+): Omit<StorageContext, 'broker' | 'key' | 'clock'> {
+  return {
+    logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
+    lostRecords: () => broker.lostRecords,
+    groups: () => kafka?.groups ?? null,
+    transactions: () => kafka?.transactions ?? null,
+    records: () => kafka?.records ?? null,
+  }
+}
+
+function logStart(
+  { self: { url }, folder, key, log }: NodeSetup,
+  app: FastifyInstance,
+  kafka: KafkaServer | null,
+): void {
+  const text = `serves at ${url} (${listeningAt(app)}); data in ${folder}; ${keysText(key)}`
+  log('info', 'started', text, { url, folder, version: VERSION })
+  for (const { name, host, port } of kafka?.listeners ?? [])
+    log('info', 'kafka.started', `serves Kafka's protocol at ${host}:${port}`, { listener: name, port })
 }
 
 /** Accepts other storage nodes, which copy records on connections to the REST port. */

@@ -8,7 +8,7 @@ import type { LastRegistration } from './last-registration.ts'
 import type { MetadataClient } from './metadata-client.ts'
 import type { RegistrationOptions } from './registration.ts'
 
-export type StorageNodeOptions = RegistrationOptions & {
+export type StorageNodeOptions = Omit<RegistrationOptions, 'listeners'> & {
   /** Metadata node to pull from first; null: this node chooses one. */
   readonly pairedMetadataServiceId: number | null
   /** Time for which a failing pair is waited for, before another one takes its place. */
@@ -19,19 +19,23 @@ export type StorageNodeOptions = RegistrationOptions & {
 }
 
 export type StorageNodeParts = DiskWatchParts & {
-  /** Returns why the node cannot take records; null: it can. */
-  readonly recordsFault?: () => string | null
   readonly client: MetadataClient
   readonly dialer: SessionDialer
-  /** Answers what the controller asks on the session. */
-  readonly respond: Respond
   readonly disk: Disk
   readonly clock: Clock
   readonly events: BrokerEvents
   /** Copy that takes the metadata; a new one by default. */
   readonly copy?: MetadataCopy
-  /** Called when the metadata has changed, or this process may have become one that serves. */
-  readonly changed?: () => void
   /** Keeps the last registration on disk. */
   readonly lastRegistration?: Pick<LastRegistration, 'registers' | 'registered'>
+}
+
+/** Calls from a storage node to the parts that are built on it. It gets them when it starts, since these parts need the node first. */
+export type StorageNodeHooks = Pick<RegistrationOptions, 'listeners'> & {
+  /** Answers what the controller asks on the session. */
+  readonly respond: Respond
+  /** Called when the metadata has changed, or this process may have become one that serves. */
+  readonly changed?: () => void
+  /** Returns why the node cannot take records; null: it can. */
+  readonly recordsFault?: () => string | null
 }

@@ -16,7 +16,7 @@ import { BrokerMeasures } from './measures.ts'
 import { deposedText } from './metadata-client.ts'
 import { Pairing } from './pairing.ts'
 import { Registration } from './registration.ts'
-import type { StorageNodeOptions, StorageNodeParts } from './storage-node-parts.ts'
+import type { StorageNodeHooks, StorageNodeOptions, StorageNodeParts } from './storage-node-parts.ts'
 
 const RETRY_MS = 200
 /** Limit for a controlled shutdown, and the pause before it asks again whether it is complete. */
@@ -43,6 +43,8 @@ export class StorageNode {
   readonly controller: ControllerRequests
   readonly #puller: Puller
   readonly #disk: DiskWatch
+  /** Null until the node has started. */
+  #hooks: StorageNodeHooks | null = null
   #timer: Timer | null = null
   #stopping = false
   #turning = false
@@ -72,11 +74,13 @@ export class StorageNode {
       options.pairedMetadataServiceId,
       options.pairTimeoutMs,
     )
-    this.#registration = new Registration(options, parts)
+    const listeners = () => this.#hooks?.listeners?.() ?? []
+    this.#registration = new Registration({ ...options, listeners }, parts)
     this.#key = new KeyCheck(parts)
 
     this.#session = new ControllerSession({
       ...parts,
+      respond: (name, body) => this.#hooks!.respond(name, body),
       lost: () => this.#wake(0),
       refused: (url, reason) => events.sessionRefused({ url, reason }),
       keyShown: (url, finding) => this.#key.shown(url, finding),
@@ -155,7 +159,8 @@ export class StorageNode {
     return this.#keeper.load()
   }
 
-  start(): void {
+  start(hooks: StorageNodeHooks): void {
+    this.#hooks = hooks
     this.#probedAt = this.#parts.clock.monotonic()
     this.#wake(0)
   }
@@ -222,7 +227,7 @@ export class StorageNode {
 
   #changed(): void {
     this.#keeper.changed()
-    this.#parts.changed?.()
+    this.#hooks?.changed?.()
   }
 
   /** Returns false when the message is of an older term. */
@@ -285,7 +290,7 @@ export class StorageNode {
     await this.#catchUp(answer)
     // The controller lets it take part as soon as it hears that this node has caught up.
     if (!this.#heartbeats.isActive && this.metadataVersion > answer.said.version) this.#turnAgain = true
-    this.#parts.changed?.()
+    this.#hooks?.changed?.()
   }
 
   /** Returns whether this node has another cluster key than the controller. If so, it neither registers nor sends heartbeats. */
@@ -402,7 +407,7 @@ export class StorageNode {
   }
 
   readiness(): { ready: boolean; reasons: string[] } {
-    const reasons = [...this.#faults(), this.#parts.recordsFault?.() ?? null].filter(fault => fault !== null)
+    const reasons = [...this.#faults(), this.#hooks?.recordsFault?.() ?? null].filter(fault => fault !== null)
     return { ready: reasons.length === 0, reasons }
   }
 

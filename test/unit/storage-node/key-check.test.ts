@@ -35,12 +35,11 @@ class Scene {
           return this.compares
         },
       },
-      respond: async () => ({ status: 200, body: null }),
       disk,
       clock: this.clock,
       events: this.#events(),
     })
-    this.node.start()
+    this.node.start({ respond: async () => ({ status: 200, body: null }) })
   }
 
   #dial(events: DialEvents) {

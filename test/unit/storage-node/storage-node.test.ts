@@ -57,14 +57,13 @@ function startedNode(
     {
       client: new MetadataClient([{ id: 1, url: 'http://m1:9091' }], http),
       dialer: { dial: () => ({ close() {} }) },
-      respond: async () => ({ status: 200, body: null }),
       disk,
       clock,
       events: NOTHING,
       ...parts,
     },
   )
-  node.start()
+  node.start({ respond: async () => ({ status: 200, body: null }) })
   return { node, clock }
 }
 
