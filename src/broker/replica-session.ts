@@ -159,8 +159,8 @@ export class ReplicaSession {
       position.committed = one.highWatermark
       if (one.highWatermark === end) this.#untold.delete(position)
       // The answer had no records. If some came meanwhile, they are told next.
-      if (isNews(one) && position.held!.end > end) this.#isReady(position)
-      else if (isNews(one)) position.held!.awaitMore(position)
+      if (isEmptyAnswer(one) && position.held!.end > end) this.#isReady(position)
+      else if (isEmptyAnswer(one)) position.held!.awaitMore(position)
 
       const bytes = one.records.reduce((sum, { length }) => sum + length, 0)
       if (this.#isMoved(position)) this.#parts.limit.count(bytes)
@@ -236,7 +236,7 @@ function outOfRange(answer: typeof fetched, logStartOffset: number): typeof fetc
 }
 
 /** Whether the answer has no records and no error. */
-function isNews({ errorCode, divergingEpoch, records }: typeof fetched): boolean {
+function isEmptyAnswer({ errorCode, divergingEpoch, records }: typeof fetched): boolean {
   return errorCode === KAFKA_ERRORS.NONE && divergingEpoch.endOffset < 0 && records.length === 0
 }
 

@@ -16,7 +16,7 @@ import { PATIENCE_MS, until } from './until.ts'
 const FIRST_BROKER = 1
 /** First id of a controller. Brokers are 1, 2, 3. */
 const FIRST_CONTROLLER = 1_001
-const STORY_MAX = 200
+const LOG_LINES_MAX = 200
 
 const CONTROLLER_FLAGS = { 'leader-balance-delay-ms': '1000', 'session-timeout-ms': '1000' }
 /** Short timeouts for a single controller: nobody else votes, so it need not wait. */
@@ -43,7 +43,7 @@ export class Nodes {
   readonly #ports = new Map<number, number>()
   readonly #flags: Flags
   #known: Image | null = null
-  #story: string[] = []
+  #lastLogLines: string[] = []
 
   /** Starts all nodes. Resolves when every broker serves. */
   static start(size: Size, gate: Gate): Promise<Nodes> {
@@ -77,8 +77,9 @@ export class Nodes {
       services: { metadata, storage, electionTimeoutMs: null },
       ...{ key: new ClusterKey(nodeRandom.uuid()), network: this.#network, ages: this.ages },
       log: (node, text) => {
-        this.#story.push(`${node}: ${text}`)
-        if (this.#story.length > STORY_MAX) this.#story = this.#story.slice(-STORY_MAX / 2)
+        this.#lastLogLines.push(`${node}: ${text}`)
+        if (this.#lastLogLines.length > LOG_LINES_MAX)
+          this.#lastLogLines = this.#lastLogLines.slice(-LOG_LINES_MAX / 2)
       },
     }
 
@@ -141,7 +142,7 @@ export class Nodes {
     await until(
       () => (node.server!.broker.place.serves ? true : null),
       PATIENCE_MS,
-      () => `broker ${id} does not serve yet. ${this.story}`,
+      () => `broker ${id} does not serve yet. ${this.lastLogLines}`,
     )
   }
 
@@ -180,7 +181,7 @@ export class Nodes {
     await until(
       () => absent().length === 0 || null,
       PATIENCE_MS,
-      () => `brokers ${absent()} are not back yet. ${this.story}`,
+      () => `brokers ${absent()} are not back yet. ${this.lastLogLines}`,
     )
   }
 
@@ -223,7 +224,7 @@ export class Nodes {
     return until(
       () => this.#controller?.run(ask) ?? null,
       PATIENCE_MS,
-      () => `there is no controller. ${this.story}`,
+      () => `there is no controller. ${this.lastLogLines}`,
     )
   }
 
@@ -241,8 +242,8 @@ export class Nodes {
   }
 
   /** Last events, for people who wonder why nothing happens. */
-  get story(): string {
-    return `Last in the cluster:\n${this.#story.slice(-20).join('\n')}`
+  get lastLogLines(): string {
+    return `Last in the cluster:\n${this.#lastLogLines.slice(-20).join('\n')}`
   }
 
   /** Stops brokers first: they take leave of the controller. */

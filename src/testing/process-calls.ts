@@ -69,7 +69,7 @@ export class ProcessCalls {
           return (await answer('GET', `${url}/health/ready`)).status === 200 || null
         },
         PATIENCE_MS,
-        () => `${url} is not ready. ${this.#nodes.story}`,
+        () => `${url} is not ready. ${this.#nodes.lastLogLines}`,
       )
   }
 
@@ -104,7 +104,7 @@ export class ProcessCalls {
         throw new Error(message)
       },
       PATIENCE_MS,
-      () => `${method} ${path} is not answered. ${this.#nodes.story}`,
+      () => `${method} ${path} is not answered. ${this.#nodes.lastLogLines}`,
     )
   }
 
@@ -116,7 +116,7 @@ export class ProcessCalls {
           return (status === 200 && JSON.parse(text).metadataVersion >= version) || null
         },
         PATIENCE_MS,
-        () => `${url} lacks new metadata. ${this.#nodes.story}`,
+        () => `${url} lacks new metadata. ${this.#nodes.lastLogLines}`,
       )
   }
 
@@ -127,7 +127,7 @@ export class ProcessCalls {
         return JSON.parse(text).partitions[partition]?.leader ?? null
       },
       WITHIN_MS,
-      () => `partition ${partition} of ${topic} has no leader. ${this.#nodes.story}`,
+      () => `partition ${partition} of ${topic} has no leader. ${this.#nodes.lastLogLines}`,
     )
   }
 
@@ -170,7 +170,7 @@ export class ProcessCalls {
       },
       withinMs,
       () =>
-        `${topic} has ${found.length} records of ${atLeast}:${listed(found, 'last')}\n${this.#nodes.story}`,
+        `${topic} has ${found.length} records of ${atLeast}:${listed(found, 'last')}\n${this.#nodes.lastLogLines}`,
     )
   }
 
@@ -188,7 +188,7 @@ export class ProcessCalls {
       withinMs,
       async () => {
         const reasons = left ?? ['it has committed nothing', ...(await this.#contents())]
-        return `group ${group} is not done: ${reasons.join('\n')}\n${this.#nodes.story}`
+        return `group ${group} is not done: ${reasons.join('\n')}\n${this.#nodes.lastLogLines}`
       },
     )
   }
@@ -234,7 +234,7 @@ export class ProcessCalls {
         return (leaderless === 0 && isWhole && isStable) || null
       },
       withinMs,
-      () => `not settled. ${this.#nodes.story}`,
+      () => `not settled. ${this.#nodes.lastLogLines}`,
     )
   }
 
@@ -248,7 +248,7 @@ export class ProcessCalls {
         return this.#nodes.isAwake(controllerId) ? (controllerId as number) : null
       },
       PATIENCE_MS,
-      () => `there is no controller. ${this.#nodes.story}`,
+      () => `there is no controller. ${this.#nodes.lastLogLines}`,
     )
 
   kill = (nodeId: number) => this.#nodes.kill(nodeId)

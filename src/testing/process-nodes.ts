@@ -81,7 +81,7 @@ export class ProcessNodes {
   /** Throws if a node has ended by itself. */
   assertAlive(): void {
     const ended = this.#all.find(({ process }) => process?.exitCode != null)
-    if (ended !== undefined) throw new Error(`node ${ended.id} has ended. ${this.story}`)
+    if (ended !== undefined) throw new Error(`node ${ended.id} has ended. ${this.lastLogLines}`)
   }
 
   get brokerIds(): readonly number[] {
@@ -111,7 +111,7 @@ export class ProcessNodes {
   }
 
   /** Last output of the nodes. */
-  get story(): string {
+  get lastLogLines(): string {
     return `Last in the cluster:\n${this.#output.split('\n').slice(-20).join('\n')}`
   }
 

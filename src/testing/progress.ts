@@ -38,7 +38,7 @@ export class Progress {
         // A group without records to commit may have had the wrong topics. So all topics are shown.
         const hasRecords = left.some(({ records }) => records !== undefined)
         const all = hasRecords ? [] : await this.#contents()
-        return `group ${id} is not done: ${[...lines, ...all].join('\n')}\nGroups: ${known.join(', ') || 'none'}. ${this.#nodes.story}`
+        return `group ${id} is not done: ${[...lines, ...all].join('\n')}\nGroups: ${known.join(', ') || 'none'}. ${this.#nodes.lastLogLines}`
       },
     )
   }
@@ -120,7 +120,7 @@ export class Progress {
         return left.length === 0 || null
       },
       withinMs,
-      () => `not settled: ${left.slice(0, 10).join('; ')}. ${this.#nodes.story}`,
+      () => `not settled: ${left.slice(0, 10).join('; ')}. ${this.#nodes.lastLogLines}`,
     )
   }
 

@@ -84,7 +84,7 @@ export class Topics {
     await until(
       () => this.#nodes.running.every(({ broker }) => broker.place.image.version >= version) || null,
       PATIENCE_MS,
-      () => `a broker lacks new metadata. ${this.#nodes.story}`,
+      () => `a broker lacks new metadata. ${this.#nodes.lastLogLines}`,
     )
   }
 
@@ -104,10 +104,10 @@ export class Topics {
   }
 
   #whyNot(topic: string, partition: number): string {
-    const { image, story } = this.#nodes
+    const { image, lastLogLines } = this.#nodes
     return image.topic(topic) === undefined
       ? `there is no topic ${topic}; there are ${image.topicNames.join(', ') || 'none'}`
-      : `partition ${partition} of ${topic} cannot be reached: too few of its brokers run. ${story}`
+      : `partition ${partition} of ${topic} cannot be reached: too few of its brokers run. ${lastLogLines}`
   }
 
   /** Returns the id of the broker that leads the partition. */
@@ -170,7 +170,7 @@ export class Topics {
       },
       withinMs,
       () =>
-        `${topic} has ${found.length} records of ${atLeast}:${listed(found, 'last')}\n${this.#nodes.story}`,
+        `${topic} has ${found.length} records of ${atLeast}:${listed(found, 'last')}\n${this.#nodes.lastLogLines}`,
     )
   }
 
