@@ -32,6 +32,8 @@ export class BrokerMachine {
   isWhole = false
   /** Set when bits were flipped on the disk, at some time. */
   isDamaged = false
+  /** Set from damage to the journal until the next registration. */
+  isJournalDamaged = false
   /** Copies of the disk from when its last two processes were registered. */
   #copies: readonly MemoryDisk[] = []
 
@@ -67,6 +69,7 @@ export class BrokerMachine {
   registered(): void {
     this.hasServed = true
     this.isWhole = true
+    this.isJournalDamaged = false
     this.#copies = [...this.#copies, this.#disk.killed()].slice(-2)
   }
 

@@ -25,7 +25,7 @@ import { hostOf, metadataUrl, STORAGE_PORT } from './addresses.ts'
 import { brokerDisk } from './broker-disk.ts'
 import { type BrokerMachine, DATA_FOLDER, RECORDS_FOLDER } from './broker-machine.ts'
 import { EndpointTable } from './endpoint-table.ts'
-import { type FollowedLogsParts, followLogs } from './followed-logs.ts'
+import { type FollowedLogsParts, followLogs, keyOfLog } from './followed-logs.ts'
 import type { BrokerPlan } from './plan.ts'
 import { produceAnswer, produceRequest } from './record-calls.ts'
 import { VirtualHttp } from './virtual-http.ts'
@@ -45,6 +45,7 @@ export type BrokerProcessParts = {
   readonly observer: ReplicaObserver
   readonly checkLog: FollowedLogsParts['check']
   readonly replication: RecordEvents & ReplicationEvents
+  readonly started: (process: { readonly incarnationId: string; readonly foundAll: boolean }) => void
   readonly copied: (brokerId: number, version: number, hash: string) => void
   /** Called when the disk has failed, which ends the process. */
   readonly diskFailed: (error: unknown) => void
@@ -78,18 +79,16 @@ export class BrokerProcess implements Site {
   readonly life: ProcessLife
   readonly clock: VirtualClock
   readonly copy: WatchedCopy
-  readonly node: StorageNode
-  readonly incarnationId: string
   /** Set when the disk has everything that the processes before this one had. */
   readonly foundAll: boolean
   readonly #parts: BrokerProcessParts
   readonly #watched: WatchedReplicas
-  readonly #endpoints: EndpointTable<StorageContext>
-  readonly #sessionApi: ReturnType<typeof storageSessionApi>
-  /** Null while its records are being recovered. */
+  readonly #registration: LastRegistration
+  /** These three are null while the records are being recovered. */
+  node: StorageNode | null = null
   broker: Broker | null = null
-  #records: Records | null = null
-  #damagedAtStart = new Set<PartitionLog>()
+  #endpoints: EndpointTable<StorageContext> | null = null
+  readonly #damagedAtStart = new Map<PartitionLog, string>()
   #kafka: KafkaApi | null = null
   #coordinators: readonly { stop(): void }[] = []
   /** Requests that have no answer yet. */
@@ -98,7 +97,7 @@ export class BrokerProcess implements Site {
   isStopping = false
 
   constructor(machine: BrokerMachine, parts: BrokerProcessParts) {
-    const { timeline, wire, plan, lateness, key, metadataIds, events, observer, copied, onBug } = parts
+    const { timeline, lateness, observer, copied, onBug } = parts
     const { id, chance } = machine
     this.machine = machine
     this.#parts = parts
@@ -112,57 +111,8 @@ export class BrokerProcess implements Site {
       this.#tellDamage()
     }
     this.copy = new WatchedCopy(changed, why => onBug(new Violation('B4', `broker ${id} ${why}`)))
-    const registration = new LastRegistration(machine.disk, DATA_FOLDER, RECORDS_FOLDER)
-    const last = registration.find()
-    const fresh = chance.uuid()
-    this.incarnationId = last?.incarnationId ?? fresh
+    this.#registration = new LastRegistration(machine.disk, DATA_FOLDER, RECORDS_FOLDER)
     this.foundAll = machine.isWhole
-    const isKnown = typeof last?.brokerEpoch === 'number'
-    if (isKnown !== machine.hasServed)
-      onBug(new Violation('B8', `broker ${id} finds ${isKnown ? 'a' : 'no'} registration on its disk`))
-    const nodes = metadataIds.map(nodeId => ({ id: nodeId, url: metadataUrl(nodeId) }))
-    this.node = new StorageNode(
-      {
-        brokerId: id,
-        host: hostOf(id),
-        port: STORAGE_PORT,
-        rack: machine.rack,
-        incarnationId: this.incarnationId,
-        previousBrokerEpoch: last?.brokerEpoch ?? null,
-        pairedMetadataServiceId: chance.pick([null, chance.pick(metadataIds)]),
-        heartbeatIntervalMs: plan.heartbeatMs,
-        resources: () => ({ journalFrames: this.#records!.nextFrame }),
-        folder: DATA_FOLDER,
-      },
-      {
-        client: new MetadataClient(nodes, new VirtualHttp(wire, this).client),
-        dialer: new VirtualDialer(wire, this, plan.stuckMs),
-        disk: machine.disk,
-        clock: this.clock,
-        events,
-        copy: this.copy,
-        recordsWrite: () => this.#records?.writing ?? null,
-        lastRegistration: {
-          registers: incarnationId => registration.registers(incarnationId),
-          registered: brokerEpoch => {
-            registration.registered(brokerEpoch)
-            machine.registered()
-          },
-        },
-      },
-    )
-    const context: StorageContext = {
-      broker: this.node,
-      key,
-      clock: this.clock,
-      logOf: () => null,
-      lostRecords: () => this.broker!.lostRecords,
-      groups: () => null,
-      transactions: () => null,
-      records: () => null,
-    }
-    this.#endpoints = new EndpointTable('/api/v1/storage', STORAGE, context, onBug)
-    this.#sessionApi = storageSessionApi(context, onBug)
   }
 
   get nodeId(): number {
@@ -178,22 +128,82 @@ export class BrokerProcess implements Site {
   }
 
   async #start(): Promise<void> {
+    const { onBug, wire, plan, key, started, replication: events } = this.#parts
+    const { clock } = this
     const records = await this.#recover()
-    this.#records = records
-    const { onBug, wire, plan, replication: events } = this.#parts
+    const node = this.#newNode(records)
+    this.node = node
+    started({ incarnationId: node.incarnationId, foundAll: this.foundAll })
+
     const broker = new Broker({
-      place: this.node,
-      records,
-      clock: this.clock,
-      ages: hasty(this.clock),
+      ...{ place: node, records, clock, ages: hasty(clock), lagMs: plan.lagMs, events },
       dialer: new VirtualDialer(wire, this, plan.stuckMs),
-      lagMs: plan.lagMs,
       observer: held => this.#watched.changed(held),
-      events,
     })
     this.broker = broker
+    this.#kafka = this.#newKafkaApi(broker, node)
+
+    const context: StorageContext = {
+      ...{ broker: node, key, clock, lostRecords: () => broker.lostRecords },
+      ...{ logOf: () => null, groups: () => null, transactions: () => null, records: () => null },
+    }
+    this.#endpoints = new EndpointTable('/api/v1/storage', STORAGE, context, onBug)
+    const sessionApi = storageSessionApi(context, onBug)
+
+    await node.load()
+    this.listens = true
+    node.start({
+      respond: (name, body) => sessionApi.answer(name, body, null),
+      changed: () => broker.metadataChanged(),
+    })
+  }
+
+  #newNode(records: Records): StorageNode {
+    const { wire, plan, metadataIds, events, onBug } = this.#parts
+    const { machine } = this
+    const { id, chance } = machine
+    const last = this.#registration.find()
+    const isKnown = typeof last?.brokerEpoch === 'number'
+    if (isKnown !== machine.hasServed && !machine.isJournalDamaged)
+      onBug(new Violation('B8', `broker ${id} finds ${isKnown ? 'a' : 'no'} registration on its disk`))
+
+    const nodes = metadataIds.map(nodeId => ({ id: nodeId, url: metadataUrl(nodeId) }))
+    return new StorageNode(
+      {
+        brokerId: id,
+        host: hostOf(id),
+        port: STORAGE_PORT,
+        rack: machine.rack,
+        incarnationId: last?.incarnationId ?? chance.uuid(),
+        previousBrokerEpoch: last?.brokerEpoch ?? null,
+        damaged: last?.damaged ?? [],
+        pairedMetadataServiceId: chance.pick([null, chance.pick(metadataIds)]),
+        heartbeatIntervalMs: plan.heartbeatMs,
+        resources: () => ({ journalFrames: records.nextFrame }),
+        folder: DATA_FOLDER,
+      },
+      {
+        client: new MetadataClient(nodes, new VirtualHttp(wire, this).client),
+        dialer: new VirtualDialer(wire, this, plan.stuckMs),
+        disk: machine.disk,
+        clock: this.clock,
+        events,
+        copy: this.copy,
+        recordsWrite: () => records.writing,
+        lastRegistration: {
+          registers: incarnationId => this.#registration.registers(incarnationId),
+          registered: brokerEpoch => {
+            this.#registration.registered(brokerEpoch)
+            machine.registered()
+          },
+        },
+      },
+    )
+  }
+
+  #newKafkaApi(broker: Broker, { controller }: StorageNode): KafkaApi {
     const memory = { reserve: async () => () => {} }
-    const producerIds = new ProducerIds(() => this.node.controller.allocateProducerIds())
+    const producerIds = new ProducerIds(() => controller.allocateProducerIds())
     const groups = new GroupCoordinator({
       ...{ broker, clock: this.clock, initialDelayMs: 0, logBytesMin: LOG_BYTES_MIN },
       heartbeatMs: 5_000,
@@ -207,9 +217,8 @@ export class BrokerProcess implements Site {
     new MarkerWriter(broker, groups).serve()
     this.#coordinators = [groups, transactions]
     const writeCheck = new WriteCheck(broker)
-    const { controller } = this.node
     const disk = { folder: 'records', space: () => ({ diskBytesTotal: 0, diskBytesFree: 0 }) }
-    this.#kafka = new KafkaApi(
+    return new KafkaApi(
       {
         broker,
         producerIds,
@@ -222,20 +231,17 @@ export class BrokerProcess implements Site {
         disk,
         quorum: async () => null,
       },
-      onBug,
+      this.#parts.onBug,
     )
-    await this.node.load()
-    this.listens = true
-    this.node.start({
-      respond: (name, body) => this.#sessionApi.answer(name, body, null),
-      changed: () => broker.metadataChanged(),
-    })
   }
 
   /** The checks read all logs before the broker holds them. So it hears only now what they have found. */
   #tellDamage(): void {
-    for (const held of this.broker?.replicas ?? [])
-      if (held.hasLog && this.#damagedAtStart.delete(held.log)) held.log.onDamaged('found at the start')
+    for (const [log, reason] of this.#damagedAtStart) {
+      if (this.broker?.held(log.topicId, log.partition) === undefined) continue
+      this.#damagedAtStart.delete(log)
+      log.onDamaged(reason)
+    }
   }
 
   async #recover(): Promise<Records> {
@@ -250,15 +256,22 @@ export class BrokerProcess implements Site {
       clock: this.clock,
       salt: id,
       events: {
-        damaged: text => onBug(new Violation('B1', `broker ${id} finds damage: ${text}`)),
-        lost: () => onBug(new Violation('B1', `broker ${id} has lost records`)),
+        damaged: text => {
+          if (!machine.isJournalDamaged) onBug(new Violation('B1', `broker ${id} finds damage: ${text}`))
+        },
+        lost: logs => {
+          if (!machine.isJournalDamaged) onBug(new Violation('B1', `broker ${id} has lost records`))
+          this.#registration.lost(logs)
+          for (const key of logs?.map(keyOfLog) ?? [...machine.logs.keys()]) machine.logs.delete(key)
+        },
         waits: () => {},
         failed: diskFailed,
       },
     })
-    const isRegistered = () => this.copy.image.broker(id)?.brokerEpoch === this.node.brokerEpoch
+
+    for (const log of records.logs) log.onDamaged = reason => void this.#damagedAtStart.set(log, reason)
+    const isRegistered = () => this.copy.image.broker(id)?.brokerEpoch === this.node!.brokerEpoch
     await followLogs(records, { brokerId: id, logs, isRegistered, check: this.#parts.checkLog })
-    this.#damagedAtStart = new Set([...records.logs].filter(({ isDamaged }) => isDamaged))
     return records
   }
 
@@ -271,7 +284,7 @@ export class BrokerProcess implements Site {
   }
 
   async #stop(): Promise<void> {
-    await this.node.stop()
+    await this.node!.stop()
     this.listens = false
     for (const coordinator of this.#coordinators) coordinator.stop()
     await this.broker?.stop()
@@ -299,7 +312,7 @@ export class BrokerProcess implements Site {
     if (request.path === KAFKA_PATH) return this.#answer(request.body as Buffer)
     if (request.path === PRODUCE_PATH) return this.#produce(request.body as { key: string; value: number })
     if (request.path === DELETE_PATH) return this.#deleteRecords(request.body as { key: string })
-    return this.#endpoints.answer(request)
+    return this.#endpoints!.answer(request)
   }
 
   async #answer(request: Buffer): Promise<Answer> {

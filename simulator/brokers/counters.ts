@@ -18,6 +18,7 @@ export const BROKER_COUNTERS = {
   brokerDisksFull: 'must',
   brokerDisksStuck: 'must',
   recordsDamaged: 'must',
+  journalsDamaged: 'must',
   recordsRepaired: 'must',
   brokerCuts: 'must',
   brokersSlowed: 'must',

@@ -67,6 +67,28 @@ function damageBatch(disk: MemoryDisk, path: string, batches: readonly Place[], 
   })
 }
 
+/** Flips a bit of what is written in the journal. Returns where; null: there is no journal. */
+export function damageJournal(disk: MemoryDisk, folder: string, chance: Chance): string | null {
+  const parts = journalParts(disk, folder)
+  if (parts.length === 0) return null
+
+  const path = chance.pick(parts)
+  const at = chance.between(
+    0,
+    disk.readFile(path).findLastIndex(byte => byte !== 0),
+  )
+  disk.damage(path, bytes => flipBit(bytes, at, chance.between(0, 7)))
+  return `${path} at ${at}`
+}
+
+export function journalParts(disk: MemoryDisk, folder: string): string[] {
+  const journal = join(folder, 'journal')
+  return disk
+    .list(journal)
+    .filter(name => name.endsWith('.journal'))
+    .map(name => join(journal, name))
+}
+
 function putAnother(segment: Buffer, at: number, other: Place): void {
   segment.copy(segment, at, other.at, other.at + other.bytes)
 }

@@ -19,7 +19,13 @@ export const BROKER_FAULT_KINDS = [
   'strikeMove',
 ] as const
 
-/** Faults of their disks. They are drawn apart, so that the seeds from before still do what they did. */
-export const DISK_FAULT_KINDS = ['failedWrite', 'fullDisk', 'damagedRecords', 'stuckDisk'] as const
+/** Faults of their disks. A run has all of them, or none. */
+export const DISK_FAULT_KINDS = [
+  'failedWrite',
+  'fullDisk',
+  'damagedRecords',
+  'damagedJournal',
+  'stuckDisk',
+] as const
 
 export type BrokerFaultKind = (typeof BROKER_FAULT_KINDS | typeof DISK_FAULT_KINDS)[number]

@@ -1,9 +1,10 @@
 import type { PartitionLog } from '../../src/records/partition-log.ts'
 import type { Records } from '../../src/records/records.ts'
+import type { LogOwner } from '../../src/records/records-parts.ts'
 import { DamagedRecords } from '../../src/records/segment-file.ts'
 import type { LogInvariants, NamedLog } from '../invariants/brokers-logs.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
-import { DELETED, StoredLog, storedLog } from './stored-log.ts'
+import { DELETED, LOST, StoredLog, storedLog } from './stored-log.ts'
 
 const READ_BYTES = 100_000
 
@@ -41,7 +42,8 @@ async function readInto(stored: StoredLog, log: PartitionLog, before = new Store
   stored.skipTo(log.start)
   while (records.length < log.end)
     try {
-      for (const batch of await log.read(records.length, READ_BYTES)) stored.add(batch)
+      if (isInGap(log, records.length)) records.push(LOST)
+      else for (const batch of await log.read(records.length, READ_BYTES)) stored.add(batch)
     } catch (error) {
       if (!(error instanceof DamagedRecords)) throw error
       records.push(before.records[records.length] ?? DELETED)
@@ -117,7 +119,7 @@ function followReads(log: PartitionLog, named: NamedLog, { check }: FollowedLogs
   const { read } = log
   log.read = (offset, bytesMax) => {
     const { number } = log
-    const isThere = offset < log.end
+    const isThere = offset < log.end && !isInGap(log, offset)
     const checked = (batches: Buffer[]): Buffer[] => {
       // A cut gives the log another number. Readers drop what was cut off or deleted meanwhile.
       const stays = log.number === number && offset >= log.start && !named.stored.isDeleted
@@ -130,6 +132,10 @@ function followReads(log: PartitionLog, named: NamedLog, { check }: FollowedLogs
   }
 }
 
-function keyOfLog({ topicId, partition: id }: PartitionLog): string {
+export function keyOfLog({ topicId, partition: id }: LogOwner): string {
   return keyOf({ topicId, id })
+}
+
+function isInGap({ gaps }: PartitionLog, offset: number): boolean {
+  return gaps.all.some(({ from, to }) => from <= offset && offset < to)
 }

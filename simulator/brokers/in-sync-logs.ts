@@ -46,7 +46,7 @@ export class InSyncLogs {
     return this.#world.machines
       .filter(({ id, process }) => {
         const registered = this.#invariants.brokerEpochOf(id)
-        return brokerIds.includes(id) && registered !== null && process?.node.brokerEpoch === registered
+        return brokerIds.includes(id) && registered !== null && process?.node?.brokerEpoch === registered
       })
       .flatMap(({ id, logs }) => {
         const log = logs.get(key)

@@ -2,7 +2,8 @@ import type { Image } from '../../src/metadata/image.ts'
 import { countOf } from '../../src/metadata/replication.ts'
 import { keyOf, show } from '../invariants/brokers-names.ts'
 import { violated } from '../invariants/violation.ts'
-import { type BrokerMachine, RECORDS_FOLDER } from './broker-machine.ts'
+import { RECORDS_FOLDER } from './broker-machine.ts'
+import { journalParts } from './disk-faults.ts'
 import type { BrokerRun } from './run.ts'
 
 /** Long enough for streams that are stuck, calls that wait, and moves that go through a few at a time. */
@@ -46,7 +47,7 @@ export class BrokerLiveness {
       await this.#soon(
         'P18',
         `the journal of broker ${id} is short`,
-        () => journalParts(machine) <= JOURNAL_PARTS_MAX,
+        () => journalParts(machine.disk, RECORDS_FOLDER).length <= JOURNAL_PARTS_MAX,
       )
     }
   }
@@ -200,8 +201,4 @@ export class BrokerLiveness {
       await this.#run.advance(timeline.now + WRITE_AGAIN_MS)
     }
   }
-}
-
-function journalParts({ disk }: BrokerMachine): number {
-  return disk.list(`${RECORDS_FOLDER}/journal`).filter(name => /^\d+\.journal$/.test(name)).length
 }

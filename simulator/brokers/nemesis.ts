@@ -6,7 +6,7 @@ import { Cuts, type Way } from '../nemesis/cuts.ts'
 import type { Trace } from '../trace.ts'
 import { type BrokerMachine, RECORDS_FOLDER } from './broker-machine.ts'
 import type { BrokerCoverage } from './coverage.ts'
-import { damageRecords, failedWrite, full, none } from './disk-faults.ts'
+import { damageJournal, damageRecords, failedWrite, full, none } from './disk-faults.ts'
 import type { BrokerFaultKind } from './fault-kinds.ts'
 import type { Operator } from './operator.ts'
 import type { BrokerWorld } from './world.ts'
@@ -98,6 +98,8 @@ export class BrokerNemesis {
         return this.#fillDisk(machine, ms)
       case 'damagedRecords':
         return this.#damageSoon(machine)
+      case 'damagedJournal':
+        return this.#when(() => this.#damageJournal(machine, ms))
       case 'stuckDisk':
         return this.#stickDisk(machine, ms)
       case 'cutFromController':
@@ -222,6 +224,22 @@ export class BrokerNemesis {
     machine.isDamaged = true
     coverage.add('recordsDamaged')
     trace.note(machine.id, 'damage', () => path)
+    return true
+  }
+
+  /** The power fails, and a bit of the journal flips. Does nothing, and returns false, if other replicas could not give back what is lost. */
+  #damageJournal(machine: BrokerMachine, ms: number): boolean {
+    const { world, coverage, trace, chance, allInSync } = this.#parts
+    if (!world.plan.careful || !this.#isSpared(machine) || !allInSync()) return false
+
+    this.#losePower([machine], ms)
+    const place = damageJournal(machine.disk, RECORDS_FOLDER, chance)
+    if (place === null) return true
+
+    machine.isJournalDamaged = true
+    machine.isWhole = false
+    coverage.add('journalsDamaged')
+    trace.note(machine.id, 'damage', () => place)
     return true
   }
 

@@ -84,7 +84,7 @@ export function drawBrokerPlan(chance: Chance, count: number): BrokerPlan {
     minIsr: careful ? 2 : chance.pick([1, 2, 2, 2]),
     careful,
   }
-  const ofDisks = chance.happens(0.3) ? DISK_FAULT_KINDS : []
+  const ofDisks = chance.happens(careful ? 0.6 : 0.2) ? DISK_FAULT_KINDS : []
   return { ...plan, faults: [...drawn, ...ofDisks] }
 }
 

@@ -174,7 +174,7 @@ export class BrokerRun extends Run {
     // A broker may have been away without the metadata knowing it, if its new process has not registered yet.
     const isThere = (epoch: number | null | undefined, id: number): boolean =>
       image.isActive(id) && image.broker(id)?.brokerEpoch === epoch
-    return full && this.world.machines.every(({ id, process }) => isThere(process?.node.brokerEpoch, id))
+    return full && this.world.machines.every(({ id, process }) => isThere(process?.node?.brokerEpoch, id))
   }
 
   #isCopied({ id }: BrokerMachine): boolean {

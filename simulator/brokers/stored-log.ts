@@ -14,6 +14,9 @@ export type StoredRecord = {
 /** Stands for a record that was deleted or compacted away, and that nobody misses. */
 export const DELETED: StoredRecord = { epoch: -1, key: '', value: '' }
 
+/** Stands for a record that was lost with a damaged journal. */
+export const LOST: StoredRecord = { epoch: -1, key: '', value: 'lost' }
+
 /** Contents of a storage node's log, record by record: read from its disk when a process starts, and followed from then on. */
 export class StoredLog {
   records: StoredRecord[] = []
@@ -31,7 +34,9 @@ export class StoredLog {
 
   /** Adds the records of a batch. The first batch of a log may begin with records that are deleted. */
   add(batch: Buffer): void {
-    this.records.push(...storedIn(batch).slice(this.records.length - headerOf(batch).baseOffset))
+    const { baseOffset } = headerOf(batch)
+    while (this.records.length < baseOffset) this.records.push(LOST)
+    this.records.push(...storedIn(batch).slice(this.records.length - baseOffset))
   }
 
   skipTo(offset: number): void {

@@ -8,7 +8,7 @@ import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { MachineClock } from '../world/virtual-clock.ts'
 import { BrokerMachine } from './broker-machine.ts'
-import { BrokerProcess } from './broker-process.ts'
+import { BrokerProcess, type BrokerProcessParts } from './broker-process.ts'
 import { ControllerDesk } from './controller-desk.ts'
 import type { FollowedLogsParts } from './followed-logs.ts'
 import type { BrokerPlan } from './plan.ts'
@@ -23,7 +23,7 @@ export type WorldObserver = {
   readonly controller: ControllerEvents
   /** Called for each request to a metadata node. */
   asked(from: number, to: number, request: Request): void
-  started(process: BrokerProcess): void
+  readonly started: BrokerProcessParts['started']
   copied(brokerId: number, version: number, hash: string): void
   /** Called when the disk of a storage node has failed, and its process cannot go on. */
   diskFailed(machine: BrokerMachine, error: unknown): void
@@ -111,7 +111,7 @@ export class BrokerWorld {
   start(machine: BrokerMachine): void {
     if (machine.process !== null) return
     machine.powered = true
-    const { replicas: observer, checkLog, brokers, copied, replication, bug: onBug } = this.#observer
+    const { replicas: observer, checkLog, started, brokers, copied, replication, bug: onBug } = this.#observer
     const process = new BrokerProcess(machine, {
       timeline: this.cluster.timeline,
       wire: this.wire,
@@ -122,13 +122,13 @@ export class BrokerWorld {
       events: brokers(machine.id),
       observer,
       checkLog,
+      started,
       copied,
       replication: replication(machine.id),
       diskFailed: error => this.#observer.diskFailed(machine, error),
       onBug,
     })
     machine.process = process
-    this.#observer.started(process)
     process.start()
   }
 

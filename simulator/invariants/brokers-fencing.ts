@@ -20,8 +20,8 @@ export type Fencing = {
  */
 export function checkFencing({ command, leadsForMs, sessionTimeoutMs, process }: Fencing): void {
   const { brokerId, brokerEpoch, status, by } = command
-  const isThis = process?.node.brokerEpoch === brokerEpoch
-  if (status === 'ONLINE' && isThis && process.node.metadataVersion < brokerEpoch)
+  const isThis = process?.node?.brokerEpoch === brokerEpoch
+  if (status === 'ONLINE' && isThis && process.node!.metadataVersion < brokerEpoch)
     violated('B9', `broker ${brokerId} is ONLINE, and has not heard of its registration at ${brokerEpoch}`)
   if (status !== 'OFFLINE') return
   if (by === 'session timeout' && leadsForMs !== null && leadsForMs < LEAST_SHARE * sessionTimeoutMs)

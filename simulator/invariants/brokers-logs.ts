@@ -93,10 +93,11 @@ export class LogInvariants {
       wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
   }
 
-  /** A follower that is far behind may begin anew, or go back to where a compacted batch of its leader begins. */
+  /** A follower that is far behind may begin anew, or go back to where a compacted batch of its leader begins. So may one that has lost records. */
   cuts(log: NamedLog, offset: number): void {
-    const { start, committed, compactedEnd } = log.stored.real!
-    const mayGoBack = offset <= start || compactedEnd > 0 || this.#compacted.has(log.key)
+    const { start, committed, compactedEnd, gaps } = log.stored.real!
+    const mayGoBack =
+      offset <= start || offset === gaps.ownFrom || compactedEnd > 0 || this.#compacted.has(log.key)
     if (offset < committed && !mayGoBack && this.#records.committedOf(log.key) !== null)
       wrong('P8', log, `cuts at ${offset}, and knows that ${committed} records are committed`)
   }

@@ -3,7 +3,7 @@ import type { Image } from '../../src/metadata/image.ts'
 import { membersOf } from '../../src/metadata/replication.ts'
 import type { Partition } from '../../src/metadata/table/partition-table.ts'
 import { minInsyncReplicas, uncleanElectionAllowed } from '../../src/metadata/topic-config.ts'
-import { nameOf, show } from './brokers-names.ts'
+import { keyOf, nameOf, show } from './brokers-names.ts'
 import { violated } from './violation.ts'
 
 /**
@@ -52,7 +52,12 @@ export class Trust {
   }
 
   #registered(
-    { brokerId, incarnationId, previousBrokerEpoch }: Extract<Command, { type: 'RegisterBrokerCommand' }>,
+    {
+      brokerId,
+      incarnationId,
+      previousBrokerEpoch,
+      damaged = [],
+    }: Extract<Command, { type: 'RegisterBrokerCommand' }>,
     image: Image,
   ): void {
     const { brokerEpoch } = image.broker(brokerId)!
@@ -61,19 +66,20 @@ export class Trust {
     const isAnother = before !== undefined && before !== brokerEpoch
     const again = this.#registeredOnce.has(incarnationId ?? '')
     this.#registeredOnce.add(incarnationId ?? '')
+    if (isAnother)
+      this.#distrust(
+        brokerId,
+        damaged.map(({ topicId, partition: id }) => keyOf({ topicId, id })),
+      )
     if (!isAnother || previousBrokerEpoch === before) return
     if (!again && this.#foundAll.has(incarnationId ?? ''))
       violated('B8', `broker ${brokerId} counts as one that may have lost records, though it stopped cleanly`)
     this.#distrust(brokerId)
   }
 
-  #distrust(brokerId: number): void {
-    for (const [key, trusted] of this.#trusted)
-      if (trusted.includes(brokerId))
-        this.#trusted.set(
-          key,
-          trusted.filter(id => id !== brokerId),
-        )
+  #distrust(brokerId: number, keys = [...this.#trusted.keys()]): void {
+    for (const key of keys)
+      this.#trusted.set(key, this.#trusted.get(key)?.filter(id => id !== brokerId) ?? [])
   }
 
   /** Checks a partition as the command has left it. `before` is null for a new partition. */
