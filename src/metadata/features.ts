@@ -10,7 +10,7 @@
  * | 3 | changes of ISRs and moves of the controller say which topic they mean, and which state of it they were decided on |
  * | 4 | moves that an operator asks for wait for their turn in the image; how many go on at a time is kept there |
  * | 5 | a move under way can be given other brokers: by an operator, and by the controller where it could not end |
- * | 6 | blocks of producer ids are given out |
+ * | 6 | storage nodes accept records; blocks of producer ids are given out |
  * | 7 | `dmq recover` raises all leader epochs |
  * | 8 | topics take all configs that Kafka's take |
  * | 9 | clients have quotas |
@@ -33,6 +33,7 @@ export const REBALANCE_IS_KEPT = 2
 export const CHANGES_SAY_WHAT_THEY_MEAN = 3
 export const MOVES_WAIT_THEIR_TURN = 4
 export const MOVES_ARE_REDIRECTED = 5
+export const RECORDS_ARE_HELD = 6
 export const PRODUCER_IDS_ARE_GIVEN = 6
 export const LEADER_EPOCHS_LEAP = 7
 export const TOPICS_TAKE_ALL_CONFIGS = 8

@@ -16,6 +16,7 @@ import { connectionsMax } from '../io/descriptors.ts'
 import { nodeRandom } from '../io/node-random.ts'
 import { RequestServer } from '../io/request-server.ts'
 import type { Listener } from '../metadata/broker.ts'
+import { RECORDS_ARE_HELD } from '../metadata/features.ts'
 import {
   GROUPS_TOPIC,
   INTERNAL_PARTITIONS,
@@ -113,6 +114,7 @@ export async function startKafkaServer(
     {
       ...{ broker, producerIds, groups, transactions, writeCheck },
       ...{ controller: node.controller, createsTopics, memory: server, disk, quorum },
+      recordsFromLevel: RECORDS_ARE_HELD,
     },
     onBug,
     gate,
@@ -163,6 +165,8 @@ async function createInternalTopic(
   { image, controller }: StorageNode,
   storageNodes: number,
 ): Promise<void> {
+  if (image.cluster.features['metadata.version']! < RECORDS_ARE_HELD) return
+
   const all = image.brokers().map(({ brokerId }) => brokerId)
   const replicationFactor = Math.min(INTERNAL_REPLICAS, Math.max(storageNodes, all.length))
   if (all.length < replicationFactor) return

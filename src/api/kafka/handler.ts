@@ -19,6 +19,8 @@ export type KafkaContext = {
   readonly controller: Pick<ControllerRequests, 'change'>
   /** Whether a topic is made when a client names it and it is not there. */
   readonly createsTopics: boolean
+  /** Records are refused below this level of `metadata.version`. Left out: all storage nodes are of this release, as in the simulator. */
+  readonly recordsFromLevel?: number
   /** Null: no controller answers. */
   readonly quorum: () => Promise<QuorumView | null>
   /** The folder of the records, and the space on its disk. */

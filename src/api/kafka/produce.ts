@@ -1,6 +1,7 @@
 import type { Led } from '../../broker/broker.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
 import type { Clock } from '../../io/clock.ts'
+import type { Image } from '../../metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../metadata/internal-topics.ts'
 import {
   PRODUCE_ADDS_PARTITIONS_FROM,
@@ -74,13 +75,15 @@ function requestFault(acks: number, topic: string): number | null {
 
 /** Returns a promise only if a transaction begins in the partition: its coordinator is asked first. */
 function append(
-  { broker, writeCheck }: KafkaContext,
+  { broker, writeCheck, recordsFromLevel }: KafkaContext,
   name: string,
   wanted: Wanted,
   request: Request,
 ): Taken | Promise<Taken> {
   const led = broker.led(broker.place.image.topic(name), wanted.index)
   if ('refused' in led) return refusedWith(wanted, codeOf(led))
+  const tooEarly = levelFault(broker.place.image, recordsFromLevel)
+  if (tooEarly !== null) return refusedWith(wanted, KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, tooEarly)
   if (broker.writeFault !== null)
     return refusedWith(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
   const { version, transactionalId } = request
@@ -100,6 +103,16 @@ function append(
     const still = broker.led(broker.place.image.topic(name), wanted.index)
     return 'refused' in still ? refusedWith(wanted, codeOf(still)) : write(still, wanted, request)
   })
+}
+
+/**
+ * Returns why records are refused at the level in force; null: they are accepted. Below `least`, a storage node may run a release without records.
+ * If it became leader, the other replicas would cut their logs to its empty one.
+ */
+function levelFault({ cluster }: Image, least = 1): string | null {
+  const level = cluster.features['metadata.version']!
+  if (level >= least) return null
+  return `records need metadata.version ${least}, and ${level} is in force: upgrade all nodes, then run dmq features upgrade`
 }
 
 /** Null: the batch may be written at once. Else resolves with an error code. */
