@@ -1,36 +1,18 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { unpack } from './old-release.ts'
 import { Cluster, root, until } from './processes.ts'
 
 /** The last commit that speaks Raft protocol 1 and writes logs of format 1. */
 const OLD_RELEASE = 'd741f3d'
 
-/** Unpacks an older release beside this one; null where the history does not reach back so far. */
-function unpack(commit: string): string | null {
-  const folder = mkdtempSync(join(tmpdir(), 'dmq-old-'))
-  try {
-    const archive = execFileSync('git', ['archive', commit], {
-      cwd: root,
-      maxBuffer: 2 ** 28,
-      stdio: ['ignore', 'pipe', 'ignore'],
-    })
-    execFileSync('tar', ['-x', '-C', folder], { input: archive })
-  } catch {
-    rmSync(folder, { recursive: true })
-    return null
-  }
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-  return folder
-}
-
 test('a quorum is upgraded node by node from the release before, while it serves', async t => {
   const old = unpack(OLD_RELEASE)
   if (old === null) return t.skip(`this clone has no commit ${OLD_RELEASE}`)
   t.after(() => rmSync(old, { recursive: true }))
+  symlinkSync(join(root, 'node_modules'), join(old, 'node_modules'))
   await using cluster = await Cluster.prepare({
     metadata: 3,
     storage: 0,
