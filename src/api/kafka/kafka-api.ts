@@ -125,8 +125,9 @@ const USER = 'ANONYMOUS'
 /** Longer client ids are cut to this many characters, because each id takes memory for a while. */
 const CLIENT_ID_CHARACTERS = 255
 
+export const SERVED_APIS: readonly Api[] = HANDLERS.map(({ api }) => api)
 /** Names of the APIs, as Kafka calls them. */
-export const API_NAMES: readonly string[] = HANDLERS.map(({ api }) => api.name)
+export const API_NAMES: readonly string[] = SERVED_APIS.map(({ name }) => name)
 
 type Header = {
   readonly key: number

@@ -17,6 +17,9 @@ export type Codec<T> = { read(reader: WireReader): T; write(writer: WireWriter, 
 type Shape = { readonly version: number; readonly flexible: boolean; readonly nullable: boolean }
 type Make<T> = (shape: Shape) => Codec<T>
 
+/** The fields inside a list, a struct, or a struct that may be missing. */
+type Parts = { readonly item?: Fields[string]; readonly fields?: Fields; readonly present?: Fields[string] }
+
 export class Field<T> {
   readonly make: Make<T>
   readonly initial: T
@@ -25,6 +28,7 @@ export class Field<T> {
   readonly nullFrom: number
   /** The number of a tagged field, which is sent only if it differs from its default. */
   readonly tag: number | null
+  readonly parts: Parts
 
   constructor(make: Make<T>, initial: T, rest: Partial<Omit<Field<T>, 'make' | 'initial'>> = {}) {
     this.make = make
@@ -33,6 +37,11 @@ export class Field<T> {
     this.to = rest.to ?? Number.POSITIVE_INFINITY
     this.nullFrom = rest.nullFrom ?? Number.POSITIVE_INFINITY
     this.tag = rest.tag ?? null
+    this.parts = rest.parts ?? {}
+  }
+
+  madeOf(parts: Parts): Field<T> {
+    return new Field(this.make, this.initial, { ...this, parts })
   }
 
   since(from: number): Field<T> {
@@ -170,12 +179,12 @@ export function list<T>(item: Field<T>): Field<readonly T[]> {
         for (const one of items ?? []) write(writer, one)
       },
     }
-  }, [])
+  }, []).madeOf({ item })
 }
 
 export function struct<F extends Fields>(fields: F): Field<Message<F>> {
   const initial = Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, field.initial]))
-  return new Field<Message<F>>(shape => structCodec(fields, initial, shape), initial as Message<F>)
+  return new Field<Message<F>>(shape => structCodec(fields, initial, shape), initial as Message<F>).madeOf({ fields })
 }
 
 /** A struct that may be missing. A byte before it says whether it is there (KIP-893). */
@@ -189,7 +198,7 @@ export function optional<T>(field: Field<T>): Field<T | null> {
         if (value !== null) write(writer, value)
       },
     }
-  }, null)
+  }, null).madeOf({ present: field })
 }
 
 type Named = {

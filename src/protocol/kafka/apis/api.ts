@@ -8,6 +8,7 @@ export type Api<Request extends Fields = Fields, Response extends Fields = Field
   readonly versions: { readonly min: number; readonly max: number }
   /** The first flexible version. */
   readonly flexible: number
+  readonly requestFields: Fields
   readonly request: (version: number) => Codec<Message<Request>>
   readonly response: (version: number) => Codec<Message<Response>>
 }
@@ -20,7 +21,7 @@ export type ResponseOf<A> = A extends Api<infer _, infer F> ? Message<F> : never
 
 type Definition<Request extends Fields, Response extends Fields> = Omit<
   Api,
-  'request' | 'response' | 'versions'
+  'requestFields' | 'request' | 'response' | 'versions'
 > & {
   /** The first and the last version that are served. */
   readonly versions: readonly [min: number, max: number]
@@ -38,6 +39,7 @@ export function api<Request extends Fields, Response extends Fields>(
     name,
     flexible,
     versions: { min, max },
+    requestFields: definition.request,
     request: byVersion(definition.request, flexible),
     response: byVersion(definition.response, flexible),
   }
