@@ -120,17 +120,29 @@ export const uuid = new Field<string>(
   NO_UUID,
 )
 
+/** The older form of lengths has no room for longer texts, and a text that one version reads may have to be written in another. */
 const TEXT_BYTES_MAX = 32_767
+/** Texts up to this length always fit: a character takes three bytes at most. */
+const SHORT_CHARACTERS = TEXT_BYTES_MAX / 3
+
+function fits(value: string | null): boolean {
+  return value === null || value.length <= SHORT_CHARACTERS || Buffer.byteLength(value) <= TEXT_BYTES_MAX
+}
 
 export const text = new Field<string>(
   shape => ({
     read(reader) {
       const length = readLength(reader, shape, reader => reader.i16())
-      // The older form of lengths has no room for longer texts, and a text that one version reads may have to be written in another.
       if (length > TEXT_BYTES_MAX) throw new MalformedMessage(`a text of ${length} bytes is too long`)
-      return notNull(reader.text(length), shape)
+
+      // A byte that is no UTF-8 is read as a character of three bytes.
+      const value = reader.text(length)
+      if (!fits(value)) throw new MalformedMessage('a long text is no UTF-8')
+      return notNull(value, shape)
     },
-    write(writer, value: string | null) {
+    write(writer, whole: string | null) {
+      // An error message is too long if it quotes a text that only just fits.
+      const value = fits(whole) ? whole : whole!.slice(0, SHORT_CHARACTERS)
       writeLength(writer, value === null ? -1 : Buffer.byteLength(value), shape, length => writer.i16(length))
       if (value !== null) writer.text(value)
     },

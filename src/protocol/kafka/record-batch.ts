@@ -151,7 +151,15 @@ export function readI64(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at) * 0x1_0000_0000 + buffer.readUInt32BE(at + 4)
 }
 
+const I64_END = 2 ** 63
+
+/** Writes the nearest number that 64 bits can hold. Java's `Long.MAX_VALUE` needs this: it is read as 2^63, which is one too many. */
 export function writeI64(buffer: Buffer, value: number, at: number): void {
+  if (Math.abs(value) >= I64_END) {
+    buffer.writeBigInt64BE(value > 0 ? BigInt(I64_END) - 1n : BigInt(-I64_END), at)
+    return
+  }
+
   buffer.writeInt32BE(Math.floor(value / 0x1_0000_0000), at)
   buffer.writeUInt32BE(value >>> 0, at + 4)
 }

@@ -1,3 +1,5 @@
+import { writeI64 } from './record-batch.ts'
+
 /**
  * Writes the types of Kafka's protocol, big-endian, one after the other. Long byte strings are not copied: a message is a list of buffers that are
  * sent together.
@@ -37,8 +39,7 @@ export class WireWriter {
 
   i64(value: number): void {
     this.#reserve(8)
-    this.#buffer.writeInt32BE(Math.floor(value / 0x1_0000_0000), this.#at)
-    this.#buffer.writeUInt32BE(value >>> 0, this.#at + 4)
+    writeI64(this.#buffer, value, this.#at)
     this.#at += 8
   }
 
