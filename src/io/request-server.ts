@@ -15,6 +15,10 @@ const IDLE_MS = 10 * 60_000
 /** Time that a connection may keep memory while others wait for it: for half a request, or for an answer that is not taken. */
 const HELD_MS = 20_000
 const CONNECTIONS_MAX = 10_000
+/** Share of the memory that answers may use, however much requests have taken. Otherwise requests could wait for their own memory. */
+const ANSWERS_SHARE = 1 / 4
+/** Time for which the unanswered request of a closed connection still counts. One that is never answered must not block others for ever. */
+const ABANDONED_MS = 60_000
 
 export type RequestServerOptions = {
   /** Longest request. A longer one closes its connection before any memory is taken for it. */
@@ -45,6 +49,9 @@ export type Client = {
   hold(ms: number): void
 }
 
+/** Gives back the memory of a request. Further calls do nothing. */
+type GiveBack = () => void
+
 type Handle = (request: Buffer, from: Client) => Response | Promise<Response>
 
 /**
@@ -58,7 +65,11 @@ export class RequestServer {
   readonly #servers = new Set<Server>()
   readonly #connections = new Set<Connection>()
   #bytes = 0
-  /** A connection or a caller of {@link reserve} waits for memory. */
+  /** The part of the memory that requests take which have no answer yet. */
+  #requestBytes = 0
+  /** Unanswered requests of closed connections, each with the time of closing. */
+  readonly #abandoned = new Map<GiveBack, number>()
+  /** A connection waits for memory. */
   #isAwaited = false
   #room: Deferred<void> | null = null
   #timer: Timer | null = null
@@ -95,7 +106,7 @@ export class RequestServer {
 
   /** Takes memory for data that is read for an answer. Resolves when there is some, with a function that gives it back. */
   async reserve(bytes: number): Promise<() => void> {
-    while (!this.#hasRoom()) {
+    while (!this.#hasRoomForAnswers()) {
       this.#room ??= deferred()
       await this.#room.promise
     }
@@ -122,6 +133,8 @@ export class RequestServer {
       // Every connection may always use this share: short requests are read also while long ones wait.
       hasRoom: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasRoom(),
       take: bytes => this.#take(bytes),
+      takeForRequest: bytes => this.#takeForRequest(bytes),
+      abandon: giveBack => void this.#abandoned.set(giveBack, this.#clock.monotonic()),
       closed: () => void this.#connections.delete(connection),
     })
     this.#connections.add(connection)
@@ -133,13 +146,36 @@ export class RequestServer {
     return hasRoom
   }
 
+  #hasRoomForAnswers(): boolean {
+    const { memoryBytesMax } = this.#options
+    return this.#bytes < memoryBytesMax || this.#bytes - this.#requestBytes < ANSWERS_SHARE * memoryBytesMax
+  }
+
+  #takeForRequest(bytes: number): GiveBack {
+    this.#requestBytes += bytes
+    this.#take(bytes)
+
+    let isTaken = true
+    const giveBack = (): void => {
+      if (!isTaken) return
+      isTaken = false
+      this.#abandoned.delete(giveBack)
+      this.#requestBytes -= bytes
+      this.#take(-bytes)
+    }
+    return giveBack
+  }
+
   #take(bytes: number): void {
     this.#bytes += bytes
+    if (this.#room !== null && this.#hasRoomForAnswers()) {
+      this.#room.resolve()
+      this.#room = null
+    }
+
     if (!this.#isAwaited || this.#bytes >= this.#options.memoryBytesMax) return
     this.#isAwaited = false
     for (const connection of this.#connections) connection.resume()
-    this.#room?.resolve()
-    this.#room = null
   }
 
   #hasPlace(): boolean {
@@ -156,6 +192,7 @@ export class RequestServer {
   #lookLater(): void {
     this.#timer = this.#clock.timer(LOOK_MS, () => {
       const now = this.#clock.monotonic()
+      for (const [giveBack, since] of this.#abandoned) if (now - since > ABANDONED_MS) giveBack()
       const isCrowded = this.#bytes >= this.#options.memoryBytesMax
       for (const connection of this.#connections) connection.closeIfStalled(now, isCrowded)
       this.#lookLater()
@@ -170,12 +207,16 @@ type ConnectionParts = {
   readonly handle: Handle
   /** True when there is memory for a request of so many bytes; without a number: for any request. */
   readonly hasRoom: (bytes?: number) => boolean
-  /** Takes memory for requests; a negative number gives it back. */
+  /** Takes memory for answers; a negative number gives it back. */
   readonly take: (bytes: number) => void
+  readonly takeForRequest: (bytes: number) => GiveBack
+  /** Leaves a request to its handler, which keeps it in memory though nobody waits for the answer. */
+  readonly abandon: (giveBack: GiveBack) => void
   readonly closed: () => void
 }
 
-type Slot = { response: Response; isReady: boolean; bytes: number }
+/** `bytes`: the memory of a long answer. `giveBack`: for that of the request. */
+type Slot = { response: Response; isReady: boolean; bytes: number; readonly giveBack: GiveBack }
 
 class Connection implements Client {
   readonly host: string
@@ -186,6 +227,7 @@ class Connection implements Client {
   #lengthRead = 0
   #request: Buffer | null = null
   #requestRead = 0
+  #giveBack: GiveBack = () => {}
   #slots: Slot[] = []
   #isWriting = false
   #isClosed = false
@@ -289,7 +331,7 @@ class Connection implements Client {
     this.#isPutBack = !this.#parts.hasRoom(length)
     if (this.#isPutBack) return this.#putBack(bytes.subarray(at + count))
 
-    this.#parts.take(length)
+    this.#giveBack = this.#parts.takeForRequest(length)
     this.#request = Buffer.allocUnsafeSlow(length)
     this.#requestRead = 0
     this.#requestSince = this.#heardAt
@@ -317,15 +359,16 @@ class Connection implements Client {
   }
 
   #serve(request: Buffer): void {
-    const slot: Slot = { response: null, isReady: false, bytes: request.length }
+    const slot: Slot = { response: null, isReady: false, bytes: 0, giveBack: this.#giveBack }
     this.#slots.push(slot)
 
     const ready = (response: Response): void => {
       const bytes = response?.reduce((sum, piece) => sum + piece.length, 0) ?? 0
       if (bytes >= LONG_ANSWER_BYTES && !this.#isClosed) {
-        slot.bytes += bytes
+        slot.bytes = bytes
         this.#parts.take(bytes)
       }
+      slot.giveBack()
       slot.response = response
       slot.isReady = true
       this.#writeSoon()
@@ -390,8 +433,9 @@ class Connection implements Client {
     this.#held = null
     this.#isPutBack = false
     this.#requestSince = Number.POSITIVE_INFINITY
-    const under = bytes + (this.#request?.length ?? 0)
-    const waiting = this.#slots.reduce((sum, { bytes }) => sum + bytes, under)
+    if (this.#request !== null) this.#giveBack()
+    for (const { isReady, giveBack } of this.#slots) if (!isReady) this.#parts.abandon(giveBack)
+    const waiting = this.#slots.reduce((sum, slot) => sum + slot.bytes, bytes)
     this.#slots = []
     this.#request = null
     if (waiting > 0) this.#parts.take(-waiting)

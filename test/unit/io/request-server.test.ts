@@ -269,3 +269,45 @@ test('a client that is held is answered, and heard again when its time is over',
   socket.destroy()
   await server.close()
 })
+
+test('there is memory for answers while requests have taken all of it', async () => {
+  const { server, socket } = await serve(bytes => [bytes], { memoryBytesMax: 1_000 })
+  socket.write(Buffer.from('000003e8', 'hex'))
+  while (server.memoryBytes < 1_000) await new Promise(resolve => setImmediate(resolve))
+
+  const [first, second] = [server.reserve(300), server.reserve(400)]
+  const giveBack = await first
+  assert.equal(server.memoryBytes, 1_300)
+  giveBack()
+  await second
+  assert.equal(server.memoryBytes, 1_400)
+  socket.destroy()
+  await server.close()
+})
+
+test('the request of a client that has hung up counts until it is answered, or for a minute', async () => {
+  let now = 0
+  let look = (): void => {}
+  const timer: ServerClock['timer'] = (_, callback) => {
+    look = callback
+    return { cancel() {} }
+  }
+  const waiting: ((response: Response) => void)[] = []
+  const clock = { ...nodeClock, monotonic: () => now, timer }
+  const { server, socket } = await serve(() => new Promise(resolve => waiting.push(resolve)), {}, clock)
+  const answerNext = async (): Promise<void> => waiting.shift()!(null)
+
+  socket.end(Buffer.concat([request('a'.repeat(100)), request('b'.repeat(200))]))
+  while (waiting.length < 2 || server.connections > 0) await new Promise(resolve => setImmediate(resolve))
+  look()
+  assert.equal(server.memoryBytes, 300)
+  await answerNext()
+  assert.equal(server.memoryBytes, 200)
+
+  now = 61_000
+  look()
+  assert.equal(server.memoryBytes, 0)
+  await answerNext()
+  assert.equal(server.memoryBytes, 0)
+  await server.close()
+})
