@@ -43,6 +43,8 @@ export async function compressed(
 /** Start of the format that Java's clients write: this magic, two versions, and then pieces that each begin with their length. */
 const XERIAL = Buffer.from([0x82, ...Buffer.from('SNAPPY'), 0])
 const XERIAL_BYTES = 16
+/** Each piece is a job for the threads that also write to the disk. Clients make pieces of 32 KiB, so the largest batch has a quarter of these. */
+const XERIAL_PIECES_MAX = 4_096
 
 async function openSnappy(bytes: Buffer): Promise<Buffer> {
   const pieces = bytes.subarray(0, XERIAL.length).equals(XERIAL) ? piecesOf(bytes) : [bytes]
@@ -55,6 +57,8 @@ async function openSnappy(bytes: Buffer): Promise<Buffer> {
 function piecesOf(bytes: Buffer): Buffer[] {
   const pieces: Buffer[] = []
   for (let at = XERIAL_BYTES; at + 4 <= bytes.length; ) {
+    if (pieces.length === XERIAL_PIECES_MAX)
+      throw new Error(`a batch of records has more than ${XERIAL_PIECES_MAX} compressed pieces`)
     const end = at + 4 + bytes.readUInt32BE(at)
     pieces.push(bytes.subarray(at + 4, end))
     at = end

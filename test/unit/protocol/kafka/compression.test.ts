@@ -50,3 +50,8 @@ test('a few bytes that would come to very many are not opened', async () => {
   for (const [i, content] of all.entries())
     await assert.rejects(decompressed(compressedBy(i + 1, content)), `codec ${i + 1}`)
 })
+
+test('a batch of very many empty pieces is not opened', async () => {
+  const content = Buffer.concat([xerial(records), Buffer.from('0000000100'.repeat(5_000), 'hex')])
+  await assert.rejects(decompressed(compressedBy(2, content)), /more than 4096 compressed pieces/)
+})
