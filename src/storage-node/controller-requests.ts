@@ -6,6 +6,8 @@ import type { ControllerSession } from './controller-session.ts'
 import { failureOf, type MetadataClient } from './metadata-client.ts'
 
 const TIMEOUT_MS = 5_000
+/** Limit for the changes under way. One request of a client can ask for many more, and each would wait in memory for its timeout. */
+const CHANGES_MAX = 5_000
 
 /** The controller, and the registration of this process there. */
 export type PlaceAtController = {
@@ -37,6 +39,7 @@ type Parts = {
 /** Requests of this node's broker to the controller. */
 export class ControllerRequests {
   readonly #parts: Parts
+  #changes = 0
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -70,7 +73,10 @@ export class ControllerRequests {
     const place = this.#parts.place()
     const failed = (code: ErrorCode, message: string): Changed => ({ failure: { code, message }, version: 0 })
     if (place === null) return failed('NO_CONTROLLER', 'no controller is known')
+    if (this.#changes >= CHANGES_MAX)
+      return failed('OVERLOADED', `${CHANGES_MAX} changes wait for the controller; ask again`)
 
+    this.#changes += 1
     try {
       const answer = await this.#parts.client.send({
         method,
@@ -85,6 +91,8 @@ export class ControllerRequests {
       if (neverSent(error)) return failed('NO_CONTROLLER', messageOf(error))
       // The change may have been done, and the answer lost.
       return failed('COMMIT_TIMEOUT', messageOf(error))
+    } finally {
+      this.#changes -= 1
     }
   }
 

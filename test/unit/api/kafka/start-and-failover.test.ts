@@ -67,3 +67,16 @@ test('a change goes to the next controller when the last one refuses connections
   const [done] = await Promise.all([change(context, { method: 'POST', path: '/topics' }), clock.pass(1_000)])
   assert.deepEqual(done, DONE)
 })
+
+test('a change is refused while 5,000 others wait for the controller', async () => {
+  const send = async (): Promise<HttpAnswer> => ({ status: 200, headers: {}, body: null })
+  const controller = new ControllerRequests({
+    client: { send },
+    place: () => ({ url: 'http://any' }),
+  } as never)
+  const ask = async () => (await controller.change({ method: 'DELETE', path: '/topics/t' })).failure?.code
+
+  const codes = await Promise.all(Array.from({ length: 5_001 }, ask))
+  assert.equal(codes.indexOf('OVERLOADED'), 5_000)
+  assert.equal(await ask(), undefined)
+})
