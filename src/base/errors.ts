@@ -47,7 +47,7 @@ export const ERRORS = {
   ELIGIBLE_LEADERS_NOT_AVAILABLE: row(409, 83, true, 'No replica can lead.'),
   ELECTION_NOT_NEEDED: row(409, 84, false, 'The partition is led as it was asked for already.'),
   FEATURE_UPDATE_FAILED: row(409, 96, true, 'The level of a feature cannot be in force, or not now.'),
-  BROKER_HAS_REPLICAS: row(409, -1, false, 'The broker still holds replicas.'),
+  BROKER_HAS_REPLICAS: row(409, 42, false, 'The broker still holds replicas.'),
   NOT_ENOUGH_BROKERS: row(409, 38, true, 'Too few live brokers for this placement.'),
   LEADER_NOT_AVAILABLE: row(409, 5, true, 'The partition has no leader now.'),
   CLUSTER_ID_MISMATCH: row(409, 104, false, 'The message is from another cluster.'),

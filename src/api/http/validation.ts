@@ -25,15 +25,15 @@ function readText(texts: Texts, name: string, type: unknown): void {
 }
 
 /** Fields with an error code of their own when they are too small or too large, as in Kafka. */
-const OUT_OF_RANGE: Readonly<Record<string, ErrorCode>> = {
-  numPartitions: 'INVALID_PARTITIONS',
-  replicationFactor: 'INVALID_REPLICATION_FACTOR',
-}
+const OUT_OF_RANGE: ReadonlyMap<string, ErrorCode> = new Map([
+  ['numPartitions', 'INVALID_PARTITIONS'],
+  ['replicationFactor', 'INVALID_REPLICATION_FACTOR'],
+])
 
 /** Says what was given, where, and what was expected. */
 function errorOf({ path, text, kind }: Fault, part: string): DmqError {
   const field = path.join('.')
-  const code = (kind === 'range' && OUT_OF_RANGE[path.at(-1)!]) || 'INVALID_REQUEST'
+  const code = (kind === 'range' && OUT_OF_RANGE.get(path.at(-1)!)) || 'INVALID_REQUEST'
   const details = field === '' || kind === 'field' ? undefined : { field, expected: text }
   return new DmqError(code, `${part}${field && ` ${field}`}: ${text}`, details)
 }
