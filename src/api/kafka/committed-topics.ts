@@ -2,6 +2,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { CommittedOffset, TopicPartition } from '../../groups/offsets.ts'
 import { clusterNumber } from '../../metadata/cluster-config.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
+import { refuseRepeatedPartitions } from './repeats.ts'
 
 type Wanted = {
   readonly partitionIndex: number
@@ -22,6 +23,8 @@ export async function commitTopics(
   commit: (offsets: readonly (TopicPartition & CommittedOffset)[]) => Promise<number>,
   retentionMs = -1,
 ) {
+  refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
+
   const faults = topics.map(({ name, partitions }) => partitions.map(each => faultOf(broker, name, each)))
 
   const { image } = broker.place

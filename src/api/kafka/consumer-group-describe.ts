@@ -9,8 +9,11 @@ import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { allowedIfAsked } from './authorized-operations.ts'
 import { groupCodeOf } from './group-refusal.ts'
 import { handler } from './handler.ts'
+import { refuseRepeats } from './repeats.ts'
 
 export const describeConsumerGroups = handler(consumerGroupDescribe, async ({ groups }, request) => {
+  refuseRepeats(request.groupIds)
+
   const authorizedOperations = allowedIfAsked(request.includeAuthorizedOperations, 'group')
   const found = request.groupIds.map(async groupId => {
     const shard = await groups.shardOf(groupId)

@@ -5,6 +5,7 @@ import { deleteRecords } from '../../protocol/kafka/apis/delete-records.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { handler } from './handler.ts'
 import { codeOf } from './refusal.ts'
+import { refuseRepeatedPartitions } from './repeats.ts'
 
 const ALL_COMMITTED = -1
 
@@ -12,6 +13,8 @@ type Wanted = { readonly partitionIndex: number; readonly offset: number }
 
 /** Answers when no in-sync replica has the records any more: then no later leader brings them back. */
 export const deleteOldRecords = handler(deleteRecords, async ({ broker }, { topics, timeoutMs }) => {
+  refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
+
   const answers = topics.map(async ({ name, partitions }) => ({
     name,
     partitions: await Promise.all(partitions.map(wanted => deleted(broker, name, wanted, timeoutMs))),

@@ -14,6 +14,7 @@ import { purposeOf } from './config-purposes.ts'
 import { DONE, type Outcome } from './controller-change.ts'
 import { handler, type KafkaContext } from './handler.ts'
 import { moveRateConfigs } from './move-rate.ts'
+import { refuseRepeats } from './repeats.ts'
 
 type Wanted = {
   readonly resourceType: number
@@ -22,22 +23,26 @@ type Wanted = {
 }
 type Found = Outcome & { readonly configs: readonly DescribedConfig[] }
 
-export const describeAllConfigs = handler(describeConfigs, (context, { resources, ...wishes }) => ({
-  throttleTimeMs: 0,
-  results: resources.map(wanted => {
-    const { errorCode, errorMessage, configs } = found(context, wanted)
-    const { resourceType, resourceName, configurationKeys } = wanted
-    const asked = configs.filter(({ name }) => configurationKeys?.includes(name) ?? true)
-    return {
-      ...{ errorCode, errorMessage, resourceType, resourceName },
-      configs: asked.map(config => ({
-        ...config,
-        synonyms: wishes.includeSynonyms ? config.synonyms : [],
-        documentation: wishes.includeDocumentation ? purposeOf(config.name) : null,
-      })),
-    }
-  }),
-}))
+export const describeAllConfigs = handler(describeConfigs, (context, { resources, ...wishes }) => {
+  refuseRepeats(resources.map(each => `${each.resourceType} ${each.resourceName}`))
+
+  return {
+    throttleTimeMs: 0,
+    results: resources.map(wanted => {
+      const { errorCode, errorMessage, configs } = found(context, wanted)
+      const { resourceType, resourceName, configurationKeys } = wanted
+      const asked = configs.filter(({ name }) => configurationKeys?.includes(name) ?? true)
+      return {
+        ...{ errorCode, errorMessage, resourceType, resourceName },
+        configs: asked.map(config => ({
+          ...config,
+          synonyms: wishes.includeSynonyms ? config.synonyms : [],
+          documentation: wishes.includeDocumentation ? purposeOf(config.name) : null,
+        })),
+      }
+    }),
+  }
+})
 
 function found(context: KafkaContext, { resourceType, resourceName }: Wanted): Found {
   const { image, brokerId } = context.broker.place

@@ -6,8 +6,11 @@ import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { allowedIfAsked } from './authorized-operations.ts'
 import { groupCodeOf } from './group-refusal.ts'
 import { handler } from './handler.ts'
+import { refuseRepeats } from './repeats.ts'
 
 export const describeAllGroups = handler(describeGroups, async ({ groups }, request, { version }) => {
+  refuseRepeats(request.groups)
+
   const authorizedOperations = allowedIfAsked(request.includeAuthorizedOperations, 'group')
   const found = request.groups.map(async groupId => {
     const shard = await groups.shardOf(groupId)

@@ -3,14 +3,19 @@ import { describeProducers } from '../../protocol/kafka/apis/describe-producers.
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import type { PartitionLog } from '../../records/partition-log.ts'
 import { handler } from './handler.ts'
+import { refuseRepeatedPartitions } from './repeats.ts'
 
-export const describeActiveProducers = handler(describeProducers, ({ broker }, { topics }) => ({
-  throttleTimeMs: 0,
-  topics: topics.map(({ name, partitionIndexes }) => ({
-    name,
-    partitions: partitionIndexes.map(each => producersOf(broker, name, each)),
-  })),
-}))
+export const describeActiveProducers = handler(describeProducers, ({ broker }, { topics }) => {
+  refuseRepeatedPartitions(topics, each => each.partitionIndexes)
+
+  return {
+    throttleTimeMs: 0,
+    topics: topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map(each => producersOf(broker, name, each)),
+    })),
+  }
+})
 
 /** Returns the producers of a partition. Any replica knows them, not only the leader. */
 function producersOf(broker: Broker, topic: string, partitionIndex: number) {

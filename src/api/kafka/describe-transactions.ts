@@ -1,13 +1,18 @@
 import { describeTransactions, listTransactions } from '../../protocol/kafka/apis/transactions.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from './handler.ts'
+import { refuseRepeats } from './repeats.ts'
 
 export const describeNamedTransactions = handler(
   describeTransactions,
-  async (context, { transactionalIds }) => ({
-    throttleTimeMs: 0,
-    transactionStates: await Promise.all(transactionalIds.map(id => described(context, id))),
-  }),
+  async (context, { transactionalIds }) => {
+    refuseRepeats(transactionalIds)
+
+    return {
+      throttleTimeMs: 0,
+      transactionStates: await Promise.all(transactionalIds.map(id => described(context, id))),
+    }
+  },
 )
 
 async function described({ transactions }: KafkaContext, transactionalId: string) {

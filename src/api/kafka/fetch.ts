@@ -8,6 +8,7 @@ import { DamagedRecords } from '../../records/segment-file.ts'
 import { handler } from './handler.ts'
 import { READ_COMMITTED, readableEnd } from './isolation.ts'
 import { codeOf } from './refusal.ts'
+import { refuseRepeatedPartitions } from './repeats.ts'
 
 /** Limit for the bytes of an answer, whatever a client wants. */
 const BYTES_MAX = 16 * 1024 * 1024
@@ -33,6 +34,8 @@ type Found = {
 }
 
 export const fetchRecords = handler(fetch, async ({ broker, memory }, request) => {
+  refuseRepeatedPartitions(request.topics, ({ partitions }) => partitions.map(each => each.partition))
+
   const bytesMax = Math.max(0, Math.min(request.maxBytes, BYTES_MAX))
   const bytesMin = Math.min(request.minBytes, bytesMax)
   const deadline = broker.clock.monotonic() + Math.min(request.maxWaitMs, WAIT_MS_MAX)

@@ -2,8 +2,9 @@ import { Histogram, LATENCY_BOUNDS_MS } from '../../base/histogram.ts'
 import type { Client, Response } from '../../io/request-server.ts'
 import type { AnyApi, Api } from '../../protocol/kafka/apis/api.ts'
 import { apiVersions } from '../../protocol/kafka/apis/api-versions.ts'
+import { BoundedReader } from '../../protocol/kafka/bounded-reader.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
-import { MalformedMessage, WireReader } from '../../protocol/kafka/wire-reader.ts'
+import { MalformedMessage, type WireReader } from '../../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../protocol/kafka/wire-writer.ts'
 import { addOffsets } from './add-offsets-to-txn.ts'
 import { addPartitions } from './add-partitions-to-txn.ts'
@@ -175,7 +176,7 @@ export class KafkaApi {
     let name = 'a request'
 
     try {
-      const reader = new WireReader(request)
+      const reader = new BoundedReader(request)
       const header = readHeader(reader)
       const found = this.#handlers.get(header.key)
       if (found === undefined) return CLOSE
@@ -245,7 +246,7 @@ function readHeader(reader: WireReader): Header {
 }
 
 function skipTags(reader: WireReader): void {
-  for (let left = reader.varint(); left > 0; left--) {
+  for (let left = reader.count(reader.varint())!; left > 0; left--) {
     reader.varint()
     reader.bytes(reader.varint())
   }

@@ -14,6 +14,7 @@ import { DamagedRecords } from '../../records/segment-file.ts'
 import { handler } from './handler.ts'
 import { readableEnd } from './isolation.ts'
 import { codeOf } from './refusal.ts'
+import { refuseRepeatedPartitions } from './repeats.ts'
 
 type Wanted = {
   readonly partitionIndex: number
@@ -30,6 +31,8 @@ const SEARCH_BYTES = 4 * 1024 * 1024
 /** Searches one partition after the other: a search by time reads a piece of each log. */
 export const findOffsets = handler(listOffsets, async ({ broker, memory }, request, { version }) => {
   const { topics, isolationLevel } = request
+  refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
+
   const giveBack = await memory.reserve(SEARCH_BYTES)
   try {
     const found = []

@@ -15,6 +15,8 @@ import { topicDefaults } from './topic-defaults.ts'
 type Wanted = { readonly topicId: string; readonly name: string | null }
 
 const CREATES_BY_REQUEST_FROM = 4
+/** Answers of older versions have a name for each topic, though requests need none. */
+const NAMELESS_FROM = 12
 
 export const describeMetadata = handler(metadata, async (context, request, { version, client }) => {
   const { topics } = request
@@ -71,7 +73,8 @@ async function create(context: KafkaContext, body: object): Promise<void> {
 
 /** Each topic is described once, however often it is named. */
 function distinct(topics: readonly Wanted[]): Wanted[] {
-  return [...new Map(topics.map(topic => [`${topic.topicId} ${topic.name}`, topic])).values()]
+  const keyOf = ({ topicId, name }: Wanted): string => (topicId === NO_UUID ? `name ${name}` : topicId)
+  return [...new Map(topics.map(topic => [keyOf(topic), topic])).values()]
 }
 
 /** The brokers that clients of that listener can reach. */
@@ -99,7 +102,7 @@ function found(view: View, { topicId, name }: Wanted, topicOperations: number) {
   if (topic !== undefined) return described(view, topic, topicOperations)
   return {
     errorCode: topicId === NO_UUID ? missing(view, name ?? '') : KAFKA_ERRORS.UNKNOWN_TOPIC_ID,
-    name,
+    name: view.version < NAMELESS_FROM ? (name ?? '') : name,
     topicId,
     isInternal: false,
     partitions: [],

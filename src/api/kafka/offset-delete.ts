@@ -2,6 +2,7 @@ import { offsetDelete } from '../../protocol/kafka/apis/offset-delete.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { groupCodeOf } from './group-refusal.ts'
 import { handler } from './handler.ts'
+import { refuseRepeatedPartitions } from './repeats.ts'
 
 type WantedTopic = {
   readonly name: string
@@ -9,6 +10,8 @@ type WantedTopic = {
 }
 
 export const deleteOffsets = handler(offsetDelete, async ({ groups }, { groupId, topics }) => {
+  refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
+
   const shard = await groups.shardOf(groupId)
   const kept = typeof shard === 'string' ? undefined : shard.group(groupId)
   const failed = (errorCode: number) => ({ errorCode, throttleTimeMs: 0, topics: [] })

@@ -3,6 +3,7 @@ import { FETCHES_FOR_GROUPS_FROM, offsetFetch } from '../../protocol/kafka/apis/
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { groupCodeOf } from './group-refusal.ts'
 import { handler, type KafkaContext } from './handler.ts'
+import { refuseRepeatedPartitions, refuseRepeats } from './repeats.ts'
 
 type WantedTopic = { readonly name: string; readonly partitionIndexes: readonly number[] }
 type Wanted = {
@@ -22,6 +23,9 @@ export const fetchOffsets = handler(offsetFetch, async (context, request, { vers
   const { groupId, topics, requireStable: isStable } = request
   const isOne = version < FETCHES_FOR_GROUPS_FROM
   const wanted = isOne ? [{ groupId, topics }] : request.groups
+  refuseRepeats(wanted.map(each => each.groupId))
+  for (const group of wanted) refuseRepeatedPartitions(group.topics ?? [], each => each.partitionIndexes)
+
   const found = await Promise.all(wanted.map(each => offsetsOf(context, { ...each, isStable })))
   const [first] = found
   // The oldest version has no place for an error of the group.

@@ -196,7 +196,9 @@ export function list<T>(item: Field<T>): Field<readonly T[]> {
 
 export function struct<F extends Fields>(fields: F): Field<Message<F>> {
   const initial = Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, field.initial]))
-  return new Field<Message<F>>(shape => structCodec(fields, initial, shape), initial as Message<F>).madeOf({ fields })
+  return new Field<Message<F>>(shape => structCodec(fields, initial, shape), initial as Message<F>).madeOf({
+    fields,
+  })
 }
 
 /** A struct that may be missing. A byte before it says whether it is there (KIP-893). */
@@ -247,7 +249,7 @@ function structCodec<F extends Fields>(
 
 /** Reads tagged fields. Unknown tags are of a newer release, and skipped. */
 function readTagged(reader: WireReader, known: readonly Named[], value: Record<string, unknown>): void {
-  const count = reader.varint()
+  const count = reader.count(reader.varint())!
   for (let i = 0; i < count; i++) {
     const tag = reader.varint()
     const length = reader.varint()

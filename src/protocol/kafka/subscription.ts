@@ -1,5 +1,6 @@
+import { BoundedReader } from './bounded-reader.ts'
 import { type Field, i32, list, struct, text } from './fields.ts'
-import { MalformedMessage, WireReader } from './wire-reader.ts'
+import { MalformedMessage, type WireReader } from './wire-reader.ts'
 import { WireWriter } from './wire-writer.ts'
 
 /** Returns the partitions that the leader of a group has given a consumer (`ConsumerProtocolAssignment`). None if the bytes cannot be read. */
@@ -48,7 +49,7 @@ function decoded<T>(
   // The member has joined, and was given nothing.
   if (bytes.length === 0) return []
   try {
-    const reader = new WireReader(Buffer.from(bytes))
+    const reader = new BoundedReader(Buffer.from(bytes))
     const version = reader.i16()
     return content(reader, version)
   } catch (error) {

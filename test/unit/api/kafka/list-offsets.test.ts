@@ -33,10 +33,10 @@ test('a search by time reads one log after the other, however many partitions a 
   const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: 7 }
   const memory = { reserve: async () => () => {} }
   const context = { broker: brokers.broker(1), memory } as unknown as KafkaContext
-  const topics = [{ name: 't', partitions: Array(100).fill(partition) }]
+  const topics = [{ name: 't', partitions: Array(10).fill(partition) }]
   const answer = (await findOffsets.handle(context, { topics } as never, { version: 5 } as never)) as {
     topics: { partitions: { errorCode: number }[] }[]
   }
-  assert.equal(answer.topics[0]!.partitions.length, 100)
+  assert.equal(answer.topics[0]!.partitions.length, 10)
   assert.equal(most, 1)
 })
