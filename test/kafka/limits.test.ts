@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { sealedBatch } from '../../src/protocol/kafka/records.ts'
 import { assignedPartitions, writeAssignment } from '../../src/protocol/kafka/subscription.ts'
 import { CLOSED, exchange, sent } from './hostile/exchange.ts'
 import { createTopic, InnerCluster, kafkaPort } from './kafka-cluster.ts'
@@ -84,6 +85,14 @@ describe('requests at their limits', () => {
   test('a fetch may name a topic anew for each of its partitions', async () => {
     const topics = Array.from({ length: 20 }, (_, partition) => ({ topicId, partitions: [{ partition }] }))
     assert.equal((await ask('Fetch', 13, { topics })).topics.length, 20)
+  })
+
+  test('a batch cannot take far more offsets than it has bytes', async () => {
+    const count = 2 ** 31 - 1
+    const claims = { first: 1, latest: 1, count, lastDelta: count - 1, attributes: 1 }
+    const topics = [{ name: 't', partitions: [{ records: sealedBatch(Buffer.alloc(10), claims) }] }]
+    const answer = await ask('Produce', 9, { transactionalId: null, acks: 1, timeoutMs: 60_000, topics })
+    assert.equal(answer.topics[0].partitions[0].errorCode, KAFKA_ERRORS.INVALID_RECORD)
   })
 
   test('a topic is described once, whatever names come with its id', async () => {

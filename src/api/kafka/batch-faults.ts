@@ -17,6 +17,8 @@ import { recordsIn } from '../../protocol/kafka/records.ts'
 
 const ZSTD = 4
 const ZSTD_SINCE_VERSION = 7
+/** No codec packs records so tightly. Batches that claim billions would soon push offsets beyond 2^53, where numbers are not exact. */
+const RECORDS_PER_BYTE_MAX = 100
 
 export type BatchFault = { readonly errorCode: number; readonly message: string }
 
@@ -68,6 +70,8 @@ export function batchFault(
   const { count, lastOffset, baseOffset, producerId, baseSequence, baseTimestamp, maxTimestamp } = header
   if (records.length === BATCH_HEADER_BYTES) return invalid('the batch has no record')
   if (count <= 0 || count !== lastOffset - baseOffset + 1) return invalid('the count of records is wrong')
+  if (count > RECORDS_PER_BYTE_MAX * records.length)
+    return invalid(`${records.length} bytes cannot hold ${count} records`)
   if (isControl(records)) return invalid('control records are written by brokers')
   if (isTransactional(records) && (producerId === NO_PRODUCER || !isInTransaction))
     return invalid('a batch of a transaction comes with a producer id, in a request with a transactional id')
