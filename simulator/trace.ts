@@ -23,8 +23,8 @@ export class Trace {
   note(node: number, kind: string, text: () => string): void {
     this.#mix(`${this.#timeline.now} ${node} ${kind}`)
     if (this.#write === null) return
-    const who = node === 0 ? 'world ' : `node ${node}`
-    this.#write(`${this.#timeline.now.toFixed(3).padStart(11)} ${who} ${kind.padEnd(9)} ${text()}`)
+    const source = node === 0 ? 'world ' : `node ${node}`
+    this.#write(`${this.#timeline.now.toFixed(3).padStart(11)} ${source} ${kind.padEnd(9)} ${text()}`)
   }
 
   /** Adds to the digest what must be the same in each run, such as the bytes that a node sends. */

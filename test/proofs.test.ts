@@ -74,9 +74,9 @@ for (const table of TABLES) {
   const { page, prefix, count } = table
 
   test(`all cases from ${prefix}1 to ${prefix}${count} have a proof in ${page}`, () => {
-    const told = new Set(cases(table).map(({ number }) => number))
+    const listed = new Set(cases(table).map(({ number }) => number))
     const all = Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`)
-    assert.deepEqual([...told].toSorted(), all.toSorted())
+    assert.deepEqual([...listed].toSorted(), all.toSorted())
   })
 
   test(`every proof that ${page} names for ${prefix}1 to ${prefix}${count} is there`, () => {
@@ -90,9 +90,9 @@ for (const table of TABLES) {
 
 test('the table of planted bugs in docs/raft.md has each of them, and no other', () => {
   const [, table] = textOf('docs/raft.md').split('\n### Planted bugs\n')
-  const told = [...table!.matchAll(/^\| ([^|]+) \| [TI]\d+ \| .*\|$/gm)].map(([, name]) => name!)
+  const listed = [...table!.matchAll(/^\| ([^|]+) \| [TI]\d+ \| .*\|$/gm)].map(([, name]) => name!)
   const planted = MUTATIONS.filter(({ brokers }) => brokers === undefined).map(({ id }) => id)
-  assert.deepEqual(told.toSorted(), planted.toSorted())
+  assert.deepEqual(listed.toSorted(), planted.toSorted())
 })
 
 test('no seed is in the corpus twice', () => {

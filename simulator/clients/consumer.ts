@@ -76,7 +76,7 @@ export class Consumer {
     const asked = client.now
     const topics = [{ name: topic, partitionIndexes: partitions }]
     const groups = [{ groupId: group, memberId, memberEpoch: generation, topics }]
-    const answer = await client.insist(
+    const answer = await client.askWithRetries(
       coordinatorOf(GROUPS_TOPIC, group),
       offsetFetch,
       9,

@@ -115,13 +115,13 @@ export class KafkaClient implements Caller {
       .call(this, leader, { method: 'POST', path: KAFKA_PATH, body }, timeoutMs)
       .catch(() => null)
     const response = answer?.status === 200 ? responseIn(api, version, answer.body as Buffer) : null
-    this.#trace.note(leader, api.name, () => `client ${this.id}: ${told(response)}`)
+    this.#trace.note(leader, api.name, () => `client ${this.id}: ${responseText(response)}`)
     if (response === null) this.unanswered += 1
     return response
   }
 
   /** Asks again for as long as that may help. `codeOf` finds the error code in an answer. Resolves with the last answer, or with null if none came. */
-  async insist<A extends AnyApi>(
+  async askWithRetries<A extends AnyApi>(
     place: Place,
     api: A,
     version: number,
@@ -150,7 +150,7 @@ export class KafkaClient implements Caller {
 }
 
 /** Returns an answer as JSON, with the length of bytes instead of the bytes. */
-function told(response: object | null): string {
+function responseText(response: object | null): string {
   if (response === null) return 'no answer'
   const short = (_: string, value: unknown): unknown =>
     (value as { type?: string } | null)?.type === 'Buffer'

@@ -115,7 +115,7 @@ export class Pipeline implements Sink {
     const { transactionalId, output } = this.#parts
     const topics = [{ name: output, partitions }]
     const request = { ...this.#producer!, transactionalId, topics, transactions: [] }
-    return this.#does(this.#coordinator, addPartitionsToTxn, 3, request, codeOfFirst)
+    return this.#succeeds(this.#coordinator, addPartitionsToTxn, 3, request, codeOfFirst)
   }
 
   #produce(
@@ -130,7 +130,7 @@ export class Pipeline implements Sink {
     })
     const topics = [{ name: output, partitions: [{ index: partition, records: batch }] }]
     const request = { transactionalId, acks: ALL, timeoutMs: TIMEOUT_MS, topics }
-    return this.#does({ topic: output, partition }, produce, hasEpochs ? 12 : 9, request, codeOfFirst)
+    return this.#succeeds({ topic: output, partition }, produce, hasEpochs ? 12 : 9, request, codeOfFirst)
   }
 
   /** Null: it is not known whether the commits belong to the transaction. */
@@ -140,13 +140,14 @@ export class Pipeline implements Sink {
   ): Promise<readonly Commit[] | null> {
     const { client, transactionalId, group, input, offsets, hasEpochs } = this.#parts
     const adding = { ...this.#producer!, transactionalId, groupId: group }
-    if (!hasEpochs && !(await this.#does(this.#coordinator, addOffsetsToTxn, 3, adding, codeOf))) return null
+    if (!hasEpochs && !(await this.#succeeds(this.#coordinator, addOffsetsToTxn, 3, adding, codeOf)))
+      return null
 
     const commits = reads.map(({ found }) => offsets.begins(found, client.now))
     const topics = [{ name: input, partitions: partitionsOf(reads, commits) }]
     const committing = { ...adding, generationId, memberId, groupInstanceId, topics }
     const place = coordinatorOf(GROUPS_TOPIC, group)
-    const isDone = await this.#does(place, txnOffsetCommit, hasEpochs ? 5 : 3, committing, codeOfFirst)
+    const isDone = await this.#succeeds(place, txnOffsetCommit, hasEpochs ? 5 : 3, committing, codeOfFirst)
     return isDone ? commits : null
   }
 
@@ -163,7 +164,7 @@ export class Pipeline implements Sink {
     this.#sequences = new Map()
   }
 
-  async #does<A extends AnyApi>(...asked: Asked<A>): Promise<boolean> {
+  async #succeeds<A extends AnyApi>(...asked: Asked<A>): Promise<boolean> {
     return (await this.#ask(...asked)) !== null
   }
 
@@ -172,7 +173,7 @@ export class Pipeline implements Sink {
     ...[place, api, version, request, codeOf]: Asked<A>
   ): Promise<ResponseOf<A> | null> {
     const { client, outputs } = this.#parts
-    const answer = await client.insist(place, api, version, request, codeOf)
+    const answer = await client.askWithRetries(place, api, version, request, codeOf)
     const errorCode = answer === null ? null : codeOf(answer)
     if (errorCode === null || !FENCED.has(errorCode)) return errorCode === KAFKA_ERRORS.NONE ? answer : null
     outputs.fenced()

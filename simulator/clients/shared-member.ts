@@ -56,12 +56,12 @@ export class SharedMember implements Membership {
 
   #request() {
     const { group, instanceId, topic } = this.#parts
-    const says = this.#isUnsure || this.#epoch === 0
+    const sendsAllFields = this.#isUnsure || this.#epoch === 0
     const self = { groupId: group, memberId: this.#memberId, memberEpoch: this.#epoch, instanceId }
     return {
       ...{ ...self, rackId: null, subscribedTopicRegex: null, serverAssignor: null },
-      rebalanceTimeoutMs: says ? REBALANCE_MS : -1,
-      subscribedTopicNames: says ? [topic] : null,
+      rebalanceTimeoutMs: sendsAllFields ? REBALANCE_MS : -1,
+      subscribedTopicNames: sendsAllFields ? [topic] : null,
       topicPartitions: this.#assigned,
     }
   }

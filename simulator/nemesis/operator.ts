@@ -46,7 +46,7 @@ export class Operator {
       'operator',
       () => `wants voters ${wish.voters.join(', ')}, anew ${[...wish.renewed].join(', ') || 'none'}`,
     )
-    if (!this.#attending) this.#attend()
+    if (!this.#attending) this.#scheduleStep()
     this.#attending = true
   }
 
@@ -54,13 +54,13 @@ export class Operator {
     this.#stopped = true
   }
 
-  #attend(): void {
+  #scheduleStep(): void {
     const { cluster, chance } = this.#parts
     cluster.timeline.after(chance.exponential(cluster.plan.raft.electionTimeoutMs / 2), () => {
       if (this.#stopped) return
       this.#retire()
       this.#takeStep()
-      this.#attend()
+      this.#scheduleStep()
     })
   }
 
@@ -179,9 +179,9 @@ export class Operator {
 
   #done(change: MemberChange): void {
     if (change.kind !== 'addLearner') return
-    const how = this.#returning.get(change.learner.uuid)
+    const counter = this.#returning.get(change.learner.uuid)
     this.#returning.delete(change.learner.uuid)
-    if (how !== undefined) this.#parts.coverage.add(how)
+    if (counter !== undefined) this.#parts.coverage.add(counter)
   }
 
   // Nodes that have left.

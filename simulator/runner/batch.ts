@@ -9,7 +9,7 @@ const PROGRESS_MS = 500
 export async function runBatch(options: Options): Promise<number> {
   const totals = new Totals(options)
   const showProgress = !options.json && process.stderr.isTTY === true
-  const progress = showProgress ? setInterval(() => tell(totals, options), PROGRESS_MS) : null
+  const progress = showProgress ? setInterval(() => printTotals(totals, options), PROGRESS_MS) : null
   const stopped = interrupted()
   await runAll(options, totals, stopped)
   if (progress !== null) {
@@ -44,21 +44,21 @@ async function runAll(options: Options, totals: Totals, stopped: () => boolean):
     while (!over()) {
       const result = await seat.run({ ...options, seed: next++ })
       totals.add(result)
-      if (result.failure !== null && !options.json) tellFailure(result, options)
+      if (result.failure !== null && !options.json) printFailure(result, options)
     }
     seat.leave()
   }
   await Promise.all(Array.from({ length: Math.min(options.workers, options.seeds) }, take))
 }
 
-function tellFailure(result: RunResult, options: Options): void {
+function printFailure(result: RunResult, options: Options): void {
   if (process.stderr.isTTY) process.stderr.write('\r\x1b[K')
   process.stdout.write(failureText(result, options))
 }
 
-function tell(totals: Totals, { seeds, minutes }: Options): void {
-  const of = Number.isFinite(seeds) ? ` of ${seeds}` : ` (${minutes} minutes)`
-  process.stderr.write(`\r\x1b[K${totals.seeds}${of} seeds, ${totals.failures.length} failed`)
+function printTotals(totals: Totals, { seeds, minutes }: Options): void {
+  const limitText = Number.isFinite(seeds) ? ` of ${seeds}` : ` (${minutes} minutes)`
+  process.stderr.write(`\r\x1b[K${totals.seeds}${limitText} seeds, ${totals.failures.length} failed`)
 }
 
 function report(totals: Totals, { seed }: Options): string {

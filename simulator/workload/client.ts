@@ -152,7 +152,7 @@ export class Client {
     this.#send(this.#workload.target(this.#chance), call, ({ node, nodeId }) => {
       node!.metadata.reached(least, plan.proposalTimeoutMs).then(reached => {
         const { image } = node!.metadata
-        const told = show(stateOf(image.topic(topic)))
+        const stateText = show(stateOf(image.topic(topic)))
         const version = image.version
         this.#answer(call, () => {
           coverage.add('localReads')
@@ -160,10 +160,10 @@ export class Client {
           if (reached && version < least)
             violated('I20', `node ${nodeId} answers at version ${version}, asked for ${least}`)
           const expected = show(history.at(topic, version))
-          if (told !== expected)
+          if (stateText !== expected)
             violated(
               'I20',
-              `node ${nodeId} has ${told} for ${topic} at version ${version}, the log says ${expected}`,
+              `node ${nodeId} has ${stateText} for ${topic} at version ${version}, the log says ${expected}`,
             )
           this.#rest(call)
         })

@@ -48,9 +48,9 @@ export function perform(before: TopicState, input: TopicInput): { state: TopicSt
 
 export const TOPIC_MODEL: Model<TopicState, TopicInput, TopicOutput> = {
   initial: null,
-  step(before, input, told) {
+  step(before, input, answer) {
     const { state, output } = perform(before, input)
-    return told === null || show(output) === show(told) ? { state } : null
+    return answer === null || show(output) === show(answer) ? { state } : null
   },
   changesNothing: ({ kind }, { existed }) => kind === 'read' || existed === (kind === 'create'),
   key: show,

@@ -14,7 +14,7 @@ export class Timeline {
   at(time: number, run: () => void): Planned {
     const planned = { time: Math.max(time, this.now), order: ++this.#planned, run, cancelled: false }
     this.#heap.push(planned)
-    this.#rise(this.#heap.length - 1)
+    this.#siftUp(this.#heap.length - 1)
     return planned
   }
 
@@ -41,7 +41,7 @@ export class Timeline {
     this.#sink()
   }
 
-  #rise(position: number): void {
+  #siftUp(position: number): void {
     const heap = this.#heap
     const item = heap[position]!
     let at = position

@@ -49,11 +49,11 @@ export class VirtualConnection implements Connection {
     this.#network.timeline.after(timeoutMs, () => {
       if (this.#state === 'dialling') this.#break(`no answer in ${timeoutMs} ms`)
     })
-    this.#travel(this.dialer.nodeId, this.to, () => this.#knock())
+    this.#travel(this.dialer.nodeId, this.to, () => this.#onConnectRequest())
   }
 
   /** Called when the wish to connect has come to the other machine. */
-  #knock(): void {
+  #onConnectRequest(): void {
     if (this.#state !== 'dialling' || !this.#network.isPowered(this.to)) return
     const acceptor = this.#network.endpoint(this.to)
     if (acceptor === null || !acceptor.listens) {
@@ -192,14 +192,14 @@ export class VirtualConnection implements Connection {
   }
 
   /** Closes the dialling side. The other side hears of it if the way is free. */
-  #shut(told: boolean): void {
+  #shut(notifiesPeer: boolean): void {
     if (this.#state === 'closed') return
     this.#state = 'closed'
     this.#stuckTimer = null
     this.#waiting = []
     this.#network.forget(this)
     const acceptor = this.#acceptor
-    if (!told || acceptor === null) return
+    if (!notifiesPeer || acceptor === null) return
     const { timeline, links } = this.#network
     const at = Math.max(this.#lastArrival, links.arrival(this.dialer.nodeId, this.to, timeline.now))
     timeline.at(at, () => {

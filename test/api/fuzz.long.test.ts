@@ -121,8 +121,8 @@ test('reads change nothing, whatever they ask for', async t => {
 
 test('raft messages change nothing: without proof as no voter, with proof as an unknown one', async t => {
   // Endpoints for operators (members, transfer) are left out: they are meant to change something.
-  const said = ['/vote', '/append', '/snapshot', '/timeout-now'].map(name => `${RAFT}${name}`)
-  const messages = operations.filter(({ path }) => said.includes(path))
+  const raftPaths = ['/vote', '/append', '/snapshot', '/timeout-now'].map(name => `${RAFT}${name}`)
+  const messages = operations.filter(({ path }) => raftPaths.includes(path))
   const cases = fc.oneof(valid(messages), odd(messages))
   await unchanged(cluster.all, () =>
     run(

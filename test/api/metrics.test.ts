@@ -159,13 +159,17 @@ test('a topic shows in the counts, in the log, and in what was measured on its w
   assert.deepEqual(grown.slice(0, 2), [1, 5])
   for (const [i, by] of grown.entries()) assert.ok(by >= 1, `${[...names, ...measured][i]} grew by ${by}`)
   await until('the follower has it too', async () => {
-    const [mine, its] = [await scrape(controller), await scrape(follower)]
-    return sampleOf(its, 'dmq_partitions') === sampleOf(mine, 'dmq_partitions')
+    const [atController, atFollower] = [await scrape(controller), await scrape(follower)]
+    return sampleOf(atFollower, 'dmq_partitions') === sampleOf(atController, 'dmq_partitions')
   })
   await until('and so has the storage node', async () => {
-    const [mine, its] = [await scrape(controller), await scrape(storage)]
-    if (sampleOf(its, 'dmq_metadata_version') !== sampleOf(mine, 'dmq_metadata_version')) return false
-    assert.equal(sampleOf(its, 'dmq_metadata_state_hash'), sampleOf(mine, 'dmq_metadata_state_hash'))
+    const [atController, atStorage] = [await scrape(controller), await scrape(storage)]
+    if (sampleOf(atStorage, 'dmq_metadata_version') !== sampleOf(atController, 'dmq_metadata_version'))
+      return false
+    assert.equal(
+      sampleOf(atStorage, 'dmq_metadata_state_hash'),
+      sampleOf(atController, 'dmq_metadata_state_hash'),
+    )
     return true
   })
   const { body } = await ask('GET', `${storage.url}/api/v1/storage/status`)
@@ -209,15 +213,15 @@ test('requests are counted by route and status, and what has no route by itself'
 })
 
 test('heartbeats are counted by what came of them', async () => {
-  const of = async (result: string): Promise<number> =>
+  const heartbeatCount = async (result: string): Promise<number> =>
     sampleOf(await scrape(controller), 'dmq_broker_heartbeats_total', { result }) ?? 0
-  const unknown = await of('UNKNOWN_BROKER')
+  const unknown = await heartbeatCount('UNKNOWN_BROKER')
   const beat = { brokerId: 4_711, timestamp: 1, metadataVersion: 0 }
   assert.equal((await ask('POST', `${controller.url}${METADATA}/heartbeat/4711`, beat)).status, 404)
-  assert.equal(await of('UNKNOWN_BROKER'), unknown + 1)
-  const accepted = await of('ACCEPTED')
+  assert.equal(await heartbeatCount('UNKNOWN_BROKER'), unknown + 1)
+  const accepted = await heartbeatCount('ACCEPTED')
   const sent = sampleOf(await scrape(storage), 'dmq_storage_heartbeats_total', { result: 'accepted' })!
-  await until('heartbeats go on', async () => (await of('ACCEPTED')) > accepted)
+  await until('heartbeats go on', async () => (await heartbeatCount('ACCEPTED')) > accepted)
   await until('and the storage node counts them too', async () => {
     const families = await scrape(storage)
     const now = sampleOf(families, 'dmq_storage_heartbeats_total', { result: 'accepted' })!

@@ -192,8 +192,8 @@ harmless('with a proof, a message for another data directory is 409, and the pro
     assertError(await sendProved(follower, 'POST', VOTE, vote), 'VOTER_MISMATCH')
     assertError(await sendProved(follower, 'POST', APPEND, append), 'VOTER_MISMATCH')
   }
-  const meant = { ...messages(term + 1, { voterUuid: uuidOf(follower) }).vote, preVote: true }
-  assert.equal((await sendProved(follower, 'POST', VOTE, meant)).status, 200)
+  const addressedVote = { ...messages(term + 1, { voterUuid: uuidOf(follower) }).vote, preVote: true }
+  assert.equal((await sendProved(follower, 'POST', VOTE, addressedVote)).status, 200)
 })
 
 harmless(

@@ -33,8 +33,8 @@ function endpointsWith(handle: (body: any) => unknown) {
 }
 
 test('a body that is right reaches the handler, whose answer is 200', async () => {
-  const one = endpointsWith(async body => ({ heard: body.brokerId }))
-  assert.deepEqual(await one.session.answer('heartbeat', BODY, 101), { status: 200, body: { heard: 101 } })
+  const one = endpointsWith(async body => ({ sender: body.brokerId }))
+  assert.deepEqual(await one.session.answer('heartbeat', BODY, 101), { status: 200, body: { sender: 101 } })
 })
 
 test('a body that is not, an unknown name, and whoever speaks for another broker are refused', async () => {

@@ -131,7 +131,7 @@ async function accepting(
 }
 
 function dialling(nodeId: number, to: number, port: number, dialled = key, protocols: Protocols = PROTOCOL) {
-  const heard: { opened: boolean; protocol: number; closed: string[]; frames: string[] } = {
+  const observed: { opened: boolean; protocol: number; closed: string[]; frames: string[] } = {
     opened: false,
     protocol: 0,
     closed: [],
@@ -141,14 +141,14 @@ function dialling(nodeId: number, to: number, port: number, dialled = key, proto
     { nodeId: to, host: 'localhost', port },
     {
       opened(protocol) {
-        heard.opened = true
-        heard.protocol = protocol
+        observed.opened = true
+        observed.protocol = protocol
       },
-      frame: bytes => heard.frames.push(bytes.toString()),
-      closed: reason => heard.closed.push(reason),
+      frame: bytes => observed.frames.push(bytes.toString()),
+      closed: reason => observed.closed.push(reason),
     },
   )
-  return { connection, heard }
+  return { connection, observed }
 }
 
 test('two releases speak the newest protocol that both know, and say so when there is none (T39)', async t => {
@@ -161,10 +161,10 @@ test('two releases speak the newest protocol that both know, and say so when the
   ]
   for (const [dials, accepts, expected] of cases) {
     const acceptor = await accepting(t, 2, key, accepts)
-    const { connection, heard } = dialling(1, 2, acceptor.port, key, dials)
-    await until('it is open or closed', async () => heard.opened || heard.closed.length > 0)
-    if (typeof expected === 'number') assert.deepEqual([heard.protocol, heard.closed], [expected, []])
-    else assert.match(heard.closed[0]!, expected)
+    const { connection, observed } = dialling(1, 2, acceptor.port, key, dials)
+    await until('it is open or closed', async () => observed.opened || observed.closed.length > 0)
+    if (typeof expected === 'number') assert.deepEqual([observed.protocol, observed.closed], [expected, []])
+    else assert.match(observed.closed[0]!, expected)
     connection.close()
   }
 })
@@ -172,9 +172,9 @@ test('two releases speak the newest protocol that both know, and say so when the
 test('a stream carries frames both ways, between nodes of any id', async t => {
   const largest = 2 ** 31 - 1
   const acceptor = await accepting(t, largest)
-  const { connection, heard } = dialling(largest - 1, largest, acceptor.port)
+  const { connection, observed } = dialling(largest - 1, largest, acceptor.port)
   assert.equal(connection.send(Buffer.from('too early')), false)
-  await until('it is open', async () => heard.opened)
+  await until('it is open', async () => observed.opened)
   const long = 'x'.repeat(5 * 1024 * 1024)
   for (const text of ['first', '', long]) assert.equal(connection.send(Buffer.from(text)), true)
   await until('they arrived', async () => acceptor.frames.length === 3)
@@ -187,19 +187,19 @@ test('a stream carries frames both ways, between nodes of any id', async t => {
     ],
   )
   for (const stream of acceptor.streams) stream.send(Buffer.from('back'))
-  await until('the answer arrived', async () => heard.frames.length === 1)
+  await until('the answer arrived', async () => observed.frames.length === 1)
   connection.close()
   await until('the acceptor forgets it', async () => acceptor.streams.size === 0)
   assert.equal(connection.send(Buffer.from('too late')), false)
-  assert.deepEqual([heard.frames, heard.closed.length], [['back'], 1])
+  assert.deepEqual([observed.frames, observed.closed.length], [['back'], 1])
 })
 
 test('who has another key gets no stream, on either side', async t => {
   const other = new ClusterKey('another key, as long as the one')
   const acceptor = await accepting(t, 2, other)
-  const { connection, heard } = dialling(1, 2, acceptor.port)
-  await until('it is closed', async () => heard.closed.length > 0)
-  assert.deepEqual([heard.opened, heard.closed], [false, ['the other side has another cluster key']])
+  const { connection, observed } = dialling(1, 2, acceptor.port)
+  await until('it is closed', async () => observed.closed.length > 0)
+  assert.deepEqual([observed.opened, observed.closed], [false, ['the other side has another cluster key']])
   assert.equal(connection.send(Buffer.from('anything')), false)
   await until('the acceptor forgets it', async () => acceptor.streams.size === 0)
   assert.deepEqual(acceptor.frames, [])
@@ -225,11 +225,11 @@ test('a dialer tells why there is no stream, once', async t => {
     [dialling(1, 2, portOf(silent)), /^no answer in 2000 ms$/],
     [dialling(1, 2, 1), /ECONNREFUSED/],
   ]
-  for (const [{ connection, heard }, reason] of cases) {
-    await until('it is closed', async () => heard.closed.length > 0)
-    assert.match(heard.closed[0]!, reason)
+  for (const [{ connection, observed }, reason] of cases) {
+    await until('it is closed', async () => observed.closed.length > 0)
+    assert.match(observed.closed[0]!, reason)
     connection.close()
-    assert.deepEqual([heard.opened, heard.closed.length], [false, 1])
+    assert.deepEqual([observed.opened, observed.closed.length], [false, 1])
   }
 })
 
@@ -251,9 +251,9 @@ test('an acceptor is not fooled by its own proof, nor by one of an earlier strea
   const first = await fetchUpgrade(acceptor.port)
   recorded = first.proof
   first.socket.destroy()
-  const { heard } = dialling(1, 2, (between.address() as AddressInfo).port)
-  await until('it is closed', async () => heard.closed.length > 0)
-  assert.equal(heard.opened, false)
+  const { observed } = dialling(1, 2, (between.address() as AddressInfo).port)
+  await until('it is closed', async () => observed.closed.length > 0)
+  assert.equal(observed.opened, false)
   const second = await fetchUpgrade(acceptor.port)
   second.socket.write(frameOf(Buffer.from(second.proof)))
   await once(second.socket, 'close')
@@ -284,8 +284,8 @@ test('a sender is told when too much waits for a receiver that does not read', a
   })
   await once(server.listen(0, 'localhost'), 'listening')
   t.after(() => server.close())
-  const { connection, heard } = dialling(1, 2, (server.address() as AddressInfo).port)
-  await until('it is open', async () => heard.opened)
+  const { connection, observed } = dialling(1, 2, (server.address() as AddressInfo).port)
+  await until('it is open', async () => observed.opened)
   const frame = Buffer.alloc(1024 * 1024)
   let sent = 0
   while (sent < 100 && connection.send(frame)) sent += 1

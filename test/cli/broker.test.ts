@@ -126,15 +126,15 @@ test('moves wait for their turn, which reassign throttle gives them', async () =
 })
 
 test('quotas are set, listed and taken away', async () => {
-  const whose = ['--client', 'reports']
-  const set = await run('quota', 'set', ...whose, 'producer_byte_rate=1000', 'request_percentage=5')
+  const clientArgs = ['--client', 'reports']
+  const set = await run('quota', 'set', ...clientArgs, 'producer_byte_rate=1000', 'request_percentage=5')
   assert.match(set.out, /^ +- +reports +1000 +- +5$/m)
   await run('quota', 'set', '--user-defaults', 'consumer_byte_rate=7')
   assert.match((await run('quota', 'list')).out, /^\(default\) +- +- +7 +-$/m)
   await run('quota', 'remove', '--user-defaults', 'consumer_byte_rate')
-  await run('quota', 'remove', ...whose, 'producer_byte_rate', 'request_percentage')
+  await run('quota', 'remove', ...clientArgs, 'producer_byte_rate', 'request_percentage')
   assert.match((await run('quota', 'list')).out, /^no quotas/)
-  for (const wrong of [['producer_byte_rate=1'], [...whose, 'producer_byte_rate=much'], whose]) {
+  for (const wrong of [['producer_byte_rate=1'], [...clientArgs, 'producer_byte_rate=much'], clientArgs]) {
     const { code, err } = await run('quota', 'set', ...wrong)
     assert.deepEqual([code, /^error: /m.test(err)], [2, true], wrong.join(' '))
   }

@@ -100,8 +100,8 @@ test('an address may be host and port; what is none, or no number there is, is r
     assert.equal(code, 2, args.join(' '))
     assert.match(err, expected)
   }
-  const told = JSON.parse((await run('topic', 'list', '-b', 'nonsense', '--json')).err)
-  assert.equal(told.error.code, 'USAGE')
+  const printed = JSON.parse((await run('topic', 'list', '-b', 'nonsense', '--json')).err)
+  assert.equal(printed.error.code, 'USAGE')
 })
 
 test('an option on the command line goes before the environment, whichever of two ways each takes', async () => {

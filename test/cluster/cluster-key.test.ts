@@ -25,9 +25,9 @@ test('a storage node with another cluster key never takes part, and says why', a
   const { status, body } = await ask('GET', `${wrong.url}/health/ready`)
   assert.equal(status, 503)
   assert.match(body.reasons[0], /has another cluster key: give this node the cluster key file/)
-  const [told, ...more] = wrong.logged('key.other')
+  const [logLine, ...more] = wrong.logged('key.other')
   assert.match(
-    JSON.stringify(told),
+    JSON.stringify(logLine),
     /from CLUSTER_KEY or --cluster-key.*is not that of the controller.*same cluster key file/,
   )
   assert.deepEqual(more, [])

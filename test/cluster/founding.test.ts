@@ -71,7 +71,7 @@ test('two wiped disks of three do not found a new cluster, and say what to do', 
 test('a cluster that cannot found itself says why, and does so when that is mended', async () => {
   await using unfounded = await Cluster.prepare({ metadata: 3, storage: 0 })
   const [first, second, third] = unfounded.metadata as [NodeProcess, NodeProcess, NodeProcess]
-  const says = (node: NodeProcess, pattern: RegExp): Promise<true> =>
+  const untilUnreadyBecause = (node: NodeProcess, pattern: RegExp): Promise<true> =>
     until(`node ${node.entry.id} says ${pattern}`, async () => {
       const { body } = await ask('GET', `${node.url}/health/ready`)
       return pattern.test(body?.reasons?.[0] ?? '') || null
@@ -90,14 +90,26 @@ test('a cluster that cannot found itself says why, and does so when that is mend
   second.start()
 
   startThird('--services', servicesOf(first, third))
-  await says(first, /3 \(its services\.json lists the metadata nodes 1, 3, that of this node 1, 2, 3/)
-  await says(third, /1 \(its services\.json lists the metadata nodes 1, 2, 3, that of this node 1, 3/)
+  await untilUnreadyBecause(
+    first,
+    /3 \(its services\.json lists the metadata nodes 1, 3, that of this node 1, 2, 3/,
+  )
+  await untilUnreadyBecause(
+    third,
+    /1 \(its services\.json lists the metadata nodes 1, 2, 3, that of this node 1, 3/,
+  )
   await third.end('SIGKILL')
   third.wipe()
 
   startThird('--node-id', '2', '--port', String(third.entry.port))
-  await says(first, /3 \(.*metadata node 2 runs at this address, not node 3\. Start it with --node-id 3/)
-  await says(third, /3 \(.*metadata node 2 runs at this address, not node 3\. Start it with --node-id 3/)
+  await untilUnreadyBecause(
+    first,
+    /3 \(.*metadata node 2 runs at this address, not node 3\. Start it with --node-id 3/,
+  )
+  await untilUnreadyBecause(
+    third,
+    /3 \(.*metadata node 2 runs at this address, not node 3\. Start it with --node-id 3/,
+  )
   await third.end('SIGKILL')
   third.wipe()
 
@@ -108,7 +120,7 @@ test('a cluster that cannot found itself says why, and does so when that is mend
   )
   await third.end('SIGKILL')
   startThird()
-  await says(
+  await untilUnreadyBecause(
     first,
     /3 \(it belongs to cluster \S+ already.*dmq quorum add 1.*stop node 3, and empty its data/,
   )

@@ -98,12 +98,15 @@ test('an election shows at the node that won it, and one node says that it is th
   old.start()
   await cluster.ready()
   await until('it has caught up', async () => {
-    const [behind, mine] = [await scrape(old), await scrape(next)]
-    assert.equal(sampleOf(mine, 'dmq_controller_active')! + sampleOf(behind, 'dmq_controller_active')!, 1)
+    const [behind, atController] = [await scrape(old), await scrape(next)]
+    assert.equal(
+      sampleOf(atController, 'dmq_controller_active')! + sampleOf(behind, 'dmq_controller_active')!,
+      1,
+    )
     return (
-      sampleOf(behind, 'dmq_raft_applied_index') === sampleOf(mine, 'dmq_raft_applied_index') &&
+      sampleOf(behind, 'dmq_raft_applied_index') === sampleOf(atController, 'dmq_raft_applied_index') &&
       sampleOf(behind, 'dmq_raft_behind_entries') === 0 &&
-      sampleOf(mine, 'dmq_raft_peer_lag_entries', { peer: String(old.entry.id) }) === 0
+      sampleOf(atController, 'dmq_raft_peer_lag_entries', { peer: String(old.entry.id) }) === 0
     )
   })
   assert.equal((await ask('GET', `${old.url}/health/ready`)).status, 200)

@@ -20,16 +20,16 @@ export async function partitionsOf(cluster: Cluster, topic?: string): Promise<Pa
     .flatMap(({ topicName, partitions }) => partitions.map(each => ({ topic: topicName, ...each })))
 }
 
-/** Waits until `is` holds for every partition. On failure it shows the partitions for which it does not. */
+/** Waits until `condition` holds for every partition. On failure it shows the partitions for which it does not. */
 export async function everyPartition(
   cluster: Cluster,
   what: string,
-  is: (partition: PartitionState) => boolean,
+  condition: (partition: PartitionState) => boolean,
 ): Promise<PartitionState[]> {
   let not: PartitionState[] = []
   const all = until(what, async () => {
     const partitions = await partitionsOf(cluster)
-    not = partitions.filter(partition => !is(partition))
+    not = partitions.filter(partition => !condition(partition))
     return not.length === 0 ? partitions : null
   })
   return all.catch((error: Error) => {

@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8'
  * ms. It measures processor time because any turn may last long on a shared machine.
  */
 const file = process.env.STALLS
-const TOLD_MS = 5
+const STALL_MIN_MS = 5
 
 function used(): number {
   const { user, system } = process.threadCpuUsage()
@@ -19,7 +19,7 @@ if (file !== undefined) {
   setFlagsFromString('--no-concurrent-recompilation')
   setInterval(() => {
     const now = used()
-    if (now - last > TOLD_MS) appendFileSync(file, `${now - last}\n`)
+    if (now - last > STALL_MIN_MS) appendFileSync(file, `${now - last}\n`)
     last = used()
   }, 1).unref()
 }

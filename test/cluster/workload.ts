@@ -63,17 +63,22 @@ export class Workload {
       const topicName = `${this.#prefix}-${i}`
       const key = { prefer: 'forward', 'idempotency-key': topicName }
       const body = { topicName, numPartitions: 1, replicationFactor: 2 }
-      const created = await this.#insist(i, 'POST', '/topics', 201, body, key)
+      const created = await this.#sendWithRetries(i, 'POST', '/topics', 201, body, key)
       this.acknowledged.push(topicName)
       const version = created.headers.get('x-metadata-version')
-      const read = await this.#insist(i + 1, 'GET', `/topics/${topicName}?minVersion=${version}`, 200)
+      const read = await this.#sendWithRetries(
+        i + 1,
+        'GET',
+        `/topics/${topicName}?minVersion=${version}`,
+        200,
+      )
       assert.equal(read.body.topicName, topicName)
       await pause(PAUSE_MS)
     }
   }
 
   /** Asks one node after the other, beginning with `first`, until one answers with a status that needs no repetition. */
-  async #insist(
+  async #sendWithRetries(
     first: number,
     method: string,
     path: string,

@@ -115,7 +115,7 @@ export class ForeignClient {
   readonly #answers: ((event: any) => void)[] = []
   #log = ''
 
-  constructor({ command: [file, ...args] }: ClientSpec, servers: string, hear?: (event: any) => void) {
+  constructor({ command: [file, ...args] }: ClientSpec, servers: string, onEvent?: (event: any) => void) {
     this.process = spawn(file, [...args, servers])
     endWithUs(this.process)
     this.process.stderr!.on('data', chunk => {
@@ -124,7 +124,7 @@ export class ForeignClient {
     createInterface({ input: this.process.stdout! }).on('line', line => {
       const event = JSON.parse(line)
       if ('result' in event || 'failure' in event) this.#answers.shift()!(event)
-      else hear?.(event)
+      else onEvent?.(event)
     })
     this.process.once('close', () => {
       for (const answer of this.#answers) answer({ failure: 'the process has ended' })

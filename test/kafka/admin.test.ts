@@ -76,9 +76,9 @@ describe('topics and configs, by clients', () => {
 
   test('@platformatic/kafka does, in the newest versions', async () => {
     const newest = new Admin({ clientId: 'test', bootstrapBrokers: cluster.brokers })
-    const made = await newest.createTopics({ topics: ['plt'], partitions: 3, replicas: 2 })
+    const created = await newest.createTopics({ topics: ['plt'], partitions: 3, replicas: 2 })
     assert.deepEqual(
-      made.map(({ name, partitions, replicas }) => [name, partitions, replicas]),
+      created.map(({ name, partitions, replicas }) => [name, partitions, replicas]),
       [['plt', 3, 2]],
     )
     await newest.deleteTopics({ topics: ['plt'] })
@@ -224,8 +224,8 @@ describe('topics and configs, by clients', () => {
     })
     const configurationKeys = ['log.retention.bytes', 'log.retention.ms']
     const wanted = { resources: [{ ...all, configurationKeys }], includeSynonyms: true }
-    const told = await raw.ask(describeConfigs, 4, { ...wanted, includeDocumentation: true })
-    const [bytes, ms] = told.results[0]!.configs
+    const documented = await raw.ask(describeConfigs, 4, { ...wanted, includeDocumentation: true })
+    const [bytes, ms] = documented.results[0]!.configs
     assert.deepEqual([bytes!.value, ms!.configSource, ms!.readOnly], ['5000', 3, false])
     assert.match(ms!.documentation!, /^Records are deleted when they are older/)
 
@@ -339,8 +339,8 @@ describe('topics and configs, by clients', () => {
   test('where groups and transactions are kept nobody changes anything by accident', async () => {
     for (const topic of ['__consumer_offsets', '__transaction_state']) {
       const topics = [{ ...newTopic, name: topic }]
-      const made = await raw.ask(createTopics, 7, { topics, timeoutMs: 1_000, validateOnly: false })
-      assert.equal(made.topics[0]!.errorCode, KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION)
+      const created = await raw.ask(createTopics, 7, { topics, timeoutMs: 1_000, validateOnly: false })
+      assert.equal(created.topics[0]!.errorCode, KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION)
 
       // A client that names the topic, and allows its creation, gets it with the right settings.
       const wanted = { topics: [{ topicId: NO_UUID, name: topic }], allowAutoTopicCreation: true }
@@ -370,7 +370,7 @@ describe('topics and configs, by clients', () => {
     await cluster.createTopic('open')
     const asked = { includeClusterAuthorizedOperations: true, includeTopicAuthorizedOperations: true }
     const topics = [{ topicId: NO_UUID, name: 'open' }]
-    const told = await raw.ask(metadata, 9, { topics, allowAutoTopicCreation: false, ...asked })
+    const metadataAnswer = await raw.ask(metadata, 9, { topics, allowAutoTopicCreation: false, ...asked })
     const whole = { ...asked, endpointType: 1, includeFencedBrokers: false }
     const { clusterAuthorizedOperations } = await raw.ask(describeCluster, 2, whole)
     const some = { topics: [{ name: 'open' }], responsePartitionLimit: 1, cursor: null }
@@ -379,11 +379,11 @@ describe('topics and configs, by clients', () => {
     // One bit for each operation that the resource has: bit 3 is READ, bit 12 IDEMPOTENT_WRITE.
     const [topic, everything] = [0b0_1101_1111_1000, 0b1_1111_1010_0000]
     assert.deepEqual(
-      [told.topics[0]!.topicAuthorizedOperations, partitions.topics[0]!.topicAuthorizedOperations],
+      [metadataAnswer.topics[0]!.topicAuthorizedOperations, partitions.topics[0]!.topicAuthorizedOperations],
       [topic, topic],
     )
     assert.deepEqual(
-      [told.clusterAuthorizedOperations, clusterAuthorizedOperations],
+      [metadataAnswer.clusterAuthorizedOperations, clusterAuthorizedOperations],
       [everything, everything],
     )
   })

@@ -42,21 +42,21 @@ test('groups hand records on to each other while members come and go: all arrive
     brokers: 3,
     topics: { orders: 4, bills: 4, letters: 4, receipts: 4 },
   })
-  const told: string[] = []
+  const loggedErrors: string[] = []
   const logCreator =
     () =>
     ({ log }: LogEntry) =>
-      void told.push(`${log.error}`)
+      void loggedErrors.push(`${log.error}`)
   const retry = { initialRetryTime: 20, maxRetryTime: 200, retries: 100 }
   const kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.ERROR, logCreator, retry })
   const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
   await producer.connect()
   const writing = write(cluster)
   const join = () => Promise.all(CHAIN.map(([from, to]) => copier(kafka, producer, from, to)))
-  const stay = await join()
-  const go = await join()
-  stay.push(...(await join()))
-  await Promise.all(go.map(member => member.disconnect()))
+  const staying = await join()
+  const leaving = await join()
+  staying.push(...(await join()))
+  await Promise.all(leaving.map(member => member.disconnect()))
   await writing
 
   for (const [from] of CHAIN) await cluster.consumed(`readers of ${from}`, { withinMs: 60_000 })
@@ -65,10 +65,10 @@ test('groups hand records on to each other while members come and go: all arrive
     arrived.toSorted((a, b) => a - b),
     Array.from({ length: COUNT }, (_, i) => i),
   )
-  assert.ok(told.some(error => error.includes('rebalancing')))
+  assert.ok(loggedErrors.some(error => error.includes('rebalancing')))
   assert.deepEqual(
-    told.filter(error => error.includes('not aware of this member')),
+    loggedErrors.filter(error => error.includes('not aware of this member')),
     [],
   )
-  await Promise.all([producer, ...stay].map(client => client.disconnect()))
+  await Promise.all([producer, ...staying].map(client => client.disconnect()))
 })

@@ -99,8 +99,8 @@ describe('consumer groups', () => {
     }
     assert.equal(await lags(), 40)
     assert.equal(await lagInMetrics('lagging', topic), 40)
-    const told = await cluster.dmq('group', 'describe', 'lagging')
-    assert.match(told, /PARTITION +COMMITTED +END +LAG +BEHIND +MEMBER/)
+    const output = await cluster.dmq('group', 'describe', 'lagging')
+    assert.match(output, /PARTITION +COMMITTED +END +LAG +BEHIND +MEMBER/)
     const why = await cluster.dmq('explain', 'group', 'lagging')
     assert.match(
       why,

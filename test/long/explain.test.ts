@@ -91,10 +91,10 @@ test('what happened, by which request, and why a partition has no leader', async
   }
   assert.match(await cluster.dmq('explain', 'broker', '101'), /partitions? of broker 101 waits? for it/)
 
-  const told = await cluster.dmq('history', '--topic', 'orders')
-  assert.match(told, /POST \/topics \(key once\) +topic orders created: 2 partitions, 2 replicas each/)
-  assert.match(told, /(session timeout|lost connection) +broker 102 OFFLINE: .*; 2 partitions changed\n/)
-  assert.match(told, /^ +orders-1: leader 102 -> 101, ISR \[102,101\] -> \[101\], ELR \[\] -> \[102\]$/m)
+  const output = await cluster.dmq('history', '--topic', 'orders')
+  assert.match(output, /POST \/topics \(key once\) +topic orders created: 2 partitions, 2 replicas each/)
+  assert.match(output, /(session timeout|lost connection) +broker 102 OFFLINE: .*; 2 partitions changed\n/)
+  assert.match(output, /^ +orders-1: leader 102 -> 101, ISR \[102,101\] -> \[101\], ELR \[\] -> \[102\]$/m)
 })
 
 test('a metadata node that was killed and started again tells the same history', async () => {

@@ -28,9 +28,9 @@ test('two of three voters are lost for good: the third is made a cluster of its 
   for (const node of cluster.metadata) await node.end('SIGKILL')
 
   const began = Math.floor(Date.now() / 1_000)
-  const told = await cluster.dmq('recover', one!.folder)
-  assert.match(told, /whose voters are 1, 2, 3/)
-  assert.match(told, /nothing has been changed/)
+  const output = await cluster.dmq('recover', one!.folder)
+  assert.match(output, /whose voters are 1, 2, 3/)
+  assert.match(output, /nothing has been changed/)
   const done = JSON.parse(await cluster.dmq('recover', one!.folder, '--without-copies', '--yes', '--json'))
   assert.deepEqual([done.nodeId, done.done], [1, true])
   // The epoch is in seconds since 1970: greater than that of any recovery before, even one that a backup does not

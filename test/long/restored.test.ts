@@ -61,8 +61,8 @@ test('an old backup, or no backup at all: the copies of storage nodes bring back
   await assert.rejects(cluster.dmq('recover', folder, '--yes'), /nothing has been changed: .*--copy/)
   await until('the copies on the disks are the newest', async () => {
     if (!paths.every(existsSync)) return false
-    const told = JSON.parse(await cluster.dmq('recover', folder, ...copies, '--json'))
-    return told.copy?.version >= version
+    const report = JSON.parse(await cluster.dmq('recover', folder, ...copies, '--json'))
+    return report.copy?.version >= version
   })
   await cluster.dmq('recover', folder, ...copies, '--yes')
   await serves()
@@ -92,8 +92,8 @@ test('a log that goes as far as the copies stays', async () => {
   assert.equal((await cluster.write('PATCH', '/topics/orders', { config })).status, 200)
   await metadata!.end('SIGKILL')
   const copy = ['--copy', `${storage!.folder}/metadata-copy`]
-  const told = JSON.parse(await cluster.dmq('recover', metadata!.folder, ...copy, '--yes', '--json'))
-  assert.deepEqual([told.copy, told.done], [null, true])
+  const report = JSON.parse(await cluster.dmq('recover', metadata!.folder, ...copy, '--yes', '--json'))
+  assert.deepEqual([report.copy, report.done], [null, true])
   metadata!.start()
   await answers(metadata!, '/health/ready')
   assert.deepEqual((await cluster.read('/topics/orders')).body.config, config)

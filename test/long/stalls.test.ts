@@ -36,9 +36,14 @@ before(async () => {
   delete process.env.NODE_OPTIONS
   await cluster.ready()
   for (const [i, brokerId] of BROKERS.entries())
-    await must('POST', '/brokers', { brokerId, host: 'localhost', port: 20_000 + i, rack: 'abc'[i % 3] })
-  for (let i = 0; i < 15; i++) await must('POST', '/topics', topic(`large-${i}`, LARGE))
-  for (let i = 0; i < 1_000; i++) await must('POST', '/topics', topic(`small-${i}`, 50))
+    await assertSucceeds('POST', '/brokers', {
+      brokerId,
+      host: 'localhost',
+      port: 20_000 + i,
+      rack: 'abc'[i % 3],
+    })
+  for (let i = 0; i < 15; i++) await assertSucceeds('POST', '/topics', topic(`large-${i}`, LARGE))
+  for (let i = 0; i < 1_000; i++) await assertSucceeds('POST', '/topics', topic(`small-${i}`, 50))
 })
 
 after(() => cluster?.[Symbol.asyncDispose]())
@@ -57,7 +62,7 @@ async function ask(method: string, path: string, body?: unknown): Promise<Asked>
   return { status: response.status, text: await response.text() }
 }
 
-async function must(method: string, path: string, body?: unknown): Promise<void> {
+async function assertSucceeds(method: string, path: string, body?: unknown): Promise<void> {
   const { status, text } = await ask(method, `/api/v1/metadata${path}`, body)
   assert.ok(status < 300, `${method} ${path}: ${status} ${text.slice(0, 500)}`)
 }

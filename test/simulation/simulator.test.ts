@@ -18,9 +18,9 @@ for (const kept of BROKER_CORPUS.filter(({ seed }) => SHORT_WITH_BROKERS.include
 /** Checks that a seed always gives the same run, with and without printing its story. The corpora rest on that. */
 async function isOneRun(seed: Seed): Promise<void> {
   const lines: string[] = []
-  const told = await assertSound(seed, line => void lines.push(line))
+  const traced = await assertSound(seed, line => void lines.push(line))
   assert.ok(lines.length > 100, `${lines.length} lines`)
-  assert.equal((await assertSound(seed)).digest, told.digest)
+  assert.equal((await assertSound(seed)).digest, traced.digest)
 }
 
 test('one seed is one run, to the last byte', () => isOneRun({ seed: 18, nodes: null }))

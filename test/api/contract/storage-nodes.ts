@@ -50,8 +50,8 @@ test('a storage node takes no message without a proof, none of an older term, an
   await settled([controller, node])
   /** Status without the version that is saved on disk: the node saves its copy at a time of its own. */
   const status = async () => {
-    const { savedMetadataVersion: _, ...told } = (await ask('GET', `${node.url}${STORAGE}/status`)).body
-    return told
+    const { savedMetadataVersion: _, ...reported } = (await ask('GET', `${node.url}${STORAGE}/status`)).body
+    return reported
   }
   const before = await status()
   const { term, clusterId } = await raftStatus(controller)

@@ -45,14 +45,14 @@ test('a storage node says that it lives, and is told whether its metadata is new
       alive: true,
       ...fields,
     })
-  const told = async (fields: object) => {
+  const answerTo = async (fields: object) => {
     const { status, body } = await beat(fields)
     return [status, body.success, body.inSync, body.instruction]
   }
-  assert.deepEqual(await told({}), [200, true, true, 'NONE'])
-  assert.deepEqual(await told({ metadataVersion: 1 }), [200, true, false, 'PULL_METADATA'])
-  assert.deepEqual(await told({ serviceId: 77 }), [200, false, false, 'REREGISTER'])
-  assert.deepEqual(await told({ brokerEpoch: 1 }), [200, false, false, 'REREGISTER'])
+  assert.deepEqual(await answerTo({}), [200, true, true, 'NONE'])
+  assert.deepEqual(await answerTo({ metadataVersion: 1 }), [200, true, false, 'PULL_METADATA'])
+  assert.deepEqual(await answerTo({ serviceId: 77 }), [200, false, false, 'REREGISTER'])
+  assert.deepEqual(await answerTo({ brokerEpoch: 1 }), [200, false, false, 'REREGISTER'])
   assert.equal((await beat({})).body.controllerMetadataVersion, now)
   await beat({ alive: false })
   assert.equal((await get(controller, '/brokers/5')).body.status, 'OFFLINE')

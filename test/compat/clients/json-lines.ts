@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline'
 
-export function say(event: object): void {
+export function printEvent(event: object): void {
   process.stdout.write(`${JSON.stringify(event)}\n`)
 }
 
@@ -11,9 +11,9 @@ export async function serve(
   for await (const line of createInterface({ input: process.stdin })) {
     const { do: ability, ...call } = JSON.parse(line)
     try {
-      say({ result: (await abilities[ability]!(call)) ?? null })
+      printEvent({ result: (await abilities[ability]!(call)) ?? null })
     } catch (error) {
-      say({ failure: String(error) })
+      printEvent({ failure: String(error) })
     }
   }
 }

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { type Admin, CompressionTypes, Kafka, logLevel } from 'kafkajs'
 import type { Configure, Create, Join, Read, Write } from '../foreign-client.ts'
-import { say, serve } from './json-lines.ts'
+import { printEvent, serve } from './json-lines.ts'
 
 /** Not `ConfigResourceTypes.TOPIC`: Node does not find this export of a CommonJS module. */
 const TOPIC = 2
@@ -85,17 +85,19 @@ await serve({
       heartbeatInterval: config['heartbeat.interval.ms'],
       maxWaitTimeInMs: 200,
     })
-    consumer.on('consumer.group_join', ({ payload }) => say({ owned: payload.memberAssignment[topic] ?? [] }))
+    consumer.on('consumer.group_join', ({ payload }) =>
+      printEvent({ owned: payload.memberAssignment[topic] ?? [] }),
+    )
     await consumer.connect()
     await consumer.subscribe({ topic, fromBeginning: true })
     await consumer.run({
       autoCommit: false,
       eachMessage: async ({ partition, message }) => {
         const value = message.value!.toString()
-        say({ read: value })
+        printEvent({ read: value })
         await consumer.commitOffsets([{ topic, partition, offset: `${BigInt(message.offset) + 1n}` }]).then(
-          () => say({ committed: value }),
-          error => say({ refused: String(error) }),
+          () => printEvent({ committed: value }),
+          error => printEvent({ refused: String(error) }),
         )
       },
     })

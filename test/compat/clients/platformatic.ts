@@ -11,7 +11,7 @@ import {
   stringSerializers,
 } from '@platformatic/kafka'
 import type { Configure, Create, Join, Read, Write } from '../foreign-client.ts'
-import { say, serve } from './json-lines.ts'
+import { printEvent, serve } from './json-lines.ts'
 
 const servers = {
   clientId: 'test',
@@ -83,7 +83,9 @@ await serve({
     let isOver = false
     let stream: MessagesStream<string, string, string, string> | null = null
     consumer.on('consumer:group:join', () => {
-      say({ owned: consumer.assignments?.find(assignment => assignment.topic === topic)?.partitions ?? [] })
+      printEvent({
+        owned: consumer.assignments?.find(assignment => assignment.topic === topic)?.partitions ?? [],
+      })
       // A stream still hands out what it had fetched for the last generation. So each generation gets a new one.
       void stream?.close()
     })
@@ -95,7 +97,7 @@ await serve({
       stream = await consumer.consume({
         ...{ topics: [topic], mode: 'committed', fallbackMode: 'earliest', autocommit: false },
       })
-      await readAll(consumer, stream).catch(error => say({ refused: String(error) }))
+      await readAll(consumer, stream).catch(error => printEvent({ refused: String(error) }))
     }
     await consumer.close(true)
   },
@@ -109,8 +111,8 @@ async function readAll(
   const { generationId } = consumer
   for await (const { topic, partition, offset, leaderEpoch, value } of stream) {
     if (consumer.generationId !== generationId) return
-    say({ read: value })
+    printEvent({ read: value })
     await consumer.commit({ offsets: [{ topic, partition, offset: offset + 1n, leaderEpoch }] })
-    say({ committed: value })
+    printEvent({ committed: value })
   }
 }

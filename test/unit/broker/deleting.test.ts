@@ -9,11 +9,11 @@ import { batchOf } from '../records/batches.ts'
 import { openRecords } from '../records/store.ts'
 import { Brokers, until } from './brokers.ts'
 
-for (const [who, slow] of [
+for (const [role, slow] of [
   ['the leader', 1],
   ['a follower', 2],
 ] as const)
-  test(`records that are deleted are gone when the disk of ${who} has written so, and not when it is about to`, async () => {
+  test(`records that are deleted are gone when the disk of ${role} has written so, and not when it is about to`, async () => {
     await using brokers = new Brokers()
     brokers.createTopic('t')
     const disk = new MemoryDisk()
@@ -30,7 +30,7 @@ for (const [who, slow] of [
         () => 'both know of it',
         () => brokers.held(2).start === 5,
       )
-      if (who === 'a follower') {
+      if (role === 'a follower') {
         await deleting
         await brokers.start(1)
       }

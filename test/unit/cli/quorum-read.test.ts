@@ -24,7 +24,7 @@ after(() => {
 })
 
 /** A node that gives each path its answer from `answers`. `asked` has all requests. */
-class Stand {
+class FakeNode {
   readonly asked: string[] = []
   answers: Readonly<Record<string, Answer>> = {}
   url = ''
@@ -42,7 +42,7 @@ class Stand {
   }
 
   /** Sets the node's answers about the controller and about the quorum. */
-  says(controller: Stand | null, view: Partial<QuorumView>): void {
+  answerWith(controller: FakeNode | null, view: Partial<QuorumView>): void {
     this.answers = {
       [CONTROLLER]:
         controller === null ? NOBODY : { status: 200, body: { url: controller.url, nodeState: view.role } },
@@ -60,9 +60,9 @@ async function asking<T>(urls: readonly string[], work: (client: RestClient) => 
   }
 }
 
-const stand = (): Promise<Stand> => new Stand().listen()
+const stand = (): Promise<FakeNode> => new FakeNode().listen()
 
-const voter = (id: number, { url }: Stand) => {
+const voter = (id: number, { url }: FakeNode) => {
   const { hostname, port } = new URL(url)
   return {
     id,
@@ -94,29 +94,29 @@ test('what a node said tells more than that another did not answer, whoever was 
 test('a voter that nobody named is found once a controller has told where it is', async () => {
   const [named, next] = await Promise.all([stand(), stand()])
   const voters = [voter(1, named), voter(2, next)]
-  named.says(named, { nodeId: 1, role: 'LEADER', voters })
-  next.says(next, { nodeId: 2, role: 'LEADER', voters: [voters[1]!] })
+  named.answerWith(named, { nodeId: 1, role: 'LEADER', voters })
+  next.answerWith(next, { nodeId: 2, role: 'LEADER', voters: [voters[1]!] })
   await asking([named.url], async client => {
     assert.equal((await leaderView(client, KEY, 60_000)).nodeId, 1)
     // Node 1 was removed, and knows no controller any more.
-    named.says(null, { nodeId: 1, role: 'FOLLOWER' })
+    named.answerWith(null, { nodeId: 1, role: 'FOLLOWER' })
     assert.equal((await leaderView(client, KEY, 60_000)).nodeId, 2)
   })
 })
 
 test('a node that goes on naming a controller that is none does not keep the others from being asked', async () => {
   const [stale, deposed, leads] = await Promise.all([stand(), stand(), stand()])
-  stale.says(deposed, { nodeId: 1, role: 'FOLLOWER' })
-  deposed.says(deposed, { nodeId: 2, role: 'FOLLOWER' })
-  leads.says(leads, { nodeId: 3, role: 'LEADER' })
+  stale.answerWith(deposed, { nodeId: 1, role: 'FOLLOWER' })
+  deposed.answerWith(deposed, { nodeId: 2, role: 'FOLLOWER' })
+  leads.answerWith(leads, { nodeId: 3, role: 'LEADER' })
   const urls = [stale, deposed, leads].map(({ url }) => url)
   await asking(urls, async client => assert.equal((await leaderView(client, KEY, 60_000)).nodeId, 3))
 })
 
 test('without a controller the node that knows of most commits tells what it knows', async () => {
   const [behind, ahead] = await Promise.all([stand(), stand()])
-  behind.says(null, { nodeId: 1, role: 'CANDIDATE', commitIndex: 7 })
-  ahead.says(null, { nodeId: 2, role: 'FOLLOWER', commitIndex: 9 })
+  behind.answerWith(null, { nodeId: 1, role: 'CANDIDATE', commitIndex: 7 })
+  ahead.answerWith(null, { nodeId: 2, role: 'FOLLOWER', commitIndex: 9 })
   const known = (...urls: string[]) => asking(urls, client => lastKnown(client, KEY))
   assert.equal((await known(behind.url, DEAD, ahead.url))?.nodeId, 2)
   assert.equal((await known(ahead.url, behind.url))?.nodeId, 2)

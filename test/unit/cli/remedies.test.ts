@@ -6,7 +6,7 @@ import type { Intent, Machine } from '../metadata/machine.ts'
 import { Machine as World } from '../metadata/machine.ts'
 
 /** Returns the error that the command line makes of a refusal over REST. */
-function told(machine: Machine, intent: object, code: Parameters<Machine['refuse']>[1]) {
+function refusalText(machine: Machine, intent: object, code: Parameters<Machine['refuse']>[1]) {
   const { message, details } = machine.refuse(intent as Intent, code)
   return inOurWords({ code, message, ...(details === undefined ? {} : { details }) })
 }
@@ -15,7 +15,7 @@ const REMOVE = { type: 'UnregisterBrokerCommand', brokerId: 1, force: false } as
 
 test('a remedy in words of REST becomes one in words of the command line, and the fact stays', () => {
   const machine = new World().withBrokers(1).withTopic('t', [[1]])
-  const { message, details } = told(machine, REMOVE, 'BROKER_HAS_REPLICAS')
+  const { message, details } = refusalText(machine, REMOVE, 'BROKER_HAS_REPLICAS')
   assert.equal(
     message,
     'broker 1 holds 1 replica (t-0). Move them away first: dmq broker decommission 1 --wait. ' +
@@ -23,10 +23,13 @@ test('a remedy in words of REST becomes one in words of the command line, and th
   )
   assert.ok(message.endsWith(String(details!.remedy)))
   machine.setStatus(1, 'OFFLINE')
-  assert.match(told(machine, REMOVE, 'BROKER_HAS_REPLICAS').message, /: dmq broker remove 1 --force\.$/)
+  assert.match(
+    refusalText(machine, REMOVE, 'BROKER_HAS_REPLICAS').message,
+    /: dmq broker remove 1 --force\.$/,
+  )
   const drain = { type: 'DrainBrokerCommand', brokerId: 9, mode: 'DRAIN' }
   assert.match(
-    told(machine, drain, 'UNKNOWN_BROKER').message,
+    refusalText(machine, drain, 'UNKNOWN_BROKER').message,
     /^broker 9 is not registered\. dmq broker list shows/,
   )
 })

@@ -83,7 +83,7 @@ class Bench implements Network {
     )
   }
 
-  told(): string[] {
+  takeEvents(): string[] {
     return this.events.splice(0)
   }
 }
@@ -111,14 +111,14 @@ test('every other node is dialled, and what is sent goes to the one it is for', 
   two.full = true
   assert.equal(bench.peers.send(envelope(2, HEARTBEAT)), false)
   two.events.frame(Buffer.from('answer'))
-  assert.deepEqual(bench.told(), ['connected 2', 'frame of 2: answer'])
+  assert.deepEqual(bench.takeEvents(), ['connected 2', 'frame of 2: answer'])
 })
 
 test('a stream that breaks is told, and dialled again at once; then less and less often', async () => {
   const bench = new Bench()
   bench.open(2)
   bench.to(2).events.closed('reset', false)
-  assert.deepEqual(bench.told(), ['connected 2', 'disconnected 2: reset'])
+  assert.deepEqual(bench.takeEvents(), ['connected 2', 'disconnected 2: reset'])
   assert.equal(bench.peers.send(envelope(2, HEARTBEAT)), false)
   assert.equal(bench.count(2), 1)
   await bench.clock.pass(0)
@@ -143,48 +143,48 @@ test('a stream that breaks is told, and dialled again at once; then less and les
   const count = bench.count(2)
   await bench.clock.pass(1)
   assert.equal(bench.count(2), count + 1, 'after a success, from the beginning')
-  assert.deepEqual(bench.told(), ['connected 2', 'disconnected 2: reset'])
+  assert.deepEqual(bench.takeEvents(), ['connected 2', 'disconnected 2: reset'])
 })
 
 test('a node is lost when its streams are closed both ways and dialling is refused', async () => {
   const bench = new Bench()
   bench.open(2)
   bench.streamOpened(2)
-  bench.told()
+  bench.takeEvents()
   bench.to(2).events.closed('end', false)
-  assert.deepEqual(bench.told(), ['disconnected 2: end'], 'a closed connection alone proves nothing')
+  assert.deepEqual(bench.takeEvents(), ['disconnected 2: end'], 'a closed connection alone proves nothing')
   await bench.clock.pass(0)
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), [], 'it still has a stream to this one')
+  assert.deepEqual(bench.takeEvents(), [], 'it still has a stream to this one')
   bench.streamClosed(2)
-  assert.deepEqual(bench.told(), [], 'nor does the end of that')
+  assert.deepEqual(bench.takeEvents(), [], 'nor does the end of that')
   assert.equal(bench.count(2), 3, 'it is looked for at once')
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), ['lost 2'])
+  assert.deepEqual(bench.takeEvents(), ['lost 2'])
 })
 
 test('the other way round: first its streams close, then ours, and then nobody answers', async () => {
   const bench = new Bench()
   bench.open(2)
   bench.streamOpened(2)
-  bench.told()
+  bench.takeEvents()
   bench.streamClosed(2)
-  assert.deepEqual([bench.told(), bench.count(2)], [[], 1], 'ours is open')
+  assert.deepEqual([bench.takeEvents(), bench.count(2)], [[], 1], 'ours is open')
   bench.to(2).events.closed('end', false)
   await bench.clock.pass(0)
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), ['disconnected 2: end', 'lost 2'])
+  assert.deepEqual(bench.takeEvents(), ['disconnected 2: end', 'lost 2'])
 })
 
 test('a node that does not answer, or is unreachable, is not lost', async () => {
   const bench = new Bench()
   bench.open(2)
-  bench.told()
+  bench.takeEvents()
   for (let i = 0; i < 5; i++) {
     bench.to(2).events.closed('timeout', false)
     await bench.clock.pass(500)
   }
-  assert.deepEqual(bench.told(), ['disconnected 2: timeout'])
+  assert.deepEqual(bench.takeEvents(), ['disconnected 2: timeout'])
 })
 
 test('of several streams of a node, all must be closed', async () => {
@@ -195,14 +195,14 @@ test('of several streams of a node, all must be closed', async () => {
   assert.equal(bench.count(2), 1)
   await bench.clock.pass(20)
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), [])
+  assert.deepEqual(bench.takeEvents(), [])
   bench.streamClosed(2)
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), ['lost 2'])
+  assert.deepEqual(bench.takeEvents(), ['lost 2'])
   bench.streamOpened(2)
   await bench.clock.pass(500)
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), [], 'a process that comes back is not lost')
+  assert.deepEqual(bench.takeEvents(), [], 'a process that comes back is not lost')
 })
 
 test('a node that dials is there, and is dialled at once', async () => {
@@ -222,14 +222,14 @@ test('a refusal that was under way when the last stream closed counts', () => {
   bench.streamClosed(2)
   assert.equal(bench.count(2), 1, 'it is being dialled')
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), ['lost 2'])
+  assert.deepEqual(bench.takeEvents(), ['lost 2'])
   bench.streamClosed(9)
 })
 
 test('snapshots go on a stream of their own, which tells nothing of the node', async () => {
   const bench = new Bench()
   const main = bench.open(2)
-  bench.told()
+  bench.takeEvents()
   assert.equal(bench.peers.send(envelope(2, PART)), false, 'it is dialled when the first one goes out')
   assert.equal(bench.count(2), 2)
   const bulk = bench.open(2)
@@ -238,12 +238,12 @@ test('snapshots go on a stream of their own, which tells nothing of the node', a
   assert.deepEqual([bulk.sent.length, main.sent.length, bench.count(2)], [1, 1, 2])
   bulk.events.frame(Buffer.from('reply'))
   bulk.events.closed('reset', false)
-  assert.deepEqual(bench.told(), ['frame of 2: reply'])
+  assert.deepEqual(bench.takeEvents(), ['frame of 2: reply'])
   assert.equal(bench.peers.isConnected(2), true)
   assert.equal(bench.peers.send(envelope(2, PART)), false)
   await bench.clock.pass(0)
   bench.to(2).events.closed('refused', true)
-  assert.deepEqual(bench.told(), [], 'it is the other stream that counts')
+  assert.deepEqual(bench.takeEvents(), [], 'it is the other stream that counts')
 })
 
 test('the stream for snapshots is dialled anew when another release runs at the other end', async () => {
@@ -288,7 +288,7 @@ test('new targets: who is new is dialled, who has moved is dialled there, who is
   bench.peers.send(envelope(2, PART))
   bench.peers.send(envelope(3, PART))
   const [bulkTwo, bulkThree] = [bench.open(2), bench.open(3)]
-  bench.told()
+  bench.takeEvents()
   const moved = { nodeId: 3, host: 'elsewhere', port: 9003 }
   bench.peers.setTargets([moved, { nodeId: 4, host: 'h', port: 9004 }])
   assert.deepEqual(
@@ -297,7 +297,7 @@ test('new targets: who is new is dialled, who has moved is dialled there, who is
   )
   assert.deepEqual([bench.to(3).target, bench.count(4), bench.count(2)], [moved, 1, 2])
   assert.equal(bench.peers.send(envelope(2, HEARTBEAT)), true, 'a node that leaves must hear of it')
-  assert.deepEqual(bench.told(), [])
+  assert.deepEqual(bench.takeEvents(), [])
   const now = bench.open(3)
   bench.peers.send(envelope(3, PART))
   assert.deepEqual(bench.to(3).target, moved)
@@ -335,7 +335,7 @@ test('after the end nobody is dialled any more, whatever closes or opens then', 
   bench.peers.send(envelope(2, PART))
   bench.streamOpened(3)
   bench.to(3).events.closed('timeout', false)
-  bench.told()
+  bench.takeEvents()
   bench.peers.close()
   assert.deepEqual(
     bench.dialled.filter(({ closed }) => !closed).map(({ target }) => target.nodeId),
@@ -344,7 +344,7 @@ test('after the end nobody is dialled any more, whatever closes or opens then', 
   const count = bench.dialled.length
   bench.streamClosed(3)
   await bench.clock.pass(5000)
-  assert.deepEqual([bench.dialled.length, bench.clock.timers, bench.told()], [count, 0, []])
+  assert.deepEqual([bench.dialled.length, bench.clock.timers, bench.takeEvents()], [count, 0, []])
 })
 
 test('a node that is reached, and has no stream to this one, does not find it', () => {

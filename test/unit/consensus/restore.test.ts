@@ -33,7 +33,7 @@ const FIRST: Model = {
 const SECOND: Model = { entries: [...FIRST.entries, ...entriesAfter(FIRST, 2, 4, 1500)], hard: HARD }
 const ALL: readonly Entry[] = [...SECOND.entries, ...entriesAfter(SECOND, 3, 4, 1500)]
 
-type Made = { last?: number; commit?: number; taken?: number[]; received?: number[]; dropBefore?: number }
+type DiskSpec = { last?: number; commit?: number; taken?: number[]; received?: number[]; dropBefore?: number }
 
 /** Returns a disk with the log up to `last` and with snapshots. They do not have to fit together. */
 async function disk({
@@ -42,16 +42,16 @@ async function disk({
   taken = [],
   received = [],
   dropBefore = 0,
-}: Made): Promise<MemoryDisk> {
-  const made = new MemoryDisk()
-  const node = await openNode(made)
+}: DiskSpec): Promise<MemoryDisk> {
+  const prepared = new MemoryDisk()
+  const node = await openNode(prepared)
   const hard = { ...HARD, term: 3, commit }
   for (const one of ALL.slice(0, last)) await node.log.append(batchOf([one], hard))
   for (const index of taken) await takeSnapshot(node.store, ALL, index)
   for (const index of received) await receive(node, ALL, index)
   if (dropBefore > 0) await node.log.dropBefore(dropBefore)
   await closeNode(node)
-  return made
+  return prepared
 }
 
 async function receive({ store }: DiskNode, entries: readonly Entry[], index: number): Promise<void> {
@@ -61,8 +61,8 @@ async function receive({ store }: DiskNode, entries: readonly Entry[], index: nu
   await store.accept(name)
 }
 
-async function assertOpens(made: MemoryDisk, last: number, commit = 0): Promise<DiskNode> {
-  const node = await openNode(made)
+async function assertOpens(prepared: MemoryDisk, last: number, commit = 0): Promise<DiskNode> {
+  const node = await openNode(prepared)
   const model = { entries: ALL.slice(0, last), hard: { ...HARD, term: 3, commit } }
   assert.ok(sameContent(contentOf(node), model), JSON.stringify(contentOf(node)).slice(0, 300))
   assertRestored(node, model)
@@ -73,8 +73,8 @@ function indexes({ restored }: DiskNode): number[] {
   return restored.snapshots.map(({ id }) => id.index)
 }
 
-async function assertRefused(made: MemoryDisk, why: RegExp): Promise<void> {
-  await assert.rejects(openNode(made), (error: Error) => {
+async function assertRefused(prepared: MemoryDisk, why: RegExp): Promise<void> {
+  await assert.rejects(openNode(prepared), (error: Error) => {
     assert.ok(error instanceof DamagedLog, error.stack)
     assert.match(error.message, why)
     assert.match(error.message, /Do not put back an older copy/)
@@ -82,23 +82,23 @@ async function assertRefused(made: MemoryDisk, why: RegExp): Promise<void> {
   })
 }
 
-function snapshotPath(made: MemoryDisk, index: number): string {
-  const name = made.list(SNAPSHOTS).find(found => found.startsWith(`${String(index).padStart(16, '0')}-`))
+function snapshotPath(prepared: MemoryDisk, index: number): string {
+  const name = prepared.list(SNAPSHOTS).find(found => found.startsWith(`${String(index).padStart(16, '0')}-`))
   return `${SNAPSHOTS}/${name}`
 }
 
 const flip = (at: number) => (bytes: Buffer) =>
   void bytes.writeUInt8(bytes.at(at)! ^ 1, (at + bytes.length) % bytes.length)
 
-function removeLog(made: MemoryDisk): void {
-  for (const name of made.list(LOG)) made.remove(`${LOG}/${name}`)
+function removeLog(prepared: MemoryDisk): void {
+  for (const name of prepared.list(LOG)) prepared.remove(`${LOG}/${name}`)
 }
 
 const ROWS: Record<string, () => Promise<void>> = {
   'no snapshot, a log from entry 1 on': async () => {
     for (const last of [0, 1, 12]) {
-      const made = last === 0 ? new MemoryDisk() : await disk({ last })
-      const node = last === 0 ? await openNode(made) : await assertOpens(made, last)
+      const prepared = last === 0 ? new MemoryDisk() : await disk({ last })
+      const node = last === 0 ? await openNode(prepared) : await assertOpens(prepared, last)
       assert.deepEqual([indexes(node), node.restored.base.index, node.tape.texts], [[], 0, []])
       assert.deepEqual(node.damaged, [])
     }
@@ -124,24 +124,24 @@ const ROWS: Record<string, () => Promise<void>> = {
 
   'the newest is damaged, the log reaches back to the one before': async () => {
     for (const at of [0, 8, 12, 16, 40, 300, -700, -8, -1]) {
-      const made = await disk({ taken: [4, 9], dropBefore: 5, commit: 10 })
-      made.damage(snapshotPath(made, 9), flip(at))
-      const node = await assertOpens(made, 12, 10)
+      const prepared = await disk({ taken: [4, 9], dropBefore: 5, commit: 10 })
+      prepared.damage(snapshotPath(prepared, 9), flip(at))
+      const node = await assertOpens(prepared, 12, 10)
       assert.deepEqual([indexes(node), node.damaged.length], [[4], 1], `${at}`)
       assert.match(node.damaged[0]!, /0000000000000009-0000000000000003\.taken: /)
     }
-    const made = await disk({ taken: [2, 4, 9] })
-    made.damage(snapshotPath(made, 9), flip(100))
-    assert.deepEqual(indexes(await assertOpens(made, 12)), [2, 4])
+    const prepared = await disk({ taken: [2, 4, 9] })
+    prepared.damage(snapshotPath(prepared, 9), flip(100))
+    assert.deepEqual(indexes(await assertOpens(prepared, 12)), [2, 4])
   },
 
   'the newest was received, and the log ends before it or has another entry there': async () => {
     for (const last of [1, 3, 8]) {
-      const made = await disk({ last, received: [9], commit: 1 })
-      const node = await assertOpens(made, 9, 1)
+      const prepared = await disk({ last, received: [9], commit: 1 })
+      const node = await assertOpens(prepared, 9, 1)
       assert.deepEqual([node.log.firstIndex, node.log.lastIndex, indexes(node)], [10, 9, [9]])
       await closeNode(node)
-      assert.deepEqual(indexes(await assertOpens(made, 9, 1)), [9], 'once and for all')
+      assert.deepEqual(indexes(await assertOpens(prepared, 9, 1)), [9], 'once and for all')
     }
     const parted = await disk({ last: 6 })
     const other = await openNode(parted)
@@ -161,27 +161,27 @@ const ROWS: Record<string, () => Promise<void>> = {
       await disk({ last: 8, taken: [4, 9] }),
       /made a snapshot of entry 9 of term 3, but its log ends with entry 8: /,
     )
-    const made = await disk({ last: 8, taken: [9] })
-    const node = await openNodeWithLog(made)
+    const prepared = await disk({ last: 8, taken: [9] })
+    const node = await openNodeWithLog(prepared)
     await node.append(batchOf([entry(9, 2)], null))
     await node.close()
-    await assertRefused(made, /its log ends with entry 9, and has another entry there/)
+    await assertRefused(prepared, /its log ends with entry 9, and has another entry there/)
   },
 
   'a snapshot, but no term and vote beside it': async () => {
     for (const rest of [{ taken: [4, 9] }, { received: [9] }]) {
-      const made = await disk(rest)
-      removeLog(made)
+      const prepared = await disk(rest)
+      removeLog(prepared)
       await assertRefused(
-        made,
+        prepared,
         /there are snapshots, but no log: the term and the vote of this node are lost/,
       )
     }
     for (const at of [0, 40, -1]) {
-      const made = await disk({ taken: [9] })
-      removeLog(made)
-      made.damage(snapshotPath(made, 9), flip(at))
-      await assertRefused(made, /0009-0000000000000003\.taken: .*, but no log: the term and the vote/)
+      const prepared = await disk({ taken: [9] })
+      removeLog(prepared)
+      prepared.damage(snapshotPath(prepared, 9), flip(at))
+      await assertRefused(prepared, /0009-0000000000000003\.taken: .*, but no log: the term and the vote/)
     }
   },
 
@@ -213,9 +213,9 @@ const ROWS: Record<string, () => Promise<void>> = {
   },
 }
 
-async function openNodeWithLog(made: MemoryDisk) {
+async function openNodeWithLog(prepared: MemoryDisk) {
   const { SegmentedLog } = await import('../../../src/raft-log/segmented-log.ts')
-  return SegmentedLog.open({ disk: made, folder: LOG, owner: 'metadata-1 uuid' })
+  return SegmentedLog.open({ disk: prepared, folder: LOG, owner: 'metadata-1 uuid' })
 }
 
 for (const [row, check] of Object.entries(ROWS)) test(row, check)
@@ -269,13 +269,13 @@ test('the configuration in force at the base comes from the snapshot, later ones
     [[6, 9], 7, [changed]],
     [[4, 9], 9, [changed]],
   ] as const) {
-    const made = new MemoryDisk()
-    const node = await openNode(made)
+    const prepared = new MemoryDisk()
+    const node = await openNode(prepared)
     for (const one of entries) await node.log.append(batchOf([one], HARD))
     for (const index of taken) await takeSnapshot(node.store, entries, index)
     if (dropBefore > 0) await node.log.dropBefore(dropBefore)
     await closeNode(node)
-    const opened = await openNode(made)
+    const opened = await openNode(prepared)
     assert.deepEqual(opened.restored.configurations, expected)
     assertRestored(opened, { entries, hard: HARD })
   }

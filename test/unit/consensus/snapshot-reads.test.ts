@@ -14,7 +14,7 @@ async function withSnapshot() {
   const all = bound()
   all.snapshots.take(LATER, CONFIGURATION)
   await all.clock.runAll()
-  all.told()
+  all.takeSteps()
   all.events.length = 0
   return { ...all, snapshot: all.store.list[0]!.name }
 }
@@ -26,7 +26,7 @@ function readOf(snapshot: SnapshotId, over: Partial<SnapshotRead> = {}): Snapsho
 async function answers(bench: Bench, ...requests: SnapshotRead[]): Promise<string[]> {
   for (const request of requests) bench.snapshots.read(request)
   await bench.clock.runAll()
-  return bench.told()
+  return bench.takeSteps()
 }
 
 test('a sound file is sent again, after all of it was looked at without holding anything up', async () => {
@@ -35,22 +35,22 @@ test('a sound file is sent again, after all of it was looked at without holding 
   let turns = 0
   for (; bench.steps.length === 0; turns++) await clock.runPending()
   assert.ok(turns >= 6, `${turns} turns`)
-  assert.deepEqual([bench.told(), events, bench.renewals], [['read 100'], [], 0])
+  assert.deepEqual([bench.takeSteps(), events, bench.renewals], [['read 100'], [], 0])
 })
 
 test('a file that nobody threw away is not looked through', async () => {
   const { bench, disk, snapshot } = await withSnapshot()
   disk.damage(FILE, bytes => void bytes.fill(0, 400, 410))
   bench.snapshots.read(readOf(snapshot))
-  assert.deepEqual(bench.told(), ['read 100'], 'at once')
+  assert.deepEqual(bench.takeSteps(), ['read 100'], 'at once')
 })
 
 test('a damaged file is sent no more: told once, and another one is made for who waits', async () => {
   const { bench, disk, store, events, fatal, snapshot } = await withSnapshot()
   disk.damage(FILE, bytes => void bytes.fill(0, 400, 410))
   const first = readOf(snapshot, { suspect: true })
-  const told = await answers(bench, first, readOf(snapshot, { peer: 3, suspect: true }))
-  assert.deepEqual(told, ['taken 6', 'read undefined', 'read undefined'])
+  const replies = await answers(bench, first, readOf(snapshot, { peer: 3, suspect: true }))
+  assert.deepEqual(replies, ['taken 6', 'read undefined', 'read undefined'])
   assert.equal(events.length, 2)
   assert.match(
     events[0]!,
@@ -71,9 +71,9 @@ test('who asks for a damaged file while its successor is made waits for that', a
   bench.snapshots.read(readOf(snapshot, { suspect: true }))
   while (bench.renewals === 0) await clock.runPending()
   bench.snapshots.read(readOf(snapshot, { peer: 3, offset: 100 }))
-  assert.deepEqual(bench.told(), [])
+  assert.deepEqual(bench.takeSteps(), [])
   await clock.runAll()
-  assert.deepEqual(bench.told(), ['taken 6', 'read undefined', 'read undefined'])
+  assert.deepEqual(bench.takeSteps(), ['taken 6', 'read undefined', 'read undefined'])
 })
 
 test('one that is being made already is the successor', async () => {
@@ -82,7 +82,7 @@ test('one that is being made already is the successor', async () => {
   snapshots.take({ index: 7, term: 1 }, CONFIGURATION)
   snapshots.read(readOf(snapshot, { suspect: true }))
   await clock.runAll()
-  assert.deepEqual([bench.renewals, bench.told()], [0, ['taken 7', 'read undefined']])
+  assert.deepEqual([bench.renewals, bench.takeSteps()], [0, ['taken 7', 'read undefined']])
 })
 
 test('a file that has lost its end is found when that is read, and ends no process', async () => {
@@ -101,7 +101,7 @@ test('without space for a successor, who waits is served by the next one that th
   assert.match(events.at(-1)!, /^failed: ENOSPC/)
   snapshots.take({ index: 8, term: 1 }, CONFIGURATION)
   await clock.runAll()
-  assert.deepEqual(bench.told(), ['taken 8', 'read undefined'])
+  assert.deepEqual(bench.takeSteps(), ['taken 8', 'read undefined'])
 })
 
 test('a file that is gone, and one that the disk cannot open', async () => {

@@ -57,7 +57,7 @@ export class Bench {
   }
 
   /** Returns, in short, what the core was told since the last call. */
-  told(): string[] {
+  takeSteps(): string[] {
     return this.steps.splice(0).map(input => {
       if (input.type === 'snapshotStored') return `stored ${input.offset}`
       if (input.type === 'snapshotReceived') return `received ${input.snapshot.id.index}`
@@ -70,7 +70,7 @@ export class Bench {
   async receive(snapshot: SnapshotId, offset: number, data: Uint8Array): Promise<string[]> {
     this.snapshots.store(part(snapshot, offset, data))
     await this.clock.runAll()
-    return this.told()
+    return this.takeSteps()
   }
 }
 
@@ -87,5 +87,5 @@ export const leaders = () => foreignSnapshot(ENTRIES, 12)
 
 export function bound(disk?: MemoryDisk) {
   const bench = new Bench(disk)
-  return { ...bench, snapshots: bench.snapshots, told: () => bench.told(), bench }
+  return { ...bench, snapshots: bench.snapshots, takeSteps: () => bench.takeSteps(), bench }
 }

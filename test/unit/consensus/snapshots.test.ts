@@ -35,7 +35,7 @@ test('of a large state it is due after a quarter of its size, after a restart to
 })
 
 test('taking one holds nothing up, and gives the state as it was when it began', async () => {
-  const { snapshots, clock, tape, store, events, told } = bound()
+  const { snapshots, clock, tape, store, events, takeSteps } = bound()
   snapshots.take(LATER, CONFIGURATION)
   assert.equal(tape.capturing, 1, 'the state is captured at once')
   for (let i = 1; clock.pending > 0 || i === 1; i++) {
@@ -45,7 +45,7 @@ test('taking one holds nothing up, and gives the state as it was when it began',
     await clock.runPending()
   }
   assert.equal(tape.capturing, 0)
-  assert.deepEqual(told(), ['taken 6'])
+  assert.deepEqual(takeSteps(), ['taken 6'])
   assert.match(events[0]!, /^taken 6 in \d+ ms$/)
   const [stored] = store.list
   const texts = [...store.pieces(stored!)].map(piece => piece.toString())
@@ -55,28 +55,28 @@ test('taking one holds nothing up, and gives the state as it was when it began',
 
 test('without space for it, it is given up and tried again; the state is let go', async () => {
   for (const kind of ['create', 'write', 'sync', 'rename'] as const) {
-    const { disk, snapshots, clock, tape, events, fatal, store, told } = bound()
+    const { disk, snapshots, clock, tape, events, fatal, store, takeSteps } = bound()
     disk.fault = failOnce(kind, 1, 'ENOSPC')
     snapshots.take(LATER, CONFIGURATION)
     await clock.runAll()
-    assert.deepEqual([told(), fatal, store.list, disk.list(SNAPSHOTS)], [[], [], [], []], kind)
+    assert.deepEqual([takeSteps(), fatal, store.list, disk.list(SNAPSHOTS)], [[], [], [], []], kind)
     assert.match(events.join(), /^failed: ENOSPC/)
     assert.equal(snapshots.applied(999), false)
     assert.equal(snapshots.applied(1), true)
     snapshots.take(LATER, CONFIGURATION)
     await clock.runAll()
-    assert.deepEqual(told(), ['taken 6'])
+    assert.deepEqual(takeSteps(), ['taken 6'])
     if (kind !== 'create') assert.equal(tape.capturing, 0)
   }
 })
 
 test('any other error of the disk is fatal', async () => {
   for (const kind of ['create', 'write', 'sync', 'rename', 'syncFolder'] as const) {
-    const { disk, snapshots, clock, fatal, told } = bound()
+    const { disk, snapshots, clock, fatal, takeSteps } = bound()
     disk.fault = failOnce(kind)
     snapshots.take(LATER, CONFIGURATION)
     await clock.runAll()
-    assert.deepEqual([told(), fatal.map(error => (error as { code: string }).code)], [[], ['EIO']], kind)
+    assert.deepEqual([takeSteps(), fatal.map(error => (error as { code: string }).code)], [[], ['EIO']], kind)
   }
   for (const kind of ['create', 'write', 'sync', 'rename', 'syncFolder'] as const) {
     const { bench, disk, fatal } = bound()
@@ -92,25 +92,25 @@ test('any other error of the disk is fatal', async () => {
 })
 
 test('a snapshot that is being taken ends with the node', async () => {
-  const { disk, snapshots, clock, tape, fatal, told } = bound()
+  const { disk, snapshots, clock, tape, fatal, takeSteps } = bound()
   snapshots.take(LATER, CONFIGURATION)
   await clock.runPending()
   snapshots.stop()
   await clock.runAll()
-  assert.deepEqual([told(), fatal, tape.capturing, disk.list(SNAPSHOTS)], [[], [], 0, []])
+  assert.deepEqual([takeSteps(), fatal, tape.capturing, disk.list(SNAPSHOTS)], [[], [], 0, []])
 })
 
 test('what a follower is to be sent is read from the file', async () => {
-  const { snapshots, clock, store, steps, told } = bound()
+  const { snapshots, clock, store, steps, takeSteps } = bound()
   snapshots.take(LATER, CONFIGURATION)
   await clock.runAll()
-  told()
+  takeSteps()
   const snapshot = store.list[0]!.name
   const request = { peer: 2, session: 5, snapshot, offset: 10, bytesMax: 100, suspect: false }
   snapshots.read(request)
   assert.deepEqual(steps, [{ type: 'snapshotRead', request, data: store.read(snapshot, 10, 100) }])
   snapshots.read({ ...request, snapshot: { ...snapshot, index: 99 } })
-  assert.deepEqual(told(), ['read 100', 'read undefined'])
+  assert.deepEqual(takeSteps(), ['read 100', 'read undefined'])
 })
 
 test('parts are kept in order, duplicates change nothing, and the last one is read and taken over', async () => {
@@ -146,18 +146,18 @@ test('the core is told of no other snapshot than the one that was read', async (
 })
 
 test('reading a received state holds nothing up', async () => {
-  const { snapshots, clock, told } = bound()
+  const { snapshots, clock, takeSteps } = bound()
   const { name, bytes } = await leaders()
   snapshots.store(part(name, 0, bytes))
   await clock.runPending()
-  assert.deepEqual(told(), [`stored ${bytes.length}`])
+  assert.deepEqual(takeSteps(), [`stored ${bytes.length}`])
   let turns = 0
   while (clock.pending > 0) {
     await clock.runPending()
     turns += 1
   }
   assert.ok(turns >= 11, `${turns} turns`)
-  assert.deepEqual(told(), ['received 12'])
+  assert.deepEqual(takeSteps(), ['received 12'])
 })
 
 test('the same part twice in the queue: the state is taken over, and the file is there once', async () => {
@@ -165,7 +165,7 @@ test('the same part twice in the queue: the state is taken over, and the file is
   const { name, bytes } = await leaders()
   for (let i = 0; i < 2; i++) snapshots.store(part(name, 0, bytes))
   await clock.runAll()
-  assert.deepEqual(bench.told(), [
+  assert.deepEqual(bench.takeSteps(), [
     `stored ${bytes.length}`,
     'received 12',
     `stored ${bytes.length}`,
@@ -235,8 +235,8 @@ test('no space for a part is told and not answered: the leader sends it again', 
   ] as const) {
     const { bench, disk, events, fatal } = bound()
     disk.fault = failOnce(kind, nth, 'ENOSPC')
-    const told = await bench.receive(name, 0, bytes)
-    assert.ok(!told.includes('received 12'), kind)
+    const inputs = await bench.receive(name, 0, bytes)
+    assert.ok(!inputs.includes('received 12'), kind)
     assert.match(events.join(), /^failed: ENOSPC/)
     assert.deepEqual(fatal, [])
     const [stored, received] = await bench.receive(name, 0, Buffer.alloc(0))
@@ -258,21 +258,21 @@ test('an error that is no error of the disk is fatal, not swallowed', async () =
 })
 
 test('nothing is stored or told after the node has stopped', async () => {
-  const { disk, snapshots, clock, told, fatal, events } = bound()
+  const { disk, snapshots, clock, takeSteps, fatal, events } = bound()
   const { name, bytes } = await leaders()
   snapshots.store(part(name, 0, bytes))
   await clock.runPending()
-  told()
+  takeSteps()
   snapshots.stop()
   snapshots.store(part(name, 0, bytes))
   await clock.runAll()
-  assert.deepEqual([told(), fatal, events], [[], [], []])
+  assert.deepEqual([takeSteps(), fatal, events], [[], [], []])
   assert.ok(disk.list(SNAPSHOTS)[0]!.endsWith('.incoming'), 'it goes on there after the restart')
   await snapshots.close()
 })
 
 test('close waits for a snapshot that is being taken, one that is received and one that is looked through', async () => {
-  const { bench, disk, snapshots, clock, store, told } = bound()
+  const { bench, disk, snapshots, clock, store, takeSteps } = bound()
   snapshots.take(LATER, CONFIGURATION)
   await clock.runAll()
   const request = { peer: 2, session: 5, snapshot: store.list[0]!.name, offset: 0, bytesMax: 10 }
@@ -284,7 +284,7 @@ test('close waits for a snapshot that is being taken, one that is received and o
   ]
   for (const each of begin) each()
   await clock.runPending()
-  told()
+  takeSteps()
   snapshots.stop()
   let closed = false
   const closing = snapshots.close().then(() => {
@@ -296,7 +296,7 @@ test('close waits for a snapshot that is being taken, one that is received and o
   await clock.runPending()
   await closing
   await clock.runAll()
-  assert.deepEqual([bench.told(), bench.fatal, disk.operations], [[], [], []])
+  assert.deepEqual([bench.takeSteps(), bench.fatal, disk.operations], [[], [], []])
   assert.ok(!disk.list(SNAPSHOTS).includes('taking.tmp'))
 })
 

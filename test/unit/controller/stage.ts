@@ -29,7 +29,7 @@ export class Stage {
   readonly metadata = new MetadataState(this.clock)
   /** Commands in the order of the log. */
   readonly log: string[] = []
-  readonly told: string[] = []
+  readonly eventLines: string[] = []
   /** Ids of brokers, once for each time that their heartbeats began to be late. */
   readonly late: number[] = []
   readonly found = new Map<number, Found>()
@@ -55,8 +55,8 @@ export class Stage {
     this.throttle = new MoveThrottle(50, this)
     before(this)
     const events = {
-      manyLost: () => this.told.push('manyLost'),
-      brokerLacksRecords: () => this.told.push('brokerLacksRecords'),
+      manyLost: () => this.eventLines.push('manyLost'),
+      brokerLacksRecords: () => this.eventLines.push('brokerLacksRecords'),
     } as unknown as ControllerEvents
     const { clock, metadata, proposer } = this
     this.brokers = new BrokerLifecycle(SESSION_MS, {

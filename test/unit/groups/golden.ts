@@ -52,7 +52,7 @@ class Stage {
   #tickets = 0
   readonly #askers = new Map<number, string>()
   #seen = 'Empty in generation 0'
-  #told: string[] = []
+  #output: string[] = []
 
   run(command: string): readonly string[] {
     const [verb, ...words] = command.split(' ')
@@ -60,24 +60,30 @@ class Stage {
     const options = Object.fromEntries(
       words.filter(word => word.includes('=')).map(word => word.split('=') as [string, string]),
     )
-    this.#told = []
-    this.#do(verb!, ids, options)
+    this.#output = []
+    this.#runCommand(verb!, ids, options)
     this.#settle()
-    return this.#told.splice(0)
+    return this.#output.splice(0)
   }
 
-  #do(verb: string, [id = '', ...others]: readonly string[], options: Options): void {
+  #runCommand(verb: string, [id = '', ...others]: readonly string[], options: Options): void {
     switch (verb) {
       case 'join':
         return this.#join(id, others.includes('asks'), options)
       case 'sync':
         return this.#sync(id, options)
       case 'heartbeat':
-        return this.#tell(id, this.#group.heartbeat(this.#caller(id, options), this.#now))
+        return this.#printOutcome(id, this.#group.heartbeat(this.#caller(id, options), this.#now))
       case 'commit':
-        return this.#tell(id || 'somebody', this.#group.commitFault(this.#caller(id, options), this.#now))
+        return this.#printOutcome(
+          id || 'somebody',
+          this.#group.commitFault(this.#caller(id, options), this.#now),
+        )
       case 'leave':
-        return this.#tell(id || 'the administrator', this.#group.leave(this.#caller(id, options), this.#now))
+        return this.#printOutcome(
+          id || 'the administrator',
+          this.#group.leave(this.#caller(id, options), this.#now),
+        )
       case 'wait':
         return this.#wait(msOf(id), others)
       case 'delay':
@@ -151,12 +157,12 @@ class Stage {
   // Outcomes.
 
   #settle(): void {
-    this.#hear()
+    this.#printAnswers()
     const storing = this.#group.toStore(0)
     if (storing !== null) this.#storing = storing
     if (!this.#isSlow) this.#end(true)
     const now = stateOf(this.#group)
-    if (now !== this.#seen) this.#told.push(`    ${now}`)
+    if (now !== this.#seen) this.#output.push(`    ${now}`)
     this.#seen = now
   }
 
@@ -166,16 +172,16 @@ class Stage {
     this.#storing = null
     if (isKept) this.#stored = stored
     this.#group.stored(stored, isKept, this.#now)
-    this.#hear()
+    this.#printAnswers()
   }
 
-  #hear(): void {
+  #printAnswers(): void {
     for (const answer of this.#group.takeAnswers())
-      this.#told.push(`${this.#askers.get(answer.ticket)} ${textOf(answer)}`)
+      this.#output.push(`${this.#askers.get(answer.ticket)} ${textOf(answer)}`)
   }
 
-  #tell(id: string, error: GroupError | null): void {
-    this.#told.push(`${id} hears ${nameOf(error)}`)
+  #printOutcome(id: string, error: GroupError | null): void {
+    this.#output.push(`${id} hears ${nameOf(error)}`)
   }
 }
 

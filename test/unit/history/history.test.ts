@@ -7,19 +7,19 @@ import { type HistoryFilter, historyPage } from '../../../src/history/history-pa
 import type { Command } from '../../../src/metadata/command.ts'
 import { MetadataState } from '../../../src/metadata-node/metadata-state.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
-import { Told } from '../controller/told.ts'
+import { HistoryMachine } from '../controller/history-machine.ts'
 import { History as RandomHistory } from '../metadata/history.ts'
 import { brokerProcess, type Intent, newTopic } from '../metadata/machine.ts'
 
-function page(told: Told, filter: Partial<HistoryFilter> = {}) {
-  return historyPage(told.metadata.history, told.image, { limit: 100, ...filter })
+function page(machine: HistoryMachine, filter: Partial<HistoryFilter> = {}) {
+  return historyPage(machine.metadata.history, machine.image, { limit: 100, ...filter })
 }
 
 const versions = (entries: readonly { version: number }[]): number[] => entries.map(({ version }) => version)
 
 test('every kind of command has its sentence', () => {
-  const told = new Told().withBrokers(1, 2, 3)
-  told.withTopic(
+  const machine = new HistoryMachine().withBrokers(1, 2, 3)
+  machine.withTopic(
     'orders',
     [
       [1, 2],
@@ -27,43 +27,43 @@ test('every kind of command has its sentence', () => {
     ],
     { 'retention.ms': '7' },
   )
-  told.accept({
+  machine.accept({
     type: 'UpdateTopicConfigCommand',
     topicName: 'orders',
     config: { 'retention.ms': null, 'min.insync.replicas': '2' },
   })
-  told.accept({ type: 'CreatePartitionsCommand', topicName: 'orders', from: 2, assignments: [[1, 2]] })
-  told.setIsr('orders', [1])
-  told.lose(2)
-  told.setStatus(2, 'ONLINE')
-  told.setIsr('orders', [1, 2])
-  told.accept({ type: 'DrainBrokerCommand', brokerId: 1, mode: 'DRAIN' })
-  told.accept({ type: 'DrainBrokerCommand', brokerId: 1, mode: null })
-  told.accept({
+  machine.accept({ type: 'CreatePartitionsCommand', topicName: 'orders', from: 2, assignments: [[1, 2]] })
+  machine.setIsr('orders', [1])
+  machine.lose(2)
+  machine.setStatus(2, 'ONLINE')
+  machine.setIsr('orders', [1, 2])
+  machine.accept({ type: 'DrainBrokerCommand', brokerId: 1, mode: 'DRAIN' })
+  machine.accept({ type: 'DrainBrokerCommand', brokerId: 1, mode: null })
+  machine.accept({
     type: 'ElectLeadersCommand',
     electionType: 'PREFERRED',
     partitions: [{ topic: 'orders', partition: 0 }],
   })
-  told.accept({
+  machine.accept({
     type: 'AlterReplicasCommand',
     cause: 'MANUAL',
     changes: [{ topic: 'orders', partition: 0, replicas: [1, 3] }],
   })
-  told.accept({
+  machine.accept({
     type: 'AlterReplicasCommand',
     cause: 'MANUAL',
     changes: [{ topic: 'orders', partition: 0, replicas: null }],
   })
-  told.accept({
+  machine.accept({
     type: 'AlterReplicasCommand',
     cause: 'MANUAL',
     changes: [{ topic: 'orders', partition: 0, replicas: [1, 3] }],
   })
-  told.setIsr('orders', [1, 2, 3])
-  told.accept(brokerProcess(4, 'first'))
-  told.accept({ type: 'UnregisterBrokerCommand', brokerId: 4, force: false })
-  told.accept({ type: 'DeleteTopicCommand', topicName: 'orders' })
-  assert.deepEqual(told.texts, [
+  machine.setIsr('orders', [1, 2, 3])
+  machine.accept(brokerProcess(4, 'first'))
+  machine.accept({ type: 'UnregisterBrokerCommand', brokerId: 4, force: false })
+  machine.accept({ type: 'DeleteTopicCommand', topicName: 'orders' })
+  assert.deepEqual(machine.texts, [
     'broker 1 registered at localhost:9001',
     'broker 2 registered at localhost:9002',
     'broker 3 registered at localhost:9003',
@@ -88,10 +88,10 @@ test('every kind of command has its sentence', () => {
 })
 
 test('a move that is given up is told by who began it, and who gave it up', () => {
-  const told = new Told().withBrokers(1, 2, 3)
-  told.withTopic('orders', [[1, 2]])
+  const machine = new HistoryMachine().withBrokers(1, 2, 3)
+  machine.withTopic('orders', [[1, 2]])
   const alter = (cause: 'MANUAL' | 'REBALANCE', replicas: number[] | null): void =>
-    void told.accept({
+    void machine.accept({
       type: 'AlterReplicasCommand',
       cause,
       changes: [{ topic: 'orders', partition: 0, replicas }],
@@ -102,7 +102,7 @@ test('a move that is given up is told by who began it, and who gave it up', () =
   alter('REBALANCE', null)
   alter('REBALANCE', [1, 3])
   alter('MANUAL', [2, 3])
-  const ends = told.texts.slice(-6).map(text => text.slice(text.lastIndexOf('(')))
+  const ends = machine.texts.slice(-6).map(text => text.slice(text.lastIndexOf('(')))
   assert.deepEqual(ends, [
     '(rebalance move)',
     '(rebalance move, cancelled by an operator)',
@@ -114,13 +114,13 @@ test('a move that is given up is told by who began it, and who gave it up', () =
 })
 
 test('a process that amends what it says of itself has not registered again', () => {
-  const told = new Told().withBrokers(1)
+  const machine = new HistoryMachine().withBrokers(1)
   const first = brokerProcess(4, 'first')
-  told.accept(first)
-  told.accept({ ...first, pairedMetadataServiceId: 2 } as Intent)
-  told.accept({ ...first, rack: 'b' } as Intent)
-  told.accept({ ...first, rack: 'b', incarnationId: 'second' } as Intent)
-  assert.deepEqual(told.texts.slice(-4), [
+  machine.accept(first)
+  machine.accept({ ...first, pairedMetadataServiceId: 2 } as Intent)
+  machine.accept({ ...first, rack: 'b' } as Intent)
+  machine.accept({ ...first, rack: 'b', incarnationId: 'second' } as Intent)
+  assert.deepEqual(machine.texts.slice(-4), [
     'broker 4 registered at localhost:9004',
     'broker 4 is paired with metadata node 2 now',
     'broker 4 is paired with no metadata node now',
@@ -129,37 +129,37 @@ test('a process that amends what it says of itself has not registered again', ()
 })
 
 test('an entry says who asked, and under which key', () => {
-  const told = new Told().withBrokers(1)
-  told.accept({
+  const machine = new HistoryMachine().withBrokers(1)
+  machine.accept({
     ...newTopic('orders', [[1]]),
     by: 'POST /topics',
     idempotency: { key: 'k1', request: 'r' },
   } as Intent)
-  const { by, idempotencyKey, time, commandType, topics } = page(told).entries.at(-1)!
+  const { by, idempotencyKey, time, commandType, topics } = page(machine).entries.at(-1)!
   assert.deepEqual(
     [by, idempotencyKey, time, commandType, topics],
-    ['POST /topics', 'k1', told.index * 1000, 'CreateTopicCommand', ['orders']],
+    ['POST /topics', 'k1', machine.index * 1000, 'CreateTopicCommand', ['orders']],
   )
-  assert.equal(page(told).entries[0]!.by, null)
+  assert.equal(page(machine).entries[0]!.by, null)
 })
 
 test('what is rejected, repeated or changes nothing is not in the history', () => {
-  const told = new Told().withBrokers(1).withTopic('orders', [[1]])
-  told.refuse(newTopic('orders', [[1]]), 'TOPIC_ALREADY_EXISTS')
-  told.ignore({ type: 'UpdateTopicConfigCommand', topicName: 'orders', config: {} })
-  assert.equal(told.texts.length, 2)
+  const machine = new HistoryMachine().withBrokers(1).withTopic('orders', [[1]])
+  machine.refuse(newTopic('orders', [[1]]), 'TOPIC_ALREADY_EXISTS')
+  machine.ignore({ type: 'UpdateTopicConfigCommand', topicName: 'orders', config: {} })
+  assert.equal(machine.texts.length, 2)
 })
 
 test('of a topic it shows the partitions as they were and as they became', () => {
-  const told = new Told()
+  const machine = new HistoryMachine()
     .withBrokers(1, 2)
     .withTopic('orders', [
       [1, 2],
       [2, 1],
     ])
     .withTopic('other', [[1, 2]])
-  const lost = told.lose(1)
-  const { entries } = page(told, { topic: 'orders' })
+  const lost = machine.lose(1)
+  const { entries } = page(machine, { topic: 'orders' })
   assert.deepEqual(versions(entries), [3, lost])
   const { partitions, complete, partitionCount, topics, topicCount } = entries[1]!
   assert.deepEqual([complete, partitionCount, topics, topicCount], [true, 3, ['orders', 'other'], 2])
@@ -177,29 +177,29 @@ test('of a topic it shows the partitions as they were and as they became', () =>
 })
 
 test('of a broker it shows what it did itself, and its part in partitions', () => {
-  const told = new Told()
+  const machine = new HistoryMachine()
     .withBrokers(1, 2, 3)
     .withTopic('a', [[1, 2]])
     .withTopic('b', [[1, 3]])
-  told.setIsr('a', [1])
-  told.setIsr('b', [1])
-  assert.deepEqual(versions(page(told, { broker: 2 }).entries), [2, 6])
+  machine.setIsr('a', [1])
+  machine.setIsr('b', [1])
+  assert.deepEqual(versions(page(machine, { broker: 2 }).entries), [2, 6])
   assert.deepEqual(
-    page(told, { broker: 3, topic: 'b' }).entries.map(({ text }) => text),
+    page(machine, { broker: 3, topic: 'b' }).entries.map(({ text }) => text),
     ['b-0: ISR [1,3] -> [1], said by broker 1'],
   )
 })
 
 test('pages follow each other; without a beginning it is the newest', () => {
-  const told = new Told().withBrokers(1, 2, 3, 4, 5)
-  assert.deepEqual(versions(page(told, { limit: 2 }).entries), [4, 5])
-  assert.equal(page(told, { limit: 2 }).next, undefined)
-  const first = page(told, { from: 2, limit: 2 })
+  const machine = new HistoryMachine().withBrokers(1, 2, 3, 4, 5)
+  assert.deepEqual(versions(page(machine, { limit: 2 }).entries), [4, 5])
+  assert.equal(page(machine, { limit: 2 }).next, undefined)
+  const first = page(machine, { from: 2, limit: 2 })
   assert.deepEqual([versions(first.entries), first.next], [[2, 3], 3])
-  const second = page(told, { after: 3, to: 4, limit: 2 })
+  const second = page(machine, { after: 3, to: 4, limit: 2 })
   assert.deepEqual([versions(second.entries), second.next], [[4], undefined])
-  assert.deepEqual(page(told, { from: 9 }).entries, [])
-  assert.deepEqual(versions(page(told, { from: 0 }).entries), [1, 2, 3, 4, 5])
+  assert.deepEqual(page(machine, { from: 9 }).entries, [])
+  assert.deepEqual(versions(page(machine, { from: 0 }).entries), [1, 2, 3, 4, 5])
 })
 
 function plain(version: number): HistoryEntry {
@@ -220,7 +220,7 @@ function plain(version: number): HistoryEntry {
 }
 
 test('it is bounded in entries and in bytes, and what is forgotten is VERSION_COMPACTED', () => {
-  const image = new Told().image
+  const image = new HistoryMachine().image
   for (const bounds of [
     { entriesMax: 10, bytesMax: 1e9 },
     { entriesMax: 1e9, bytesMax: 4_000 },
@@ -251,60 +251,56 @@ test('one entry larger than all bounds is kept alone', () => {
 })
 
 test('the loss of a large broker keeps a bounded part, counts the rest, and is found by any topic', () => {
-  const told = new Told().withBrokers(1, 2)
+  const machine = new HistoryMachine().withBrokers(1, 2)
   const topics = TOPICS_KEPT + 5
-  for (let i = 0; i < topics; i++) told.withTopic(`t${i}`, [[1, 2]])
-  const lost = told.lose(1)
-  const entry = told.metadata.history.entries.at(-1)!
+  for (let i = 0; i < topics; i++) machine.withTopic(`t${i}`, [[1, 2]])
+  const lost = machine.lose(1)
+  const entry = machine.metadata.history.entries.at(-1)!
   assert.deepEqual(
     [entry.partitions.length, entry.partitionCount, entry.topics.length, entry.topicCount],
     [PARTITIONS_KEPT, topics, TOPICS_KEPT, topics],
   )
   for (const topic of ['t0', `t${topics - 1}`]) {
-    const found = page(told, { topic }).entries.at(-1)!
+    const found = page(machine, { topic }).entries.at(-1)!
     assert.deepEqual([found.version, found.complete], [lost, false])
   }
-  told.withTopic('later', [[2]])
-  assert.deepEqual(versions(page(told, { topic: 'later' }).entries), [lost + 1])
+  machine.withTopic('later', [[2]])
+  assert.deepEqual(versions(page(machine, { topic: 'later' }).entries), [lost + 1])
 })
 
 test('a node that starts from a snapshot knows what came before it', () => {
-  const told = new Told().withBrokers(1, 2).withTopic('orders', [[1, 2]])
-  told.lose(1)
+  const machine = new HistoryMachine().withBrokers(1, 2).withTopic('orders', [[1, 2]])
+  machine.lose(1)
   const metadata = new MetadataState(new FakeClock())
-  copy(told.metadata, metadata)
-  assert.deepEqual(metadata.history.entries, told.metadata.history.entries)
+  copy(machine.metadata, metadata)
+  assert.deepEqual(metadata.history.entries, machine.metadata.history.entries)
   assert.equal(metadata.history.from, 0)
-  assert.equal(metadata.image.stateHash, told.image.stateHash)
+  assert.equal(metadata.image.stateHash, machine.image.stateHash)
 })
 
 test('a snapshot holds as much of the history as it may, the newest first', () => {
-  const told = new Told(new MetadataState(new FakeClock(), { savedHistoryBytes: 600 })).withBrokers(
-    1,
-    2,
-    3,
-    4,
-    5,
-    6,
-  )
+  const machine = new HistoryMachine(
+    new MetadataState(new FakeClock(), { savedHistoryBytes: 600 }),
+  ).withBrokers(1, 2, 3, 4, 5, 6)
   const metadata = new MetadataState(new FakeClock())
-  copy(told.metadata, metadata)
+  copy(machine.metadata, metadata)
   const { entries, from } = metadata.history
   assert(entries.length > 0 && entries.length < 6)
-  assert.deepEqual(entries, told.metadata.history.entries.slice(-entries.length))
+  assert.deepEqual(entries, machine.metadata.history.entries.slice(-entries.length))
   assert.equal(from, 6 - entries.length)
   const none = new MetadataState(new FakeClock())
   copy(
-    new Told(new MetadataState(new FakeClock(), { savedHistoryBytes: 0 })).withBrokers(1, 2).metadata,
+    new HistoryMachine(new MetadataState(new FakeClock(), { savedHistoryBytes: 0 })).withBrokers(1, 2)
+      .metadata,
     none,
   )
   assert.deepEqual([none.history.entries, none.history.from], [[], 2])
 })
 
 test('the history in a snapshot is that of the moment when it was begun', () => {
-  const told = new Told().withBrokers(1, 2)
-  const pieces = told.metadata.capture()
-  told.withBrokers(3)
+  const machine = new HistoryMachine().withBrokers(1, 2)
+  const pieces = machine.metadata.capture()
+  machine.withBrokers(3)
   const metadata = new MetadataState(new FakeClock())
   install(pieces, metadata)
   assert.deepEqual(versions(metadata.history.entries), [1, 2])
@@ -322,7 +318,7 @@ function install(pieces: Iterable<Uint8Array>, to: MetadataState): void {
 
 test('nodes that apply the same commands tell the same history', () => {
   const random = new RandomHistory(7)
-  const nodes = [new Told(), new Told()]
+  const nodes = [new HistoryMachine(), new HistoryMachine()]
   for (let i = 0; i < 300; i++) {
     const command = random.next(nodes[0]!.image) as Command
     for (const node of nodes) node.apply(command as Intent)

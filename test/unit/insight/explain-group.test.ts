@@ -9,7 +9,7 @@ const read = { topic: 'orders', partition: 0, committedAt: 5_000, lag: 0, lagMs:
 const group: KnownGroup = { groupId: 'billing', state: 'Stable', members: [member], offsets: [read] }
 
 /** Returns each finding with its causes, as text. */
-function told(change: Partial<KnownGroup>): string[] {
+function findingTexts(change: Partial<KnownGroup>): string[] {
   const text = ({ what, because }: Finding): string => [what, ...because.map(text)].join(' < ')
   return explainGroup({ ...group, ...change }, (topic, partition) => [
     finding('NO_LEADER', `nobody leads ${topic}-${partition}`),
@@ -17,8 +17,8 @@ function told(change: Partial<KnownGroup>): string[] {
 }
 
 test('a group that has read everything, or began just now, keeps up', () => {
-  assert.deepEqual(told({}), ['group billing keeps up: 1 member reads 1 partition'])
-  assert.deepEqual(told({ offsets: [{ ...read, lag: 500, lagMs: 20_000 }] }), told({}))
+  assert.deepEqual(findingTexts({}), ['group billing keeps up: 1 member reads 1 partition'])
+  assert.deepEqual(findingTexts({ offsets: [{ ...read, lag: 500, lagMs: 20_000 }] }), findingTexts({}))
 })
 
 test('a group without members tells how much nobody reads, and since when', () => {
@@ -26,7 +26,7 @@ test('a group without members tells how much nobody reads, and since when', () =
     { ...read, lag: 40, lagMs: 1_000 },
     { ...read, partition: 1, committedAt: 7_000 },
   ]
-  assert.deepEqual(told({ members: [], state: 'Empty', offsets }), [
+  assert.deepEqual(findingTexts({ members: [], state: 'Empty', offsets }), [
     'group billing has no members, and is behind by 40 records',
   ])
   assert.equal(explainGroup({ ...group, members: [], offsets }, () => [])[0]!.since, 7_000)
@@ -34,7 +34,7 @@ test('a group without members tells how much nobody reads, and since when', () =
 
 test('a group that is rebalancing names the members that it waits for', () => {
   const members = [member, { ...member, memberId: 'm-2', isAwaited: true }]
-  assert.deepEqual(told({ state: 'PreparingRebalance', members }), [
+  assert.deepEqual(findingTexts({ state: 'PreparingRebalance', members }), [
     'group billing is rebalancing, and may read nothing until that is done < ' +
       'it waits for member m-2 (billing at 10.0.0.7)',
   ])
@@ -46,7 +46,7 @@ test('a partition that is behind names who reads it; one without a leader says w
     { ...read, partition: 5, lag: 1, lagMs: 3_600_000 * 3 },
     { ...read, partition: 6, lag: null, lagMs: null },
   ]
-  assert.deepEqual(told({ offsets }), [
+  assert.deepEqual(findingTexts({ offsets }), [
     'nobody leads orders-6',
     'orders-5 is behind by 1 record, the first of them 3 hours old < no member reads it',
     'orders-0 is behind by 7 records, the first of them 3 minutes old < ' +
@@ -55,5 +55,5 @@ test('a partition that is behind names who reads it; one without a leader says w
   const healthy = finding('HEALTHY', 'orders-6 is healthy')
   assert.equal(explainGroup({ ...group, offsets: [offsets[2]!] }, () => [healthy]).length, 1)
   const many = Array.from({ length: 30 }, (_, partition) => ({ ...offsets[0]!, partition }))
-  assert.equal(told({ offsets: many }).at(-1), '10 more partitions behind, for less time')
+  assert.equal(findingTexts({ offsets: many }).at(-1), '10 more partitions behind, for less time')
 })

@@ -5,7 +5,7 @@ import { planOf } from '../../../src/insight/plan/plan.ts'
 import { commandsFor, notesOnMoves } from '../../../src/insight/plan/planned.ts'
 import { renderImage } from '../../../src/protocol/rest/metadata-json.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
-import { Told } from '../controller/told.ts'
+import { HistoryMachine } from '../controller/history-machine.ts'
 import { plainBroker } from '../metadata/machine.ts'
 
 /** A clock that does not wait for the next turn of the event loop. */
@@ -19,17 +19,17 @@ type Change = { readonly topic: string; readonly partition: number; readonly rep
 
 const BROKERS = [101, 102, 103, 104, 105]
 
-function cluster(lists: readonly (readonly number[])[], config: Record<string, string> = {}): Told {
-  const told = new Told()
-  for (const brokerId of BROKERS) told.accept(plainBroker(brokerId))
-  return told.withTopic(
+function cluster(lists: readonly (readonly number[])[], config: Record<string, string> = {}): HistoryMachine {
+  const machine = new HistoryMachine()
+  for (const brokerId of BROKERS) machine.accept(plainBroker(brokerId))
+  return machine.withTopic(
     'orders',
     lists.map(list => [...list]),
     config,
   )
 }
 
-function planned({ metadata }: Told, changes: readonly Change[]) {
+function planned({ metadata }: HistoryMachine, changes: readonly Change[]) {
   const what = { action: 'reassign', changes } as const
   return planOf({ metadata, clock: new ReadyClock() }, image =>
     commandsFor(image, what, () => assert.fail('nothing is to be placed')),
@@ -37,23 +37,24 @@ function planned({ metadata }: Told, changes: readonly Change[]) {
 }
 
 /** Carries out the moves, and lets all active replicas catch up. */
-function done(told: Told, changes: readonly Change[]): void {
-  told.accept({ type: 'AlterReplicasCommand', cause: 'MANUAL', changes })
+function completeMoves(machine: HistoryMachine, changes: readonly Change[]): void {
+  machine.accept({ type: 'AlterReplicasCommand', cause: 'MANUAL', changes })
   for (const { partition } of changes) {
-    const { leader, replicas, isr, reassignment } = told.partition('orders', partition)
+    const { leader, replicas, isr, reassignment } = machine.partition('orders', partition)
     if (leader === null || reassignment === null) continue
-    const there = (id: number): boolean => reassignment.target.includes(id) && told.image.isActive(id)
-    const members = replicas.filter(id => isr.includes(id) || there(id))
-    if (members.length > isr.length) told.setIsr('orders', members, partition)
+    const isActiveTarget = (id: number): boolean =>
+      reassignment.target.includes(id) && machine.image.isActive(id)
+    const members = replicas.filter(id => isr.includes(id) || isActiveTarget(id))
+    if (members.length > isr.length) machine.setIsr('orders', members, partition)
   }
 }
 
 test('a move away from the leader is shown with the leader that there is when it is done', async () => {
-  const told = cluster([[101, 104, 102]])
-  const before = renderImage(told.image)
+  const machine = cluster([[101, 104, 102]])
+  const before = renderImage(machine.image)
   const changes = [{ topic: 'orders', partition: 0, replicas: [104, 103] }]
-  const { outcome, unfinished } = await planned(told, changes)
-  assert.deepEqual(renderImage(told.image), before, 'nothing is done')
+  const { outcome, unfinished } = await planned(machine, changes)
+  assert.deepEqual(renderImage(machine.image), before, 'nothing is done')
   const { before: was, after } = outcome.changed.first[0]!
   assert.deepEqual([was!.leader, was!.replicas], [101, [101, 104, 102]])
   assert.deepEqual([after.leader, after.replicas, after.isr], [104, [104, 103], [104, 103]])
@@ -71,13 +72,13 @@ test('a move away from the leader is shown with the leader that there is when it
 })
 
 test('a move that would not be done is shown as it goes on, and named', async () => {
-  const told = cluster([
+  const machine = cluster([
     [101, 102],
     [101, 102],
   ])
-  told.lose(103)
+  machine.lose(103)
   const changes = [103, 104].map((id, partition) => ({ topic: 'orders', partition, replicas: [102, id] }))
-  const { outcome, unfinished } = await planned(told, changes)
+  const { outcome, unfinished } = await planned(machine, changes)
   assert.deepEqual(unfinished, { count: 1, first: ['orders-0'] })
   assert.deepEqual(
     outcome.changed.first.map(({ after }) => [after.leader, after.replicas]),
@@ -104,25 +105,25 @@ const scenes = fc.record({
 test('what is shown of moves is what there is when they are done', async () => {
   await fc.assert(
     fc.asyncProperty(scenes, async ({ lists, targets, lost, minIsr }) => {
-      const told = cluster(lists, { 'min.insync.replicas': String(minIsr) })
-      for (const brokerId of lost) told.lose(brokerId)
+      const machine = cluster(lists, { 'min.insync.replicas': String(minIsr) })
+      for (const brokerId of lost) machine.lose(brokerId)
       const changes = lists.flatMap((before, partition) => {
         const replicas = targets[partition % targets.length]!
         return replicas.join() === before.join() ? [] : [{ topic: 'orders', partition, replicas }]
       })
       fc.pre(changes.length > 0)
-      const { outcome, unfinished, refused } = await planned(told, changes)
+      const { outcome, unfinished, refused } = await planned(machine, changes)
       fc.pre(refused.length < changes.length)
-      done(told, changes)
+      completeMoves(machine, changes)
       for (const { partition, after } of outcome.changed.first) {
-        const { leader, isr, elr, leaderEpoch, partitionEpoch, replicas } = told.partition(
+        const { leader, isr, elr, leaderEpoch, partitionEpoch, replicas } = machine.partition(
           'orders',
           partition,
         )
         assert.deepEqual(after, { leader, isr, elr, leaderEpoch, partitionEpoch, replicas })
       }
-      assert.equal(unfinished.count, told.image.reassignments().length)
-      const counts = told.image.replicaCounts()
+      assert.equal(unfinished.count, machine.image.reassignments().length)
+      const counts = machine.image.replicaCounts()
       for (const { brokerId, after } of outcome.brokers) {
         const now = counts.get(brokerId) ?? { leaders: 0, replicas: 0 }
         assert.equal(after.leaders, now.leaders)

@@ -7,7 +7,7 @@ import { commandsFor, notesOn, type Planned } from '../../../src/insight/plan/pl
 import type { MetadataState } from '../../../src/metadata-node/metadata-state.ts'
 import { renderImage, renderTopic } from '../../../src/protocol/rest/metadata-json.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
-import { Told } from '../controller/told.ts'
+import { HistoryMachine } from '../controller/history-machine.ts'
 import { newTopic, plainBroker } from '../metadata/machine.ts'
 
 /** A clock that calls `between` before each new turn, so that something else can happen there. */
@@ -23,28 +23,28 @@ class BusyClock extends FakeClock {
 const NO_PLACEMENT = (): ControllerIntent => assert.fail('nothing is to be placed')
 
 function planned(
-  told: Told,
+  machine: HistoryMachine,
   what: Planned,
   clock = new BusyClock(),
-  metadata: MetadataState = told.metadata,
+  metadata: MetadataState = machine.metadata,
 ): Promise<Plan> {
   return planOf({ metadata, clock }, image => commandsFor(image, what, NO_PLACEMENT))
 }
 
-function racks(): Told {
-  const told = new Told()
+function racks(): HistoryMachine {
+  const machine = new HistoryMachine()
   for (const [brokerId, rack] of [
     [1, 'a'],
     [2, 'a'],
     [3, 'b'],
     [4, 'b'],
   ] as const)
-    told.accept(plainBroker(brokerId, { rack }))
-  return told
+    machine.accept(plainBroker(brokerId, { rack }))
+  return machine
 }
 
 test('the loss of a broker: what changes, who leads, what is short; and nothing is done', async () => {
-  const told = racks()
+  const machine = racks()
     .withTopic('alone', [[1]])
     .withTopic(
       'orders',
@@ -55,10 +55,10 @@ test('the loss of a broker: what changes, who leads, what is short; and nothing 
       ],
       { 'min.insync.replicas': '2' },
     )
-  const before = renderImage(told.image)
-  const { version, refused, outcome } = await planned(told, { action: 'lose-broker', brokerId: 1 })
-  assert.deepEqual(renderImage(told.image), before)
-  assert.deepEqual([version, refused], [told.index, []])
+  const before = renderImage(machine.image)
+  const { version, refused, outcome } = await planned(machine, { action: 'lose-broker', brokerId: 1 })
+  assert.deepEqual(renderImage(machine.image), before)
+  assert.deepEqual([version, refused], [machine.index, []])
   assert.equal(outcome.changed.count, 3)
   assert.equal(outcome.newLeaders, 1)
   assert.deepEqual([outcome.leaderless.count, outcome.leaderless.first], [1, ['alone-0']])
@@ -78,7 +78,7 @@ test('the loss of a broker: what changes, who leads, what is short; and nothing 
 
 test('what is planned is what happens', async () => {
   for (const rack of ['a', 'b']) {
-    const told = racks().withTopic(
+    const machine = racks().withTopic(
       'orders',
       [
         [1, 2],
@@ -90,10 +90,10 @@ test('what is planned is what happens', async () => {
       ],
       { 'min.insync.replicas': '2' },
     )
-    const { outcome } = await planned(told, { action: 'lose-rack', rack })
-    for (const { brokerId } of told.image.brokers().filter(broker => broker.rack === rack))
-      told.lose(brokerId)
-    const after = renderTopic(told.image, told.image.topic('orders')!).partitions
+    const { outcome } = await planned(machine, { action: 'lose-rack', rack })
+    for (const { brokerId } of machine.image.brokers().filter(broker => broker.rack === rack))
+      machine.lose(brokerId)
+    const after = renderTopic(machine.image, machine.image.topic('orders')!).partitions
     for (const { partition, after: expected } of outcome.changed.first) {
       const { leader, isr, elr, leaderEpoch, partitionEpoch, replicas } = after[partition]!
       // The epochs are the same if the brokers are lost in one command or in several: each partition changes once for each broker.
@@ -103,27 +103,27 @@ test('what is planned is what happens', async () => {
       [...outcome.leaderless.first].sort(),
       after.filter(({ leader }) => leader === null).map(({ id }) => `orders-${id}`),
     )
-    const counts = told.image.replicaCounts()
+    const counts = machine.image.replicaCounts()
     for (const { brokerId, after: load } of outcome.brokers)
       assert.equal(load.leaders, counts.get(brokerId)?.leaders ?? 0)
   }
 })
 
 test('a drain hands over what others can lead', async () => {
-  const told = racks()
+  const machine = racks()
     .withTopic('alone', [[1]])
     .withTopic('orders', [[1, 3]])
-  const { outcome } = await planned(told, { action: 'drain', brokerId: 1 })
+  const { outcome } = await planned(machine, { action: 'drain', brokerId: 1 })
   assert.deepEqual([outcome.changed.count, outcome.newLeaders, outcome.leaderless.count], [1, 1, 0])
 })
 
 test('a move counts where it goes', async () => {
-  const told = racks().withTopic('orders', [[1, 3]])
+  const machine = racks().withTopic('orders', [[1, 3]])
   const changes = [
     { topic: 'orders', partition: 0, replicas: [2, 3] },
     { topic: 'orders', partition: 9, replicas: [2, 3] },
   ]
-  const { outcome, refused } = await planned(told, { action: 'reassign', changes })
+  const { outcome, refused } = await planned(machine, { action: 'reassign', changes })
   assert.deepEqual(
     refused.map(({ rejected }) => rejected),
     ['UNKNOWN_PARTITION'],
@@ -136,17 +136,17 @@ test('a move counts where it goes', async () => {
 })
 
 test('a new topic is counted with its partitions', async () => {
-  const told = racks()
+  const machine = racks()
   const place = () =>
     newTopic('orders', [
       [1, 2],
       [2, 3],
     ]) as ControllerIntent
   const topic = { topicName: 'orders', config: {}, numPartitions: 2, replicationFactor: 2 }
-  const { outcome } = await planOf({ metadata: told.metadata, clock: new BusyClock() }, image =>
+  const { outcome } = await planOf({ metadata: machine.metadata, clock: new BusyClock() }, image =>
     commandsFor(image, { action: 'create-topic', topic }, place),
   )
-  assert.equal(told.image.topic('orders'), undefined)
+  assert.equal(machine.image.topic('orders'), undefined)
   assert.deepEqual([outcome.changed.count, outcome.newLeaders, outcome.leaderless.count], [2, 0, 0])
   assert.deepEqual(
     outcome.changed.first.map(({ before, after }) => [before, after!.leader]),
@@ -167,7 +167,7 @@ test('a new topic is counted with its partitions', async () => {
 })
 
 test('a plan is refused with the error that the operation would get', async () => {
-  const told = racks().withTopic('orders', [[1, 2]])
+  const machine = racks().withTopic('orders', [[1, 2]])
   const cases: [Planned, string][] = [
     [{ action: 'remove-broker', brokerId: 1, force: true }, 'BROKER_HAS_REPLICAS'],
     [{ action: 'remove-broker', brokerId: 9, force: false }, 'UNKNOWN_BROKER'],
@@ -175,57 +175,57 @@ test('a plan is refused with the error that the operation would get', async () =
     [{ action: 'drain', brokerId: 9 }, 'UNKNOWN_BROKER'],
   ]
   for (const [what, code] of cases)
-    await assert.rejects(planned(told, what), (error: DmqError) => error.code === code)
-  await assert.rejects(planned(told, { action: 'lose-rack', rack: 'z' }), {
+    await assert.rejects(planned(machine, what), (error: DmqError) => error.code === code)
+  await assert.rejects(planned(machine, { action: 'lose-rack', rack: 'z' }), {
     code: 'UNKNOWN_RACK',
     message: 'no broker is in rack "z": the racks are "a", "b"',
   })
-  told.lose(1)
-  const { outcome } = await planned(told, { action: 'remove-broker', brokerId: 1, force: true })
+  machine.lose(1)
+  const { outcome } = await planned(machine, { action: 'remove-broker', brokerId: 1, force: true })
   assert.equal(outcome.changed.count, 0)
 })
 
 test('a large plan lets others go on; when the metadata changed meanwhile it is made anew, and given up at last', async () => {
   const many = Array<number[]>(9_000).fill([1, 2])
-  const told = racks().withTopic('orders', many)
+  const machine = racks().withTopic('orders', many)
   const clock = new BusyClock()
   let turns = 0
   clock.between = () => {
-    if (turns++ === 0) told.withTopic('meanwhile', [[1, 2]])
+    if (turns++ === 0) machine.withTopic('meanwhile', [[1, 2]])
   }
-  const { version, outcome } = await planned(told, { action: 'lose-rack', rack: 'a' }, clock)
-  assert.equal(version, told.index)
+  const { version, outcome } = await planned(machine, { action: 'lose-rack', rack: 'a' }, clock)
+  assert.equal(version, machine.index)
   assert.equal(outcome.leaderless.count, 9_001)
   assert(turns > 2)
-  clock.between = () => void told.withTopic(`t${told.index}`, [[1, 2]])
+  clock.between = () => void machine.withTopic(`t${machine.index}`, [[1, 2]])
   await assert.rejects(
-    planned(told, { action: 'lose-rack', rack: 'a' }, clock),
+    planned(machine, { action: 'lose-rack', rack: 'a' }, clock),
     (error: DmqError) => error.code === 'OVERLOADED',
   )
 })
 
 test('what changes while the outcome is counted is no part of it', async () => {
-  const told = racks().withTopic('orders', Array<number[]>(9_000).fill([1, 2]))
-  const expected = await planned(told, { action: 'lose-broker', brokerId: 1 })
+  const machine = racks().withTopic('orders', Array<number[]>(9_000).fill([1, 2]))
+  const expected = await planned(machine, { action: 'lose-broker', brokerId: 1 })
   const clock = new BusyClock()
   clock.between = () => {
-    if (told.image.topic('orders') !== undefined)
-      told.accept({ type: 'DeleteTopicCommand', topicName: 'orders' })
+    if (machine.image.topic('orders') !== undefined)
+      machine.accept({ type: 'DeleteTopicCommand', topicName: 'orders' })
   }
-  assert.deepEqual(await planned(told, { action: 'lose-broker', brokerId: 1 }, clock), expected)
-  assert.equal(told.image.topic('orders'), undefined)
+  assert.deepEqual(await planned(machine, { action: 'lose-broker', brokerId: 1 }, clock), expected)
+  assert.equal(machine.image.topic('orders'), undefined)
 })
 
 test('a loss that has happened is said to have, and changes nothing', async () => {
-  const told = racks().withTopic('orders', [[1, 3]])
+  const machine = racks().withTopic('orders', [[1, 3]])
   const lost = { action: 'lose-broker', brokerId: 1 } as const
-  assert.deepEqual(notesOn(told.image, lost), [])
-  told.lose(1)
+  assert.deepEqual(notesOn(machine.image, lost), [])
+  machine.lose(1)
   const note =
     'broker 1 is OFFLINE already (no heartbeat for 6000 ms): what its loss means has happened, so it would change nothing more'
-  assert.deepEqual(notesOn(told.image, lost), [note])
-  assert.deepEqual(notesOn(told.image, { action: 'lose-rack', rack: 'a' }), [note])
-  assert.deepEqual(notesOn(told.image, { action: 'lose-rack', rack: 'b' }), [])
-  assert.deepEqual(notesOn(told.image, { action: 'drain', brokerId: 1 }), [])
-  assert.equal((await planned(told, lost)).outcome.changed.count, 0)
+  assert.deepEqual(notesOn(machine.image, lost), [note])
+  assert.deepEqual(notesOn(machine.image, { action: 'lose-rack', rack: 'a' }), [note])
+  assert.deepEqual(notesOn(machine.image, { action: 'lose-rack', rack: 'b' }), [])
+  assert.deepEqual(notesOn(machine.image, { action: 'drain', brokerId: 1 }), [])
+  assert.equal((await planned(machine, lost)).outcome.changed.count, 0)
 })

@@ -28,13 +28,13 @@ const lockIn = (folder: string): string => join(folder, 'lock')
 async function start(
   folder: string,
   inside: readonly string[] = [],
-): Promise<{ child: Child; says: string }> {
+): Promise<{ child: Child; output: string }> {
   const script = fileURLToPath(new URL('lock-holder.ts', import.meta.url))
   const [program, ...args] = [...inside, process.execPath, script, folder]
   const child = spawn(program!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   children.push(child)
   const [chunk] = await once(child.stdout, 'data')
-  return { child, says: String(chunk).trim() }
+  return { child, output: String(chunk).trim() }
 }
 
 async function end(child: Child, how: 'release' | 'kill'): Promise<void> {
@@ -52,8 +52,8 @@ function assertFree(folder: string): void {
 
 test('a second process is refused while the first one lives, and told its pid', async () => {
   const folder = newFolder()
-  const { child, says } = await start(folder)
-  assert.equal(says, 'held')
+  const { child, output } = await start(folder)
+  assert.equal(output, 'held')
   const refused = (error: Error): boolean => {
     assert.ok(error instanceof FatalError)
     assert.match(
@@ -117,8 +117,8 @@ test('of several processes that start at once one gets it', async () => {
   fs.mkdirSync(folder)
   fs.writeFileSync(lockIn(folder), JSON.stringify({ pid: 2 ** 22 + 1, bootId: 'x', startedAt: '1' }))
   const started = await Promise.all(Array.from({ length: 4 }, () => start(folder)))
-  const held = started.filter(({ says }) => says === 'held')
-  assert.equal(held.length, 1, started.map(({ says }) => says).join('\n'))
+  const held = started.filter(({ output }) => output === 'held')
+  assert.equal(held.length, 1, started.map(({ output }) => output).join('\n'))
   assert.equal(JSON.parse(fs.readFileSync(lockIn(folder), 'utf8')).pid, held[0]!.child.pid)
   for (const { child } of started) await end(child, 'release')
   assertFree(folder)
@@ -134,9 +134,9 @@ test('a process in another container is refused, and told where the first one is
     return t.skip('only root on Linux can make containers')
   const folder = newFolder()
   const first = await start(folder, container('pod-1'))
-  assert.equal(first.says, 'held')
+  assert.equal(first.output, 'held')
   const second = await start(folder, container('pod-2'))
-  assert.match(second.says, /in use by process 1 on host pod-1/)
+  assert.match(second.output, /in use by process 1 on host pod-1/)
   await end(first.child, 'release')
   assertFree(folder)
 })

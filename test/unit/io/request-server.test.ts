@@ -246,10 +246,10 @@ test('a client that is held is answered, and heard again when its time is over',
       return { cancel() {} }
     },
   }
-  const heard: string[] = []
+  const requestTexts: string[] = []
   const { server, port, socket } = await serve(
     (bytes, from) => {
-      heard.push(bytes.toString())
+      requestTexts.push(bytes.toString())
       if (bytes.toString() === 'too much') from.hold(700)
       return [bytes]
     },
@@ -262,7 +262,7 @@ test('a client that is held is answered, and heard again when its time is over',
   const other = connect(port, '127.0.0.1')
   other.write(request('from another'))
   assert.equal(await received(other, 12), 'from another')
-  assert.deepEqual(heard, ['too much', 'from another'])
+  assert.deepEqual(requestTexts, ['too much', 'from another'])
   for (const over of timers) over()
   assert.equal(await received(socket, 12), 'moreand more')
   other.destroy()

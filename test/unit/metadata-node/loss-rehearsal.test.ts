@@ -13,35 +13,35 @@ function stage(partitionCount: number) {
   }
   const replica = { image, onChange: (listener: () => void) => void listeners.push(listener) }
   const rehearsal = new LossRehearsal(replica as never, { timer })
-  const becomes = (count: number): void => {
+  const setPartitionCount = (count: number): void => {
     image.partitionCount = count
     for (const listener of listeners) listener()
   }
-  return { rehearsal, pauses, becomes }
+  return { rehearsal, pauses, setPartitionCount }
 }
 
 test('a small cluster rehearses nothing', () => {
-  const { pauses, becomes } = stage(0)
-  becomes(99_999)
+  const { pauses, setPartitionCount } = stage(0)
+  setPartitionCount(99_999)
   assert.equal(pauses.length, 0)
 })
 
 test('a large one rehearses in pauses, once, whether it grew or was restored', () => {
-  const { pauses, becomes } = stage(1_000_000)
+  const { pauses, setPartitionCount } = stage(1_000_000)
   let rounds = 0
   for (; pauses.length > 0; rounds++) {
     pauses.shift()!()
-    becomes(2_000_000)
+    setPartitionCount(2_000_000)
   }
   assert(rounds > 1 && rounds < 20, `${rounds} rounds`)
   const grown = stage(10)
-  grown.becomes(100_000)
+  grown.setPartitionCount(100_000)
   assert.equal(grown.pauses.length, 1)
 })
 
 test('a node that stops rehearses no further', () => {
-  const { rehearsal, pauses, becomes } = stage(200_000)
+  const { rehearsal, pauses, setPartitionCount } = stage(200_000)
   rehearsal.stop()
-  becomes(300_000)
+  setPartitionCount(300_000)
   assert.equal(pauses.length, 0)
 })

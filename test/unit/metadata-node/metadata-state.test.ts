@@ -10,10 +10,10 @@ import { History } from '../metadata/history.ts'
 class Node {
   readonly clock = new FakeClock()
   readonly metadata = new MetadataState(this.clock)
-  readonly heard: string[] = []
+  readonly events: string[] = []
 
   constructor() {
-    this.metadata.onChange(({ type }) => void this.heard.push(type))
+    this.metadata.onChange(({ type }) => void this.events.push(type))
   }
 
   apply(index: number, command: Command): void {

@@ -68,19 +68,19 @@ test('the time goes on as long as a controller lasts, whatever is done to its cl
 
 test('a clock that is off is told once, and again when it had been right', async () => {
   const stage = await staged()
-  const told: unknown[] = []
+  const warnings: unknown[] = []
   const events = {
-    clockOff: (event: unknown) => told.push(event),
-    metadataAhead: (event: unknown) => told.push(event),
+    clockOff: (event: unknown) => warnings.push(event),
+    metadataAhead: (event: unknown) => warnings.push(event),
   } as unknown as ControllerEvents
   const { clock, metadata } = stage
   const clocks = new ClockWatch({ clock, metadata, events })
-  assert.deepEqual(told.splice(0), [{ aheadMs: AHEAD_MS }])
+  assert.deepEqual(warnings.splice(0), [{ aheadMs: AHEAD_MS }])
   const now = clock.epoch()
-  const hear = (aheadMs: number) => clocks.heard('storage node', 2, now + aheadMs)
-  for (const aheadMs of [0, 59_000, -61_000, -62_000, 61_000, 100, 61_000]) hear(aheadMs)
+  const reportClock = (aheadMs: number) => clocks.heard('storage node', 2, now + aheadMs)
+  for (const aheadMs of [0, 59_000, -61_000, -62_000, 61_000, 100, 61_000]) reportClock(aheadMs)
   assert.deepEqual(
-    told.map(event => (event as { aheadMs: number }).aheadMs),
+    warnings.map(event => (event as { aheadMs: number }).aheadMs),
     [-61_000, 61_000],
   )
 })

@@ -127,7 +127,7 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
       for (let term = 1; term <= 8; term++) {
         const watched = new Watched(place.address, source).begin({ term })
         source.live(history, 30)
-        await watched.heard('following')
+        await watched.untilEvent('following')
         source.live(history, 30)
         // Every second mirror is stopped without waiting until it has caught up.
         if (term % 2 === 0) await watched.caughtUp()
@@ -189,13 +189,13 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
         const was = expected(source.image)
         const batch = nextBatch(source, position, 0)
         let step = 0
-        const told = () => {
+        const onStep = () => {
           const topicName = `topic-${299 - step++}`
           source.apply({ ...change, status: step % 2 === 0 ? status : 'OFFLINE' })
           source.apply({ type: 'DeleteTopicCommand', time: 3, topicName })
           source.apply({ ...newTopic(topicName, [[3, 1]]), time: 3 } as never)
         }
-        position = await store.write(IDENTITY, position, batch, { time: 7, told })
+        position = await store.write(IDENTITY, position, batch, { time: 7, told: onStep })
         batch.release()
         assert.ok(step >= 5, `the image changed ${step} times meanwhile`)
         const { state, ...tables } = await contents(place)
@@ -271,12 +271,15 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
       const late = new Watched(place.address, source).begin()
       await late.caughtUp()
       const next = new Watched(place.address, source).begin({ term: 2 })
-      await next.heard('following')
+      await next.untilEvent('following')
       source.live(history, 50)
       late.mirror.wake()
-      await late.heard('deposed')
+      await late.untilEvent('deposed')
       await next.caughtUp()
-      assert.match(late.told.at(-1)!.text, /term 2 has written to it; this node was the controller of term 1/)
+      assert.match(
+        late.eventLog.at(-1)!.text,
+        /term 2 has written to it; this node was the controller of term 1/,
+      )
       await late.stop()
       await next.stop()
       await assertMirrors(place, source, { term: 2 })
@@ -292,8 +295,11 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
       batch.release()
       const again = nextBatch(source, START, 0)
       const steps: unknown[] = []
-      const told = (step: unknown) => void steps.push(step)
-      const { version, recoveryEpoch, time } = await store.write(IDENTITY, START, again, { time: 8, told })
+      const onStep = (step: unknown) => void steps.push(step)
+      const { version, recoveryEpoch, time } = await store.write(IDENTITY, START, again, {
+        time: 8,
+        told: onStep,
+      })
       assert.deepEqual(steps, [])
       again.release()
       assert.deepEqual(
@@ -309,10 +315,10 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
       const store = await openStore(place)
       const begun = await store.claim(IDENTITY)
       const batch = nextBatch(source, begun, 0)
-      const told = () => {
+      const onStep = () => {
         throw new Error('that was enough')
       }
-      await assert.rejects(store.write(IDENTITY, begun, batch, { time: 7, told }), /that was enough/)
+      await assert.rejects(store.write(IDENTITY, begun, batch, { time: 7, told: onStep }), /that was enough/)
       batch.release()
       assert.deepEqual((await contents(place)).brokers, [])
     })
@@ -326,9 +332,9 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
       const other = new Source()
       other.live(new History(11), 50)
       const second = new Watched(place.address, other).begin({ clusterId: 'cluster-b', term: 9 })
-      await second.heard('refused')
+      await second.untilEvent('refused')
       await second.stop()
-      assert.match(second.told.at(-1)!.text, /mirrors another cluster, cluster-a; this one is cluster-b/)
+      assert.match(second.eventLog.at(-1)!.text, /mirrors another cluster, cluster-a; this one is cluster-b/)
       await assertMirrors(place, source)
     })
 
@@ -379,9 +385,12 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
         )
         assert.equal(rows.filter(row => row.recovery_epoch === 1).length, source.accepted.length)
         const old = new Watched(place.address, lost).begin({ term: 7 })
-        await old.heard('refused')
+        await old.untilEvent('refused')
         await old.stop()
-        assert.match(old.told.at(-1)!.text, /after recovery 1 of the cluster; this node knows of recovery 0/)
+        assert.match(
+          old.eventLog.at(-1)!.text,
+          /after recovery 1 of the cluster; this node knows of recovery 0/,
+        )
         await assertMirrors(place, source, { recoveryEpoch: 1, term: 6 })
       },
     )
@@ -395,9 +404,9 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
       const earlier = new Source()
       earlier.live(new History(16), 50)
       const second = new Watched(place.address, earlier).begin({ term: 2 })
-      await second.heard('refused')
+      await second.untilEvent('refused')
       await second.stop()
-      assert.match(second.told.at(-1)!.text, /put back to an earlier state/)
+      assert.match(second.eventLog.at(-1)!.text, /put back to an earlier state/)
       await assertMirrors(place, source, { term: 2 })
     })
 
@@ -479,8 +488,8 @@ test(
       await places[i]!.close()
     }
     const gone = new Watched(places[0]!.address, sources[0]!).begin()
-    await gone.heard('failed')
+    await gone.untilEvent('failed')
     await gone.stop()
-    assert.match(gone.told[0]!.text, /no such schema: make the one that search_path names/)
+    assert.match(gone.eventLog[0]!.text, /no such schema: make the one that search_path names/)
   },
 )

@@ -83,7 +83,7 @@ export async function openStore({ address }: Place): Promise<MirrorStore> {
 /** A mirror with a record of its events. Tests wait for events instead of polling. */
 export class Watched {
   readonly mirror: Mirror
-  readonly told: { event: keyof MirrorEvents; text: string }[] = []
+  readonly eventLog: { event: keyof MirrorEvents; text: string }[] = []
   readonly #source: Source
   #version = -1
   #waiting: (() => void)[] = []
@@ -91,7 +91,7 @@ export class Watched {
   constructor(address: MirrorAddress, source: Source, clock: Clock = nodeClock, historyMs?: number) {
     this.#source = source
     const note = (event: keyof MirrorEvents) => (fields: object) => {
-      this.told.push({ event, text: JSON.stringify(fields) })
+      this.eventLog.push({ event, text: JSON.stringify(fields) })
       if ('version' in fields) this.#version = fields.version as number
       for (const resolve of this.#waiting.splice(0)) resolve()
     }
@@ -117,12 +117,12 @@ export class Watched {
     return this.#until(() => this.#version === this.#source.image.version)
   }
 
-  heard(event: keyof MirrorEvents, times = 1): Promise<void> {
+  untilEvent(event: keyof MirrorEvents, times = 1): Promise<void> {
     return this.#until(() => this.count(event) >= times)
   }
 
   count(event: keyof MirrorEvents): number {
-    return this.told.filter(each => each.event === event).length
+    return this.eventLog.filter(each => each.event === event).length
   }
 
   async stop(): Promise<void> {

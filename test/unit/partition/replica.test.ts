@@ -32,7 +32,7 @@ class Leader {
     this.replica.advance()
   }
 
-  heard(brokerId: number, offset: number, brokerEpoch = this.epochOf(brokerId)): number {
+  followerAt(brokerId: number, offset: number, brokerEpoch = this.epochOf(brokerId)): number {
     this.replica.heard({ brokerId, brokerEpoch }, offset, this.now)
     this.replica.advance()
     return this.replica.highWatermark
@@ -61,9 +61,9 @@ class Leader {
 test('committed is what all in-sync replicas have synced, the leader too', () => {
   const leader = new Leader()
   leader.append(10, 3)
-  assert.equal(leader.heard(2, 10), 0)
-  assert.equal(leader.heard(3, 5), 5)
-  assert.equal(leader.heard(3, 10), 7)
+  assert.equal(leader.followerAt(2, 10), 0)
+  assert.equal(leader.followerAt(3, 5), 5)
+  assert.equal(leader.followerAt(3, 10), 7)
   leader.append(10)
   assert.equal(leader.replica.highWatermark, 10)
 })
@@ -71,8 +71,8 @@ test('committed is what all in-sync replicas have synced, the leader too', () =>
 test('below its minimum the ISR commits nothing, and what was committed stays so', () => {
   const leader = new Leader()
   leader.append(4)
-  leader.heard(2, 4)
-  leader.heard(3, 4)
+  leader.followerAt(2, 4)
+  leader.followerAt(3, 4)
   for (const brokerId of [2, 3]) leader.machine.setStatus(brokerId, 'OFFLINE')
   leader.learns()
   leader.append(9)
@@ -82,11 +82,11 @@ test('below its minimum the ISR commits nothing, and what was committed stays so
 test('a member that is proposed counts from then on, until the metadata says what has become of it', () => {
   const leader = Leader.ofTwo()
   leader.append(5)
-  assert.equal(leader.heard(2, 5), 5)
-  leader.heard(3, 5)
+  assert.equal(leader.followerAt(2, 5), 5)
+  leader.followerAt(3, 5)
   assert.deepEqual(leader.proposes(), [1, 2, 3])
   leader.append(8)
-  assert.equal(leader.heard(2, 8), 5, 'the controller may have taken 3 in already')
+  assert.equal(leader.followerAt(2, 8), 5, 'the controller may have taken 3 in already')
   // The leader would leave out broker 2 by now, but it does not know yet what became of its first proposal.
   leader.append(9)
   leader.now += LAG_MS + 1
@@ -94,17 +94,17 @@ test('a member that is proposed counts from then on, until the metadata says wha
   leader.machine.accept(leader.machine.inSync('t', [1, 2, 3]))
   leader.learns()
   assert.equal(leader.replica.proposal, null)
-  assert.equal(leader.heard(3, 8), 8)
+  assert.equal(leader.followerAt(3, 8), 8)
 })
 
 test('a proposal that names a process which is gone is over, and holds up nothing any more', () => {
   const leader = Leader.ofTwo()
   leader.append(5)
-  leader.heard(2, 5)
-  leader.heard(3, 5)
+  leader.followerAt(2, 5)
+  leader.followerAt(3, 5)
   assert.deepEqual(leader.proposes(), [1, 2, 3])
   leader.append(8)
-  leader.heard(2, 8)
+  leader.followerAt(2, 8)
   leader.machine.accept({ ...registrationOf(3), incarnationId: 'another process' })
   assert.equal(leader.proposes(), null)
   leader.replica.advance()
@@ -117,9 +117,9 @@ test('who has fetched as an earlier process is not taken in', () => {
   leader.machine.accept({ ...registrationOf(3), incarnationId: 'another process' })
   leader.machine.setStatus(3, 'ONLINE')
   leader.learns()
-  leader.heard(3, 0, before)
+  leader.followerAt(3, 0, before)
   assert.equal(leader.proposes(), null)
-  leader.heard(3, 0)
+  leader.followerAt(3, 0)
   assert.deepEqual(leader.proposes(), [1, 2, 3])
 })
 
@@ -128,10 +128,10 @@ test('who comes back joins when it has what is committed, and what there was whe
   leader.machine.setStatus(3, 'OFFLINE')
   leader.machine.setStatus(3, 'ONLINE')
   leader.learns()
-  leader.heard(3, 6)
+  leader.followerAt(3, 6)
   assert.equal(leader.proposes(), null)
   leader.append(9)
-  leader.heard(3, 7)
+  leader.followerAt(3, 7)
   assert.deepEqual(leader.proposes(), [1, 2, 3])
 })
 
@@ -141,7 +141,7 @@ test('a member leaves when it has lagged for long; one that is a step behind, or
   for (let i = 0; i < 4; i++) {
     leader.now += LAG_MS / 2
     // Each time, broker 2 reaches the end that the log had the time before.
-    leader.heard(2, leader.log.end)
+    leader.followerAt(2, leader.log.end)
     leader.append(leader.log.end + 5)
   }
   assert.deepEqual(leader.proposes(), [1, 2])
@@ -154,8 +154,8 @@ test('a member leaves when it has lagged for long; one that is a step behind, or
 test('a new leader does not know yet what consumers were shown, until all in sync have told', () => {
   const leader = new Leader(2, { end: 7, durableEnd: 7 })
   assert.equal(leader.replica.knowsCommitted, false)
-  leader.heard(2, 7)
-  leader.heard(3, 7)
+  leader.followerAt(2, 7)
+  leader.followerAt(3, 7)
   assert.equal(leader.replica.knowsCommitted, true)
 })
 
@@ -212,6 +212,6 @@ test('deleted records were committed, also for a replica that has never had them
   const leader = new Leader(2, { start: 50, end: 50, durableEnd: 50 })
   assert.deepEqual([leader.replica.highWatermark, leader.replica.knowsCommitted], [50, true])
   leader.append(60)
-  assert.equal(leader.heard(2, 60), 50)
-  assert.equal(leader.heard(3, 55), 55)
+  assert.equal(leader.followerAt(2, 60), 50)
+  assert.equal(leader.followerAt(3, 55), 55)
 })

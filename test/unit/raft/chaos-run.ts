@@ -89,7 +89,7 @@ export class ChaosRun {
   crash(node: Node, ms: number): void {
     const { cluster, chance } = this
     if (!cluster.isUp(node)) return
-    if (cluster.faults.lossTold > 0) this.counts.losses += 1
+    if (cluster.faults.lossReported > 0) this.counts.losses += 1
     cluster.crash(node, chance.between(0, node.pending.length))
     cluster.after(ms, () => {
       // Another process may run under this id by then.
@@ -208,14 +208,14 @@ function drawFaults(chance: Chance): Faults {
   const some = (most: number): number => (chance.happens(0.6) ? 0 : chance.fraction() * most)
   return {
     drop: some(0.2),
-    dropTold: some(0.2),
+    dropReported: some(0.2),
     duplicate: some(0.3),
     replay: some(0.2),
     delayMs: [0, chance.pick([2, 2, 10, 40, 150])],
     persistMs: [0, chance.pick([1, 1, 10, 40])],
     batch: some(0.7),
     snapshotMs: [0, chance.pick([1, 5, 40])],
-    lossTold: some(1),
+    lossReported: some(1),
   }
 }
 

@@ -6,9 +6,9 @@ import type { RaftOptions } from '../../../src/raft/options.ts'
 import type { ProposalResult, ReadRequest, SnapshotPart, SnapshotRead } from '../../../src/raft/output.ts'
 import type { Disk } from './disk.ts'
 import { NO_FAULTS } from './faults.ts'
+import { messageText } from './message-text.ts'
 import { diskOf, Node, type Observer } from './node.ts'
 import { Safety } from './safety.ts'
-import { say } from './say.ts'
 
 type Process = {
   persisting: boolean
@@ -103,7 +103,7 @@ export class Cluster {
       node.disk.incoming = { id: incoming.id, data: incoming.data.slice(0, have) }
     }
     for (const other of this.#up.keys())
-      if (this.chance.happens(this.faults.lossTold)) this.after(1, () => this.lose(other, node.id))
+      if (this.chance.happens(this.faults.lossReported)) this.after(1, () => this.lose(other, node.id))
   }
 
   /** Tells this node that the process of a peer is gone, whether that is true or not. */
@@ -329,7 +329,7 @@ export class Cluster {
     ] = envelope
     if (chance.happens(faults.replay)) this.#carry(chance.pick(this.#archive))
     if (chance.happens(faults.drop)) return
-    if (chance.happens(faults.dropTold)) {
+    if (chance.happens(faults.dropReported)) {
       this.#later(sender, 1, () => this.step(sender, { type: 'sendFailed', peer: envelope.to }))
       return
     }
@@ -345,7 +345,7 @@ export class Cluster {
     const receiver = this.nodes.get(envelope.to)
     if (receiver === undefined || this.#cut.has(`${envelope.from}>${envelope.to}`)) return
     this.#later(receiver, 0, () => {
-      this.#note(say(envelope))
+      this.#note(messageText(envelope))
       this.step(receiver, { type: 'message', envelope })
     })
   }

@@ -2,7 +2,7 @@
 export type Faults = {
   readonly drop: number
   /** A message is dropped, and its sender hears of it. */
-  readonly dropTold: number
+  readonly dropReported: number
   readonly duplicate: number
   /** An old message arrives once more when another is sent. */
   readonly replay: number
@@ -13,17 +13,17 @@ export type Faults = {
   /** Duration of each step of a snapshot: writing it, storing a part, making it durable, installing it. */
   readonly snapshotMs: readonly [number, number]
   /** The other nodes are told that a crashed process is gone. */
-  readonly lossTold: number
+  readonly lossReported: number
 }
 
 export const NO_FAULTS: Faults = {
   drop: 0,
-  dropTold: 0,
+  dropReported: 0,
   duplicate: 0,
   replay: 0,
   delayMs: [1, 3],
   persistMs: [0, 2],
   batch: 0,
   snapshotMs: [0, 2],
-  lossTold: 0,
+  lossReported: 0,
 }

@@ -64,19 +64,22 @@ describe('founding', () => {
 
   test('why an answer does not count is known, with what to do, until one counts', () => {
     const founder = empty(1)
-    const told = (): string | undefined => founder.status.objections.get(3)
+    const objection = (): string | undefined => founder.status.objections.get(3)
     answer(founder, 3, { empty: false }, { clusterId: 'other' })
-    assert.match(told()!, /belongs to cluster other already.*dmq quorum add 1\b.*stop node 3, and empty/)
+    assert.match(objection()!, /belongs to cluster other already.*dmq quorum add 1\b.*stop node 3, and empty/)
     answer(founder, 3, { empty: false, recordedUuid: diskOf(1) }, { clusterId: 'ours' })
-    assert.match(told()!, /belongs to cluster ours, and so does this node/)
+    assert.match(objection()!, /belongs to cluster ours, and so does this node/)
     answer(founder, 3, { voters: [1, 3] })
-    assert.match(told()!, /services\.json lists the metadata nodes 1, 3, that of this node 1, 2, 3\. Correct/)
+    assert.match(
+      objection()!,
+      /services\.json lists the metadata nodes 1, 3, that of this node 1, 2, 3\. Correct/,
+    )
     answer(founder, 3)
-    assert.deepEqual([told(), founder.status.awaited], [undefined, [2]])
+    assert.deepEqual([objection(), founder.status.awaited], [undefined, [2]])
     founder.receive(3, { type: 'foundingProbe', voters: VOTERS }, { ...unfounded, fromUuid: 'second-disk' })
-    assert.match(told()!, /two nodes run with --node-id 3/)
+    assert.match(objection()!, /two nodes run with --node-id 3/)
     answer(founder, 3)
-    assert.equal(told(), undefined)
+    assert.equal(objection(), undefined)
   })
 
   test('nobody hears of the cluster before its first entry is on the disk of the founder', () => {
@@ -195,8 +198,8 @@ describe('founding', () => {
     assert.deepEqual(node.disk.hardState, { term: 2, votedFor: 1, clusterId: CLUSTER_ID, commit: 0 })
     assert.equal(node.taken().length, 1)
     node.receive(3, { type: 'foundingProbe', voters: VOTERS }, unfounded)
-    const [told] = node.taken()
-    assert.equal(told?.type === 'foundingAnswer' && told.empty, false)
+    const [envelope] = node.taken()
+    assert.equal(envelope?.type === 'foundingAnswer' && envelope.empty, false)
   })
 
   test('a voter does not campaign before the entry that makes it one is on its disk', () => {

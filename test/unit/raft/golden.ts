@@ -2,9 +2,9 @@ import type { NodeId } from '../../../src/raft/entry.ts'
 import type { Envelope } from '../../../src/raft/message.ts'
 import type { Configuration } from '../../../src/raft/voters.ts'
 import { transcriptOf } from '../transcripts.ts'
+import { messageText } from './message-text.ts'
 import { diskOf, Node, TIMING, voter } from './node.ts'
 import { Safety } from './safety.ts'
-import { say } from './say.ts'
 
 /**
  * Runs a golden script: a paragraph that describes the scenario, then commands, each after `> ` and followed by its outcome.
@@ -32,9 +32,9 @@ import { say } from './say.ts'
 export function runScript(text: string): string {
   const stage = new Stage()
   return transcriptOf(text, command => {
-    stage.told = []
+    stage.output = []
     stage.run(command)
-    return stage.told
+    return stage.output
   })
 }
 
@@ -49,7 +49,7 @@ class Stage {
   #reads = 0
   #size = 0
   #appendBytesMax = 4096
-  told: string[] = []
+  output: string[] = []
 
   run(command: string): void {
     const [verb, ...words] = command.split(/[ :]+/)
@@ -65,7 +65,7 @@ class Stage {
         this.#pass(4 * TIMING.electionTimeoutMs)
         this.#step(node, () => node.step({ type: 'tick' }))
         this.#settle()
-        this.told = [`    node ${node.id} ${stateOf(node)[0]}`]
+        this.output = [`    node ${node.id} ${stateOf(node)[0]}`]
         return
       case 'empty':
         return this.#empty(Number(words[0]))
@@ -169,8 +169,8 @@ class Stage {
   }
 
   /** Does something at a node, and everything that follows there without a message. Records what changed. */
-  #step(node: Node, does: () => void): void {
-    does()
+  #step(node: Node, action: () => void): void {
+    action()
     for (;;) {
       if (!this.#slow.has(node)) node.persist()
       const request = node.snapshotReads.shift()
@@ -183,30 +183,30 @@ class Stage {
       }
     }
     this.#way.push(...node.outbox.splice(0))
-    this.#tellChanges(node)
+    this.#printChanges(node)
   }
 
-  #tellChanges(node: Node): void {
+  #printChanges(node: Node): void {
     const now = stateOf(node)
     const before = this.#seen.get(node)!
     this.#seen.set(node, now)
     for (const [i, line] of now.entries())
-      if (line !== before[i]) this.told.push(`    node ${node.id} ${line}`)
+      if (line !== before[i]) this.output.push(`    node ${node.id} ${line}`)
     for (const { token, index } of node.readIndexes.splice(0))
-      this.told.push(
+      this.output.push(
         `    read ${token} at node ${node.id}: ${index === null ? 'ask again' : `index ${index}`}`,
       )
     for (const { from, reason, text } of node.refusals.splice(0))
-      this.told.push(`    node ${node.id} refuses node ${from} (${reason}): ${text}`)
+      this.output.push(`    node ${node.id} refuses node ${from} (${reason}): ${text}`)
   }
 
   // Callers.
 
-  #ask(node: Node, does: () => void): void {
-    this.#step(node, does)
+  #ask(node: Node, action: () => void): void {
+    this.#step(node, action)
     const result = node.results.at(-1)!
-    if ('entry' in result) this.told.push(`entry ${result.entry.index}/${result.entry.term}`)
-    else this.told.push(`refused: ${'why' in result ? result.why : result.refused}`)
+    if ('entry' in result) this.output.push(`entry ${result.entry.index}/${result.entry.term}`)
+    else this.output.push(`refused: ${'why' in result ? result.why : result.refused}`)
   }
 
   #exchange(node: Node, words: string[]): void {
@@ -237,7 +237,7 @@ class Stage {
   #deliver(envelopes: Envelope[], once: boolean): void {
     if (once) this.#way = this.#way.filter(envelope => !envelopes.includes(envelope))
     for (const envelope of envelopes) {
-      this.told.push(say(envelope))
+      this.output.push(messageText(envelope))
       this.#arrive(envelope)
     }
   }
@@ -249,7 +249,7 @@ class Stage {
   }
 
   #drop(envelopes: Envelope[]): void {
-    for (const envelope of envelopes) this.told.push(`lost: ${say(envelope)}`)
+    for (const envelope of envelopes) this.output.push(`lost: ${messageText(envelope)}`)
     this.#way = this.#way.filter(envelope => !envelopes.includes(envelope))
   }
 
@@ -264,7 +264,7 @@ class Stage {
     const log = node.log.map(({ index, term }) => `${index}/${term}`).join(' ')
     const begins = node.base === 0 ? '' : `[snapshot ${node.base}] `
     const state = this.#down.has(node) ? 'is down' : stateOf(node).join(', ')
-    this.told.push(`    node ${node.id} ${state}; log ${begins}${log}`)
+    this.output.push(`    node ${node.id} ${state}; log ${begins}${log}`)
   }
 }
 

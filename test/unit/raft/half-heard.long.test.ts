@@ -6,7 +6,7 @@ import type { MemberChange } from '../../../src/raft/input.ts'
 import { Cluster } from './cluster.ts'
 import { NO_FAULTS } from './faults.ts'
 import { diskOf, type Node } from './node.ts'
-import { isQuorum } from './who.ts'
+import { isQuorum } from './quorum-oracle.ts'
 
 /**
  * Piles up terms and membership changes that only a few nodes hear of. Then stops as many nodes as every configuration in
@@ -50,7 +50,7 @@ class HalfHeard {
     this.#cluster.faults = {
       ...NO_FAULTS,
       persistMs: [0, chance.pick([1, 1, 20])],
-      lossTold: chance.pick([0, 1]),
+      lossReported: chance.pick([0, 1]),
     }
   }
 
@@ -88,10 +88,10 @@ class HalfHeard {
     if (chance.happens(0.4)) cluster.run(chance.between(10, 60))
     if (!this.#leaders().includes(leader)) return
     const learners = leader.raft.configuration!.learners.map(({ id }) => id)
-    const hears = this.#ids.filter(id =>
+    const reachable = this.#ids.filter(id =>
       chance.happens(learners.includes(id) || id > this.#founders ? 0.5 : 0.2),
     )
-    this.#part([leader.id, ...hears])
+    this.#part([leader.id, ...reachable])
     this.#act(leader, learners)
     cluster.run(chance.between(1, 30))
     if (chance.happens(0.7) && cluster.isUp(leader)) cluster.crash(leader, chance.between(0, 3))

@@ -166,8 +166,10 @@ describe('replication (section 5.3)', () => {
     const notice = leader.taken().find(message => message.type === 'commitNotice')
     assert.deepEqual([notice?.to, notice?.commit], [2, 2])
     leader.elapse(heartbeatIntervalMs)
-    const told = leader.taken().flatMap(message => (message.type === 'heartbeat' ? [message.commit] : []))
-    assert.deepEqual(told, [2, 0], 'node 3 is not known to have anything')
+    const sentCommits = leader
+      .taken()
+      .flatMap(message => (message.type === 'heartbeat' ? [message.commit] : []))
+    assert.deepEqual(sentCommits, [2, 0], 'node 3 is not known to have anything')
     const follower = voter(2, 3, [1, 2], { hardState: { term: 2 } })
     follower.receive(1, notice!)
     assert.equal(follower.applied, 2)

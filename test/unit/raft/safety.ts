@@ -13,7 +13,7 @@ import type { Snapshot } from '../../../src/raft/snapshot.ts'
 import { type Configuration, configurationOf } from '../../../src/raft/voters.ts'
 import { entryAt, lastIndexOf, lastOf, type ModelLog } from './disk.ts'
 import type { Node, Observer } from './node.ts'
-import { changesOneSet, holds, isQuorum } from './who.ts'
+import { changesOneSet, holds, isQuorum } from './quorum-oracle.ts'
 
 type Committed = {
   readonly entry: Entry

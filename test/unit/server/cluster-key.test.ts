@@ -37,7 +37,7 @@ for (const end of ['', '\n', '\n\n'])
 
 test('a node says how many keys it has read again', () => {
   const key = new ClusterKey(OLD)
-  const told = (content: string): string => {
+  const reloadWith = (content: string): string => {
     writeFileSync(file, content)
     let line = ''
     reloadClusterKey(key, { clusterKeyFile: file, clusterKey: null }, (_level, event, text) => {
@@ -45,6 +45,6 @@ test('a node says how many keys it has read again', () => {
     })
     return line
   }
-  assert.match(told(`${OLD}\n${NEW}`), /^key\.reloaded .*: 2 cluster keys$/)
-  assert.match(told(OLD + NEW), /^key\.reloaded .*: 1 cluster key$/)
+  assert.match(reloadWith(`${OLD}\n${NEW}`), /^key\.reloaded .*: 2 cluster keys$/)
+  assert.match(reloadWith(OLD + NEW), /^key\.reloaded .*: 1 cluster key$/)
 })

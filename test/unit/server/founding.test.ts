@@ -5,12 +5,12 @@ import { FakeClock } from '../consensus/fake-clock.ts'
 
 test('the log tells each reason once, even if two take turns, until the cluster is founded', async () => {
   const clock = new FakeClock()
-  const told: string[] = []
+  const logLines: string[] = []
   const reasons = ['no answer', 'two nodes', 'no answer', 'two nodes', null]
   const log = (level: string, event: string, text: string): void =>
-    void told.push(`${level} ${event} ${text}`)
+    void logLines.push(`${level} ${event} ${text}`)
   new FoundingWatch({ clock, log, fault: () => reasons.shift() ?? null })
   await clock.pass(60_000)
-  assert.deepEqual(told, ['warn founding.waits no answer', 'warn founding.waits two nodes'])
+  assert.deepEqual(logLines, ['warn founding.waits no answer', 'warn founding.waits two nodes'])
   assert.equal(clock.timers, 0)
 })

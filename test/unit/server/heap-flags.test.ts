@@ -10,16 +10,16 @@ const dmq = join(import.meta.dirname, '..', '..', '..', 'bin', 'dmq.mjs')
 test('flags that the command line or NODE_OPTIONS names stay as they are said there', () => {
   assert.deepEqual(missingHeapFlags([]), HEAP_FLAGS)
   assert.deepEqual(missingHeapFlags(HEAP_FLAGS), [])
-  const said = '--max-semi-space-size=1'
-  assert.deepEqual(missingHeapFlags(['--expose-gc', said]), [])
+  const ownFlag = '--max-semi-space-size=1'
+  assert.deepEqual(missingHeapFlags(['--expose-gc', ownFlag]), [])
   assert.deepEqual(missingHeapFlags(['--max_semi_space_size=1']), [])
-  assert.deepEqual(missingHeapFlags([], `--no-warnings ${said}`), [])
+  assert.deepEqual(missingHeapFlags([], `--no-warnings ${ownFlag}`), [])
 })
 
 /** Returns the process id and the flags of each start of Node. */
 function starts(args: readonly string[]): { pid: number; flags: string[] }[] {
-  const tell = 'console.log(JSON.stringify({pid:process.pid,flags:process.execArgv}))'
-  const env = { ...process.env, NODE_OPTIONS: `--import=data:text/javascript,${tell}` }
+  const printFlags = 'console.log(JSON.stringify({pid:process.pid,flags:process.execArgv}))'
+  const env = { ...process.env, NODE_OPTIONS: `--import=data:text/javascript,${printFlags}` }
   const { stdout } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
   return stdout
     .split('\n')

@@ -44,8 +44,8 @@ describe('the exposition', () => {
       ['a', 1],
       ['b', 2],
     ])
-    exposition.gauges({ name: 'g', help: 'g', labels: ['of'] }, tell => {
-      for (const [of, value] of known) tell(value, { of })
+    exposition.gauges({ name: 'g', help: 'g', labels: ['of'] }, addSample => {
+      for (const [of, value] of known) addSample(value, { of })
     })
     let count = 3
     exposition.counter({ name: 'c_total', help: 'c' }, () => count)
@@ -84,7 +84,7 @@ describe('the exposition', () => {
   test('escapes what a label may hold', async () => {
     const exposition = new Exposition()
     const of = 'a "quoted"\\ line\nbreak'
-    exposition.gauges({ name: 'g', help: 'two\nlines', labels: ['of'] }, tell => tell(1, { of }))
+    exposition.gauges({ name: 'g', help: 'two\nlines', labels: ['of'] }, addSample => addSample(1, { of }))
     const [family] = parseExposition(exposition.text()).values()
     assert.equal(family!.samples[0]!.labels.of, 'a \\"quoted\\"\\\\ line\\nbreak')
   })

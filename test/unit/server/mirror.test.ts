@@ -12,28 +12,34 @@ const NOTHING: MirrorOptions = {
 }
 
 async function prepared(options: Partial<MirrorOptions>) {
-  const told: string[] = []
+  const logLines: string[] = []
   const build = await prepareMirror({ ...NOTHING, ...options }, (level, event, text) =>
-    told.push(`${level} ${event} ${text}`),
+    logLines.push(`${level} ${event} ${text}`),
   )
-  return { wanted: build !== null, told }
+  return { wanted: build !== null, logLines }
 }
 
 test('there is a mirror where one is named, by its own option or by a data source that is ours', async () => {
-  assert.deepEqual(await prepared({}), { wanted: false, told: [] })
-  assert.deepEqual(await prepared({ mirror: 'sqlite:x.db' }), { wanted: true, told: [] })
-  assert.deepEqual(await prepared({ datasourceUrl: 'jdbc:postgresql://db/dmq' }), { wanted: true, told: [] })
+  assert.deepEqual(await prepared({}), { wanted: false, logLines: [] })
+  assert.deepEqual(await prepared({ mirror: 'sqlite:x.db' }), { wanted: true, logLines: [] })
+  assert.deepEqual(await prepared({ datasourceUrl: 'jdbc:postgresql://db/dmq' }), {
+    wanted: true,
+    logLines: [],
+  })
   assert.deepEqual(await prepared({ mirror: 'sqlite:x.db', datasourceUrl: 'jdbc:h2:mem:x' }), {
     wanted: true,
-    told: [],
+    logLines: [],
   })
 })
 
 test('a data source of another kind is named, and starts no mirror', async () => {
-  const { wanted, told } = await prepared({ datasourceUrl: 'jdbc:h2:mem:x', datasourcePassword: 'secret' })
+  const { wanted, logLines } = await prepared({
+    datasourceUrl: 'jdbc:h2:mem:x',
+    datasourcePassword: 'secret',
+  })
   assert.equal(wanted, false)
-  assert.equal(told.length, 1)
-  assert.match(told[0]!, /^warn mirror\.none spring\.datasource\.url has no effect: .*jdbc:postgresql/)
+  assert.equal(logLines.length, 1)
+  assert.match(logLines[0]!, /^warn mirror\.none spring\.datasource\.url has no effect: .*jdbc:postgresql/)
 })
 
 test('a mirror that cannot be ends the start', async () => {

@@ -5,10 +5,10 @@ import { FakeClock } from '../consensus/fake-clock.ts'
 
 test('a node that others do not reach at its address says so once, as soon as that lasts', async () => {
   const clock = new FakeClock()
-  const told: string[] = []
+  const logLines: string[] = []
   let oneWay: number[] = []
   const url = 'http://m1:9091'
-  const log = (_level: string, event: string, text: string) => void told.push(`${event}: ${text}`)
+  const log = (_level: string, event: string, text: string) => void logLines.push(`${event}: ${text}`)
   const watch = new OwnAddressWatch({ clock, log, url, oneWay: () => oneWay })
 
   for (const [now, lines] of [
@@ -23,10 +23,10 @@ test('a node that others do not reach at its address says so once, as soon as th
   ] as const) {
     oneWay = [...now]
     await clock.pass(5_000)
-    assert.equal(told.length, lines, told.join('\n'))
+    assert.equal(logLines.length, lines, logLines.join('\n'))
   }
   assert.match(
-    told[0]!,
+    logLines[0]!,
     /^address.unreachable: 2 metadata nodes \(2, 3\) cannot reach this node at http:\/\/m1:9091/,
   )
   watch.stop()

@@ -148,15 +148,15 @@ test('a node that its own log has removed says so, and does not wait for a contr
 
 test('the log tells once that the node was removed, and not of one that was never in', () => {
   const lines: string[] = []
-  const told = (): string[] => lines.splice(0)
-  const tell = removalLogger((level, event, text) => void lines.push(`${level} ${event} ${text}`), {
+  const takeLines = (): string[] => lines.splice(0)
+  const logRemoval = removalLogger((level, event, text) => void lines.push(`${level} ${event} ${text}`), {
     id: 1,
     uuid: 'one',
   })
-  tell(WITHOUT)
-  tell(MEMBERS)
-  assert.deepEqual(told(), [])
-  tell({ ...WITHOUT, index: 50 })
-  tell({ ...WITHOUT, index: 51 })
-  assert.match(told().join('\n'), /^warn quorum\.removed by entry 50 of its own log[^\n]*$/)
+  logRemoval(WITHOUT)
+  logRemoval(MEMBERS)
+  assert.deepEqual(takeLines(), [])
+  logRemoval({ ...WITHOUT, index: 50 })
+  logRemoval({ ...WITHOUT, index: 51 })
+  assert.match(takeLines().join('\n'), /^warn quorum\.removed by entry 50 of its own log[^\n]*$/)
 })

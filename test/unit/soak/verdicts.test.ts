@@ -17,11 +17,11 @@ function samples(rssMiB: (i: number) => number, heapMiB: (i: number) => number):
 }
 
 test('memory that goes up and down has not grown, and what it does before it settles does not count', () => {
-  const saw = samples(
+  const sawtooth = samples(
     i => (i < 10 ? i * 10 : 150 + (i % 2)),
     i => 40 + (i % 5) * 8,
   )
-  assert.deepEqual(growthAfter(10_000, saw), { rssBytes: 0, heapUsedBytes: 0 })
+  assert.deepEqual(growthAfter(10_000, sawtooth), { rssBytes: 0, heapUsedBytes: 0 })
 })
 
 test('a leak shows although collections hide it at times', () => {

@@ -8,7 +8,7 @@ import { FakeClock } from '../consensus/fake-clock.ts'
 type Dialled = { url: string; hello: Hello; events: SessionEvents; closedWith: string | null }
 
 /** A session with controllers whose connections the test opens and closes. */
-class Way {
+class SessionBench {
   readonly clock = new FakeClock()
   readonly dialled: Dialled[] = []
   readonly asked: string[] = []
@@ -62,7 +62,7 @@ class Way {
 }
 
 test('a request goes on the session while it is open and with that controller, else by REST', async () => {
-  const way = new Way()
+  const way = new SessionBench()
   assert.equal(await way.post(), 'by REST')
   way.follow()
   assert.equal(await way.post(), 'by REST')
@@ -82,7 +82,7 @@ test('a request goes on the session while it is open and with that controller, e
 })
 
 test('what a controller of an older release does not know on a session, and what is too long, goes by REST', async () => {
-  const way = new Way()
+  const way = new SessionBench()
   way.follow()
   way.open()
   way.answer = { status: 404, body: { error: { code: 'NOT_FOUND', message: 'no such request' } } }
@@ -93,7 +93,7 @@ test('what a controller of an older release does not know on a session, and what
 })
 
 test('there is one session, with the controller and the registration that are followed last', () => {
-  const way = new Way()
+  const way = new SessionBench()
   way.follow()
   way.open()
   way.follow()
@@ -115,7 +115,7 @@ test('there is one session, with the controller and the registration that are fo
 })
 
 test('an open session that is gone is told, and dialled again at once; one that was refused, ever later', async () => {
-  const way = new Way()
+  const way = new SessionBench()
   way.follow()
   way.open()
   way.dialled[0]!.events.closed('reset', false)

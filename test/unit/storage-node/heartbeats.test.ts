@@ -10,10 +10,10 @@ import { FakeClock } from '../consensus/fake-clock.ts'
 test('a node knows how far its clock is ahead of the controller, and does not count one that is behind', async () => {
   const clock = new FakeClock()
   const right = clock.epoch()
-  const heard = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [], timestamp: right }
+  const heartbeatAnswer = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [], timestamp: right }
   const heartbeats = new Heartbeats(101, {
     copy: new MetadataCopy(),
-    session: { post: async () => ({ status: 200, body: heard }) } as unknown as ControllerSession,
+    session: { post: async () => ({ status: 200, body: heartbeatAnswer }) } as unknown as ControllerSession,
     clock,
     events: { status() {} } as unknown as BrokerEvents,
     measures: new BrokerMeasures(),

@@ -15,7 +15,7 @@ const CONTROLLER = 'http://m1:9091'
 class Scene {
   readonly clock = new FakeClock()
   readonly asked: string[] = []
-  readonly told: string[] = []
+  readonly events: string[] = []
   readonly compared: Hello[] = []
   readonly node: StorageNode
   /** Result of the key check before the registration. `dials`: result when a session is dialled. */
@@ -62,20 +62,21 @@ class Scene {
     const send = async ({ url }: HttpRequest) => {
       const path = url.slice(CONTROLLER.length).replace('/api/v1/metadata/', '')
       if (path !== 'controller') this.asked.push(path)
-      const heard = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [] }
+      const heartbeatAnswer = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [] }
       const known = { controllerId: 1, url: CONTROLLER, term: 3 }
-      const body = path === 'controller' ? known : path === 'brokers' ? { brokerEpoch: 7 } : heard
+      const body = path === 'controller' ? known : path === 'brokers' ? { brokerEpoch: 7 } : heartbeatAnswer
       return { status: 200, headers: {}, body }
     }
     return { send } as unknown as HttpClient
   }
 
   #events(): BrokerEvents {
-    const told = {
-      keyOther: ({ takesPart }: { takesPart: boolean }) => this.told.push(`other, takes part: ${takesPart}`),
-      keySame: () => this.told.push('same'),
+    const handlers = {
+      keyOther: ({ takesPart }: { takesPart: boolean }) =>
+        this.events.push(`other, takes part: ${takesPart}`),
+      keySame: () => this.events.push('same'),
     }
-    const get = (_: object, name: string) => told[name as keyof typeof told] ?? (() => {})
+    const get = (_: object, name: string) => handlers[name as keyof typeof handlers] ?? (() => {})
     return new Proxy({}, { get }) as BrokerEvents
   }
 
@@ -89,7 +90,7 @@ test('a node with another key registers nothing, is not ready, and tells it once
   scene.compares = 'other'
   await scene.clock.pass(20_000)
   assert.deepEqual(scene.asked, [])
-  assert.deepEqual(scene.told, ['other, takes part: false'])
+  assert.deepEqual(scene.events, ['other, takes part: false'])
   const { ready, reasons } = scene.node.readiness()
   assert.equal(ready, false)
   assert.match(reasons[0]!, /http:\/\/m1:9091 has another cluster key: give this node the cluster key file/)
@@ -104,7 +105,7 @@ test('it takes part as soon as the controller has its key', async () => {
   scene.compares = 'same'
   await scene.clock.pass(5_000)
   assert.equal(scene.count('brokers'), 1)
-  assert.deepEqual(scene.told, ['other, takes part: false', 'same'])
+  assert.deepEqual(scene.events, ['other, takes part: false', 'same'])
   assert.deepEqual(scene.node.readiness(), { ready: true, reasons: [] })
 })
 
@@ -114,7 +115,7 @@ test('a controller that is silent for a while has not shown another key, nor the
   await scene.clock.pass(5_000)
   scene.compares = null
   await scene.clock.pass(5_000)
-  assert.deepEqual([scene.asked, scene.told.length, scene.node.readiness().ready], [[], 1, false])
+  assert.deepEqual([scene.asked, scene.events.length, scene.node.readiness().ready], [[], 1, false])
 })
 
 for (const shown of ['unproven', null] as const)
@@ -125,7 +126,7 @@ for (const shown of ['unproven', null] as const)
     await scene.clock.pass(5_000)
     assert.equal(scene.count('brokers'), 1)
     assert.ok(scene.count('heartbeat/101') >= 4)
-    assert.deepEqual([scene.told, scene.node.readiness().ready], [[], true])
+    assert.deepEqual([scene.events, scene.node.readiness().ready], [[], true])
     assert.equal(scene.compared.length, 1)
   })
 
@@ -138,7 +139,7 @@ test('a controller that shows its key only when the session is opened: the node 
   scene.answer('other')
   const before = scene.asked.length
   await scene.clock.pass(10_000)
-  assert.deepEqual([scene.asked.length, scene.told], [before, ['other, takes part: false']])
+  assert.deepEqual([scene.asked.length, scene.events], [before, ['other, takes part: false']])
   assert.equal(scene.node.readiness().ready, false)
   assert.equal(scene.compared.at(-1)!.brokerEpoch, 7, 'as it is registered')
 })
@@ -151,7 +152,7 @@ test('a node that had the key of its controller goes on by REST when that one co
   const before = scene.count('heartbeat/101')
   await scene.clock.pass(5_000)
   assert.ok(scene.count('heartbeat/101') >= before + 4)
-  assert.deepEqual(scene.told, ['other, takes part: true'])
+  assert.deepEqual(scene.events, ['other, takes part: true'])
   const { ready, reasons } = scene.node.readiness()
   assert.deepEqual([ready, reasons.length], [false, 1])
 })

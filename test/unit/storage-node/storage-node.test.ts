@@ -32,10 +32,10 @@ function ready(asked: HttpRequest[]): HttpClient {
   const send = async (request: HttpRequest) => {
     asked.push(request)
     const { url } = request
-    const heard = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [] }
+    const heartbeatAnswer = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [] }
     if (url.endsWith('/controller'))
       return { status: 200, headers: {}, body: { controllerId: 1, url: 'http://m1:9091', term: 3 } }
-    return { status: 200, headers: {}, body: url.endsWith('/brokers') ? { brokerEpoch: 7 } : heard }
+    return { status: 200, headers: {}, body: url.endsWith('/brokers') ? { brokerEpoch: 7 } : heartbeatAnswer }
   }
   return { send } as unknown as HttpClient
 }
@@ -85,11 +85,11 @@ test('what the node has goes with its registration, and with every heartbeat as 
       .map(({ body }) => (JSON.parse(String(body)) as { resources: object }).resources)
   const [registered] = sent(/\/brokers$/)
   assert.deepEqual(registered, { diskBytesTotal: 1_000, diskBytesFree: 100 })
-  const told = sent(/\/heartbeat\/101$/)
-  assert.ok(told.length >= 2, `${told.length} heartbeats`)
+  const heartbeats = sent(/\/heartbeat\/101$/)
+  assert.ok(heartbeats.length >= 2, `${heartbeats.length} heartbeats`)
   assert.deepEqual(
-    told,
-    told.map((_, i) => ({ diskBytesTotal: 1_000, diskBytesFree: 99 - i })),
+    heartbeats,
+    heartbeats.map((_, i) => ({ diskBytesTotal: 1_000, diskBytesFree: 99 - i })),
   )
 })
 
@@ -129,10 +129,10 @@ class CutOff {
 
 for (const known of [['m1', 'm2'], ['m2']])
   test(`a controller that others name, and that does not answer here, is told once; known are ${known}`, async () => {
-    const told: string[] = []
+    const eventLines: string[] = []
     const events = new Proxy({} as BrokerEvents, {
       get: (_, name) => (event: { reason?: string }) =>
-        void told.push(`${String(name)} ${event.reason ?? ''}`),
+        void eventLines.push(`${String(name)} ${event.reason ?? ''}`),
     })
     const http = new CutOff()
     const nodes = known.map((name, i) => ({ id: i, url: `http://${name}:9091` }))
@@ -142,7 +142,7 @@ for (const known of [['m1', 'm2'], ['m2']])
     await clock.pass(5_000)
     const reason =
       'controller 1 does not answer at its address: http://m1:9091: connect ECONNREFUSED 10.0.0.1:9091'
-    assert.deepEqual(told, [`controllerMissing ${reason}`])
+    assert.deepEqual(eventLines, [`controllerMissing ${reason}`])
     assert.deepEqual(node.readiness().reasons, [`follows no controller: ${reason}`, 'not registered'])
     assert.ok(http.asked.length <= 30, `${http.asked.length} questions in 5 s`)
 

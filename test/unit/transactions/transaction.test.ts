@@ -26,46 +26,46 @@ function kept(decision: Decision): Transaction {
   return decision
 }
 
-function come(known: Transaction | null, claim: Owner | null = null, newId = 7): Decision {
+function initProducer(known: Transaction | null, claim: Owner | null = null, newId = 7): Decision {
   return owned(known, { claim, timeoutMs: TIMEOUT_MS, newId }, 1)
 }
 
 /** Returns a transaction of producer 7 in its first epoch. The producer has written to partition 1. */
 function ongoing(): Transaction {
-  const transaction = kept(come(null))
+  const transaction = kept(initProducer(null))
   return kept(extended(transaction, transaction, partitions(1), 2))
 }
 
 test('the first producer has a new id, and each one that comes later the next epoch', () => {
-  const first = kept(come(null))
+  const first = kept(initProducer(null))
   assert.deepEqual(ownerOf(first), { producerId: 7, producerEpoch: 0 })
-  assert.deepEqual(ownerOf(kept(come(first))), { producerId: 7, producerEpoch: 1 })
+  assert.deepEqual(ownerOf(kept(initProducer(first))), { producerId: 7, producerEpoch: 1 })
 })
 
 test('a producer that comes while another one has a transaction open aborts and fences it', () => {
   const open = ongoing()
-  const aborting = kept(come(open))
+  const aborting = kept(initProducer(open))
   assert.deepEqual([aborting.state, aborting.producerEpoch], ['PrepareAbort', 1])
-  assert.equal(come(aborting), 'CONCURRENT_TRANSACTIONS')
+  assert.equal(initProducer(aborting), 'CONCURRENT_TRANSACTIONS')
   assert.equal(decided(aborting, open, true, 3), 'PRODUCER_FENCED')
-  assert.equal(kept(come(completed(aborting, 3))).producerEpoch, 2)
+  assert.equal(kept(initProducer(completed(aborting, 3))).producerEpoch, 2)
 })
 
 test('a producer that goes on after an error says who it was: asked twice, it is given the same', () => {
-  const first = kept(come(null))
-  const second = kept(come(first, ownerOf(first)))
+  const first = kept(initProducer(null))
+  const second = kept(initProducer(first, ownerOf(first)))
   assert.equal(second.producerEpoch, 1)
-  assert.equal(come(second, ownerOf(first)), second, 'its first answer was lost')
-  const other = kept(come(second))
-  assert.equal(come(other, ownerOf(second)), 'PRODUCER_FENCED')
+  assert.equal(initProducer(second, ownerOf(first)), second, 'its first answer was lost')
+  const other = kept(initProducer(second))
+  assert.equal(initProducer(other, ownerOf(second)), 'PRODUCER_FENCED')
 })
 
 test('after the last epoch comes another id', () => {
-  const worn = { ...kept(come(null)), producerEpoch: 32_766 }
+  const worn = { ...kept(initProducer(null)), producerEpoch: 32_766 }
   assert.ok(needsNewId(worn))
-  const next = kept(come(worn, ownerOf(worn), 8))
+  const next = kept(initProducer(worn, ownerOf(worn), 8))
   assert.deepEqual(ownerOf(next), { producerId: 8, producerEpoch: 0 })
-  assert.equal(come(next, ownerOf(worn), 9), next)
+  assert.equal(initProducer(next, ownerOf(worn), 9), next)
 })
 
 test('a decision that comes again is answered the same, and the other one is refused', () => {
@@ -78,7 +78,7 @@ test('a decision that comes again is answered the same, and the other one is ref
     assert.equal(decided(over, open, isCommitted, 5), over)
     assert.equal(decided(over, open, !isCommitted, 5), 'INVALID_TXN_STATE')
   }
-  const empty = kept(come(null))
+  const empty = kept(initProducer(null))
   assert.equal(decided(empty, empty, true, 2), 'INVALID_TXN_STATE')
 })
 
@@ -129,14 +129,18 @@ test('each transaction has an epoch of its own, and what comes late is fenced', 
 
     const after = kept(extended(over, next, partitions(2), 5))
     assert.equal(end(after, first, isCommitted), 'PRODUCER_FENCED')
-    assert.equal(end(kept(come(over)), first, isCommitted), 'PRODUCER_FENCED', 'another producer has come')
+    assert.equal(
+      end(kept(initProducer(over)), first, isCommitted),
+      'PRODUCER_FENCED',
+      'another producer has come',
+    )
   }
 })
 
 test('a transaction in which nothing was written can be aborted, and is not committed', () => {
   const end = (known: Transaction, isCommitted: boolean) =>
     decidedWithEpoch(known, ownerOf(known), { isCommitted, newId: -1 }, 3)
-  const empty = kept(come(null))
+  const empty = kept(initProducer(null))
   assert.equal(end(empty, true), 'INVALID_TXN_STATE')
   const over = completed(kept(end(empty, false)), 4)
   assert.deepEqual([over.state, over.producerEpoch], ['CompleteAbort', 1])

@@ -9,12 +9,12 @@ import { ConnectionBound } from '../../../../src/api/http/connection-bound.ts'
 const MAX = 5
 const HALF_SENT =
   'POST / HTTP/1.1\r\nHost: here\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{'
-const told: number[] = []
+const reports: number[] = []
 /** Emits `asked` with the reply that a slow request waits for, and `answered` when a long answer is on its way. */
 const requests = new EventEmitter<{ asked: [FastifyReply]; answered: [] }>()
 
 const app = fastify()
-new ConnectionBound(connections => told.push(connections), MAX).watch(app)
+new ConnectionBound(connections => reports.push(connections), MAX).watch(app)
 app.get('/', () => 'here')
 app.post('/', () => 'here')
 app.get('/slow', (_, reply) => void requests.emit('asked', reply))
@@ -36,7 +36,7 @@ async function closeAll(): Promise<void> {
   for (const server of servers) server.destroy()
   await Promise.all(closed)
   open = []
-  told.length = 0
+  reports.length = 0
 }
 
 after(async () => {
@@ -92,13 +92,13 @@ for (const [what, make] of Object.entries({ idle: opened, halfSent, unread })) {
     const busy = await working()
     const waiting = []
     for (let i = 1; i < MAX; i++) waiting.push(await make())
-    assert.deepEqual(told, [])
+    assert.deepEqual(reports, [])
 
     await assertLetIn()
     assert.deepEqual(areClosed([busy, ...waiting]), [false, true, false, false, false])
     waiting.push(await make(), await make())
     assert.deepEqual(areClosed([busy, ...waiting]), [false, true, true, false, false, false, false])
-    assert.deepEqual(told, [MAX], 'it is told once')
+    assert.deepEqual(reports, [MAX], 'it is told once')
   })
 }
 

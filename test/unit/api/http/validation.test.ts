@@ -17,22 +17,22 @@ function fault(schema: object, data: unknown): string {
   return message
 }
 
-const of = (a: object) => ({ type: 'object', properties: { a } })
+const schemaWith = (a: object) => ({ type: 'object', properties: { a } })
 
 test('of a value that must be one of a few, all are told', () => {
-  assert.equal(fault(of({ enum: ['x', 7, null] }), { a: 'y' }), 'body a: must be one of "x", 7, null')
-  assert.equal(fault(of({ const: 'x' }), { a: 'y' }), 'body a: must be "x"')
+  assert.equal(fault(schemaWith({ enum: ['x', 7, null] }), { a: 'y' }), 'body a: must be one of "x", 7, null')
+  assert.equal(fault(schemaWith({ const: 'x' }), { a: 'y' }), 'body a: must be "x"')
   const union = { anyOf: [{ const: 'LEARNER' }, { const: 'VOTER' }] }
-  assert.equal(fault(of(union), { a: 'y' }), 'body a: must be one of "LEARNER", "VOTER"')
+  assert.equal(fault(schemaWith(union), { a: 'y' }), 'body a: must be one of "LEARNER", "VOTER"')
 })
 
 test('what is wrong in another way is told as it is', () => {
-  assert.equal(fault(of({ type: 'integer', minimum: 3 }), { a: 2 }), 'body a: must be >= 3')
+  assert.equal(fault(schemaWith({ type: 'integer', minimum: 3 }), { a: 2 }), 'body a: must be >= 3')
   const union = { anyOf: [{ type: 'integer' }, { type: 'null' }] }
-  assert.equal(fault(of(union), { a: 'x' }), 'body a: must be integer')
-  const list = of({ type: 'array', items: { type: 'object', required: ['b'], properties: {} } })
+  assert.equal(fault(schemaWith(union), { a: 'x' }), 'body a: must be integer')
+  const list = schemaWith({ type: 'array', items: { type: 'object', required: ['b'], properties: {} } })
   assert.equal(fault(list, { a: [{ b: 1 }, {}] }), 'body a.1: field "b" is missing')
-  assert.equal(fault({ ...of({}), additionalProperties: false }, { b: 1 }), 'body: unknown field "b"')
+  assert.equal(fault({ ...schemaWith({}), additionalProperties: false }, { b: 1 }), 'body: unknown field "b"')
 })
 
 test('a body with too many items or fields is refused before any is read', () => {

@@ -5,7 +5,7 @@ import type { KafkaCall, KafkaContext } from '../../../../src/api/kafka/handler.
 import type { ConsumerHeartbeat } from '../../../../src/groups/consumer/messages.ts'
 
 /** Returns the request that the coordinator gets for a heartbeat in which only `said` has changed. */
-async function heard(said: object): Promise<ConsumerHeartbeat> {
+async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
   const requests: ConsumerHeartbeat[] = []
   const shard = {
     async consumerHeartbeat(_: string, request: ConsumerHeartbeat) {
@@ -16,7 +16,7 @@ async function heard(said: object): Promise<ConsumerHeartbeat> {
   const context = { groups: { shardOf: async () => shard } } as unknown as KafkaContext
   const same = { instanceId: null, rackId: null, rebalanceTimeoutMs: -1, serverAssignor: null }
   const lists = { subscribedTopicNames: null, subscribedTopicRegex: null, topicPartitions: null }
-  const request = { groupId: 'g', memberId: 'a', memberEpoch: 1, ...same, ...lists, ...said }
+  const request = { groupId: 'g', memberId: 'a', memberEpoch: 1, ...same, ...lists, ...fields }
   const call = { clientId: null, client: { host: 'host' }, version: 1 } as unknown as KafkaCall
   await heartbeatOfConsumer.handle(context, request as never, call)
   return requests[0]!
@@ -24,7 +24,7 @@ async function heard(said: object): Promise<ConsumerHeartbeat> {
 
 test('who says everything again hears everything, also if it wants a pattern of topics', async () => {
   const all = { rebalanceTimeoutMs: 60_000, topicPartitions: [] }
-  assert.equal((await heard({ ...all, subscribedTopicNames: ['t'] })).asksForAll, true)
-  assert.equal((await heard({ ...all, subscribedTopicRegex: 't.*' })).asksForAll, true)
-  assert.equal((await heard({ topicPartitions: [] })).asksForAll, false)
+  assert.equal((await requestAtShard({ ...all, subscribedTopicNames: ['t'] })).asksForAll, true)
+  assert.equal((await requestAtShard({ ...all, subscribedTopicRegex: 't.*' })).asksForAll, true)
+  assert.equal((await requestAtShard({ topicPartitions: [] })).asksForAll, false)
 })

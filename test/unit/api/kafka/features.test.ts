@@ -6,11 +6,11 @@ import { Machine } from '../../metadata/machine.ts'
 
 test('clients are told of `transaction.version` 2 when every storage node serves it', () => {
   const machine = new Machine()
-  const told = (level: number) => {
+  const transactionVersionAt = (level: number) => {
     machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': level } })
     const { finalizedFeatures } = featuresOf(machine.image)
     return finalizedFeatures.find(({ name }) => name === 'transaction.version')?.maxVersionLevel
   }
-  assert.equal(told(TRANSACTIONS_HAVE_EPOCHS - 1), undefined)
-  assert.equal(told(TRANSACTIONS_HAVE_EPOCHS), 2)
+  assert.equal(transactionVersionAt(TRANSACTIONS_HAVE_EPOCHS - 1), undefined)
+  assert.equal(transactionVersionAt(TRANSACTIONS_HAVE_EPOCHS), 2)
 })

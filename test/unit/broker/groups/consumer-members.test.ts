@@ -35,7 +35,7 @@ function heartbeat(
 }
 
 /** Returns the epoch and the partitions of an answer. Null: the partitions stay as before. */
-function told(
+function epochAndPartitions(
   answer: string | HeartbeatAnswer,
 ): readonly [epoch: number, partitions: readonly number[] | null] {
   assert.ok(typeof answer !== 'string', `refused: ${answer}`)
@@ -89,24 +89,30 @@ async function synced(one: Coordinator, { memberId, generation }: JoinAnswer): P
 
 test('the next coordinator goes on where the one before was, also when the log was written anew', async () => {
   const one = await coordinator()
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('a', 0))), [1, [0, 1, 2, 3]])
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [2, []])
-  const halved = told(await one.shard.consumerHeartbeat('g', heartbeat('a', 1)))
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 0))), [
+    1,
+    [0, 1, 2, 3],
+  ])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [2, []])
+  const halved = epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 1)))
   assert.deepEqual(halved, [1, [0, 1]])
   const metadata = 'm'.repeat(2_000)
   for (let i = 0; one.held.start === 0; i++)
     await one.shard.commit('other', NOBODY, [{ ...committed(i), metadata }])
   await one.next()
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, null])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, null])
   const owned = new Map([[TOPIC_ID, new Set([0, 1])]])
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('a', 1, { owned }))), [2, null])
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, [2, 3]])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 1, { owned }))), [
+    2,
+    null,
+  ])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, [2, 3]])
 })
 
 test('a group that is left and deleted leaves nothing', async () => {
   const one = await coordinator()
   await one.shard.consumerHeartbeat('g', heartbeat('a', 0))
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('a', -1))), [-1, null])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', -1))), [-1, null])
   assert.equal(one.shard.group('g')!.group.state, 'Empty')
   assert.equal(await one.shard.delete('g'), null)
   await one.next()
@@ -154,17 +160,17 @@ test('a group of the classic protocol takes in a newer member, and goes on by it
   const caller = { memberId: 'a', instanceId: null, generation: first.generation }
   await one.shard.sync('g', { ...caller, protocolType: null, protocol: null, assignments: all })
 
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [2, []])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [2, []])
   assert.equal(one.shard.heartbeat('g', caller), 'REBALANCE_IN_PROGRESS')
   // The member keeps its partitions while it joins, as clients with cooperative rebalancing do.
   const again = await joined(one, 'a', [0, 1, 2, 3], 'a')
   assert.deepEqual(await synced(one, again), [0, 1])
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, null])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, null])
   await joined(one, 'a', [0, 1], 'a')
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, [2, 3]])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, [2, 3]])
 
   await one.next()
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', -1))), [-1, null])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', -1))), [-1, null])
   const { group } = one.shard.group('g')!
   assert.equal(group.state, 'PreparingRebalance')
   await one.next()
@@ -181,7 +187,10 @@ test('a static member that is started again with the newer protocol has what it 
 
   const newer = heartbeat('new', 0, { instanceId: 'static' })
   const details = { ...newer.details, instanceId: 'static' }
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', { ...newer, details }))[1], [0, 1, 2, 3])
+  assert.deepEqual(
+    epochAndPartitions(await one.shard.consumerHeartbeat('g', { ...newer, details }))[1],
+    [0, 1, 2, 3],
+  )
   assert.equal(one.shard.heartbeat('g', caller), 'FENCED_INSTANCE_ID')
 })
 
@@ -213,10 +222,10 @@ test('a group settles, though a member of the classic protocol was given partiti
   const assignments = [{ memberId: 'a', assignment }]
   await one.shard.sync('g', { ...caller, protocolType: null, protocol: null, assignments })
 
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [2, []])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [2, []])
   await joined(one, 'a', [], 'a')
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, [2, 3]])
-  assert.deepEqual(told(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, null])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, [2, 3]])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, null])
 })
 
 test('a session of a member ends while nobody else speaks', async () => {

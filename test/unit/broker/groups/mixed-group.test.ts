@@ -112,9 +112,9 @@ test('members of both protocols come and go, and never read the same; in the end
       const mixed = await Mixed.start(isCooperative)
       for (const { does, id } of steps) await mixed.act(does, id)
       await mixed.settle()
-      const story = mixed.clients.map(({ id, owned }) => `${id} has ${owned}`).join('; ')
+      const stateText = mixed.clients.map(({ id, owned }) => `${id} has ${owned}`).join('; ')
       const { state } = mixed.one.shard.group('g')!.group
-      assert.equal(mixed.clients.flatMap(({ owned }) => owned).length, PARTITIONS, `${state}: ${story}`)
+      assert.equal(mixed.clients.flatMap(({ owned }) => owned).length, PARTITIONS, `${state}: ${stateText}`)
     },
   )
   await fc.assert(property, { numRuns: 40 })

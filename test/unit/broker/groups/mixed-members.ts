@@ -107,7 +107,7 @@ export class ClassicClient implements Client {
 
   step(one: Coordinator): void {
     if (this.#isBusy) return
-    if (!this.#isToJoin) this.#heard(one.shard.heartbeat('g', this.#caller))
+    if (!this.#isToJoin) this.#handleError(one.shard.heartbeat('g', this.#caller))
     else {
       this.#isBusy = true
       void this.#join(one).finally(() => {
@@ -128,7 +128,7 @@ export class ClassicClient implements Client {
     return { memberId: this.#memberId, instanceId: this.#instanceId, generation: this.#generation }
   }
 
-  #heard(error: string | null): void {
+  #handleError(error: string | null): void {
     if (error === null) return
     this.#isToJoin = true
     if (error === 'UNKNOWN_MEMBER_ID') this.#memberId = ''
@@ -138,13 +138,13 @@ export class ClassicClient implements Client {
   async #join(one: Coordinator): Promise<void> {
     if (!this.#isCooperative) this.owned = []
     const answer = await one.shard.join('g', this.#request)
-    if (answer === null || answer.error !== null) return this.#heard(answer?.error ?? 'NOT_COORDINATOR')
+    if (answer === null || answer.error !== null) return this.#handleError(answer?.error ?? 'NOT_COORDINATOR')
     this.#memberId = answer.memberId
     this.#generation = answer.generation
     const assignments = answer.leader === answer.memberId ? this.#assignments(answer) : []
     const request = { ...this.#caller, protocolType: null, protocol: null, assignments }
     const synced = await one.shard.sync('g', request)
-    if (synced === null || synced.error !== null) return this.#heard(synced?.error ?? 'NOT_COORDINATOR')
+    if (synced === null || synced.error !== null) return this.#handleError(synced?.error ?? 'NOT_COORDINATOR')
 
     const before = this.owned
     this.owned = assignedPartitions(synced.assignment).flatMap(({ partitions }) => partitions)
@@ -194,8 +194,8 @@ export class ClassicClient implements Client {
 
 export function assertNobodyShares(clients: readonly Client[]): void {
   const read = clients.flatMap(({ reads }) => reads)
-  const story = clients.map(({ id, reads }) => `${id} reads ${reads}`).join('; ')
-  assert.equal(new Set(read).size, read.length, story)
+  const stateText = clients.map(({ id, reads }) => `${id} reads ${reads}`).join('; ')
+  assert.equal(new Set(read).size, read.length, stateText)
 }
 
 /** Waits until all requests are answered. Then `ms` pass. */

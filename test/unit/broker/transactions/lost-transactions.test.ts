@@ -40,15 +40,15 @@ test('a transaction that no coordinator knows is aborted, and one that is known 
   write(owner)
 
   const markers = new MarkerWriter(broker, {} as GroupCoordinator)
-  const told: number[] = []
+  const abortedIds: number[] = []
   const lost = new LostTransactions({
     ...{ broker, clock, markers },
-    aborted: ({ producerId }) => told.push(producerId),
+    aborted: ({ producerId }) => abortedIds.push(producerId),
   })
   await lost.look()
-  assert.deepEqual(told, [], 'a coordinator may just be changing')
+  assert.deepEqual(abortedIds, [], 'a coordinator may just be changing')
   await lost.look()
-  assert.deepEqual(told, [7])
+  assert.deepEqual(abortedIds, [7])
   assert.equal(held.stableEnd, 1, 'up to the transaction that is open')
   assert.ok(held.log.transactions.hasAborted(7, 0))
   lost.stop()

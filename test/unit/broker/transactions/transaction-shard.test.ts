@@ -85,8 +85,8 @@ for (const [what, producerEpoch, next] of [
 
     const second = await coordinators.next(true)
     assert.deepEqual(await second.endWithEpoch(ID, owner, true), next)
-    const told = coordinators.markers.map(marker => [marker.producerEpoch, marker.isCommitted])
-    assert.deepEqual(told, [
+    const sentMarkers = coordinators.markers.map(marker => [marker.producerEpoch, marker.isCommitted])
+    assert.deepEqual(sentMarkers, [
       [producerEpoch + 1, true],
       [producerEpoch + 1, true],
     ])

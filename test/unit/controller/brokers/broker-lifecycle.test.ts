@@ -195,7 +195,7 @@ describe('a broker dies', () => {
       stage.brokers.connectionLost(brokerId, stage.epoch(brokerId))
     }
     await stage.clock.pass(2_000)
-    assert.deepEqual([stage.status(1), stage.status(2), stage.told], ['ONLINE', 'ONLINE', ['manyLost']])
+    assert.deepEqual([stage.status(1), stage.status(2), stage.eventLines], ['ONLINE', 'ONLINE', ['manyLost']])
     await stage.pass(SESSION_MS, 3)
     assert.deepEqual(
       [1, 2, 3].map(id => stage.status(id)),
@@ -212,7 +212,7 @@ describe('a broker dies', () => {
       assert.equal(stage.status(brokerId), 'OFFLINE')
       await stage.beat(brokerId)
     }
-    assert.deepEqual(stage.told, [])
+    assert.deepEqual(stage.eventLines, [])
   })
 
   test('a rack of them, a third of all: each is fenced at once', async () => {

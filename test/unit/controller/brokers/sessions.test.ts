@@ -41,10 +41,10 @@ class Watch {
 
 test('a broker that is heard in time stays', () => {
   const watch = new Watch(1, 2)
-  const heard = (now: number) => {
+  const sendHeartbeats = (now: number) => {
     for (const brokerId of [1, 2]) if (now % 6_000 === 0) watch.sessions.heard(brokerId, now)
   }
-  assert.deepEqual(watch.until(60_000, heard), [])
+  assert.deepEqual(watch.until(60_000, sendHeartbeats), [])
 })
 
 test('a broker that falls silent expires after the timeout, at the first check behind it', () => {
@@ -96,12 +96,12 @@ test('a pause of the controller fences nobody, however long it was', () => {
 test('after a pause every session has as much left as before it', () => {
   const watch = new Watch(1, 2)
   watch.until(5_000, now => watch.sessions.heard(1, now))
-  const [heard1, heard2] = [5_000, 200]
+  const [lastHeard1, lastHeard2] = [5_000, 200]
   watch.stall(30_000)
   const found = watch.until(watch.now + 2 * TIMEOUT_MS)
   const first = (brokerId: number) => found.find(([, brokerIds]) => brokerIds.includes(brokerId))![0]
-  assert.equal(first(2), heard2 + 30_000 + TIMEOUT_MS + INTERVAL_MS)
-  assert.equal(first(1), heard1 + 30_000 + TIMEOUT_MS + INTERVAL_MS)
+  assert.equal(first(2), lastHeard2 + 30_000 + TIMEOUT_MS + INTERVAL_MS)
+  assert.equal(first(1), lastHeard1 + 30_000 + TIMEOUT_MS + INTERVAL_MS)
 })
 
 test('a sign of life that waited out the pause is not dated into the future', () => {

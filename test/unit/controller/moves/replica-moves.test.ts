@@ -84,15 +84,15 @@ test('a result for each tells a move from nothing to do, to who repeats the requ
     { topic: 't', partition: 1, replicas: [2] },
     { topic: 't', partition: 7, replicas: [2] },
   ]
-  const told = async () =>
+  const alterOutcomes = async () =>
     (await moves.alter(changes, KEYED)).map(({ rejection, unchanged }) => [rejection?.rejected, unchanged])
   const expected = [
     [undefined, false],
     [undefined, true],
     ['UNKNOWN_PARTITION', false],
   ]
-  assert.deepEqual(await told(), expected)
-  assert.deepEqual(await told(), expected)
+  assert.deepEqual(await alterOutcomes(), expected)
+  assert.deepEqual(await alterOutcomes(), expected)
   const [again] = await moves.alter(changes.slice(0, 1), WRITE)
   assert.deepEqual(again, { rejection: null, unchanged: true })
 })

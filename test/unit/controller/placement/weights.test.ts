@@ -23,18 +23,19 @@ test('a broker that reports nothing sensible is average', () => {
 
 test('brokers that are not ONLINE, drain or are out of disk get no new replicas', () => {
   const drain = { mode: 'DRAIN', since: 0, leaders: 0, replicas: 0 } as const
-  const of = (broker: Partial<Parameters<typeof unavailabilityOf>[0]>) =>
+  const reasonFor = (broker: Partial<Parameters<typeof unavailabilityOf>[0]>) =>
     unavailabilityOf({ status: 'ONLINE', drain: null, resources: {}, ...broker })
-  assert.equal(of({}), null)
-  for (const status of ['OFFLINE', 'SHUTTING_DOWN', 'DRAINING'] as const) assert.equal(of({ status }), status)
-  assert.equal(of({ drain }), 'DRAINING')
-  assert.equal(of({ status: 'OFFLINE', drain }), 'OFFLINE')
-  assert.equal(of({ resources: { diskBytesFree: 0 } }), 'DISK_FULL')
-  assert.equal(of({ resources: { diskBytesFree: 5, diskBytesTotal: 100 } }), 'DISK_FULL')
-  assert.equal(of({ resources: { diskBytesFree: 6, diskBytesTotal: 100 } }), null)
+  assert.equal(reasonFor({}), null)
+  for (const status of ['OFFLINE', 'SHUTTING_DOWN', 'DRAINING'] as const)
+    assert.equal(reasonFor({ status }), status)
+  assert.equal(reasonFor({ drain }), 'DRAINING')
+  assert.equal(reasonFor({ status: 'OFFLINE', drain }), 'OFFLINE')
+  assert.equal(reasonFor({ resources: { diskBytesFree: 0 } }), 'DISK_FULL')
+  assert.equal(reasonFor({ resources: { diskBytesFree: 5, diskBytesTotal: 100 } }), 'DISK_FULL')
+  assert.equal(reasonFor({ resources: { diskBytesFree: 6, diskBytesTotal: 100 } }), null)
   // A large disk that is nearly full may still have room for a lot.
   const [enough, total] = [5 * 2 ** 30, 2 ** 42]
-  assert.equal(of({ resources: { diskBytesFree: enough, diskBytesTotal: total } }), 'DISK_FULL')
-  assert.equal(of({ resources: { diskBytesFree: enough + 1, diskBytesTotal: total } }), null)
-  assert.equal(of({ resources: { diskBytesTotal: 100 } }), null)
+  assert.equal(reasonFor({ resources: { diskBytesFree: enough, diskBytesTotal: total } }), 'DISK_FULL')
+  assert.equal(reasonFor({ resources: { diskBytesFree: enough + 1, diskBytesTotal: total } }), null)
+  assert.equal(reasonFor({ resources: { diskBytesTotal: 100 } }), null)
 })

@@ -26,7 +26,7 @@ class Push {
   readonly clock = new FakeClock()
   readonly metadata: MetadataState
   readonly links = new BrokerLinks()
-  readonly told: string[] = []
+  readonly events: string[] = []
   readonly received: { by: 'http' | 'session'; update: StorageUpdate }[] = []
   readonly copy = new MetadataCopy()
   readonly tally = { done: 0, failed: 0 }
@@ -37,10 +37,10 @@ class Push {
   constructor(ringBytes?: number) {
     this.metadata = new MetadataState(this.clock, ringBytes === undefined ? {} : { ringBytes })
     const events = {
-      pushFailed: () => this.told.push('failed'),
-      pushRecovered: () => this.told.push('recovered'),
+      pushFailed: () => this.events.push('failed'),
+      pushRecovered: () => this.events.push('recovered'),
       diverged: ({ kind, nodeId, version }: { kind: string; nodeId: number; version: number }) =>
-        this.told.push(`${kind} ${nodeId} diverged at ${version}`),
+        this.events.push(`${kind} ${nodeId} diverged at ${version}`),
     }
     const send = async ({ body }: { body: string }) => this.#answer('http', body)
     this.publisher = new Publisher(IDENTITY, {
@@ -177,16 +177,16 @@ test('failures are told once, and tried again ever more seldom; a session ends t
   push.refuses = true
   await push.publish()
   await push.clock.pass(99)
-  assert.deepEqual([push.told, push.subscriber.failures], [['failed'], 1])
+  assert.deepEqual([push.events, push.subscriber.failures], [['failed'], 1])
   await push.clock.pass(60_000)
-  assert.deepEqual(push.told, ['failed'])
+  assert.deepEqual(push.events, ['failed'])
   const { failures } = push.subscriber
   assert.ok(failures > 8 && failures < 25, `${failures} failures`)
   assert.equal(push.clock.timers, 1)
   push.refuses = false
   push.link(push.metadata.image.broker(7)!.brokerEpoch)
   await settle()
-  assert.deepEqual([push.told, push.subscriber.failures], [['failed', 'recovered'], 0])
+  assert.deepEqual([push.events, push.subscriber.failures], [['failed', 'recovered'], 0])
   assert.deepEqual(push.tally, { done: 1, failed: failures })
   assert.equal(push.clock.timers, 0, 'nothing waits any more')
 })
@@ -199,7 +199,7 @@ test('a failure that began while the broker was not active is told, once, when i
   await push.publish()
   await push.clock.pass(20_000)
   assert.ok(push.subscriber.failures > 3)
-  assert.deepEqual(push.told, [], 'nothing else is expected')
+  assert.deepEqual(push.events, [], 'nothing else is expected')
   const brokerEpoch = push.metadata.image.broker(7)!.brokerEpoch
   const online = {
     type: 'UpdateBrokerStatusCommand',
@@ -211,13 +211,13 @@ test('a failure that began while the broker was not active is told, once, when i
   push.accept(online as Intent)
   await push.publish()
   await push.clock.pass(60_000)
-  assert.deepEqual(push.told, ['failed'])
+  assert.deepEqual(push.events, ['failed'])
   push.refuses = false
   await push.clock.pass(6_000)
   push.refuses = true
   push.accept(newTopic('one', [[7]]))
   await push.publish()
-  assert.deepEqual(push.told, ['failed', 'recovered', 'failed'], 'it is another failure')
+  assert.deepEqual(push.events, ['failed', 'recovered', 'failed'], 'it is another failure')
 })
 
 test('a node that disagrees is named once, told to fetch everything until it agrees, and then served again', async () => {
@@ -227,7 +227,7 @@ test('a node that disagrees is named once, told to fetch everything until it agr
   push.spoil()
   const wrong = push.copy.image.stateHash
   await push.publish()
-  assert.deepEqual(push.told, ['storage 7 diverged at 3'])
+  assert.deepEqual(push.events, ['storage 7 diverged at 3'])
   assert.deepEqual([push.subscriber.repair, push.subscriber.divergences], [true, 1])
   assert.equal(push.subscriber.lastDivergence!.expected, push.metadata.image.stateHash)
   await push.clock.pass(600)
@@ -236,7 +236,7 @@ test('a node that disagrees is named once, told to fetch everything until it agr
   push.accept(newTopic('two', [[7]]))
   push.fill()
   await push.clock.pass(300)
-  assert.deepEqual([push.subscriber.repair, push.told.length], [false, 1])
+  assert.deepEqual([push.subscriber.repair, push.events.length], [false, 1])
   push.accept(newTopic('three', [[7]]))
   await push.publish()
   assert.deepEqual(push.received.at(-1)!.update.commands!.length, 1)
@@ -266,7 +266,7 @@ test('what a heartbeat says is compared, too, at whatever version it was', async
   assert.equal(push.publisher.reported(7, version, 'something else'), false)
   assert.equal(push.publisher.reported(7, version, stateHash), true, 'it was repaired')
   assert.equal(push.publisher.reported(8, version, 'something else'), true, 'nobody knows broker 8')
-  assert.deepEqual(push.told, [`storage 7 diverged at ${version}`])
+  assert.deepEqual(push.events, [`storage 7 diverged at ${version}`])
 })
 
 test('who has a version that the controller has not is wrong when that lasts, not at once', async () => {
@@ -325,7 +325,7 @@ test('a plain client is shown the rows; what it says of hashes changes nothing',
   const { update } = push.received.at(-1)!
   assert.deepEqual([update.commands, (update as { changes?: unknown[] }).changes!.length], [undefined, 1])
   assert.equal(push.publisher.reported(7, push.metadata.image.version, 'its own'), true)
-  assert.deepEqual(push.told, [])
+  assert.deepEqual(push.events, [])
 })
 
 test('what is too long for one request is not sent: the node is told the version, and pulls', async () => {

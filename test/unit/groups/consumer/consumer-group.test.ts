@@ -209,15 +209,18 @@ test('another coordinator goes on where the one before was', () => {
     Array.from(model.group.members, member => [member.id, member as StoredConsumerMember]),
   )
   const next = ConsumerGroup.from({ epoch: model.group.epoch, members }, model.topics, 0)
-  const say = (id: string, epoch: number, owned: ConsumerHeartbeat['owned']) =>
+  const sendHeartbeat = (id: string, epoch: number, owned: ConsumerHeartbeat['owned']) =>
     next.heartbeat({ memberId: id, epoch, owned, instanceId: null, details: {}, asksForAll: false }, 0)
   assert.deepEqual(
-    say('b', 2, NO_PARTITIONS),
+    sendHeartbeat('b', 2, NO_PARTITIONS),
     { epoch: 2, assigned: null },
     'a has not given up anything yet',
   )
-  assert.deepEqual(say('a', 1, a.owned), { epoch: 2, assigned: null })
-  assert.deepEqual(say('b', 2, NO_PARTITIONS), { epoch: 2, assigned: partitionsOf([['t', [2, 3]]]) })
+  assert.deepEqual(sendHeartbeat('a', 1, a.owned), { epoch: 2, assigned: null })
+  assert.deepEqual(sendHeartbeat('b', 2, NO_PARTITIONS), {
+    epoch: 2,
+    assigned: partitionsOf([['t', [2, 3]]]),
+  })
 })
 
 test('what could not be kept is kept with what comes next', () => {

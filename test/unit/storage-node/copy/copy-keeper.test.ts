@@ -8,12 +8,12 @@ import { FakeClock } from '../../consensus/fake-clock.ts'
 import { Machine, viewOf } from '../../metadata/machine.ts'
 
 /** A keeper with a fake file. The file records what is saved, takes `saveMs` for it, and fails if `fails` is set. */
-class Kept {
+class KeeperBench {
   readonly clock = new FakeClock()
   readonly copy = new MetadataCopy()
   readonly machine = new Machine().withBrokers(1)
   readonly saved: { at: number; version: number }[] = []
-  readonly told: string[] = []
+  readonly events: string[] = []
   saveMs = 0
   fails = false
   readonly keeper: CopyKeeper
@@ -24,7 +24,7 @@ class Kept {
       if (this.fails) throw new Error('no space left')
       this.saved.push({ at: this.clock.now, version })
     }
-    const events = { copyNotSaved: ({ reason }: { reason: string }) => this.told.push(reason) }
+    const events = { copyNotSaved: ({ reason }: { reason: string }) => this.events.push(reason) }
     this.keeper = new CopyKeeper({
       copy: this.copy,
       file: { path: '/data/copy', save } as unknown as CopyFile,
@@ -41,7 +41,7 @@ class Kept {
 }
 
 test('changes are written together, at most every two seconds', async () => {
-  const kept = new Kept()
+  const kept = new KeeperBench()
   for (let i = 0; i < 50; i++) {
     kept.change()
     await kept.clock.pass(100)
@@ -57,7 +57,7 @@ test('changes are written together, at most every two seconds', async () => {
 })
 
 test('a large copy rests between two writes for twenty times what one took', async () => {
-  const kept = new Kept()
+  const kept = new KeeperBench()
   kept.saveMs = 500
   kept.change()
   await kept.clock.pass(2_500)
@@ -69,15 +69,15 @@ test('a large copy rests between two writes for twenty times what one took', asy
 })
 
 test('a clean stop writes what is not written yet, and nothing twice', async () => {
-  const kept = new Kept()
+  const kept = new KeeperBench()
   await kept.keeper.stop()
   assert.deepEqual(kept.saved, [])
-  const changed = new Kept()
+  const changed = new KeeperBench()
   changed.change()
   await changed.keeper.stop()
   await changed.clock.pass(10_000)
   assert.deepEqual(changed.saved, [{ at: 0, version: changed.copy.image.version }])
-  const again = new Kept()
+  const again = new KeeperBench()
   again.change()
   await again.clock.pass(2_000)
   await again.keeper.stop()
@@ -85,7 +85,7 @@ test('a clean stop writes what is not written yet, and nothing twice', async () 
 })
 
 test('a stop while it writes waits for that, and writes what came meanwhile', async () => {
-  const kept = new Kept()
+  const kept = new KeeperBench()
   kept.saveMs = 500
   kept.change()
   await kept.clock.pass(2_100)
@@ -100,11 +100,11 @@ test('a stop while it writes waits for that, and writes what came meanwhile', as
 })
 
 test('a write that fails is told, and tried again', async () => {
-  const kept = new Kept()
+  const kept = new KeeperBench()
   kept.fails = true
   kept.change()
   await kept.clock.pass(2_000)
-  assert.deepEqual(kept.told, ['/data/copy: no space left'])
+  assert.deepEqual(kept.events, ['/data/copy: no space left'])
   assert.equal(kept.keeper.savedVersion, null)
   kept.fails = false
   await kept.clock.pass(2_000)

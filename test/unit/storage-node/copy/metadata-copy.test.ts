@@ -109,9 +109,9 @@ describe('who the controller is', () => {
 
   test('a newer term always changes it, also back to a node that led before', () => {
     const copy = new MetadataCopy()
-    for (const heard of [controller(1, 3), controller(2, 4), controller(1, 9)]) {
-      assert.equal(copy.heardController(heard), true)
-      assert.deepEqual(copy.controller, heard)
+    for (const announced of [controller(1, 3), controller(2, 4), controller(1, 9)]) {
+      assert.equal(copy.heardController(announced), true)
+      assert.deepEqual(copy.controller, announced)
     }
   })
 

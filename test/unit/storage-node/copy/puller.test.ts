@@ -73,7 +73,7 @@ class Pulled {
   readonly asked: string[] = []
   readonly sources = [1, 2, 3].map(id => new Source(`http://m${id}`, this.asked))
   readonly copy = new MetadataCopy()
-  readonly told: string[] = []
+  readonly events: string[] = []
   readonly measures = new BrokerMeasures()
   readonly puller: Puller
 
@@ -95,12 +95,12 @@ class Pulled {
       clock: nodeClock,
       measures: this.measures,
       events: {
-        metadata: ({ by }: { by: string }) => this.told.push(by),
-        metadataRefused: ({ reason }: { reason: string }) => this.told.push(reason),
-        diverged: ({ version }: { version: number }) => this.told.push(`diverged at ${version}`),
+        metadata: ({ by }: { by: string }) => this.events.push(by),
+        metadataRefused: ({ reason }: { reason: string }) => this.events.push(reason),
+        diverged: ({ version }: { version: number }) => this.events.push(`diverged at ${version}`),
       } as unknown as BrokerEvents,
       changed: () => {},
-      diverged: async () => void this.told.push('reported'),
+      diverged: async () => void this.events.push('reported'),
     })
   }
 
@@ -140,7 +140,7 @@ test('who has nothing reads everything, and from then on what changed', async ()
   assert.deepEqual(pulled.take(), ['m2 whole'])
   pulled.acceptEverywhere('c', 'd')
   await pulled.puller.pull()
-  assert.deepEqual([pulled.take(), pulled.told], [['m2 changes'], ['snapshot', 'pull']])
+  assert.deepEqual([pulled.take(), pulled.events], [['m2 changes'], ['snapshot', 'pull']])
   assert.deepEqual(pulled.measures.pulls, { delta: 1, snapshot: 1, failed: 0 })
   pulled.assertHas(pulled.sources[1]!)
 })
@@ -178,7 +178,7 @@ test('where the pair does not answer the controller is asked, then the others, a
   for (const i of [1, 2]) pulled.sources[i]!.down = true
   await pulled.puller.pull()
   assert.deepEqual(pulled.take(), ['m2 whole', 'm3 whole', 'm1 whole'])
-  assert.deepEqual(pulled.told, [
+  assert.deepEqual(pulled.events, [
     'http://m2: connect ECONNREFUSED',
     'http://m3: connect ECONNREFUSED',
     'snapshot',
@@ -203,11 +203,16 @@ test('a copy that is wrong is reported, and replaced by what the controller has'
   const { image } = pulled.copy
   image.changeTopic({ ...image.topic('a')!, config: { 'retention.ms': '1' } })
   pulled.acceptEverywhere('b')
-  const [version, told] = [pulled.sources[0]!.machine.image.version, pulled.told.length]
+  const [version, eventCount] = [pulled.sources[0]!.machine.image.version, pulled.events.length]
   pulled.take()
   await pulled.puller.pull()
   assert.deepEqual(pulled.take(), ['m1 changes', `m3 whole ?minVersion=${version}`])
-  assert.deepEqual(pulled.told.slice(told), ['pull', `diverged at ${version}`, 'reported', 'snapshot'])
+  assert.deepEqual(pulled.events.slice(eventCount), [
+    'pull',
+    `diverged at ${version}`,
+    'reported',
+    'snapshot',
+  ])
   pulled.assertHas(pulled.sources[2]!)
   assert.equal(pulled.puller.isWrong, false)
 })
@@ -241,7 +246,7 @@ test('a stream that is cut off changes nothing, and another node is asked', asyn
   pulled.sources[0]!.cutAfter = 3
   await pulled.puller.pull()
   assert.deepEqual(pulled.take(), ['m1 whole', 'm2 whole'])
-  assert.deepEqual(pulled.told, ['http://m1: it ends too early', 'snapshot'])
+  assert.deepEqual(pulled.events, ['http://m1: it ends too early', 'snapshot'])
 })
 
 test('metadata of another cluster is not taken, and what to do is said', async () => {
@@ -253,7 +258,10 @@ test('metadata of another cluster is not taken, and what to do is said', async (
   const before = pulled.copy.image.version
   await pulled.puller.pull()
   assert.equal(pulled.copy.image.version, before)
-  assert.match(pulled.told.at(-1)!, /belongs to cluster cluster B, this node to cluster A\. Start this node/)
+  assert.match(
+    pulled.events.at(-1)!,
+    /belongs to cluster cluster B, this node to cluster A\. Start this node/,
+  )
 })
 
 test('pulls that are asked for at once are one', async () => {

@@ -10,7 +10,7 @@ import { FakeClock } from '../consensus/fake-clock.ts'
 import { type Intent, Machine } from '../metadata/machine.ts'
 
 /** A machine that keeps the history of what it applies, and can explain its state from it. */
-export class Told extends Machine {
+export class HistoryMachine extends Machine {
   readonly metadata: MetadataState
 
   constructor(metadata = new MetadataState(new FakeClock())) {

@@ -2,12 +2,12 @@ import type { EntryId } from '../../../src/raft/entry.ts'
 import type { Envelope, Message } from '../../../src/raft/message.ts'
 
 /** Describes a message in one line. Entries are written as index/term. */
-export function say({ from, to, message }: Envelope): string {
+export function messageText({ from, to, message }: Envelope): string {
   const term = 'term' in message ? ` (term ${message.term})` : ''
-  return `${from}>${to} ${words(message)}${term}`
+  return `${from}>${to} ${bodyText(message)}${term}`
 }
 
-function words(message: Message): string {
+function bodyText(message: Message): string {
   switch (message.type) {
     case 'voteRequest': {
       const what = message.preVote
