@@ -8,10 +8,12 @@ export function changesBetween(
   leader: number | undefined,
 ): Counter[] {
   if (after.learners.length > before.learners.length) return ['learnersAdded']
+
   const { outgoing } = before
   if (outgoing === null || after.outgoing !== null) return []
   const joined = lacking(after.voters, outgoing)
   const left = lacking(outgoing, after.voters)
+
   return [
     ...(joined.length > 0 && left.length > 0 ? (['votersReplaced'] as const) : []),
     ...(joined.length > 0 && left.length === 0 ? (['votersAdded'] as const) : []),

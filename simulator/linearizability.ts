@@ -91,14 +91,17 @@ class Search<State, Input, Output> {
     const { input, output } = call.operation
     const next = this.#model.step(this.#state, input, output)
     if (next === null) return false
+
     const mask = this.#mask | call.bit
     const key = `${mask.toString(36)} ${this.#model.key(next.state)}`
     if (this.#seen.has(key)) return false
     this.#seen.add(key)
+
     const forced = output !== null && (this.#model.changesNothing?.(input, output) ?? false)
     this.#placed.push({ call, stateBefore: this.#state, forced })
     this.#state = next.state
     this.#mask = mask
+
     unlink(call)
     if (call.partner !== null) {
       unlink(call.partner)
@@ -141,6 +144,7 @@ function eventsOf<Input, Output>(operation: Operation<Input, Output>, bit: bigin
     after: null,
   }
   if (operation.returnedAt === Number.POSITIVE_INFINITY) return [call]
+
   const end: Event<Input, Output> = {
     operation,
     bit,
@@ -164,6 +168,7 @@ function link<Input, Output>(events: readonly Event<Input, Output>[]): Event<Inp
     Output
   >
   let last = head
+
   for (const event of events) {
     last.after = event
     event.before = last

@@ -31,6 +31,7 @@ export class Liveness {
     nemesis.stop(this.#broken)
     this.#run.cluster.endUpgrade()
     trace.note(0, 'peace', () => `without nodes ${this.#broken.map(({ id }) => id).join(', ') || 'missing'}`)
+
     // Long enough for all damage to show: streams that are stuck, calls that wait, writes on a slow disk.
     await this.#run.advance(
       timeline.now + RECONNECT_MS + 1.3 * plan.network.stuckMs + 20 * plan.raft.electionTimeoutMs,
@@ -40,6 +41,7 @@ export class Liveness {
       for (const machine of this.#run.chance.shuffled(this.#sound).slice(0, DEAF_ROUNDS))
         await this.#isDeafTo(machine)
     if (this.#broken.length > 0) coverage.add('livenessWithMinorityDown')
+
     await this.#staysQuiet(10 * plan.raft.electionTimeoutMs)
     await this.#isolatedChangesNothing()
   }
@@ -72,6 +74,7 @@ export class Liveness {
         },
         again,
       )
+
     attempt()
     await this.#run.until(() => written, WRITE_MS, 'a fresh write is acknowledged')
   }
@@ -90,10 +93,12 @@ export class Liveness {
     const { cluster, workload, plan, chance, coverage, trace, timeline } = this.#run
     const leader = workload.leader()
     if (leader === null || unheard === leader || !cluster.canSpare([unheard, ...this.#broken])) return
+
     trace.note(0, 'deafens', () => `node ${leader.id} hears nothing of node ${unheard.id}`)
     cluster.network.links.cut(unheard.id, leader.id)
     for (let i = chance.between(1, DEAF_WRITES_MAX); i > 0; i--) await this.#write()
     await this.#run.advance(timeline.now + 1.5 * plan.network.stuckMs)
+
     cluster.network.mend(unheard.id, leader.id)
     await this.#run.advance(timeline.now + RECONNECT_MS)
     await this.#freshWrite()
@@ -106,6 +111,7 @@ export class Liveness {
     const nodes = this.#sound.map(({ process }) => process?.node ?? null)
     const [first, ...others] = nodes
     if (first === null || first === undefined) return false
+
     const { last, commit } = first.consensus.status()
     const isThere = (node: typeof first): boolean => {
       const status = node.consensus.status()
@@ -114,6 +120,7 @@ export class Liveness {
       )
     }
     if (commit !== last.index || !isThere(first)) return false
+
     const hash = first.metadata.image.stateHash
     return others.every(node => node !== null && isThere(node) && node.metadata.image.stateHash === hash)
   }
@@ -124,10 +131,12 @@ export class Liveness {
     // A leader that hands over because of its disk is done by then, or has given it up.
     await this.#run.advance(this.#run.timeline.now + 2 * this.#run.plan.raft.electionTimeoutMs)
     await this.#run.until(() => this.#isLed(), WRITE_MS, 'all follow one leader')
+
     const slowBefore = counts.slowDisksNoticed ?? 0
     const before = this.#leadership(this.#sound)
     await this.#run.advance(this.#run.timeline.now + ms)
     const after = this.#leadership(this.#sound)
+
     // A leader whose disk takes long over a write hands over, faults or not.
     if ((counts.slowDisksNoticed ?? 0) > slowBefore) return
     if (before !== after) violated('I22', `without any fault, ${before} became ${after}`)
@@ -140,9 +149,11 @@ export class Liveness {
     if (followers.length === 0) return
     const one = chance.pick(followers)
     if (!cluster.canSpare([one, ...this.#broken])) return
+
     const rest = this.#sound.filter(machine => machine !== one)
     const before = this.#leadership(rest)
     const slowBefore = coverage.counts.slowDisksNoticed ?? 0
+
     trace.note(0, 'isolate', () => `node ${one.id}`)
     const others = cluster.ids.filter(id => id !== one.id)
     for (const other of others) {
@@ -151,11 +162,13 @@ export class Liveness {
     }
     const ms = 10 * plan.raft.electionTimeoutMs
     await this.#run.advance(this.#run.timeline.now + ms)
+
     for (const other of others) {
       cluster.network.mend(other, one.id)
       cluster.network.mend(one.id, other)
     }
     await this.#run.advance(this.#run.timeline.now + RECONNECT_MS + 1.3 * plan.network.stuckMs + ms)
+
     const after = this.#leadership(rest)
     if (before !== after && (this.#run.coverage.counts.slowDisksNoticed ?? 0) === slowBefore)
       violated('I22', `node ${one.id} was cut off and came back, and ${before} became ${after}`)
@@ -179,6 +192,7 @@ function chooseBroken({ cluster, plan, chance }: Run): Machine[] {
   if (!cluster.isFounded) return []
   const broken = cluster.inService.filter(machine => cluster.countedDrive(machine).rotten)
   if (!plan.minorityStaysDown) return broken
+
   const isQuorumWithout = (some: readonly Machine[]): boolean =>
     cluster.members
       .possible()

@@ -32,6 +32,7 @@ function runAll({ chosen, form }: Options): number {
     watching.write(`${lineOf(outcome)}\n`)
     return outcome
   })
+
   if (form === 'table') process.stdout.write(tablesOf(outcomes, SEEDS_MAX))
   if (form === 'json') process.stdout.write(jsonOf(outcomes, SEEDS_MAX))
   watching.write(`${summaryOf(outcomes)}\n`)
@@ -45,6 +46,7 @@ function notRun(mutation: Mutation): Outcome {
 function run(mutation: Mutation): Outcome {
   const began = performance.now()
   const folder = mkdtempSync(join(tmpdir(), 'dmq-mutation-'))
+
   try {
     copy(folder)
     for (const edit of mutation.edits) plant(folder, mutation, edit)
@@ -82,11 +84,13 @@ function simulate(
   if (nodes !== undefined) args.push('--nodes', String(nodes))
   if (brokers !== undefined) args.push('--brokers', String(brokers))
   if (clients) args.push('--clients')
+
   const { stdout } = spawnSync(process.execPath, args, {
     cwd: folder,
     encoding: 'utf8',
     maxBuffer: OUTPUT_BYTES_MAX,
   })
+
   const { failures } = JSON.parse(stdout) as { failures: RunResult[] }
   const first = failures.toSorted((a, b) => a.seed - b.seed)[0]
   if (first === undefined) return { caught: null, seeds: SEEDS_MAX }

@@ -59,13 +59,16 @@ export function drawPlan(chance: Chance, nodes: number | null): Plan {
   const electionTimeoutMs = chance.pick([100, 150, 300])
   const drawn = drawTroubles(chance, electionTimeoutMs)
   const raft = drawRaftOptions(chance, electionTimeoutMs)
+
   // Some runs are about nodes that come back from far behind, with a log that parted from the others'.
   const isAboutLaggards = chance.happens(0.2)
   const endangered = isAboutLaggards ? { ...drawn, ...LAGGARDS } : drawn
+
   // Other runs have nodes that join and leave, whatever else goes on.
   const membersChange = chance.happens(0.35)
   const troubles = withChanges(endangered, membersChange)
   const size = voters + (membersChange ? chance.between(1, 3) : 0)
+
   return {
     voters,
     clocks: Array.from({ length: size }, () => drawClock(chance)),
@@ -143,6 +146,7 @@ function drawTroubles(chance: Chance, electionTimeoutMs: number) {
   const kinds = FAULT_KINDS.filter(kind => kind !== 'changeMembers')
   const drawn = chance.shuffled(kinds).slice(0, chance.between(3, 8))
   const faults: FaultKind[] = chance.happens(0.3) ? [...drawn, 'leaderHunt'] : drawn
+
   return {
     faults: chance.happens(0.05) ? [] : faults,
     faultEveryMs: electionTimeoutMs * chance.pick([1, 3, 8]),

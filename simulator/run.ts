@@ -51,6 +51,7 @@ export async function resultOf(run: Run, seed: number): Promise<RunResult> {
   process.on('unhandledRejection', failed)
   const failure = await run.play()
   process.off('unhandledRejection', failed)
+
   return {
     seed,
     failure,
@@ -82,6 +83,7 @@ export class Run {
     this.chance = chance
     this.plan = this.drawPlan(chance.fork(), options)
     this.trace = new Trace(this.timeline, write)
+
     this.witness = this.newWitness({
       trace: this.trace,
       coverage: this.coverage,
@@ -111,6 +113,7 @@ export class Run {
       membersChange: this.plan.faults.includes('changeMembers'),
       processOn: drive => this.cluster.processes.find(({ machine }) => machine.drive === drive) ?? null,
     })
+
     this.cluster = new Cluster(this.plan, this.timeline, chance.fork(), this.witness)
     this.safety = new Safety(this.cluster, this.witness)
     this.workload = new Workload(this.cluster, chance.fork(), this.history, this.coverage)
@@ -175,9 +178,11 @@ export class Run {
   async step(until: number): Promise<boolean> {
     const planned = this.timeline.next(until)
     if (planned === null) return false
+
     planned.run()
     this.steps += 1
     if (this.steps > STEPS_MAX) throw new Violation('I19', `${STEPS_MAX} steps, and no end`)
+
     await settled()
     if (this.witness.touchedProcesses.size > 0) this.#check()
     if (this.witness.failure !== null) throw this.witness.failure
@@ -204,6 +209,7 @@ export class Run {
       'readsFromDisk',
       process.node === null ? 0 : process.machine.drive.reads - process.readsAtOpen,
     )
+
     if (!process.life.alive) return
     this.cluster.kill(process.machine)
     const { machine } = process

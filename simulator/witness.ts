@@ -141,6 +141,7 @@ export class Witness implements ClusterObserver, CommitObserver {
   gaveUp(process: MetadataProcess, error: unknown): void {
     const { trace, coverage } = this.#parts
     if (!process.life.alive) return
+
     trace.note(process.nodeId, 'gives up', () => messageOf(error))
     const { rotten } = process.machine.drive
     if (error instanceof Violation) this.fail(error)
@@ -153,6 +154,7 @@ export class Witness implements ClusterObserver, CommitObserver {
           `node ${process.nodeId} gives up without a fault: ${messageOf(error)}`,
         ),
       )
+
     if (process.hasFailedDisk) coverage.add('diskErrorHalts')
     if (error instanceof DamagedLog) coverage.add('damageRefused')
     this.#parts.exit(process)
@@ -166,6 +168,7 @@ export class Witness implements ClusterObserver, CommitObserver {
       'is',
       () => `${role} in term ${term}, leader ${leader ?? 'unknown'}${ready ? ', ready' : ''}`,
     )
+
     if (process.led && role !== 'LEADER') this.#stepsDown(process)
     if (role === 'LEADER' && !process.led) this.#parts.elected(process)
     process.led = role === 'LEADER'
@@ -181,12 +184,14 @@ export class Witness implements ClusterObserver, CommitObserver {
   refused(process: MetadataProcess, { reason, text, from }: Refusal): void {
     const { trace } = this.#parts
     trace.note(process.nodeId, 'refuses', () => `${reason} of node ${from}: ${text}`)
+
     // Voters may disagree if members change: a newcomer and a wiped founder are both empty, but have different configuration files.
     const bad =
       ['contradiction', 'rewoundReceiver', 'rewoundQuorum'].includes(reason) ||
       (reason === 'votersDisagree' && !this.#parts.membersChange)
     if (bad)
       this.fail(new Violation('I5', `node ${process.nodeId} refuses a message of node ${from}: ${text}`))
+
     if (reason !== 'wipedReceiver') return
     this.#turnedAway(process, text)
     this.#parts.exit(process)
@@ -257,12 +262,14 @@ export class Witness implements ClusterObserver, CommitObserver {
     const { coverage, trace } = this.#parts
     const process = this.#parts.processOn(drive)
     if (process === null) return
+
     process.hasMetFault = true
     trace.note(
       process.nodeId,
       'disk',
       () => `${fault.kind} of ${path} fails: ${'code' in fault ? fault.code : 'a bit is wrong'}`,
     )
+
     if (fault.kind === 'read') return coverage.add('readsCorrupted')
     coverage.add(fault.code === 'ENOSPC' ? 'noSpace' : fault.kind === 'sync' ? 'syncErrors' : 'writeErrors')
     if (path.endsWith('.log')) process.hasFailedDisk = true

@@ -65,6 +65,7 @@ export class ClassicMember implements Membership {
       const own = owners.flatMap((owner, partition) => (owner === memberId ? [partition] : []))
       return { memberId, assignment: Buffer.from(writeAssignment([{ topic, partitions: own }])) }
     })
+
     const request = {
       ...this.#caller(generation),
       protocolType: 'consumer',
@@ -72,6 +73,7 @@ export class ClassicMember implements Membership {
       assignments,
     }
     const answer = await client.ask(this.#coordinator, syncGroup, 5, request, JOIN_TIMEOUT_MS)
+
     if (answer === null || (await this.#isRefused(answer.errorCode))) return null
     return assignedPartitions(answer.assignment).flatMap(each => each.partitions)
   }

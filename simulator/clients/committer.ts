@@ -31,11 +31,13 @@ export class Committer implements Sink {
   ): Promise<boolean> {
     const { client, group, topic, offsets, done } = this.#parts
     done(reads)
+
     const commits = reads.map(read => offsets.begins(read.found, client.now))
     const answer = await client.ask(coordinatorOf(GROUPS_TOPIC, group), offsetCommit, 9, {
       ...{ groupId: group, generationId: generation, memberId, groupInstanceId, retentionTimeMs: -1 },
       topics: [{ name: topic, partitions: partitionsOf(reads, commits) }],
     })
+
     const isCommitted = answer?.topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true
     if (isCommitted) for (const commit of commits) offsets.answered(commit, client.now)
     return isCommitted

@@ -73,6 +73,7 @@ export class Consumer {
   async #positions({ memberId, generation, partitions }: Share): Promise<readonly Position[] | null> {
     const { client, group, topic, offsets } = this.#parts
     if (partitions.length === 0) return []
+
     const asked = client.now
     const topics = [{ name: topic, partitionIndexes: partitions }]
     const groups = [{ groupId: group, memberId, memberEpoch: generation, topics }]
@@ -83,6 +84,7 @@ export class Consumer {
       { groupId: '', topics: null, groups, requireStable: true },
       codeOf,
     )
+
     if (answer === null || codeOf(answer) !== 0) return null
     return answer.groups[0]!.topics[0]!.partitions.map(({ partitionIndex, committedOffset, metadata }) => ({
       reader: new PartitionReader(client, { topic, partition: partitionIndex }, Math.max(0, committedOffset)),

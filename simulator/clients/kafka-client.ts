@@ -110,11 +110,13 @@ export class KafkaClient implements Caller {
   ): Promise<ResponseOf<A> | null> {
     const leader = this.#leaderOf(place)
     if (leader === null) return null
+
     const body = requestBytes(api, version, request)
     const answer = await this.#world.wire
       .call(this, leader, { method: 'POST', path: KAFKA_PATH, body }, timeoutMs)
       .catch(() => null)
     const response = answer?.status === 200 ? responseIn(api, version, answer.body as Buffer) : null
+
     this.#trace.note(leader, api.name, () => `client ${this.id}: ${responseText(response)}`)
     if (response === null) this.unanswered += 1
     return response

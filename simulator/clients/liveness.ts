@@ -21,6 +21,7 @@ export class ClientLiveness {
     const { timeline, coverage, clients, clientPlan } = this.#run
     const inputs = readersOf(clients.newClient(), INPUT, clientPlan.inputs)
     for (const input of inputs) void this.#readAll(input)
+
     const end = timeline.now + PEACE_MS
     for (let missing: string | null = ''; missing !== null; ) {
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)

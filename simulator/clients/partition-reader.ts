@@ -44,11 +44,13 @@ export class PartitionReader {
       ...{ isolationLevel: READ_COMMITTED, maxWaitMs: WAIT_MS, minBytes: 1, maxBytes: BYTES },
       topics: [{ name: topic, topicId: NO_UUID, partitions: [{ ...wanted, ...epochs }] }],
     })
+
     const found = answer?.topics[0]?.partitions[0]
     if (found?.errorCode !== KAFKA_ERRORS.NONE) {
       await this.#client.sleep(WAIT_MS)
       return []
     }
+
     this.#cursor.receive(Buffer.concat(found.records), found.abortedTransactions ?? [], BYTES_KEPT)
     const records: TopicRecord[] = []
     while (this.#cursor.hasBatch) {

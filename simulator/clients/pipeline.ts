@@ -85,12 +85,14 @@ export class Pipeline implements Sink {
     const { unanswered } = client
     const attempt = outputs.begins()
     const commits = (await this.#write(attempt, reads)) ? await this.#commitOffsets(share, reads) : null
+
     // A client that falls silent now leaves the transaction open, and may commit it when others have taken over.
     await client.sleep(chance.exponential(thinkMs))
     const isCommitted = commits !== null && !chance.happens(ABORTS)
     const hasEnded = await this.#end(isCommitted)
     // A request without an answer may still arrive, and must not meet the next transaction.
     this.#isOpen = hasEnded && commits !== null && client.unanswered === unanswered
+
     if (!hasEnded) return false
     if (!isCommitted) outputs.aborted(attempt)
     for (const commit of commits ?? []) {

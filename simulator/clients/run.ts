@@ -71,6 +71,7 @@ export class ClientsRun extends BrokerRun {
       void this.operator.ask('POST', '/topics', body)
       this.timeline.after(CREATE_AGAIN_MS, ask)
     }
+
     ask()
     await this.until(isThere, CREATE_MS, `topic ${topicName} is there`)
   }

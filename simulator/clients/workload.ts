@@ -54,9 +54,11 @@ export class ClientWorkload {
   constructor(parts: ClientWorkloadParts) {
     this.#parts = parts
     const { world, chance, plan, coverage } = parts
+
     this.#offsets = new OffsetInvariants(this.#groups, () => coverage.add('commitsAnswered'))
     this.#writers = Array.from({ length: plan.writers }, () => this.#newWriter())
     this.outputs = new OutputInvariants(coverage)
+
     this.readers = Array.from({ length: plan.readers }, (_, i) =>
       this.#newSeat({ group: READERS, number: i }, client => this.#committer(client)),
     )
@@ -67,6 +69,7 @@ export class ClientWorkload {
     )
     this.watchers = readersOf(this.newClient(), OUTPUT, plan.outputs)
     const seats = [...this.readers, ...this.pipelines]
+
     this.#nemesis = new ClientNemesis({ world, chance: chance.fork(), plan, coverage, seats })
   }
 
@@ -111,8 +114,10 @@ export class ClientWorkload {
     const chance = this.#parts.chance.fork()
     const where = { group, instanceId, topic: INPUT, partitions: plan.inputs }
     const parts = { ...where, client, invariants: this.#groups }
+
     const isClassic = chance.pick(plan.protocols) === 'classic'
     const member = isClassic ? new ClassicMember(parts, chance) : new SharedMember(parts, chance.uuid())
+
     const consumer = new Consumer({
       ...{ client, chance, member, group, topic: INPUT, sink: sinkOf(client, chance) },
       ...{ offsets: this.#offsets, thinkMs: plan.thinkMs },

@@ -40,6 +40,7 @@ export class Cluster {
     this.timeline = timeline
     this.#chance = chance
     this.#observer = observer
+
     const links = new Links(chance.fork(), plan.latency)
     this.network = new VirtualNetwork(timeline, chance.fork(), links, plan.network, observer)
     this.machines = plan.clocks.map((clock, i) => {
@@ -47,6 +48,7 @@ export class Cluster {
       return new Machine(i + 1, new MachineClock(timeline, clock), chance.fork(), drive)
     })
     for (const machine of this.machines.slice(plan.voters)) machine.inService = false
+
     this.members = new Members({
       logs: () => this.logs,
       believed: () => this.processes.flatMap(({ node }) => node?.consensus.configuration ?? []),
@@ -145,6 +147,7 @@ export class Cluster {
 
   start(machine: Machine): void {
     if (machine.process !== null) return
+
     const { timeline, network, plan } = this
     machine.process = new MetadataProcess(machine, {
       timeline,
@@ -227,6 +230,7 @@ export class Cluster {
       this.kill(machine)
       return stopped()
     }
+
     process.life.enter('call', () => {
       const leave = (): void => {
         process.isStopping = true
@@ -238,6 +242,7 @@ export class Cluster {
         this.kill(machine)
         stopped()
       }
+
       void node.consensus
         .handOver(2 * this.plan.raft.electionTimeoutMs)
         .then(() => process.life.enter('call', leave))

@@ -62,8 +62,10 @@ export class Members {
       const held = log.at(after)
       return first === null || (held !== undefined && same(held, first.entry))
     }
+
     const stored = this.#sources.logs().flatMap(log => (goesOn(log) ? log.configurations : []))
     const asked = this.#asked.map(({ configuration }) => configuration)
+
     const later = [...stored, ...this.#sources.believed()].filter(({ index }) => index > after)
     return [...(first === null ? [] : [first.configuration]), ...later, ...asked]
   }

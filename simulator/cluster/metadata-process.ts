@@ -101,6 +101,7 @@ export class MetadataProcess implements Endpoint {
     const { observer, network, raft, targets, segmentBytes } = this.#parts
     const disk = this.machine.drive.attach(this.life)
     network.started(this)
+
     const options = { raft, folder: '/data', targets, segmentBytes, freeBytesMin: 0 }
     const world = { disk, clock: this.clock, network: network.of(this) }
     const opened = (node: MetadataNode): void => {
@@ -108,6 +109,7 @@ export class MetadataProcess implements Endpoint {
       this.node = node
       observer.opened(this)
     }
+
     this.life.enter('call', () => {
       MetadataNode.open(options, world, this.#events()).then(opened, error => observer.gaveUp(this, error))
     })

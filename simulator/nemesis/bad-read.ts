@@ -12,9 +12,11 @@ export function readBadly(parts: HuntParts, leader: Machine): void {
   const { cluster, chance, links, clients, coverage, isOver } = parts
   const { timeline, plan, inService } = cluster
   const ms = plan.raft.electionTimeoutMs * chance.pick([1, 3])
+
   coverage.add('lateReads')
   links.cutOff([chance.pick(inService.filter(machine => machine !== leader)).id], ms)
   clients.burst(leader, 2 * BURSTS)
+
   timeline.after(ms, () => {
     const { process, drive } = leader
     if (process !== null && !isOver()) drive.strike({ kind: 'read', when: () => process.hasNewProposals })

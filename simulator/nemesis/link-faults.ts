@@ -15,6 +15,7 @@ export class LinkFaults {
   strike(kind: FaultKind, machine: Machine, ms: number): void {
     const { chance, cluster, coverage } = this.#parts
     const other = chance.pick(cluster.inService)
+
     switch (kind) {
       case 'cutOneWay':
         coverage.add('cutsOneWay')
@@ -97,6 +98,7 @@ export class LinkFaults {
     coverage.add('slowLinks')
     const meanMs = chance.pick([5, 30, 100])
     trace.note(0, 'slow', () => `links of node ${id} take ${meanMs} ms more for ${ms.toFixed(0)} ms`)
+
     const set = (to: number) => {
       for (const other of cluster.ids) {
         cluster.network.links.slow(other, id, to)

@@ -28,6 +28,7 @@ export class MachineFaults {
   strike(kind: FaultKind, machine: Machine, ms: number): boolean {
     const { coverage, trace, cluster } = this.#parts
     const { drive } = machine
+
     switch (kind) {
       case 'kill':
         this.#kill(machine, ms)
@@ -164,10 +165,12 @@ export class MachineFaults {
     const kept = [machine.id, follower.id]
     trace.note(0, 'strand', () => `node ${machine.id} with node ${follower.id}`)
     follower.drive.slowMs = chance.pick([5, 50, 200])
+
     const ways = cluster.ids.flatMap(a =>
       cluster.ids.filter(b => kept.includes(a) !== kept.includes(b)).map(b => [a, b] as const),
     )
     for (const [from, to] of ways) cluster.network.links.cut(from, to)
+
     const held = chance.exponential(ms / 2)
     cluster.timeline.after(held, () => {
       // All links are mended when the faults end. A link that is cut after that is none of ours.
@@ -279,6 +282,7 @@ export class MachineFaults {
   mendAll(staysDown: readonly Machine[]): void {
     this.#stopped = true
     const { cluster } = this.#parts
+
     for (const machine of cluster.machines) {
       machine.clock.drift(1)
       for (const drive of machine.drives) drive.mend()

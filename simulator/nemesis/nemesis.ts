@@ -34,9 +34,11 @@ export class Nemesis {
     this.#cluster = parts.cluster
     this.#chance = parts.chance
     this.#leader = leader
+
     this.#links = new LinkFaults(parts)
     this.#machines = new MachineFaults(parts)
     this.#operator = new Operator(parts, this.#machines, leader)
+
     const isOver = () => this.#stopped
     this.#huntParts = { ...parts, clients, links: this.#links, machines: this.#machines, leader, isOver }
   }
@@ -62,6 +64,7 @@ export class Nemesis {
     const machine =
       leader !== null && this.#chance.happens(0.5) ? leader : this.#chance.pick(this.#cluster.inService)
     const ms = this.#chance.exponential(plan.outageMs)
+
     if (kind === 'leaderHunt') return this.#hunt(8 * ms)
     if (kind === 'fork') return this.#fork(leader)
     if (kind === 'lateRead') return this.#readBadly(leader)

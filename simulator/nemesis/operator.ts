@@ -39,6 +39,7 @@ export class Operator {
     const { cluster, chance, trace } = this.#parts
     const members = cluster.members.committed
     if (members === null || (this.#wish !== null && chance.happens(0.8))) return
+
     const wish = drawWish(cluster, chance, members, this.#leader()?.id ?? null)
     this.#wish = wish
     trace.note(
@@ -46,6 +47,7 @@ export class Operator {
       'operator',
       () => `wants voters ${wish.voters.join(', ')}, anew ${[...wish.renewed].join(', ') || 'none'}`,
     )
+
     if (!this.#attending) this.#scheduleStep()
     this.#attending = true
   }
@@ -69,6 +71,7 @@ export class Operator {
     const process = this.#leader()?.process
     const node = process?.node
     if (this.#wish === null || this.#asking || process == null || node == null) return
+
     const { configuration } = node.consensus
     if (configuration === null) return
     // An impatient operator asks for more before the last change is through.
@@ -77,6 +80,7 @@ export class Operator {
       this.#wish = null
       return
     }
+
     const change = this.#nextChange(this.#wish, configuration)
     if (change !== null) this.#ask(process, change, configuration)
   }
@@ -89,12 +93,14 @@ export class Operator {
     const lost = learners.find(({ id, uuid }) => cluster.machine(id).drive.uuid !== uuid)
     const idle = lost ?? learners.find(({ id }) => !wanted.includes(id))
     if (idle !== undefined) return { kind: 'removeLearner', id: idle.id }
+
     const absent = wanted.filter(id => !ids.includes(id) && !learners.some(learner => learner.id === id))
     for (const id of absent) {
       const machine = this.#prepared(cluster.machine(id), renewed)
       if (machine !== null)
         return { kind: 'addLearner', learner: { id, uuid: machine.drive.uuid, ...addressOf(id) } }
     }
+
     return this.#exchange(
       learners.map(({ id }) => id),
       ids.filter(id => !wanted.includes(id) || renewed.has(id)),
@@ -125,6 +131,7 @@ export class Operator {
       }
       if (wasMember) this.#returning.set(machine.drive.uuid, wipes ? 'cameBackWiped' : 'cameBackOnOldDrive')
     }
+
     renewed.delete(machine.id)
     machine.inService = true
     if (machine.process === null) this.#machines.startLater(machine, 1)
@@ -146,10 +153,12 @@ export class Operator {
     const after = { ...asked.configuration, outgoing: null }
     if (after.voters.length === 0) return
     if (change.kind === 'voters' && !cluster.canSpare([], [asked.configuration, after])) return
+
     trace.note(process.nodeId, 'operator', () => `asks for ${JSON.stringify(change)}`)
     members.ask(asked)
     this.#asking = true
     this.#endanger(process)
+
     const answered = (): void => {
       this.#asking = false
     }

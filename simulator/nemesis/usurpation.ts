@@ -10,6 +10,7 @@ export function usurp({ cluster, chance, coverage, trace }: FaultParts, id: numb
   const meanMs = electionTimeoutMs * chance.pick([0.2, 0.4, 0.8])
   trace.note(0, 'usurp', () => `node ${id} hears everything ${meanMs.toFixed(0)} ms late`)
   coverage.add('leadersUsurped')
+
   const slow = (ms: number): void => {
     for (const other of cluster.ids) network.links.slow(other, id, ms)
   }

@@ -22,6 +22,7 @@ export function drawWish(
   const leaves = leader !== null && ids.includes(leader) && chance.happens(0.4) ? leader : chance.pick(ids)
   const without = ids.filter(id => id !== leaves)
   const broken = ids.filter(id => isBroken(cluster, voters.find(voter => voter.id === id)!))
+
   const draw = chance.fraction()
   if (broken.length > 0 && draw < 0.5) return { voters: ids, renewed: new Set([chance.pick(broken)]) }
   if (others.length > 0 && draw < 0.25 && ids.length < VOTERS_MAX) return all([...ids, chance.pick(others)])

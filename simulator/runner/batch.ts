@@ -10,12 +10,14 @@ export async function runBatch(options: Options): Promise<number> {
   const totals = new Totals(options)
   const showProgress = !options.json && process.stderr.isTTY === true
   const progress = showProgress ? setInterval(() => printTotals(totals, options), PROGRESS_MS) : null
+
   const stopped = interrupted()
   await runAll(options, totals, stopped)
   if (progress !== null) {
     clearInterval(progress)
     process.stderr.write('\r\x1b[K')
   }
+
   process.stdout.write(options.json ? `${JSON.stringify(totals)}\n` : report(totals, options))
   return totals.ok ? 0 : 1
 }
@@ -39,6 +41,7 @@ async function runAll(options: Options, totals: Totals, stopped: () => boolean):
     next >= options.seed + options.seeds ||
     (options.minutes > 0 && performance.now() > end) ||
     (totals.failures.length > 0 && !options.keepGoing)
+
   const take = async (): Promise<void> => {
     const seat = new Seat()
     while (!over()) {
@@ -48,6 +51,7 @@ async function runAll(options: Options, totals: Totals, stopped: () => boolean):
     }
     seat.leave()
   }
+
   await Promise.all(Array.from({ length: Math.min(options.workers, options.seeds) }, take))
 }
 

@@ -54,6 +54,7 @@ export function readOptions(args: readonly string[]): Options | { wrong: string 
 function parse(args: readonly string[]) {
   const text = { type: 'string' } as const
   const flag = { type: 'boolean', default: false } as const
+
   return parseArgs({
     args: [...args],
     options: {
@@ -78,6 +79,7 @@ function checked(values: ReturnType<typeof parse>): Options {
   const standard = minutes > 0 ? Number.POSITIVE_INFINITY : seed === null ? 100 : 1
   const brokers = number('brokers', values.brokers, 2, 9)
   if (values.clients && (brokers ?? 0) < 3) throw new Error('--clients wants --brokers 3 or more')
+
   return {
     seed: seed ?? Math.floor(Math.random() * 1e9),
     seeds: number('seeds', values.seeds, 1, 1e9) ?? standard,

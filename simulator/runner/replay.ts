@@ -8,9 +8,11 @@ export async function replay(options: Options): Promise<number> {
   const write = trace ? (line: string) => void process.stdout.write(`${line}\n`) : null
   // A reader that takes only the first lines closes the pipe, and is not to blame.
   process.stdout.on('error', () => process.exit(1))
+
   const totals = new Totals(options)
   const result = await runTask(options, write)
   totals.add(result)
+
   if (json) process.stdout.write(`${JSON.stringify(result)}\n`)
   else
     process.stdout.write(

@@ -15,6 +15,7 @@ export class Seat {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
     const child = this.#child
+
     return new Promise(resolve => {
       const finish = (result: RunResult): void => {
         clearTimeout(limit)
@@ -26,6 +27,7 @@ export class Seat {
         child.kill('SIGKILL')
         finish(failed(task, text))
       }
+
       const limit = setTimeout(() => lost(`no end after ${RUN_MS_MAX / 1000} s`), RUN_MS_MAX)
       child.once('message', message => finish(message as RunResult))
       child.once('exit', (code, signal) => lost(`the process ended with ${signal ?? code}`))

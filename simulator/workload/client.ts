@@ -42,6 +42,7 @@ export class Client {
       if (call!.outcome === 'done') then()
       return
     }
+
     timeline.after(this.#chance.exponential(plan.thinkMs), () => {
       if (this.#workload.stopped) return
       this.#act()
@@ -109,6 +110,7 @@ export class Client {
         error => this.#answer(call, () => this.#failed(call, error)),
       )
     })
+
     // The connection to the node is gone by now, or the client has waited long enough.
     this.#workload.timeline.after(2 * plan.proposalTimeoutMs, () => {
       if (call.outcome !== 'open') return
@@ -123,8 +125,10 @@ export class Client {
     const applied = result as Applied | null
     if (applied === null)
       return violated('I20', `operation ${call.operation} is answered by an entry of nobody`)
+
     const output = call.input === null ? null : outputOf(call.input, applied)
     coverage.add('rejected' in applied ? 'proposalsRejected' : 'proposalsAcknowledged')
+
     history.acknowledged(call, index, output, timeline.now)
     if ('changes' in applied && applied.changes.length > 0)
       this.#ownVersion = Math.max(this.#ownVersion, index)
@@ -149,14 +153,17 @@ export class Client {
     const { history, plan, coverage, timeline } = this.#workload
     const call = history.call(null, timeline.now)
     const least = this.#chance.happens(0.5) ? this.#ownVersion : 0
+
     this.#send(this.#workload.target(this.#chance), call, ({ node, nodeId }) => {
       node!.metadata.reached(least, plan.proposalTimeoutMs).then(reached => {
         const { image } = node!.metadata
         const stateText = show(stateOf(image.topic(topic)))
         const version = image.version
+
         this.#answer(call, () => {
           coverage.add('localReads')
           history.done(call, null, timeline.now)
+
           if (reached && version < least)
             violated('I20', `node ${nodeId} answers at version ${version}, asked for ${least}`)
           const expected = show(history.at(topic, version))
@@ -165,6 +172,7 @@ export class Client {
               'I20',
               `node ${nodeId} has ${stateText} for ${topic} at version ${version}, the log says ${expected}`,
             )
+
           this.#rest(call)
         })
       })
@@ -176,6 +184,7 @@ export class Client {
     const { history, coverage, timeline, plan } = this.#workload
     const call = history.call({ kind: 'read', topic }, timeline.now)
     if (oneOfManyAt !== null) this.#oneOfMany.set(call, () => {})
+
     this.#send(oneOfManyAt ?? this.#workload.target(this.#chance), call, process => {
       const failed = (): void =>
         this.#answer(call, () => {

@@ -101,6 +101,7 @@ export function outputOf(input: TopicInput, applied: Applied): TopicOutput {
       `the workload asks for nothing that is rejected so: ${applied.rejected}, ${applied.message}`,
     )
   }
+
   for (const change of applied.changes) {
     if (change.kind === 'topicAdded' || change.kind === 'topicChanged' || change.kind === 'topicRemoved')
       return { existed: input.kind !== 'create', state: stateOf(change.topic) }

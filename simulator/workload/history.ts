@@ -37,6 +37,7 @@ export class History {
       output: null,
       index: null,
     }
+
     this.calls.push(call)
     return call
   }
@@ -45,12 +46,14 @@ export class History {
   committed(index: number, entry: StoredEntry): void {
     const number = operationOf(decodeEntry(index, entry.record).data)
     if (number === null) return
+
     const call = this.calls[number - 1]
     if (call === undefined) return violated('I20', `entry ${index} is committed, and nobody wanted it`)
     if (call.outcome === 'refused')
       violated('I20', `operation ${number} was refused, and is committed at ${index} all the same`)
     if (call.index !== null)
       violated('I20', `operation ${number} is committed twice, at ${call.index} and ${index}`)
+
     call.index = index
     if (call.input === null) return
     const { state, output } = perform(this.at(call.input.topic, index), call.input)
@@ -85,6 +88,7 @@ export class History {
       )
     this.#comesAfterAllReturned(call, index)
     this.#lastReturned.push({ index, at: now })
+
     if (call.input !== null) {
       const expected = this.#outputAt(call.input.topic, index)
       if (show(output!) !== show(expected))
@@ -144,6 +148,7 @@ export class History {
       }
       topics.set(input.topic, [...(topics.get(input.topic) ?? []), operation])
     }
+
     let undecided = 0
     for (const [topic, operations] of topics) {
       const verdict = checkLinearizability(TOPIC_MODEL, operations)

@@ -28,6 +28,7 @@ export type TopicOutput = { readonly existed: boolean; readonly state: TopicStat
 export function perform(before: TopicState, input: TopicInput): { state: TopicState; output: TopicOutput } {
   const existed = before !== null
   const unchanged = { state: before, output: { existed, state: input.kind === 'read' ? before : null } }
+
   switch (input.kind) {
     case 'create': {
       if (existed) return unchanged

@@ -65,6 +65,7 @@ export class Workload {
   ): void {
     const process = this.leader()?.process ?? null
     if (process === null || process.life.paused) return failed()
+
     const call = this.history.call(null, this.timeline.now)
     let over = false
     const once = (run: () => void) => (): void => {
@@ -73,6 +74,7 @@ export class Workload {
       run()
     }
     this.timeline.after(2 * this.plan.proposalTimeoutMs, once(failed))
+
     process.life.enter('call', () => {
       const { type, data } = request(call.operation, process.clock.epoch())
       process.node!.consensus.propose(type, data, this.plan.proposalTimeoutMs).then(once(done), once(failed))
@@ -83,6 +85,7 @@ export class Workload {
   contest(elected: Machine): void {
     const { electionTimeoutMs } = this.plan.raft
     const client = new Client(this, this.#chance.fork())
+
     for (const older of this.cluster.machines) {
       if (older === elected || older.process?.led !== true) continue
       // An old leader soon notices that it leads no more. So it is asked at once, and then at longer and longer intervals.

@@ -98,10 +98,12 @@ export class Drive {
     const life = this.#life!
     const slow = this.slowMs === 0 ? 0 : this.#chance.exponential(this.slowMs)
     const ms = this.#speed.leastMs + this.#chance.exponential(this.#speed.meanMs) + slow
+
     this.#busy += 1
     const onBusy = this.#onBusy
     this.#onBusy = null
     if (onBusy !== null) this.#timeline.after(ms * this.#chance.fraction(), onBusy)
+
     return new Promise(resolve => {
       const done = (): void => {
         if (life === this.#life) this.#busy -= 1
@@ -187,6 +189,7 @@ export class Drive {
     const chance = this.#chance
     const last = chance.between(0, 6)
     const newest = (_: number, versions: number): number => versions - 1
+
     return chance.pick<Fate>([
       () => 0,
       newest,

@@ -71,6 +71,7 @@ export class ProcessLife {
     this.resumedAt = now
     const held = this.#held
     this.#held = []
+
     return ORDER.flatMap(kind =>
       held
         .filter(arrival => arrival.kind === kind)

@@ -45,6 +45,7 @@ export class Timeline {
     const heap = this.#heap
     const item = heap[position]!
     let at = position
+
     while (at > 0) {
       const parent = (at - 1) >> 1
       if (!before(item, heap[parent]!)) break
@@ -58,6 +59,7 @@ export class Timeline {
     const heap = this.#heap
     const item = heap[0]!
     let at = 0
+
     for (let child = 1; child < heap.length; child = 2 * at + 1) {
       if (child + 1 < heap.length && before(heap[child + 1]!, heap[child]!)) child += 1
       if (!before(heap[child]!, item)) break

@@ -105,6 +105,7 @@ export class VirtualClock implements Clock {
     const planned = this.#timeline.after(Math.max(TIMER_MS_MIN, delayMs) / this.#machine.rate + late, () =>
       this.#life.enter('timer', run),
     )
+
     return {
       cancel: () => {
         cancelled = true

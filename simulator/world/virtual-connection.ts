@@ -66,6 +66,7 @@ export class VirtualConnection implements Connection {
 
   #accept(acceptor: Endpoint): void {
     if (this.#state !== 'dialling') return
+
     this.#acceptor = acceptor
     const protocol = Math.min(this.dialer.newestProtocol, acceptor.newestProtocol)
     this.#accepted = {
@@ -76,6 +77,7 @@ export class VirtualConnection implements Connection {
       },
     }
     acceptor.streamOpened(this.dialer.nodeId, this.#accepted)
+
     this.#travel(this.to, this.dialer.nodeId, () =>
       this.dialer.life.enter('frame', () => {
         if (this.#state !== 'dialling') return
@@ -194,10 +196,12 @@ export class VirtualConnection implements Connection {
   /** Closes the dialling side. The other side hears of it if the way is free. */
   #shut(notifiesPeer: boolean): void {
     if (this.#state === 'closed') return
+
     this.#state = 'closed'
     this.#stuckTimer = null
     this.#waiting = []
     this.#network.forget(this)
+
     const acceptor = this.#acceptor
     if (!notifiesPeer || acceptor === null) return
     const { timeline, links } = this.#network

@@ -135,8 +135,10 @@ export class VirtualNetwork {
   chanceTakes(from: number, to: number, bytes: Buffer): 'carried' | 'lost' | 'refused' {
     const { faults } = this
     if (faults === NO_FRAME_FAULTS) return 'carried'
+
     this.#remember({ from, to, bytes })
     if (this.#happens(faults.replay, 'replayed')) this.#stray(this.#chance.pick(this.#archive))
+
     if (this.#happens(faults.refuse, 'refused')) return 'refused'
     if (this.#happens(faults.lose, 'lost')) return 'lost'
     if (this.#happens(faults.duplicate, 'duplicated')) this.#stray({ from, to, bytes })

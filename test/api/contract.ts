@@ -18,10 +18,12 @@ export function assertError({ status, body }: Answered, ...codes: readonly Error
   const { error } = body ?? {}
   assert.equal(typeof error?.code, 'string', `not the error shape: ${shown}`)
   assert.deepEqual(Object.keys(body), ['error'], `not the error shape: ${shown}`)
+
   assert.ok(error.code in ERRORS, `not a code of the table: ${shown}`)
   assert.equal(ERRORS[error.code as ErrorCode].status, status, `not the status of its code: ${shown}`)
   assert.notEqual(error.code, 'INTERNAL', `a bug: ${shown}`)
   assert.ok(error.message.length > 0 && error.message.length < 2_000, `no message, or a flood: ${shown}`)
+
   const unknown = Object.keys(error).filter(name => !['code', 'message', 'details'].includes(name))
   assert.deepEqual(unknown, [], `not the error shape: ${shown}`)
   if (codes.length > 0) assert.ok(codes.includes(error.code), `expected ${codes.join(' or ')}: ${shown}`)
@@ -41,6 +43,7 @@ export async function send(
     ...(body === undefined ? {} : { body: body as string }),
     signal: AbortSignal.timeout(120_000),
   })
+
   const isBytes = response.headers.get('content-type') === 'application/octet-stream'
   const text = await response.text()
   const answered = text === '' || isBytes ? null : JSON.parse(text)

@@ -20,6 +20,7 @@ export type Family = {
  */
 export function parseExposition(text: string): Map<string, Family> {
   assert.ok(text.endsWith('\n'), 'the last line ends')
+
   const families = new Map<string, { name: string; help: string; type: string; samples: Sample[] }>()
   let help = { name: '', text: '' }
   let family: { name: string; help: string; type: string; samples: Sample[] } | null = null
@@ -45,6 +46,7 @@ export function parseExposition(text: string): Map<string, Family> {
       family.samples.push(sample)
     }
   }
+
   for (const each of families.values()) check(each)
   return families
 }
@@ -55,6 +57,7 @@ function parseSample(line: string): Sample {
   const match = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.+)\})? (-?[0-9.]+(?:e[+-]?\d+)?|[+-]Inf|NaN)$/.exec(line)
   assert.ok(match !== null, `not a sample: ${line}`)
   const [, name, inside = '', value] = match
+
   const labels: Record<string, string> = {}
   LABEL.lastIndex = 0
   while (LABEL.lastIndex < inside.length) {
@@ -85,6 +88,7 @@ function checkHistogram(name: string, samples: readonly Sample[]): void {
     const ascending = (values: number[]): boolean => values.every((v, i) => i === 0 || v >= values[i - 1]!)
     assert.ok(bounds.length > 1 && ascending(bounds) && bounds.at(-1) === Number.POSITIVE_INFINITY, name)
     assert.ok(ascending(buckets.map(({ value }) => value)), `${name}: buckets hold what smaller ones hold`)
+
     const [count] = own.filter(sample => sample.name === `${name}_count`)
     const [sum] = own.filter(sample => sample.name === `${name}_sum`)
     assert.equal(count?.value, buckets.at(-1)!.value, `${name}: +Inf holds all`)

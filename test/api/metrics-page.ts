@@ -14,6 +14,7 @@ export function documented(section?: string): Row[] {
   const page = readFileSync(join(root, 'docs/metrics.md'), 'utf8')
   const parts = page.split(/^## /m)
   const text = section === undefined ? page : (parts.find(part => part.startsWith(`${section}\n`)) ?? '')
+
   return [...text.matchAll(/^\| `(\w+)` \| (\w+) \| (.*?) \| (.*) \|$/gm)].map(
     ([, name, type, labels, help]) => ({
       name: name!,

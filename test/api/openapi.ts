@@ -85,6 +85,7 @@ export function faultOf({ parameters, body }: Operation, request: Request): 'pat
   // HTTP clients resolve "." and "..", so these lead to another path.
   for (const { name, schema } of parameters.filter(parameter => parameter.in === 'path'))
     if (!isText(schema, request.path[name] ?? '') || /^\.\.?$/.test(request.path[name]!)) return 'path'
+
   const names = request.query.map(([name]) => name)
   if (queries.length > 0 && new Set(names).size !== names.length) return 'query'
   if (queries.length > 0 && names.some(name => !queries.some(query => query.name === name))) return 'query'
@@ -92,6 +93,7 @@ export function faultOf({ parameters, body }: Operation, request: Request): 'pat
     const schema = queries.find(query => query.name === name)?.schema
     if (schema !== undefined && !isText(schema, text)) return 'query'
   }
+
   return body === null || ajv.validate(body, request.body) ? null : 'body'
 }
 
@@ -160,6 +162,7 @@ const ALIASES: Readonly<Record<string, string>> = {
 function generated(schema: Schema, field = ''): fc.Arbitrary<unknown> {
   const known = KNOWN[ALIASES[field] ?? field]
   if (known !== undefined && field !== '') return known
+
   if (schema.const !== undefined) return fc.constant(schema.const)
   if (schema.enum !== undefined) return fc.constantFrom(...schema.enum)
   if (schema.anyOf !== undefined) return fc.oneof(...schema.anyOf.map(one => generated(one)))
@@ -208,6 +211,7 @@ export function validRequest(operation: Operation): fc.Arbitrary<Request> {
   const queries = operation.parameters.filter(parameter => parameter.in === 'query')
   const texts = (parameters: readonly Parameter[]) =>
     Object.fromEntries(parameters.map(({ name, schema }) => [name, generated(schema, name).map(String)]))
+
   return fc.record({
     path: fc.record(texts(paths)) as fc.Arbitrary<Record<string, string>>,
     query: fc
@@ -298,6 +302,7 @@ export function oddRequest(operation: Operation): fc.Arbitrary<Request> {
     },
     { weight: 1, arbitrary: fc.tuple(valid, JUNK).map(([request, body]) => ({ ...request, body })) },
   )
+
   const queries = fc
     .tuple(
       valid,
@@ -308,12 +313,14 @@ export function oddRequest(operation: Operation): fc.Arbitrary<Request> {
       ...request,
       query: [...request.query, [name, text] as [string, string]],
     }))
+
   const names = operation.parameters.filter(parameter => parameter.in === 'path').map(({ name }) => name)
   const paths = fc
     .tuple(valid, fc.constantFrom(...names, ''), JUNK_TEXT)
     .map(([request, name, text]) =>
       name === '' ? request : { ...request, path: { ...request.path, [name]: text } },
     )
+
   return operation.body === null
     ? fc.oneof(queries, paths)
     : fc.oneof({ weight: 4, arbitrary: bodies }, queries, paths)

@@ -32,6 +32,7 @@ export class RawConnection {
     socket.removeAllListeners('error')
     // A reset is one of the ways in which a connection is ended.
     socket.on('error', () => {})
+
     socket.on('data', chunk => {
       this.received = Buffer.concat([this.received, chunk])
       this.#changed()
@@ -104,6 +105,7 @@ export function jsonRequest(method: string, path: string, body: string): string 
 function answersIn(received: Buffer): RawAnswer[] {
   const answers: RawAnswer[] = []
   let rest = received.toString('latin1')
+
   for (;;) {
     const end = rest.indexOf('\r\n\r\n')
     if (end < 0) return answers

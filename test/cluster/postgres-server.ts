@@ -25,6 +25,7 @@ export class PostgresServer {
   static async create(programs: string): Promise<PostgresServer> {
     const [port] = await freePorts(1)
     const server = new PostgresServer(programs, port!)
+
     const [command, ...args] = server.#asUser('initdb', [
       '-D',
       server.#data,
@@ -35,6 +36,7 @@ export class PostgresServer {
       '--no-sync',
     ])
     execFileSync(command!, args, { stdio: 'ignore', cwd: server.#folder })
+
     await server.start()
     return server
   }
@@ -65,9 +67,11 @@ export class PostgresServer {
       '-c',
       'fsync=off',
     ]
+
     const [command, ...args] = this.#asUser('postgres', options)
     const child = spawn(command!, args, { stdio: ['ignore', 'ignore', 'pipe'], cwd: this.#folder })
     this.#process = child
+
     let isReady = false
     for await (const line of createInterface({ input: child.stderr! })) {
       isReady = /ready to accept connections/.test(line)

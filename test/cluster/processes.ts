@@ -58,12 +58,14 @@ export class NodeProcess {
     ]
     // The same flags as with `dmq up`. Without them, each process would start itself again with them.
     const flags = [...HEAP_FLAGS, ...this.preloaded.map(module => `--import=${module}`)]
+
     this.#child = spawn(process.execPath, [...flags, ...args], {
       // A node with a channel to this process, which is told so by DMQ_SUPERVISED, also ends when this process is killed.
       env: { ...process.env, CLUSTER_KEY, LOG_FORMAT: 'json', DMQ_SUPERVISED: '1' },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
     endWithUs(this.#child)
+
     const keep = (chunk: Buffer): void => {
       this.output = (this.output + chunk.toString()).slice(-100_000)
     }
@@ -164,6 +166,7 @@ export async function until<T>(
 ): Promise<T> {
   const end = performance.now() + timeoutMs
   let fault: unknown = null
+
   for (let pauseMs = PAUSE_MS; ; pauseMs = Math.min(1.3 * pauseMs, PAUSE_MS_MAX)) {
     try {
       const result = await attempt()
@@ -251,6 +254,7 @@ export class Cluster {
       ...(racks.length === 0 ? {} : { rack: racks[i % racks.length]! }),
       ...(pair === undefined ? {} : { pairedMetadataServiceId: pair }),
     }))
+
     const home = mkdtempSync(join(tmpdir(), 'dmq-'))
     const services = join(home, 'services.json')
     writeFileSync(
@@ -259,6 +263,7 @@ export class Cluster {
         services: { 'metadata-services': metadataServices, 'storage-services': storageServices },
       }),
     )
+
     return new Cluster(home, metadataServices, storageServices, services, [...PATIENT, ...args])
   }
 
@@ -330,6 +335,7 @@ export class Cluster {
     const services = join(this.home, `services-${id}.json`)
     const all = [...this.metadata.map(node => node.entry), entry]
     writeFileSync(services, JSON.stringify({ services: { 'metadata-services': all } }))
+
     const node = new NodeProcess('metadata', entry, this.home, [
       ...['--services', services, ...PATIENT],
       ...args,
@@ -347,6 +353,7 @@ export class Cluster {
     const services = join(this.home, `services-${id}.json`)
     const lists = { 'metadata-services': this.metadata.map(node => node.entry), 'storage-services': [entry] }
     writeFileSync(services, JSON.stringify({ services: lists }))
+
     const node = new NodeProcess('storage', entry, this.home, ['--services', services, ...this.#args])
     this.storage.push(node)
     node.start()
@@ -391,6 +398,7 @@ export async function freePorts(count: number): Promise<number[]> {
     )
     if (isFree) servers.push(server)
   }
+
   const ports = servers.map(server => (server.address() as { port: number }).port)
   await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))))
   return ports

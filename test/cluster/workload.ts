@@ -40,6 +40,7 @@ export class Workload {
   async finish(): Promise<void> {
     this.#running = false
     await this.#work
+
     assert.ok(this.acknowledged.length > 0, 'nothing was acknowledged')
     for (const { entry, url } of this.#cluster.metadata) {
       const { body } = await ask('GET', `${url}/api/v1/metadata/topics?consistency=linearizable&limit=10000`)
@@ -47,6 +48,7 @@ export class Workload {
       const lost = this.acknowledged.filter(name => !names.has(name))
       assert.deepEqual(lost, [], `acknowledged, and gone at node ${entry.id}`)
     }
+
     const long = this.troubles.filter(({ tookMs }) => tookMs > LONGEST_MS)
     assert.deepEqual(long, [], 'took longer than a change of leadership')
   }
@@ -65,6 +67,7 @@ export class Workload {
       const body = { topicName, numPartitions: 1, replicationFactor: 2 }
       const created = await this.#sendWithRetries(i, 'POST', '/topics', 201, body, key)
       this.acknowledged.push(topicName)
+
       const version = created.headers.get('x-metadata-version')
       const read = await this.#sendWithRetries(
         i + 1,
@@ -89,6 +92,7 @@ export class Workload {
     const { metadata } = this.#cluster
     const began = performance.now()
     const answers: string[] = []
+
     for (let i = first; ; i++) {
       const node = metadata[i % metadata.length]!
       const answer = await ask(method, `${node.url}/api/v1/metadata${path}`, body, headers)

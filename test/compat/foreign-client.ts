@@ -118,6 +118,7 @@ export class ForeignClient {
   constructor({ command: [file, ...args] }: ClientSpec, servers: string, onEvent?: (event: any) => void) {
     this.process = spawn(file, [...args, servers])
     endWithUs(this.process)
+
     this.process.stderr!.on('data', chunk => {
       this.#log += chunk
     })
@@ -126,6 +127,7 @@ export class ForeignClient {
       if ('result' in event || 'failure' in event) this.#answers.shift()!(event)
       else onEvent?.(event)
     })
+
     this.process.once('close', () => {
       for (const answer of this.#answers) answer({ failure: 'the process has ended' })
     })

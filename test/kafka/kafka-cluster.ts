@@ -111,6 +111,7 @@ export async function createTopic(
     'numPartitions' in spec ? { replicationFactor: 1 } : { assignments: [[cluster.storage[0]!.entry.id]] }
   const answer = await cluster.write('POST', '/topics', { topicName, ...where, ...spec })
   assert.equal(answer.status, 201, JSON.stringify(answer.body))
+
   const version = Number(answer.headers.get('x-metadata-version'))
   for (const { url } of cluster.storage)
     await until(`${url} knows of ${topicName}`, async () => {

@@ -121,6 +121,7 @@ export class RawTransactions {
       ...{ generationId: -1, memberId: '', groupInstanceId: null },
       topics: [{ name, partitions: [{ partitionIndex: 0, ...committed }] }],
     }
+
     const version = this.#versions.txnOffsetCommit
     const ask = async () =>
       (await this.#client.ask(txnOffsetCommit, version, request)).topics[0]!.partitions[0]!

@@ -8,6 +8,7 @@ import { RawClient } from './raw-client.ts'
 export async function readAll(port: number, topic: string, partition = 0): Promise<number[]> {
   const client = await RawClient.connect(port)
   const values: number[] = []
+
   for (let fetchOffset = 0; ; ) {
     const batches = await batchesAt(client, { topic, partition, fetchOffset })
     if (batches.length === 0) break
@@ -16,6 +17,7 @@ export async function readAll(port: number, topic: string, partition = 0): Promi
       fetchOffset = lastOffsetOf(batch) + 1
     }
   }
+
   client.close()
   return values
 }
@@ -33,8 +35,10 @@ export async function batchesAt(
     ...{ sessionId: 0, sessionEpoch: -1, forgottenTopics: [] },
     topics: [{ name: topic, topicId: NO_UUID, partitions: [wanted] }],
   })
+
   const { records, errorCode } = topics[0]!.partitions[0]!
   assert.equal(errorCode, 0)
+
   const bytes = Buffer.concat(records as Buffer[])
   const batches: Buffer[] = []
   for (let at = 0; at < bytes.length; at += batchBytes(bytes, at))

@@ -77,6 +77,7 @@ function wrongBodies(): Case[] {
   ): Case[] => values.map(value => [method, path, { ...body, [name]: value }])
   const without = (method: string, path: string, body: object): Case[] =>
     Object.keys(body).map(name => [method, path, { ...body, [name]: undefined }])
+
   return [
     ...vary('POST', topics, TOPIC, 'topicName', [1, null, [], {}, true, '', 'x'.repeat(1_001)]),
     ...vary('POST', topics, TOPIC, 'numPartitions', [...NO_IDS, 0, 10_001]),

@@ -34,6 +34,7 @@ await serve({
         validateOnly: false,
         resources: [{ ...resource, configEntries: [{ name, value }] }],
       })
+
       const { resources } = await admin.describeConfigs({
         includeSynonyms: false,
         resources: [{ ...resource, configNames: [name] }],
@@ -60,10 +61,12 @@ await serve({
       time === undefined
         ? `${offset ?? 0}`
         : await asAdmin(async admin => (await admin.fetchTopicOffsetsByTimestamp(topic, time))[0]!.offset)
+
     const values: string[] = []
     const consumer = kafka.consumer({ groupId: randomUUID(), maxWaitTimeInMs: 200 })
     await consumer.connect()
     await consumer.subscribe({ topic, fromBeginning: true })
+
     await new Promise<void>(resolve => {
       void consumer.run({
         autoCommit: false,
@@ -74,6 +77,7 @@ await serve({
       })
       consumer.seek({ topic, partition: 0, offset: start })
     })
+
     await consumer.disconnect()
     return values
   },
@@ -88,6 +92,7 @@ await serve({
     consumer.on('consumer.group_join', ({ payload }) =>
       printEvent({ owned: payload.memberAssignment[topic] ?? [] }),
     )
+
     await consumer.connect()
     await consumer.subscribe({ topic, fromBeginning: true })
     await consumer.run({
@@ -101,6 +106,7 @@ await serve({
         )
       },
     })
+
     await new Promise(resolve => process.once('SIGTERM', resolve))
     await consumer.disconnect()
   },

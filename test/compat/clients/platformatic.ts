@@ -62,8 +62,10 @@ await serve({
       time === undefined
         ? BigInt(offset)
         : (await consumer.listOffsets({ topics: [topic], timestamp: BigInt(time) })).get(topic)![0]!
+
     const offsets = [{ topic, partition: 0, offset: start }]
     const stream = await consumer.consume({ topics: [topic], mode: 'manual', offsets, autocommit: false })
+
     const values: string[] = []
     for await (const { value } of stream) if (values.push(value) === count) break
     await consumer.close(true)
@@ -82,6 +84,7 @@ await serve({
     })
     let isOver = false
     let stream: MessagesStream<string, string, string, string> | null = null
+
     consumer.on('consumer:group:join', () => {
       printEvent({
         owned: consumer.assignments?.find(assignment => assignment.topic === topic)?.partitions ?? [],
@@ -93,6 +96,7 @@ await serve({
       isOver = true
       void stream?.close()
     })
+
     while (!isOver) {
       stream = await consumer.consume({
         ...{ topics: [topic], mode: 'committed', fallbackMode: 'earliest', autocommit: false },

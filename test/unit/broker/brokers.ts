@@ -61,6 +61,7 @@ export class Brokers {
     this.#disks.set(brokerId, disk)
     const { records, failures } = await openRecordsOn(disk, SMALL)
     this.failures.push(failures)
+
     const ignored = (): void => {}
     const broker = new Broker({
       place: this.#placeOf(brokerId),
@@ -79,6 +80,7 @@ export class Brokers {
         ...{ cut: ignored, notCopied: ({ reason }) => this.faults.push(reason) },
       },
     })
+
     this.#brokers.set(brokerId, broker)
     this.changed()
   }
@@ -93,6 +95,7 @@ export class Brokers {
   #placeOf(brokerId: number): Place {
     const { machine } = this
     const changed = (): void => this.changed()
+
     return {
       ...{ brokerId, incarnationId: `process of ${brokerId}`, clusterId: 'cluster' },
       changedPartitions: {
@@ -142,12 +145,14 @@ export class Brokers {
     const target = this.#brokers.get(Number(new URL(url).port) - 9_000)
     let there: ReturnType<Broker['followedBy']> | null = null
     let isOpen = true
+
     const close = (reason: string): void => {
       if (!isOpen) return
       isOpen = false
       there?.closed(reason, false)
       closed(reason, target === undefined)
     }
+
     const request: Session['request'] = async (name, body) => {
       const answer = await there!.respond(name, Buffer.from(body as Uint8Array)).catch((error: unknown) => {
         close(String(error))
@@ -157,6 +162,7 @@ export class Brokers {
       if (!isOpen) throw new Error('the session is closed')
       return { status: answer.status, body: Buffer.concat(answer.body as Buffer[]) }
     }
+
     setImmediate(() => {
       if (target === undefined) return close('nobody listens')
       there = target.followedBy(hello, { request, close })

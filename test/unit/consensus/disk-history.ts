@@ -195,12 +195,15 @@ export function assertRestored(
   assert.deepEqual(base, base.index === 0 ? { index: 0, term: 0 } : idAt(entries, base.index))
   assert.equal(base.index, snapshots[0]?.id.index ?? 0)
   assert.ok(log.firstIndex <= base.index + 1 && log.lastIndex === last, 'the log goes on behind the base')
+
   const terms = entries.slice(base.index).map(({ term }) => term)
   assert.deepEqual(runs, termRuns(terms, base.index + 1))
   assert.deepEqual(tail.map(plain), entries.slice(last - tail.length).map(plain))
+
   const before = base.index === 0 ? [] : [configurationAt(entries, base.index)]
   const later = entries.slice(base.index).flatMap(one => configurationOf(one) ?? [])
   assert.deepEqual(configurations, [...before, ...later])
+
   for (const { id, configuration } of snapshots) {
     assert.deepEqual({ index: id.index, term: id.term }, idAt(entries, id.index))
     assert.deepEqual(configuration, configurationAt(entries, id.index))

@@ -106,15 +106,18 @@ export class Script {
   /** Installs a leader's snapshot of an entry that this log lacks, or has with another term. The log starts again after it. */
   install(index: number, behind = 0, bytes = 64): void {
     if (index <= this.#commit) return
+
     const { entries, hard } = this.#leaders(index)
     this.#write('follow', [], hard)
     this.#receive(entries, index, 2)
     this.#accept(entries, index, { entries, hard })
     this.#commit = index
     this.#snapshots = [index]
+
     const next = entriesAfter(this.model, hard.term, behind, bytes)
     const reset = batchOf(next, this.#hard, { resetTo: index })
     const after = { entries: [...entries, ...next], hard: this.#hard }
+
     // The driver prunes while the reset is being written.
     const run: Step['run'] = async ({ log, store }) => {
       const done = log.append(reset)
@@ -166,6 +169,7 @@ export class Script {
       for (const _ of store.received(name));
       await store.accept(name)
     }
+
     this.#step(`accept ${index}`, accept, after)
   }
 }

@@ -56,6 +56,7 @@ export class Cluster {
 
   async start(id: number, disk = new MemoryDisk()): Promise<Running> {
     const node = await openNode(disk, '/data', new Labels())
+
     const nothing = (): void => {}
     const consensus = new Consensus(optionsOf(id), node.restored, {
       log: node.log,
@@ -74,6 +75,7 @@ export class Cluster {
         snapshotFailed: reason => void this.events.push(`node ${id} failed: ${reason}`),
       },
     })
+
     const running = { node, consensus }
     this.running.set(id, running)
     return running

@@ -53,6 +53,7 @@ export class FakeClock implements Clock {
       this.#timers = this.#timers.filter(timer => timer !== next)
       next.callback()
     }
+
     this.now = end
     await settle()
   }

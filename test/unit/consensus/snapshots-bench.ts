@@ -35,6 +35,7 @@ export class Bench {
   constructor(disk = new MemoryDisk(), snapshotBytesMin = 1000) {
     this.disk = disk
     this.store = new SnapshotStore(disk, SNAPSHOTS)
+
     this.snapshots = new Snapshots(
       { snapshotBytesMin },
       {

@@ -37,6 +37,7 @@ export class Tape implements StateMachine {
   restore(): Restoration {
     const texts: string[] = []
     let end: number | null = null
+
     return {
       take: piece => {
         const text = Buffer.from(piece).toString()

@@ -54,10 +54,12 @@ export class Stage {
     this.proposer = new Proposer({ consensus, metadata: this.metadata, clock: this.clock })
     this.throttle = new MoveThrottle(50, this)
     before(this)
+
     const events = {
       manyLost: () => this.eventLines.push('manyLost'),
       brokerLacksRecords: () => this.eventLines.push('brokerLacksRecords'),
     } as unknown as ControllerEvents
+
     const { clock, metadata, proposer } = this
     this.brokers = new BrokerLifecycle(SESSION_MS, {
       clock,

@@ -123,6 +123,7 @@ class Stage {
         .filter(name => name !== '')
         .map(name => ({ name, metadata: Buffer.from(wants) })),
     }
+
     this.#group.join(request, this.#ticket(id), this.#now)
   }
 
@@ -136,6 +137,7 @@ class Stage {
         assignment: Buffer.from(partitions!),
       })),
     }
+
     this.#group.sync(request, this.#ticket(id))
   }
 

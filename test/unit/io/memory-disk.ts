@@ -158,6 +158,7 @@ export class MemoryDisk implements Disk {
     }
     const copyNames = (names: Map<string, Inode>): Map<string, Inode> =>
       new Map([...names].map(([name, inode]) => [name, copy(inode)]))
+
     return new MemoryDisk({
       folders: new Set(this.#folders),
       names: copyNames(this.#names),
@@ -193,10 +194,12 @@ export class MemoryDisk implements Disk {
     const next = (versions: number): number => fate(change++, versions)
     const durable = new Map(this.#durableNames)
     for (const pending of this.#pendingNames) if (next(2) !== 0) applyName(durable, pending)
+
     const survivors = new Map(this.#pendingInodes().map(inode => [inode, inode.survivor(next)]))
     const names = new Map(
       [...durable].map(([name, inode]) => [name, survivors.get(inode) ?? inode.unchanged()]),
     )
+
     return new MemoryDisk({
       folders: new Set(this.#folders),
       names,
@@ -465,6 +468,7 @@ export function* outages(disk: MemoryDisk, max: number, random: () => number): G
     for (let number = 0; number < total; number++) yield disk.outage(digits(number, versions))
     return
   }
+
   const last = (change: number): number => versions[change]! - 1
   const shapes: Fate[] = [() => 0, last]
   for (let i = 0; i < versions.length; i++) {
@@ -472,6 +476,7 @@ export function* outages(disk: MemoryDisk, max: number, random: () => number): G
     shapes.push(change => (change === i ? last(change) : 0))
     shapes.push(change => (change < i ? last(change) : 0))
   }
+
   const chosen =
     shapes.length > max ? shapes.filter((_, i) => i < 2 || random() < max / shapes.length) : shapes
   while (chosen.length < max) chosen.push((_, count) => Math.floor(random() * count))

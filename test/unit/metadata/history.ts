@@ -95,6 +95,7 @@ export class History {
     const repeats = before !== undefined && this.#chance.happens(0.3)
     const incarnationId = this.#chance.happens(0.7) ? `process ${++this.#serial}` : null
     const amends = !repeats || this.#chance.happens(0.3)
+
     return {
       type: 'RegisterBrokerCommand',
       time: this.#time(),
@@ -116,6 +117,7 @@ export class History {
     const returns = away.length > 0 && this.#chance.happens(0.5)
     const brokerId = returns ? this.#chance.pick(away).brokerId : this.#brokerId(image)
     const epoch = image.broker(brokerId)?.brokerEpoch ?? 1
+
     return {
       type: 'UpdateBrokerStatusCommand',
       time: this.#time(),
@@ -133,6 +135,7 @@ export class History {
       .reassignments()
       .flatMap(({ partition }) => (isWaiting(partition) ? partition.reassignment!.target : []))
     const among = awaited.length > 0 && this.#chance.happens(0.5)
+
     return {
       type: 'DrainBrokerCommand',
       time: this.#time(),
@@ -149,6 +152,7 @@ export class History {
         time,
         levels: { 'metadata.version': this.#chance.pick([1, 2, 2, 3, NEWEST]) },
       }
+
     if (this.#chance.happens(0.6))
       return { type: 'ThrottleMovesCommand', time, ...this.#chance.pick(MOVE_LIMITS) }
     return this.#chance.happens(0.5)
@@ -201,9 +205,11 @@ export class History {
     const moving = led.filter(({ reassignment }) => reassignment !== null)
     const among = moving.length > 0 && this.#chance.happens(0.5) ? moving : led
     const one = this.#chance.pick(among.length > 0 ? among : [null])
+
     const brokerId = one?.leader ?? this.#brokerId(image)
     const others = partitions.filter(({ leader }) => leader === brokerId || this.#chance.happens(0.05))
     const chosen = [one, this.#chance.pick([...others, null])].filter(partition => partition !== null)
+
     return {
       type: 'UpdateISRCommand',
       time: this.#time(),
@@ -218,6 +224,7 @@ export class History {
     const members = replicas.filter(
       brokerId => brokerId === leader || this.#chance.happens(image.isActive(brokerId) ? caughtUp : 0.03),
     )
+
     return {
       topic: this.#chance.happens(0.03) ? 'nosuch' : image.topicById(topicId)!.name,
       ...this.#topicId(topicId),
@@ -241,6 +248,7 @@ export class History {
   #reportRemovals(image: Image): Command {
     const brokerId = this.#brokerId(image)
     const chosen = [this.#partition(image), this.#partition(image)].filter(partition => partition !== null)
+
     return {
       type: 'UpdateISRCommand',
       time: this.#time(),
@@ -261,9 +269,11 @@ export class History {
     const waiting = moving.filter(isWaiting)
     if (waiting.length > 0 && this.#chance.happens(0.3))
       return this.#itsTurn(image, this.#chance.pick(waiting))
+
     const among = (): Partition | null =>
       moving.length > 0 && this.#chance.happens(0.35) ? this.#chance.pick(moving) : this.#partition(image)
     const chosen = [among(), ...(this.#chance.happens(0.3) ? [among()] : [])]
+
     return {
       type: 'AlterReplicasCommand',
       time: this.#time(),
@@ -286,6 +296,7 @@ export class History {
     const { target: replicas } = reassignment!
     const changes = [{ topic, topicId, partition: id, partitionEpoch, replicas }]
     const movesMax = this.#chance.between(0, 3)
+
     return {
       type: 'AlterReplicasCommand',
       time: this.#time(),
@@ -311,6 +322,7 @@ export class History {
     const lost = partitions.filter(({ leader }) => leader === null)
     const among = lost.length > 0 && this.#chance.happens(0.5) ? lost : partitions
     const chosen = among.length === 0 ? [] : [this.#chance.pick(among), this.#chance.pick(among)]
+
     return {
       type: 'ElectLeadersCommand',
       time: this.#time(),
@@ -369,6 +381,7 @@ export class History {
       image.partitionsOf(image.topic(name)!).some(({ leader }) => leader === null),
     )
     const among = lost.length > 0 && this.#chance.happens(0.5)
+
     return {
       type: 'UpdateTopicConfigCommand',
       time: this.#time(),

@@ -24,11 +24,13 @@ export function withoutReplica(state: Replication, brokerId: number, loss: Loss,
   let elr = below ? state.elr : 0
   if (joinsElr) elr |= bit
   if (loss !== 'none') elr &= ~bit
+
   const others = state.replicas.filter(
     id => id !== brokerId && ((state.reassignment?.adding ?? 0) & bitOf(state.replicas, id)) === 0,
   )
   const isForgotten = loss === 'all' && others.length > 0 && state.replicas.includes(brokerId)
   const keep = (id: number | null): number | null => (isForgotten && id === brokerId ? null : id)
+
   const left = {
     ...state,
     isr,
@@ -67,12 +69,15 @@ function elect(state: Replication, rules: Rules): Replication {
   const inIsr = firstIn(replicas, isr, rules)
   if (leader !== null && (isr & bitOf(replicas, leader)) !== 0 && rules.isActive(leader)) return state
   if (inIsr !== null) return { ...state, leader: inIsr, lastKnownLeader: null }
+
   const inElr = isr === 0 ? firstIn(replicas, elr, rules) : null
   if (inElr !== null)
     return ledAlone(state, inElr, minIsrOf(state, rules) > 1 ? elr & ~bitOf(replicas, inElr) : 0)
+
   const last = leader ?? state.lastKnownLeader
   if (isr === 0 && elr === 0 && last !== null && replicas.includes(last) && rules.isActive(last))
     return ledAlone(state, last, 0)
+
   // A replica that is just being added has no records yet: with it as leader, all records would be lost, not only some.
   const anyone = rules.unclean ? firstIn(replicas, ~(state.reassignment?.adding ?? 0), rules) : null
   if (anyone !== null) return ledAlone(state, anyone, 0)

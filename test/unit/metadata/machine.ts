@@ -94,6 +94,7 @@ export class Machine {
     const epochOf = (brokerId: number): number => this.image.broker(brokerId)?.brokerEpoch ?? 0
     const newIsr = brokerIds.map(brokerId => ({ brokerId, brokerEpoch: epochOf(brokerId) }))
     const change = { topic: topicName, partition: id, leaderEpoch, partitionEpoch, newIsr }
+
     return {
       type: 'UpdateISRCommand',
       brokerId: leader ?? -1,

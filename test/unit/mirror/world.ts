@@ -97,6 +97,7 @@ export class Watched {
     }
     const names = ['following', 'written', 'failed', 'recovered', 'deposed', 'refused'] as const
     const events = Object.fromEntries(names.map(name => [name, note(name)])) as unknown as MirrorEvents
+
     this.mirror = new Mirror(address, {
       source,
       clock,
@@ -158,6 +159,7 @@ export function sqlitePlace(path = join(folder, `${++places}.db`)): Place {
       database.close()
     }
   }
+
   return {
     address,
     async read(...queries) {
@@ -181,6 +183,7 @@ export async function postgresPlace(url: string, given?: string): Promise<Postgr
   const sql = postgres(url, { max: 1, onnotice: () => {}, types: { bigint: BIGINT } })
   if (given === undefined) await sql.unsafe(`CREATE SCHEMA ${schema}`)
   await sql.unsafe(`SET search_path TO ${schema}`)
+
   return {
     address: mirrorAddress(`${url}?search_path=${schema}`),
     read: (...queries) =>
@@ -208,6 +211,7 @@ export async function contents(place: Place): Promise<Contents & { state: Record
     'SELECT cluster_id, recovery_epoch, version, term, time, state_hash FROM mirror_state',
     ...[BROKERS, TOPICS, PARTITIONS].map(select),
   )
+
   const [brokers, topics, partitions] = [BROKERS, TOPICS, PARTITIONS].map((table, i) =>
     sorted(
       table,
@@ -248,10 +252,12 @@ export function expected(image: Image): Contents {
     Object.fromEntries(Object.entries(row).map(([name, value]) => [names[name] ?? snake(name), value]))
   const only = ({ columns }: Table, row: Record<string, unknown>) =>
     Object.fromEntries(Object.keys(columns).map(column => [column, row[column]]))
+
   const partitions = topics.flatMap(({ topicName, partitions }) =>
     partitions.map(partition => ({ ...renamed(partition, { id: 'partition_id' }), topic: topicName })),
   )
   const topicNames = { topicName: 'topic', numPartitions: 'partition_count' }
+
   return {
     brokers: sorted(
       BROKERS,
@@ -285,6 +291,7 @@ export async function assertMirrors(
 ): Promise<void> {
   const { state, ...tables } = await contents(place)
   assertSame(tables, expected(image))
+
   const { clusterId = CLUSTER, recoveryEpoch = 0, term = 1 } = position
   assert.deepEqual(state, {
     cluster_id: clusterId,

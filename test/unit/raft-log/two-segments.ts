@@ -27,6 +27,7 @@ export async function twoSegments(): Promise<{ disk: MemoryDisk; first: string; 
   const log = await openLog(disk)
   for (const one of BATCHES) await log.append(one)
   await log.close()
+
   const [first, second, ...more] = segmentPaths(disk)
   assert.deepEqual(more, [])
   assert.equal(
@@ -60,6 +61,7 @@ export async function assertRefused(
     assert.match(error.message, /Do not put back an older copy, nor delete parts of it/)
     return true
   })
+
   assert.deepEqual(
     disk.list(FOLDER).map(name => [name, disk.readFile(`${FOLDER}/${name}`)]),
     before,

@@ -49,6 +49,7 @@ export class ChaosRun {
     const { cluster, chance } = this
     cluster.faults = drawFaults(chance)
     this.troubles = chance.pick([0.02, 0.05, 0.1])
+
     const end = cluster.now + ms
     while (cluster.now < end) {
       if (chance.happens(0.5)) this.propose()
@@ -68,6 +69,7 @@ export class ChaosRun {
     const any = chance.pick(this.nodes)
     const node = chance.happens(0.5) && leader !== null ? leader : any
     const ms = chance.between(10, chance.pick([100, 300, 800]))
+
     chance.pick([
       () => this.crash(node, ms),
       () => this.crash(node, ms),
@@ -173,13 +175,16 @@ export class ChaosRun {
     cluster.run(MENDED_MS)
     const leader = cluster.untilLeader(LIVENESS_MS)
     for (const id of ids()) assert(cluster.isUp(cluster.node(id)), 'whatever broke is mended')
+
     const text = 'after all faults'
     assert('entry' in cluster.propose(leader, text), 'a leader at peace takes proposals')
     cluster.until(() => cluster.agree(ids()), LIVENESS_MS, 'all logs equal and applied')
     const nodes = ids().map(id => cluster.node(id))
     for (const node of nodes)
       assert(cluster.texts(node).includes(text), `node ${node.id} applied the proposal`)
+
     for (const node of nodes) this.#reads(node)
+
     const { term } = leader.status
     cluster.run(1000)
     for (const node of nodes) assert.equal(node.status.term, term, 'no election without a fault')
@@ -235,6 +240,7 @@ export function runSeeds(
     }
     for (const [what, count] of Object.entries(chaos.totals())) seen[what] = (seen[what] ?? 0) + count
   }
+
   if (process.env.COUNTS !== undefined) console.log(file, seen)
   return seen
 }

@@ -95,6 +95,7 @@ export class Cluster {
     const accepting = this.#up.get(node)?.accepting
     this.#up.delete(node)
     node.crash(writesDone)
+
     if (accepting && this.chance.happens(0.5)) node.accept(accepting)
     const { incoming } = node.disk
     if (incoming !== null) {
@@ -102,6 +103,7 @@ export class Cluster {
       const have = this.chance.between(0, incoming.data.length)
       node.disk.incoming = { id: incoming.id, data: incoming.data.slice(0, have) }
     }
+
     for (const other of this.#up.keys())
       if (this.chance.happens(this.faults.lossReported)) this.after(1, () => this.lose(other, node.id))
   }
@@ -213,6 +215,7 @@ export class Cluster {
       this.#collect(node)
       return
     }
+
     node.feed(input)
     if (process.draining) return
     process.draining = true
@@ -241,11 +244,13 @@ export class Cluster {
     this.#noted.set(node, node.refusals.length)
     // The driver ends a process whose disk is not the recorded one.
     if (node.refusals.some(({ reason }) => reason === 'wipedReceiver')) return this.crash(node)
+
     for (const envelope of node.outbox.splice(0)) this.#send(node, envelope)
     for (const request of node.reads.splice(0)) this.#read(node, request)
     for (const request of node.snapshotReads.splice(0)) this.#readPart(node, request)
     this.#store(node)
     this.#persist(node)
+
     const newest = node.disk.snapshots.at(-1)?.id.index ?? 0
     if (node.applied - newest >= this.snapshotEvery) this.takeSnapshot(node)
   }
@@ -254,10 +259,12 @@ export class Cluster {
   #persist(node: Node): void {
     const process = this.#up.get(node)!
     if (process.persisting || node.pending.length === 0) return
+
     process.persisting = true
     const count = this.chance.between(1, node.pending.length)
     const ms =
       this.chance.between(...this.faults.persistMs) + this.chance.between(0, this.#slow.get(node) ?? 0)
+
     this.#later(node, ms, () => {
       process.persisting = false
       node.persistTogether(count)
@@ -298,12 +305,14 @@ export class Cluster {
   #store(node: Node): void {
     const process = this.#up.get(node)!
     if (process.storing || node.snapshotParts.length === 0) return
+
     process.storing = true
     const part = node.snapshotParts.shift()!
     const done = (): void => {
       process.storing = false
       this.#collect(node)
     }
+
     this.#later(node, this.#snapshotMs(), () => {
       if (!node.storePart(part)) return done()
       process.accepting = part
@@ -328,6 +337,7 @@ export class Cluster {
       this.#archive.length < ARCHIVE_MAX ? this.#archive.length : chance.between(0, ARCHIVE_MAX - 1)
     ] = envelope
     if (chance.happens(faults.replay)) this.#carry(chance.pick(this.#archive))
+
     if (chance.happens(faults.drop)) return
     if (chance.happens(faults.dropReported)) {
       this.#later(sender, 1, () => this.step(sender, { type: 'sendFailed', peer: envelope.to }))

@@ -39,10 +39,12 @@ export function write(log: ModelLog, { resetTo, truncateFrom, entries }: Persist
     log.base = resetTo
     log.entries.length = 0
   }
+
   if (truncateFrom !== null) {
     if (truncateFrom <= log.base) throw new Error(`cut from ${truncateFrom}, of a log behind ${log.base}`)
     log.entries.length = Math.min(log.entries.length, truncateFrom - 1 - log.base)
   }
+
   for (const next of entries) {
     if (next.index !== lastIndexOf(log) + 1)
       throw new Error(`entry ${next.index} written behind ${lastIndexOf(log)}`)
@@ -115,13 +117,17 @@ export function restore(disk: Disk, tailBytesMax: number): { restored: Restored;
   const snapshots = disk.snapshots.slice(-2).filter(({ id }) => id.index >= disk.base)
   if (snapshots.length === 0 && disk.base > 0) throw new Error('no snapshot covers what was dropped')
   if (disk.hardState.commit > lastOf(disk).index) throw new Error('the end of the log is missing')
+
   const base = snapshots[0]?.id ?? BEFORE_FIRST
   const entries = disk.entries.filter(({ index }) => index > base.index)
+
   let first = entries.length
   let size = 0
   while (first > 0 && size + sizeOf(entries[first - 1]!) <= tailBytesMax) size += sizeOf(entries[--first]!)
+
   const runs: TermRun[] = []
   for (const { term, index } of entries) if (term !== runs.at(-1)?.term) runs.push({ term, first: index })
+
   const before = snapshots[0] === undefined ? [] : [snapshots[0].configuration]
   const restored = {
     hardState: disk.hardState,
@@ -139,8 +145,10 @@ function finishInstall(disk: Disk): boolean {
   const newest = disk.snapshots.at(-1)
   if (newest === undefined) return false
   const { id, origin } = newest
+
   if (disk.hardState.clusterId === null) throw new Error('a snapshot, and neither term nor vote beside it')
   if (disk.base > id.index) throw new Error(`entries behind snapshot ${id.index} are missing`)
+
   const reaches = lastIndexOf(disk) >= id.index
   if (reaches && (disk.base === id.index || entryAt(disk, id.index)!.term === id.term)) return false
   if (origin === 'taken') throw new Error(`the log ends before snapshot ${id.index}, which was made here`)

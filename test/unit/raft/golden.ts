@@ -54,6 +54,7 @@ class Stage {
   run(command: string): void {
     const [verb, ...words] = command.split(/[ :]+/)
     const node = this.#nodes.get(Number(words[0]))!
+
     switch (verb) {
       case 'voters':
         return node === undefined || words[1] === 'small'
@@ -182,6 +183,7 @@ class Stage {
         node.takeOver(part)
       }
     }
+
     this.#way.push(...node.outbox.splice(0))
     this.#printChanges(node)
   }
@@ -192,6 +194,7 @@ class Stage {
     this.#seen.set(node, now)
     for (const [i, line] of now.entries())
       if (line !== before[i]) this.output.push(`    node ${node.id} ${line}`)
+
     for (const { token, index } of node.readIndexes.splice(0))
       this.output.push(
         `    read ${token} at node ${node.id}: ${index === null ? 'ask again' : `index ${index}`}`,
@@ -279,6 +282,7 @@ function stateOf(node: Node): string[] {
         : role === 'FOUNDING'
           ? 'is empty'
           : `follows ${leader ?? 'nobody'} in term ${term}`
+
   return [rank, `commits up to ${commit}`, `counts ${members(node.raft.configuration)}`]
 }
 

@@ -88,6 +88,7 @@ export class Node {
     const blank: HardState = { term: 0, votedFor: null, commit: 0, clusterId: null }
     const nothing = { base: 0, entries: [], snapshots: [], incoming: null }
     this.disk = { uuid: options.uuid ?? diskOf(id), hardState: blank, ...nothing, ...disk }
+
     this.options = {
       ...DEFAULTS,
       random: seeded(id),
@@ -96,6 +97,7 @@ export class Node {
       ...options,
     }
     this.observer = observer ?? null
+
     this.start()
   }
 
@@ -165,12 +167,14 @@ export class Node {
     }
     for (const envelope of output.messages) this.observer?.sent(this, envelope)
     for (const result of output.readIndexes) this.observer?.answered(this, result)
+
     this.outbox.push(...output.messages)
     this.reads.push(...output.reads)
     this.results.push(...output.proposals)
     this.readIndexes.push(...output.readIndexes)
     this.refusals.push(...output.refusals)
     this.deadline = output.nextDeadline
+
     this.#carryOutSnapshots(output)
     this.#apply(output.applyTo)
     this.observer?.rested(this)

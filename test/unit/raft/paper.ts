@@ -55,6 +55,7 @@ export function exchange(leader: Node, follower: Node): number {
     const there = leader.taken().filter(({ to }) => to === follower.id)
     const back = follower.taken().filter(({ to }) => to === leader.id)
     if (there.length + back.length === 0) return appends
+
     for (const message of there) {
       if (message.type === 'append') appends += 1
       follower.receive(leader.id, message)

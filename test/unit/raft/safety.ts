@@ -67,6 +67,7 @@ export class Safety implements Observer {
       this.counts.resets += 1
       this.#keepsCommitted(node, log, resetTo + 1)
     }
+
     if (truncateFrom !== null) {
       this.counts.truncations += 1
       if (node.pending.length > 0) this.counts.truncationsInFlight += 1
@@ -78,6 +79,7 @@ export class Safety implements Observer {
       const leadsOn = before?.raft === node.raft && before.leads && role === 'LEADER' && before.term === term
       assert(!leadsOn, 'a leader only appends (I12)')
     }
+
     for (const [i, entry] of entries.entries()) {
       const previous = i > 0 ? entries[i - 1]!.term : termAt(node, entry.index - 1, resetTo)
       this.#matchesAll(entry, previous)
@@ -94,6 +96,7 @@ export class Safety implements Observer {
       this.#entries.set(key, { entry, previous })
       return
     }
+
     assert(same(known.entry, entry), `two entries ${key} differ (I2)`)
     known.previous ??= previous
     assert(
@@ -147,6 +150,7 @@ export class Safety implements Observer {
     if (hardState.term === before.term && before.votedFor !== null) {
       assert.equal(hardState.votedFor, before.votedFor, `one vote in term ${hardState.term} (I10)`)
     }
+
     if (truncateFrom !== null) this.#keepsCommitted(node, node.disk, truncateFrom)
     if (resetTo !== null) this.#keepsCommitted(node, node.disk, resetTo + 1)
   }
@@ -156,12 +160,15 @@ export class Safety implements Observer {
     const { hardState } = node.disk
     if (message.type === 'foundingProbe' || message.type === 'foundingAnswer') return
     if ('preVote' in message && message.preVote) return
+
     if (message.type === 'timeoutNow') this.counts.handOvers += 1
     if (message.type === 'installSnapshot') this.counts.parts += 1
+
     const text = `node ${node.id} says ${JSON.stringify({ ...message, entries: undefined })} to ${to}, but its disk does not`
     assert(hardState.term >= message.term, text)
     // A message of an older term may be from before the node cut its log. Nothing depends on it any more.
     if (hardState.term > message.term) return
+
     if (message.type === 'voteReply' && message.granted) assert.equal(hardState.votedFor, to, text)
     if (message.type === 'voteRequest') {
       assert.equal(hardState.votedFor, node.id, text)
@@ -216,6 +223,7 @@ export class Safety implements Observer {
     const seen = this.#last.get(node.id)
     const before = seen?.raft === node.raft ? seen : { term: 0, commit: 0, leads: false, configuredAt: 0 }
     const leads = role === 'LEADER'
+
     assert(term >= before.term && commit >= before.commit, 'term and commit never go back in a run (I10)')
     for (let index = before.commit + 1; index <= commit; index++) {
       const entry = node.entryAt(index)
@@ -223,9 +231,11 @@ export class Safety implements Observer {
       if (entry !== undefined) this.#commits(node, entry, before.configuredAt)
     }
     this.#isOrderly(node, before.configuredAt)
+
     const configuredAt = node.raft.configuration?.index ?? 0
     this.#last.set(node.id, { raft: node.raft, term, commit, leads, configuredAt })
     if (before.leads && !leads && before.term === term && !isVoter(node)) this.counts.abdications += 1
+
     if (!leads) return
     this.#leadsAlone(node, term)
     this.#commitsWhatItMay(node)
@@ -241,11 +251,13 @@ export class Safety implements Observer {
       `node ${node.id} is out of order (I13): ${JSON.stringify(node.status)}`,
     )
     this.#snapshots.set(node.disk.uuid, newest)
+
     const inForce = node.raft.configuration
     const entry = node.log.findLast(({ type }) => isConfiguration(type))
     if (entry === undefined) assert((inForce?.index ?? 0) <= node.base, 'it is cut and in force (I16)')
     else if (inForce?.index !== entry.index || inForce.index !== configuredAt)
       assert.deepEqual(inForce, configurationOf(entry), 'the last configuration is in force (I16)')
+
     if (node.pending.length > 0) return
     assert.equal(node.disk.hardState.term, term, 'the term on disk is that in memory (I17)')
     assert(Math.max(lastIndexOf(node.disk), newest) === last.index, 'the log on disk is that in memory (I17)')
@@ -259,9 +271,11 @@ export class Safety implements Observer {
       `nodes ${leader} and ${node.id} both lead term ${term} (I1)`,
     )
     if (leader !== undefined) return
+
     this.#leaders.set(term, node.id)
     this.counts.elections += 1
     if (node.raft.configuration?.outgoing) this.counts.jointElections += 1
+
     for (const { entry, knownIn } of this.committed) {
       if (knownIn >= term || entry.index <= node.base) continue
       const own = node.entryAt(entry.index)

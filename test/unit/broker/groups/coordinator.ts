@@ -40,6 +40,7 @@ export class Coordinator {
   #lead(): GroupShard {
     const { image } = this.machine
     this.held.follow(image.partition(0), image, true, 0)
+
     const topics = new ClusterTopics(() => image, this.clock)
     const log = new CoordinatorLog(this.held, GROUP_CODEC, this.clock)
     const isCurrent = ({ topic }: TopicPartition) => !this.deletedTopics.has(topic)
@@ -62,11 +63,13 @@ export class Coordinator {
     this.shard.resign()
     this.machine.setStatus(1, 'OFFLINE')
     this.machine.setStatus(1, 'ONLINE')
+
     const { read } = this.held.log
     this.held.log.read = (offset, bytesMax) => {
       this.clock.now += readMs
       return read.call(this.held.log, offset, bytesMax)
     }
+
     this.shard = this.#lead()
     await this.shard.loading
     this.held.log.read = read

@@ -54,6 +54,7 @@ export class NewerClient implements Client {
     this.#isBusy = true
     const owned = epoch === 0 ? [] : this.owned
     this.reads = owned
+
     const instanceId = this.#instanceId
     const all = { instanceId, topicNames: ['t'], rebalanceTimeoutMs: 60_000, classic: null }
     const details = this.#isUnsure ? all : {}
@@ -62,6 +63,7 @@ export class NewerClient implements Client {
       ...request,
       owned: partitionsOf([[TOPIC_ID, owned]]),
     })
+
     this.#isBusy = false
     this.#isUnsure = typeof answer === 'string'
     if (typeof answer !== 'string') {
@@ -156,9 +158,11 @@ export class ClassicClient implements Client {
     writer.i16(1)
     list(text).codec(0, false).write(writer, ['t'])
     writer.i32(-1)
+
     const owned = this.owned.length === 0 ? [] : [{ topic: 't', partitions: this.owned }]
     const assigned = struct({ topic: text, partitions: list(i32) })
     list(assigned).codec(0, false).write(writer, owned)
+
     return {
       ...{ memberId: this.#memberId, newMemberId: `${this.id}/${++this.#joins}` },
       ...{ asksForId: false, instanceId: this.#instanceId },

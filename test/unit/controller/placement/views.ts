@@ -13,6 +13,7 @@ export function viewOf(
   const held: (readonly number[])[] = []
   const targets = new Map<number, readonly number[]>()
   const names = Object.keys(topics).sort()
+
   const rows = names.map(name => {
     const of = topics[name]!.map((list, partition) => {
       const row = held.push(list) - 1
@@ -22,6 +23,7 @@ export function viewOf(
     })
     return { name, rows: of }
   })
+
   const lists = held.map((list, row) => targets.get(row) ?? list)
   return {
     brokers: loadsOf(brokers, lists),
@@ -38,6 +40,7 @@ export function loadsOf(
 ): BrokerLoad[] {
   const ordered = [...brokers].sort((a, b) => a.brokerId - b.brokerId)
   const [replicas, leaders] = [countsOf(lists.flat()), countsOf(lists.map(list => list[0]!))]
+
   return ordered.map(broker => ({
     rack: null,
     weight: 1,

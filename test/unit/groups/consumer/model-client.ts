@@ -63,6 +63,7 @@ export class ModelClient {
       this.isUnsure = true
       return 'lost'
     }
+
     this.isUnsure = typeof answer === 'string'
     if (typeof answer === 'string') {
       this.epoch = 0
@@ -70,6 +71,7 @@ export class ModelClient {
       this.reads = NO_PARTITIONS
       return answer
     }
+
     this.epoch = answer.epoch
     const before = this.owned
     this.owned = answer.assigned ?? before
