@@ -33,6 +33,9 @@ type Flags = Readonly<Record<string, string>>
 /** Numbers of nodes, and more options for all brokers. */
 export type Size = { readonly brokers: number; readonly controllers: number; readonly flags: Flags }
 
+/** A size, and more options for all controllers. */
+type Layout = Size & { readonly controllerFlags?: Flags }
+
 /** All nodes of a cluster, in this process. */
 export class Nodes {
   readonly ages = new Ages()
@@ -41,17 +44,18 @@ export class Nodes {
   readonly #storage: readonly ClusterNode<StorageServer>[]
   /** Ports at which brokers serve Kafka's clients, from their first start on. */
   readonly #ports = new Map<number, number>()
-  readonly #flags: Flags
+  readonly #layout: Layout
   #known: Image | null = null
   #lastLogLines: string[] = []
 
   /** Starts all nodes. Resolves when every broker serves. */
-  static start(size: Size, gate: Gate): Promise<Nodes> {
-    return atFreePorts(size.controllers + size.brokers, ports => Nodes.#startAt(ports, size, gate))
+  static start(layout: Layout, gate: Gate): Promise<Nodes> {
+    return atFreePorts(layout.controllers + layout.brokers, ports => Nodes.#startAt(ports, layout, gate))
   }
 
-  static async #startAt(ports: readonly number[], { controllers, flags }: Size, gate: Gate): Promise<Nodes> {
-    const nodes = new Nodes(ports.slice(0, controllers), ports.slice(controllers), gate, flags)
+  static async #startAt(ports: readonly number[], layout: Layout, gate: Gate): Promise<Nodes> {
+    const { controllers } = layout
+    const nodes = new Nodes(ports.slice(0, controllers), ports.slice(controllers), gate, layout)
     try {
       await Promise.all(nodes.#metadata.map(node => nodes.#startController(node)))
       // A broker that finds no controller waits before it looks again.
@@ -68,9 +72,9 @@ export class Nodes {
     metadataPorts: readonly number[],
     storagePorts: readonly number[],
     gate: Gate,
-    flags: Flags,
+    layout: Layout,
   ) {
-    this.#flags = flags
+    this.#layout = layout
     const metadata = metadataPorts.map((port, i) => service(FIRST_CONTROLLER + i, port))
     const storage = storagePorts.map((port, i) => service(FIRST_BROKER + i, port))
     const common: Common = {
@@ -126,14 +130,15 @@ export class Nodes {
 
   #startController(node: ClusterNode<MetadataServer>): Promise<void> {
     const election = this.#metadata.length === 1 ? ALONE : {}
-    return node.start({ ...CONTROLLER_FLAGS, ...election, 'node-id': String(node.self.id) })
+    const flags = { ...CONTROLLER_FLAGS, ...election, ...this.#layout.controllerFlags }
+    return node.start({ ...flags, 'node-id': String(node.self.id) })
   }
 
   async #startBroker(node: ClusterNode<StorageServer>): Promise<void> {
     const { id } = node.self
     await node.start({
       ...BROKER_FLAGS,
-      ...this.#flags,
+      ...this.#layout.flags,
       'node-id': String(id),
       'kafka-port': String(this.#ports.get(id) ?? 0),
     })

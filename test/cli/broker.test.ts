@@ -2,16 +2,16 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { brokerAt } from '../cluster/partitions.ts'
-import { Cluster, root, until } from '../cluster/processes.ts'
+import { root, until } from '../cluster/processes.ts'
+import { InnerCluster } from '../kafka/kafka-cluster.ts'
 
 /** Tests how the commands about brokers show them. The brokers are registered by hand, without processes. */
-let cluster: Cluster
+let cluster: InnerCluster
 
 type Run = { code: number; out: string; err: string }
 
 function run(...args: readonly string[]): Promise<Run> {
-  const env = { ...process.env, DMQ_BOOTSTRAP: cluster.metadata[0]!.url, NO_COLOR: '1' }
+  const env = { ...process.env, DMQ_BOOTSTRAP: cluster.url, NO_COLOR: '1' }
   return new Promise(resolve => {
     execFile(process.execPath, [join(root, 'bin', 'dmq.mjs'), ...args], { env }, (error, out, err) =>
       resolve({ code: error === null ? 0 : Number(error.code), out, err }),
@@ -20,7 +20,7 @@ function run(...args: readonly string[]): Promise<Run> {
 }
 
 before(async () => {
-  cluster = await Cluster.start({ metadata: 1, storage: 0, args: ['--session-timeout-ms', '600000'] })
+  cluster = await InnerCluster.start(0)
   for (const brokerId of [1, 2])
     await cluster.write('POST', '/brokers', { brokerId, host: 'localhost', port: 19_000 + brokerId })
   const assignments = [[1, 2], [1, 2], [1], [1], [1], [1]]
@@ -45,7 +45,7 @@ test('a drain shows what is left, one line for each reason, in the list of broke
 test('who waits for a drain is told what it waits for, and fails when somebody takes it back', async () => {
   await run('broker', 'undrain', '1')
   const waiting = run('broker', 'drain', '1', '--wait')
-  await until('it is asked for', async () => (await brokerAt(cluster, 1)).drain !== null)
+  await until('it is asked for', async () => (await cluster.read('/brokers/1')).body.drain !== null)
   const undrained = await run('broker', 'undrain', '1')
   assert.match(undrained.out, /^broker 1 is no longer drained/)
   const { code, err, out } = await waiting

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test } from 'node:test'
-import { ask, Cluster } from './processes.ts'
+import { InnerCluster } from '../kafka/kafka-cluster.ts'
 
 /** Tests reports of storage nodes about their replicas, sent by hand: brokers 1, 2 and 3 are plain clients. */
-let cluster: Cluster
+let cluster: InnerCluster
 let count = 0
 let topic = ''
 
 before(async () => {
-  cluster = await Cluster.start({ metadata: 1, storage: 0, args: ['--session-timeout-ms', '600000'] })
+  cluster = await InnerCluster.start(0)
   for (const brokerId of [1, 2, 3])
     await cluster.write('POST', '/brokers', { brokerId, host: 'localhost', port: 19_000 + brokerId })
 })
@@ -41,11 +41,7 @@ async function report(nodeId: number, brokerId: number, updateType: string, more
 async function heartbeat(nodeId: number, roles: readonly object[], metadataVersion: number): Promise<any> {
   const partitions = roles.map(role => ({ topic, partition: 0, leo: 0, ...role }))
   const body = { nodeId, metadataVersion, partitions }
-  const answer = await ask(
-    'POST',
-    `${cluster.metadata[0]!.url}/api/v1/metadata/storage-controller-heartbeat`,
-    body,
-  )
+  const answer = await cluster.write('POST', '/storage-controller-heartbeat', body)
   assert.equal(answer.status, 200, JSON.stringify(answer.body))
   return answer.body
 }

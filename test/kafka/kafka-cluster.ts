@@ -5,6 +5,8 @@ import { Nodes } from '../../src/testing/nodes.ts'
 import { type Answer, ask, Cluster, dmq, freePorts, type NodeProcess, until } from '../cluster/processes.ts'
 
 const NO_DELAY = ['--group-initial-rebalance-delay-ms', '0', '--group-heartbeat-interval-ms', '200']
+/** No broker of an inner cluster fails. One that a test registers by hand sends no heartbeats, and must stay ONLINE all the same. */
+const PATIENT = { 'session-timeout-ms': '600000' }
 
 /** The part of a cluster that the helpers below need. */
 type Reachable = Pick<Cluster, 'read' | 'write'> & {
@@ -17,7 +19,7 @@ export class InnerCluster implements Reachable {
   readonly storage: Reachable['storage']
 
   static async start(brokers = 1, flags: Readonly<Record<string, string>> = {}): Promise<InnerCluster> {
-    const nodes = await Nodes.start({ brokers, controllers: 1, flags }, new Gate())
+    const nodes = await Nodes.start({ brokers, controllers: 1, flags, controllerFlags: PATIENT }, new Gate())
     const { body } = await ask('GET', `${nodes.controllerUrl}/api/v1/metadata/brokers`)
     const storage = body.brokers.map(({ brokerId: id, host, port }: any) => ({
       entry: { id, host, port },
