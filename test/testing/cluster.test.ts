@@ -156,6 +156,7 @@ describe('a cluster of one broker', () => {
     const slow = { entityType: 'client-id', entityName: 'slow' } as const
     const ops = [{ key: 'producer_byte_rate', value: 1, remove: false } as const]
     await quotas.alterClientQuotas({ entries: [{ entities: [slow], ops }] })
+    await cluster.fail('ListGroups', { drop: 'before', times: 1_000 })
     await cluster.reset()
     const components = [{ entityType: slow.entityType, matchType: 0, match: slow.entityName }] as const
     assert.deepEqual(await quotas.describeClientQuotas({ components: [...components] }), [])
@@ -218,7 +219,7 @@ test('a test that holds up its thread disturbs nobody in the cluster', async () 
   await using cluster = await startCluster({ brokers: 3, topics: { orders: 1 } })
   const leader = await cluster.leader('orders')
   // This lasts longer than the cluster waits for a silent broker.
-  for (const end = performance.now() + 2_500; performance.now() < end; );
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5_000)
   await cluster.settled({ withinMs: 0 })
   assert.equal((await cluster.leader('orders')).id, leader.id)
 })

@@ -8,10 +8,10 @@ function clientOf(cluster: Cluster, clientId = 'test'): Kafka {
   return new Kafka({ clientId, brokers: cluster.brokers, logLevel: logLevel.NOTHING, retry })
 }
 
-async function send(cluster: Cluster, value: string): Promise<void> {
+async function send(cluster: Cluster, value: string, topic = 'orders'): Promise<void> {
   const producer = clientOf(cluster).producer({ idempotent: true, maxInFlightRequests: 1 })
   await producer.connect()
-  const sending = producer.send({ topic: 'orders', messages: [{ value }] })
+  const sending = producer.send({ topic, messages: [{ value }] })
   await sending.finally(() => producer.disconnect())
 }
 
@@ -122,7 +122,9 @@ describe('one broker', () => {
     const fault = await cluster.fail('Produce', {
       ...{ topic: 'orders', error: 'NOT_LEADER_OR_FOLLOWER', times: 2 },
     })
-    await cluster.produce('other', { value: 'x' })
+    await send(cluster, 'x', 'other')
+    assert.equal(await fault.hits(), 0)
+
     await send(cluster, 'third time')
     assert.equal(await fault.hits(), 2)
     assert.deepEqual(await valuesIn(cluster), ['third time'])
