@@ -15,6 +15,26 @@ process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
 const OTHER_NODES = ['22.19.0', '26.15.1']
 const TOO_OLD = '20.20.2'
 
+/** Jest loads ES modules only with this flag of Node. */
+const JEST = 'node --experimental-vm-modules node_modules/jest/bin/jest.js --runInBand'
+const VITEST = 'vitest run --globals --testTimeout 60000'
+
+/** Runners and compilers for examples/any-runner, besides its own mocha. Each row is installed over the one before. */
+const TOOLS = [
+  {
+    packages: ['jest@29.7.0', 'jest-environment-jsdom@29.7.0', 'typescript@5.9.3'],
+    commands: [JEST, `${JEST} --env jsdom`, 'tsc'],
+  },
+  {
+    packages: ['jest@30.5.2', 'jest-environment-jsdom@30.5.2', 'typescript@7.0.2'],
+    commands: [JEST, `${JEST} --env jsdom`, 'tsc'],
+  },
+  {
+    packages: ['vitest@5.1.2'],
+    commands: [`${VITEST} --pool forks`, `${VITEST} --pool threads`, 'node --test'],
+  },
+]
+
 function npm(args: readonly string[], cwd: string, nodeFolder = dirname(process.execPath)): string {
   const env = { ...process.env, PATH: `${nodeFolder}${delimiter}${process.env.PATH}` }
   // On Windows, npm is a script for the shell, which takes a blank for the end of an argument.
@@ -49,6 +69,15 @@ for (const name of readdirSync(join(folder, 'examples'))) {
     npm(['test'], project, path)
     console.log(`examples/${name} passes on Node ${other || process.versions.node}`)
   }
+}
+
+const anyRunner = join(folder, 'examples', 'any-runner')
+// The package has other files of types for CommonJS.
+cpSync(join(anyRunner, 'types.mts'), join(anyRunner, 'types.cts'))
+for (const { packages, commands } of TOOLS) {
+  npm(['install', '--no-package-lock', ...packages], anyRunner)
+  for (const command of commands) npm(['exec', '--call', command], anyRunner)
+  console.log(`examples/any-runner passes with ${packages.join(', ')}`)
 }
 
 const tooOld = join(fetchNode(TOO_OLD), 'node')

@@ -10,7 +10,7 @@ import { MUTATIONS } from '../simulator/mutations/all.ts'
 /** Tables of cases. A case has the letter of its table and a number from 1 on. */
 const TABLES = [
   { page: 'docs/raft.md', prefix: 'T', count: 40 },
-  { page: 'docs/testing.md', prefix: 'C', count: 25 },
+  { page: 'docs/testing.md', prefix: 'T-', count: 25 },
   { page: 'docs/kafka.md', prefix: 'W', count: 62 },
   { page: 'docs/records.md', prefix: 'P', count: 20 },
   { page: 'docs/records.md', prefix: 'L', count: 72 },

@@ -1,0 +1,16 @@
+// This file is only compiled. The compiler fails if it accepts one of the marked lines.
+import { startCluster } from 'dmq/testing'
+import { setup } from 'dmq/testing/global'
+
+export async function useTypes(): Promise<void> {
+  await setup()
+  await using cluster = await startCluster({ brokers: 3 })
+  await cluster.fail('Produce', { error: 'NOT_LEADER_OR_FOLLOWER' })
+
+  // @ts-expect-error There is no such option.
+  await startCluster({ broker: 3 })
+  // @ts-expect-error There is no such request.
+  await cluster.fail('produce', { error: 'NOT_LEADER_OR_FOLLOWER' })
+  // @ts-expect-error There is no such error.
+  await cluster.fail('Produce', { error: 'NOT_A_LEADER' })
+}
