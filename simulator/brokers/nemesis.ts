@@ -237,6 +237,7 @@ export class BrokerNemesis {
     if (place === null) return true
 
     machine.isJournalDamaged = true
+    machine.isDamaged = true
     machine.isWhole = false
     coverage.add('journalsDamaged')
     trace.note(machine.id, 'damage', () => place)

@@ -415,7 +415,10 @@ export class PartitionLog {
     this.recoverEnd(offset)
     this.#add(batch, OLD_PART)
     this.#durableEnd = this.#end
+
     const header = headerOf(batch)
+    // The entry that began the epoch may have been in a damaged frame.
+    this.recoverEpoch({ epoch: header.leaderEpoch, start: offset })
     if (!known) this.#learn(batch, header)
     return batch.length
   }

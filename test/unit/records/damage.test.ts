@@ -138,6 +138,28 @@ test('the offset of a batch that was damaged in the last frame is not given agai
   assert.equal(found.append(batchOf(), 1), 6)
 })
 
+test('a damaged frame of the journal had the start of a leader epoch: the later records of that epoch are served', async () => {
+  const disk = new MemoryDisk()
+  const log = (await openRecords(disk)).records.create('topic', 0)
+  for (const [epoch, payload] of [
+    [1, 'first'],
+    [2, 'second'],
+    [2, 'third'],
+  ] as const) {
+    log.beginEpoch(epoch)
+    log.append(batchOf({ payload }), epoch)
+    await durable(log)
+  }
+
+  const left = disk.killed()
+  left.damage('/data/journal/0000000001.journal', bytes => {
+    const tablesEnd = bytes.indexOf('second') - BATCH_HEADER_BYTES
+    bytes.fill(0xff, tablesEnd - 8, tablesEnd)
+  })
+  const found = logOf((await openRecords(left)).records, 'topic')
+  assert.deepEqual([found.gaps.all, await offsetAt(found, 2), found.lastEpoch], [[{ from: 1, to: 2 }], 2, 2])
+})
+
 test('records were committed, and a disk lost them with the end of the journal: what comes in their place is not committed yet', async () => {
   const disk = new MemoryDisk()
   const { records } = await openRecords(disk)
