@@ -37,7 +37,7 @@ describe(`hostile clients, FUZZ_SEED=${SEED}`, () => {
   let writer: NumberWriter
 
   before(async () => {
-    cluster = await startKafkaCluster(3, [], 1, [PEAK_MEMORY])
+    cluster = await startKafkaCluster(3, [], 1, { metadata: [], storage: [PEAK_MEMORY] })
     ports = await Promise.all(cluster.storage.map(node => kafkaPort(cluster, node)))
     for (const keyType of [GROUP, TRANSACTION])
       await accepted(ports, sent('FindCoordinator', 1, { key: 'any', keyType }))

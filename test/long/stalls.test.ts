@@ -79,20 +79,24 @@ function yardstick(): number {
   return (user + system) / 1_000
 }
 
-/** Returns the longest turn of the event loop during `work`, as a part of the yardstick. */
+/** Returns the longest turn of the event loop during `work`, in milliseconds of processor time. */
 async function stallOf(work: () => Promise<unknown>): Promise<number> {
   await ask('GET', '/health/live')
   writeFileSync(stalls, '')
   await work()
   // The node records a turn in the next turn, so this waits until the last one is recorded.
   for (let i = 0; i < 3; i++) await ask('GET', '/health/live')
-  return Math.max(0, ...readFileSync(stalls, 'utf8').split('\n').map(Number)) / yardstick()
+  return Math.max(0, ...readFileSync(stalls, 'utf8').split('\n').map(Number))
 }
+
+const measured: { readonly name: string; readonly ms: number }[] = []
 
 async function isQuick(name: string, work: (attempt: number) => Promise<unknown>): Promise<void> {
   const found: number[] = []
   for (let i = 0; i < TRIES; i++) {
-    found.push(await stallOf(() => work(i)))
+    const ms = await stallOf(() => work(i))
+    measured.push({ name, ms })
+    found.push(ms / yardstick())
     if (found[i]! <= LIMIT) return
   }
   assert.fail(
@@ -179,7 +183,7 @@ function moves(attempt: number): object[] {
 
 test('the documentation of all endpoints is made once, in steps', async () => {
   // There is only one first time, so this limit leaves more room.
-  assert.ok((await stallOf(() => ask('GET', '/openapi.json'))) < LIMIT)
+  assert.ok((await stallOf(() => ask('GET', '/openapi.json'))) / yardstick() < LIMIT)
 })
 
 test('reads', allReads)
@@ -367,7 +371,10 @@ const OF_STORAGE_NODES = [
   ...['consumer-groups/{groupId}', 'transactions/{transactionalId}'].map(path => `DELETE ${M}/${path}`),
 ]
 
-test('no endpoint was left out', async () => {
+test('no endpoint was left out', async t => {
+  const longest = measured.toSorted((a, b) => b.ms - a.ms).slice(0, 10)
+  for (const { name, ms } of longest) t.diagnostic(`${ms.toFixed(0)} ms: ${name}`)
+
   const { paths } = JSON.parse((await ask('GET', '/openapi.json')).text)
   const all = Object.entries<object>(paths).flatMap(([path, operations]) =>
     Object.keys(operations).map(method => `${method.toUpperCase()} ${path}`),
