@@ -318,10 +318,13 @@ function endInCommon(
   return own === null ? 0 : held.log.batchBefore(Math.min(leader.endOffset, own.end))
 }
 
-/** Whether the first batch begins before the end of the log, and ends after it. */
-function isInside({ start, end }: HeldPartition, records: Buffer): boolean {
+/** Whether the first batch begins before the end of the log, and ends after it. Only a log without any batch can take such a one. */
+function isInside(held: HeldPartition, records: Buffer): boolean {
+  const { start, end } = held
   const isWhole = records.length >= BATCH_HEADER_BYTES
-  return start < end && isWhole && baseOffsetOf(records) < end && lastOffsetOf(records) >= end
+  return (
+    isWhole && baseOffsetOf(records) < end && lastOffsetOf(records) >= end && (start < end || held.bytes > 0)
+  )
 }
 
 /** Appends whole batches that follow what is here. Null: all is well; else what is wrong with the next one. */

@@ -261,8 +261,11 @@ export class PartitionLog {
 
   /** Cuts the log at this offset, where a batch begins, and gives it another number. Returns how many of the removed bytes were in no segment. */
   cut(offset: number, number: number): number {
-    const bytes = this.#tail.cut(offset)
-    if (offset < this.#settled) this.segments.cut(offset)
+    // An empty log keeps no batch of deleted records: its next batch may begin before that one, and needs a file of the same name.
+    const from = offset <= this.#start ? 0 : offset
+    const bytes = this.#tail.cut(from)
+    if (from < this.#settled) this.segments.cut(from)
+
     this.number = number
     this.#end = offset
     // The leader may still have records that were deleted here.

@@ -379,7 +379,8 @@ export class Segments {
   }
 
   async removeReplaced(paths: readonly string[]): Promise<void> {
-    await this.removeFiles(paths)
+    // A new segment may have taken one of these names meanwhile.
+    await this.removeFiles(paths.filter(path => this.#replaced.has(path)))
     for (const path of paths) this.#replaced.delete(path)
   }
 

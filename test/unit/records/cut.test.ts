@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seeded } from '../../../simulator/chance.ts'
+import { lastOffsetOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { MemoryDisk, outages } from '../io/memory-disk.ts'
 import { batchOf } from './batches.ts'
@@ -264,4 +265,29 @@ test('a log is cut while it is written, and grows again: what was written before
   const found = logOf((await openRecords(disk.killed())).records, 'topic')
   assert.deepEqual(await contentOf(found), await contentOf(log))
   assert.deepEqual([found.end, found.lastEpoch, found.endOfEpoch(1)], [6, 2, { epoch: 1, end: 2 }])
+})
+
+test('a log that begins inside a batch is emptied, and takes a longer batch from the same offset', async () => {
+  const disk = new MemoryDisk()
+  const { records } = await openRecords(disk)
+  const log = records.create('topic', 0)
+  const copy = async (count: number): Promise<void> => {
+    const batch = batchOf({ count })
+    stamp(batch, 0, 1)
+    log.replicate(batch)
+    await durable(log)
+  }
+  await copy(10)
+  await records.deleteBefore(log, 5)
+  await records.cut(log, 5)
+  await copy(20)
+  await records.close()
+
+  const again = (await openRecords(disk)).records
+  await again.deleteBefore(logOf(again, 'topic'), 6)
+  const batches = await logOf(again, 'topic').read(6, 1)
+  assert.deepEqual(
+    batches.map(batch => lastOffsetOf(batch)),
+    [19],
+  )
 })
