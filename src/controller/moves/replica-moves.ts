@@ -63,16 +63,22 @@ export class ReplicaMoves {
     return changes.map(change => results.get(change) ?? { rejection: namedTwice(change), unchanged: false })
   }
 
-  /** Gives every partition of a topic more replicas, or fewer: all of them or none. */
+  /** Gives every partition of a topic more replicas, or fewer. Nothing begins unless all of them can have so many. */
   async setReplicationFactor(topicName: string, replicationFactor: number, write: Write): Promise<void> {
-    const { proposer } = this.#parts
+    const { proposer, metadata } = this.#parts
     const refusal = proposer.isRepeat(write) ? null : await this.#refusal(topicName, replicationFactor)
-    const { results = [] } = await proposer.submit(write, () => {
+
+    // The lists are made together, so that they spread over the brokers. A repeat makes those of the parts that are left.
+    let left: ReplicasChange[] | undefined
+    const ids = [...(metadata.image.topic(topicName)?.rows.keys() ?? [])]
+    const parts = await submitInParts(proposer, write, ids, some => {
       if (refusal !== null) throw refusal
-      return this.#intent(this.#resized(topicName, replicationFactor))
+      left ??= this.#resized(topicName, replicationFactor, some[0])
+      return this.#intent(left.splice(0, some.length))
     })
+
     // A change that came in between can still refuse some partitions: that must not look like success.
-    assertAccepted(results)
+    assertAccepted(parts.flatMap(({ outcome }) => outcome.results ?? []))
   }
 
   /**
@@ -106,13 +112,14 @@ export class ReplicaMoves {
     return { type: 'AlterReplicasCommand', cause: 'MANUAL', changes, movesMax }
   }
 
-  #resized(topicName: string, replicationFactor: number): ReplicasChange[] {
+  /** Returns the changes for the partitions from `first` on. */
+  #resized(topicName: string, replicationFactor: number, first = 0): ReplicasChange[] {
     const { image } = this.#parts.metadata
     const topic = image.topic(topicName)
     if (topic === undefined)
       throw new DmqError('UNKNOWN_TOPIC', `topic ${JSON.stringify(topicName)} does not exist`)
 
-    const partitions = image.partitionsOf(topic)
+    const partitions = image.partitionsOf(topic).slice(first)
     const moving = partitions.find(({ reassignment }) => reassignment?.cause === 'MANUAL')
     if (moving !== undefined) throw beingMoved(topicName, moving)
 
@@ -121,7 +128,7 @@ export class ReplicaMoves {
       partitions,
       replicationFactor,
     )
-    return lists.map((replicas, partition) => ({ topic: topicName, partition, replicas }))
+    return lists.map((replicas, i) => ({ topic: topicName, partition: first + i, replicas }))
   }
 }
 

@@ -4,11 +4,10 @@ import { type DrainProgress, drainProgress } from '../../controller/moves/drain-
 import type { History } from '../../history/history.ts'
 import type { Broker } from '../../metadata/broker.ts'
 import type { Image } from '../../metadata/image.ts'
-import { isMoving } from '../../metadata/reassignment.ts'
-import type { Partition } from '../../metadata/table/partition-table.ts'
 import { awayFinding } from './away.ts'
-import { caseOf, isEligible, isInSync } from './case.ts'
+import { caseOf } from './case.ts'
 import { type Finding, finding } from './finding.ts'
+import { type Held, heldBy, NAMED_MAX, type Some } from './held-replicas.ts'
 import { statusEntry } from './past.ts'
 import { whyNotInSync } from './replica.ts'
 
@@ -19,16 +18,14 @@ export type Known = {
   readonly progress?: DrainProgress
 }
 
-const NAMED_MAX = 20
-
-/** Explains everything that is not as it should be with a broker, and what it means for partitions; or says that all is well. */
-export function explainBroker(
+/** Explains everything that is not as it should be with a broker, and what it means for partitions; or says that all is well. Works in steps. */
+export function* explainBroker(
   image: Image,
   history: History,
   broker: Broker,
   { lateness = null, progress = drainProgress(image, broker) }: Known = {},
-): Finding[] {
-  const held = heldBy(image, broker.brokerId)
+): Generator<void, Finding[]> {
+  const held = yield* heldBy(image, broker.brokerId)
   const findings = [
     ...statusOf(image, history, broker),
     ...(lateness === null ? [] : [lateFinding(broker, lateness)]),
@@ -40,47 +37,8 @@ export function explainBroker(
   return findings.length > 0 ? findings : [healthy(history, broker, held)]
 }
 
-type Held = {
-  readonly led: number
-  readonly replicas: number
-  /** Partitions with a problem. This field and the next two each keep a count, and the first few as examples. */
-  readonly leaderless: Some
-  readonly outOfSync: Some
-  readonly ledByOthers: Some
-}
-type Some = { readonly first: Partition[]; count: number }
-
-/** Counts the partitions of a broker in one pass, however many they are. */
-function heldBy(image: Image, brokerId: number): Held {
-  const rows = image.rowsWithReplicaOn(brokerId)
-  const held = { led: 0, replicas: rows.length, leaderless: none(), outOfSync: none(), ledByOthers: none() }
-  for (const row of rows) {
-    const partition = image.partition(row)
-    const { leader, replicas } = partition
-    if (leader === brokerId) held.led += 1
-    else if (leader === null && mayLeadAgain(partition, brokerId)) add(held.leaderless, partition)
-    else if (!isInSync(partition, brokerId)) add(held.outOfSync, partition)
-    else if (replicas[0] === brokerId && !isMoving(partition)) add(held.ledByOthers, partition)
-  }
-  return held
-}
-
-function none(): Some {
-  return { first: [], count: 0 }
-}
-
-function add(some: Some, partition: Partition): void {
-  some.count += 1
-  if (some.first.length < NAMED_MAX) some.first.push(partition)
-}
-
 function isAre({ count }: Some): string {
   return count === 1 ? 'is' : 'are'
-}
-
-/** Returns whether the partition waits for this broker. */
-function mayLeadAgain(partition: Partition, brokerId: number): boolean {
-  return isEligible(partition, brokerId) || (partition.elr === 0 && partition.lastKnownLeader === brokerId)
 }
 
 function statusOf(image: Image, history: History, broker: Broker): Finding[] {

@@ -3,7 +3,7 @@ import { remedied } from '../../base/errors.ts'
 import type { Broker } from '../broker.ts'
 import { type Decision, type Moment, reject } from '../decision.ts'
 import type { Image } from '../image.ts'
-import { isWaiting } from '../reassignment.ts'
+import { RowSet } from '../table/row-set.ts'
 import { brokerRemoved, rowsThatWaitFor } from './partitions-of-broker.ts'
 import { unknownBroker } from './register-broker.ts'
 import { replicationFactors } from './replication-factors.ts'
@@ -21,7 +21,7 @@ const NAMED_MAX = 20
 export function decide(image: Image, { brokerId, force }: UnregisterBrokerCommand, moment: Moment): Decision {
   const broker = image.broker(brokerId)
   if (broker === undefined) return unknownBroker(brokerId)
-  const rows = [...image.rowsWithReplicaOn(brokerId), ...rowsThatWaitFor(image, brokerId)]
+  const rows = image.rowsWithReplicaOn(brokerId).concat(rowsThatWaitFor(image, brokerId))
   if (rows.length > 0 && !(force && broker.status === 'OFFLINE')) return holdsReplicas(image, broker, rows)
   const changed = brokerRemoved(image, brokerId, moment)
   const topics = replicationFactors(image, changed, moment)
@@ -29,8 +29,9 @@ export function decide(image: Image, { brokerId, force }: UnregisterBrokerComman
 }
 
 function holdsReplicas(image: Image, { brokerId, status }: Broker, rows: readonly number[]): Decision {
-  const named = firstByName(image, new Set(rows))
-  const waits = rows.some(row => isWaiting(image.partition(row))) ? ', or is to get,' : ''
+  const held = new RowSet(rows)
+  const named = firstByName(image, held)
+  const waits = [...image.moves.waiting].some(([row]) => held.has(row)) ? ', or is to get,' : ''
   const more = rows.length > named.length ? ` and ${rows.length - named.length} more` : ''
   return reject(
     'BROKER_HAS_REPLICAS',
@@ -43,7 +44,7 @@ function holdsReplicas(image: Image, { brokerId, status }: Broker, rows: readonl
 }
 
 /** Names the first partitions in the order of names: nodes number their rows differently, but must give the same answer. */
-function firstByName(image: Image, rows: ReadonlySet<number>): string[] {
+function firstByName(image: Image, rows: RowSet): string[] {
   const named: string[] = []
   for (const name of image.topicNames)
     for (const [partition, row] of image.topic(name)!.rows.entries()) {

@@ -61,7 +61,8 @@ export class HistoryMachine extends Machine {
   }
 
   explainedBroker(brokerId: number, lateness: Lateness | null = null): readonly Finding[] {
-    return explainBroker(this.image, this.metadata.history, this.image.broker(brokerId)!, { lateness })
+    const steps = explainBroker(this.image, this.metadata.history, this.image.broker(brokerId)!, { lateness })
+    for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value
   }
 }
 

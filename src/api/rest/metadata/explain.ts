@@ -1,5 +1,5 @@
 import { DmqError } from '../../../base/errors.ts'
-import { nextTurn } from '../../../controller/in-steps.ts'
+import { inSteps, nextTurn } from '../../../controller/in-steps.ts'
 import { drainProgress } from '../../../controller/moves/drain-progress.ts'
 import { explainBroker } from '../../../insight/explain/explain-broker.ts'
 import { explainGroup } from '../../../insight/explain/explain-group.ts'
@@ -36,7 +36,10 @@ export const explainABroker = metadataEndpoint({
     const broker = knownBroker(context, params.brokerId)
     // Heartbeats are heard at the controller alone.
     const lateness = controller.dutiesOrNull?.brokers.lateness(broker) ?? null
-    const findings = explainBroker(image, history, broker, { lateness, progress })
+    const findings = await inSteps(
+      explainBroker(image, history, broker, { lateness, progress }),
+      context.clock,
+    )
     return { version: image.version, findings }
   },
 })

@@ -173,6 +173,24 @@ test('a long list that broke off in the middle goes on when it is repeated with 
   assert.equal(under.count, count)
 })
 
+test('more replicas for a large topic come in several commands, and a repeat with its key does the rest', async () => {
+  const count = 2_500
+  const { stage, moves } = await staged(
+    [1, 2],
+    Array.from({ length: count }, () => [1]),
+  )
+  stage.clock.afterPending = callback => void setImmediate(callback)
+  const submit = stage.proposer.submit.bind(stage.proposer)
+  let commands = 0
+  stage.proposer.submit = (write, decide) =>
+    ++commands === 2 ? Promise.reject(new DmqError('OVERLOADED', 'not now')) : submit(write, decide)
+
+  await assert.rejects(moves.setReplicationFactor('t', 2, KEYED), isCode('OVERLOADED'))
+  assert.equal(stage.metadata.image.moves.count, 1_000)
+  await moves.setReplicationFactor('t', 2, KEYED)
+  assert.equal(stage.metadata.image.moves.count, count)
+})
+
 test('a partition that is named twice is moved as it was named first, however far apart', async () => {
   const { stage, moves } = await staged(
     [1, 2, 3],
