@@ -49,6 +49,7 @@ export async function writeCheckpoint(
   const lines: Buffer[] = []
   let checksum = 0
   let unpaused = 0
+
   for (const line of [head, ...logs]) {
     const bytes = Buffer.from(`${JSON.stringify(line)}\n`)
     lines.push(bytes)
@@ -58,6 +59,7 @@ export async function writeCheckpoint(
     unpaused = 0
     await pause()
   }
+
   const bytes = Buffer.concat([Buffer.from(`${textOf(checksum)}\n`), ...lines])
   for (const name of COPIES) await disk.replaceFile(join(folder, name), bytes)
   return bytes.length

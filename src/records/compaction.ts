@@ -96,6 +96,7 @@ async function* piecesOf(
 ): AsyncGenerator<Piece> {
   let piece: Piece = []
   let bytes = 0
+
   for await (const batch of segments.batchesIn(closed, from)) {
     const { producerId, baseOffset } = headerOf(batch)
     piece.push({ bytes: batch, isAborted: transactions.hasAborted(producerId, baseOffset) })
@@ -105,6 +106,7 @@ async function* piecesOf(
     piece = []
     bytes = 0
   }
+
   if (piece.length > 0) yield piece
 }
 

@@ -66,16 +66,19 @@ export async function readJournal(
   const names = await disk.list(folder)
   const sequences = names.flatMap(name => sequenceOf(name) ?? [])
   const paths = names.filter(name => sequenceOf(name) !== null).map(name => join(folder, name))
+
   const state: State = {
     ...{ salt: start.salt, frames: [], damage: [] },
     ...{ frame: null, begun: 0, newest: null, isUntold: false, isUnfinished: false },
   }
+
   for (const [i, path] of paths.entries()) {
     if (i > 0 && sequences[i] !== sequences[i - 1]! + 1)
       state.damage.push(`${folder}: the parts between ${sequences[i - 1]} and ${sequences[i]} are missing`)
     readPart(await readReadable(disk, path), path, i === paths.length - 1, state)
   }
   if (state.newest !== null) await makeDurable(disk, state.newest)
+
   const sequence = Math.max(start.sequence, (sequences.at(-1) ?? 0) + 1)
   const { frames, damage, begun, isUnfinished } = state
   const frame = state.frame ?? 0
@@ -89,6 +92,7 @@ function readPart(part: Buffer, path: string, isLast: boolean, state: State): vo
   state.begun = header?.firstFrame ?? state.begun
   state.newest = null
   state.frame ??= header?.firstFrame ?? null
+
   const end = endOfWritten(part)
   let at = PART_HEADER_BYTES
   while (at < end) {
@@ -102,12 +106,14 @@ function readPart(part: Buffer, path: string, isLast: boolean, state: State): vo
       state.isUntold ||= isLast
       return
     }
+
     if (next.at > at) state.damage.push(`${path}: ${next.at - at} bytes at ${at} are damaged`)
     const { frame } = next
     at = next.at + frame.bytes
     const isWhole = frame.lost.every(end => end === null)
     state.isUnfinished = !isWhole && isLast && at >= end && isUnfinished(part, next.at)
     if (state.isUnfinished) return
+
     if (isWhole) state.newest = { path, at: next.at, bytes: part.subarray(next.at, at) }
     else state.damage.push(`${path}: a batch in the frame at ${next.at} is damaged`)
     takeFrame(frame, state)

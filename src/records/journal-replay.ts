@@ -83,6 +83,7 @@ export class JournalReplay {
       this.#nextLog = Math.max(this.#nextLog, number + 1)
     }
     if (kind === 'cut') return this.#cut(epoch, number, offset)
+
     const log = logs.get(number)
     if (log === undefined) return this.#noteUnknown(number)
     if (kind === 'epoch') log.recoverEpoch({ epoch, start: offset })
@@ -97,6 +98,7 @@ export class JournalReplay {
       this.inJournal.delete(log)
       admitted(-log.unsettledBytes)
     }
+
     if (kind !== 'batch') return
     admitted(log.recover(bytes, offset < (this.#ends.get(number) ?? 0)))
     this.inJournal.add(log)

@@ -134,13 +134,16 @@ export class Journal {
 
   async #partFor(bytes: number): Promise<Part> {
     if (this.#part !== null && this.#end + bytes <= this.#part.bytes) return this.#part
+
     const { disk, folder } = this.#parts
     const prepared = this.#prepare(PART_HEADER_BYTES + bytes)
     this.#prepared = null
     const file = await prepared.file
+
     const { sequence, frame: firstFrame } = this.#next
     const path = await beginPart(disk, folder, file, { sequence, firstFrame })
     await this.#part?.file.close()
+
     this.#part = { sequence, path, file, bytes: prepared.bytes }
     this.#end = PART_HEADER_BYTES
     this.#next = { ...this.#next, sequence: sequence + 1 }
@@ -151,6 +154,7 @@ export class Journal {
   #prepare(leastBytes: number): { readonly file: Promise<AsyncFile>; readonly bytes: number } {
     const before = this.#prepared
     if (before !== null && before.bytes >= leastBytes) return before
+
     const { disk, folder, partBytes } = this.#parts
     const bytes = Math.max(partBytes(), leastBytes)
     const gone = before === null ? Promise.resolve() : before.file.then(file => file.close())
@@ -160,6 +164,7 @@ export class Journal {
     file.catch(() => {
       if (this.#prepared?.file === file) this.#prepared = null
     })
+
     this.#prepared = { file, bytes }
     return this.#prepared
   }

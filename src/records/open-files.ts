@@ -27,10 +27,12 @@ export class OpenFiles {
   ): Promise<T> {
     // A removed file may still have an open descriptor: data written to it would be lost.
     if (mode === 'create') await this.close([path])
+
     const opened = this.#files.get(path) ?? this.#open(path, mode)
     this.#files.delete(path)
     this.#files.set(path, opened)
     opened.users += 1
+
     try {
       return await work(await opened.file)
     } finally {

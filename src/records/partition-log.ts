@@ -65,11 +65,13 @@ export class PartitionLog {
     this.#created = state.created ?? state.log
     this.topicId = state.topicId
     this.partition = state.partition
+
     this.segments = new Segments(parts, state.segments, this)
     this.producers = new Producers(state.producers)
     this.transactions = new Transactions(state.transactions)
     this.#parts = parts
     this.#epochs = new LeaderEpochs(state.epochs)
+
     this.#start = state.start ?? 0
     this.durableStart = this.#start
     this.gaps = new Gaps(state.gaps)
@@ -202,12 +204,14 @@ export class PartitionLog {
   #learn(batch: Buffer, header: BatchHeader): void {
     const { producerId, baseOffset, baseSequence } = header
     if (producerId === NO_PRODUCER) return
+
     if (!isControl(batch)) {
       // Coordinators write in the name of a producer, and do not number their records.
       if (baseSequence >= 0) this.producers.add(header, this.#parts.now())
       if (isTransactional(batch)) this.transactions.wrote(producerId, baseOffset, header.producerEpoch)
       return
     }
+
     const marker = readMarker(batch)
     if (marker === null) return
     this.producers.ended(marker, this.#parts.now())
@@ -288,6 +292,7 @@ export class PartitionLog {
    */
   startAt(offset: number): string[] {
     if (offset <= this.#start) return []
+
     this.#start = offset
     this.gaps.startAt(offset)
     this.transactions.startAt(offset)
@@ -300,6 +305,7 @@ export class PartitionLog {
       this.#durableEnd = offset
       this.#settled = offset
     }
+
     return this.segments.dropBefore(offset, this.#settled)
   }
 

@@ -64,6 +64,7 @@ export class Producers {
     const known = this.#producers.get(producerId)
     // A producer that is not known may have been forgotten: it may go on with any sequence.
     if (known === undefined) return { kind: 'next' }
+
     const lastSequence = sequenceAfter(baseSequence, count - 1)
     if (producerEpoch === known.epoch) {
       const same = known.batches.find(
@@ -71,6 +72,7 @@ export class Producers {
       )
       if (same !== undefined) return { kind: 'duplicate', baseOffset: same.baseOffset }
     }
+
     if (producerEpoch < known.epoch) return { kind: 'fenced' }
     const last = producerEpoch > known.epoch ? undefined : known.batches.at(-1)
     const expected = last === undefined ? 0 : sequenceAfter(last.lastSequence, 1)

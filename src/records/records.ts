@@ -91,6 +91,7 @@ export class Records {
     this.#logsFolder = join(options.folder, 'logs')
     this.#files = new OpenFiles(parts.disk, OPEN_FILES_MAX)
     this.#nextLog = checkpoint?.nextLog ?? 1
+
     const { clock, events } = parts
     this.#patience = new Patience({ clock, waits: error => events.waits(error) })
     const journalParts = {
@@ -104,6 +105,7 @@ export class Records {
       failed: (error: unknown) => this.#fail(error),
     }
     this.#journal = new Journal(journalParts, start)
+
     this.#settler = new Settler({
       segmentBytes,
       unsettledBytesMax,
@@ -111,6 +113,7 @@ export class Records {
       settledBefore: part => this.#dropBefore(part),
       failed: error => this.#fail(error),
     })
+
     for (const state of checkpoint?.logs ?? []) this.#add(state)
   }
 
@@ -221,6 +224,7 @@ export class Records {
   async #writeAnew(log: PartitionLog, work: () => Promise<boolean>): Promise<boolean> {
     const isGoing = this.#deletions.has(log.number) || this.#logs.get(log.number) !== log
     if (this.#isClosed || this.#compacting !== null || isGoing) return false
+
     const done = work().catch((error: unknown) => {
       // Nothing has changed: what could not be written is tried again later.
       if (!(error instanceof DamagedRecords) && !isPassing(error)) this.#fail(error)
@@ -229,6 +233,7 @@ export class Records {
     this.#compacting = { log, done }
     const hasChanged = await done
     this.#compacting = null
+
     // The old files are deleted when a checkpoint names the new ones.
     if (hasChanged && !this.#isClosed) this.#settler.checkpointSoon()
     return hasChanged
@@ -269,6 +274,7 @@ export class Records {
       },
       now: () => clock.epoch(),
     })
+
     this.#logs.set(log.number, log)
     return log
   }
@@ -276,6 +282,7 @@ export class Records {
   #written(entries: readonly JournalEntry[], part: number): void {
     const written = new Set<PartitionLog>()
     const deleted: number[] = []
+
     for (const { kind, log: number, offset, epoch, bytes } of entries) {
       if (kind === 'delete') deleted.push(number)
       if (kind === 'start') {
@@ -288,12 +295,14 @@ export class Records {
         this.#cuts.get(number)!()
         this.#cuts.delete(number)
       }
+
       if (kind !== 'batch') continue
       const log = this.#logs.get(number)!
       log.written(offset, part)
       this.measures.bytes += bytes.length
       written.add(log)
     }
+
     this.#settler.wrote(written, part)
     for (const log of written) log.onDurable()
     for (const number of deleted) this.#deleted(number)
@@ -331,6 +340,7 @@ export class Records {
       segments,
       paths: segments.replaced,
     }))
+
     this.#checkpointBytes = await writeCheckpoint(
       { disk, folder: this.#options.folder, pause },
       {
@@ -340,7 +350,9 @@ export class Records {
         logs: Array.from(this.#logs.values(), log => log.state),
       },
     )
+
     for (const { segments, paths } of replaced) if (paths.length > 0) await segments.removeReplaced(paths)
+
     // Each part is deleted durably before the next one, so that a crash leaves no gap between them.
     for (const name of await disk.list(this.#journalFolder)) {
       if (name >= partName(part)) return

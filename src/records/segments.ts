@@ -73,15 +73,18 @@ export class Segments {
     const last = this.#segments.at(-1)
     const { latest, end } = spanOf(batches, this.#parts.now())
     this.#end = end
+
     const isFull = last === undefined || last.bytes + batches.length > segmentBytesMax
     const isOver = last?.cut !== undefined || last?.isDamaged === true
     if (isFull || latest - last.first > segmentMsMax || isOver) return this.#roll(batches)
+
     this.#growing = last
     try {
       await this.#parts.files.use(last.path, file => file.writeDurably(batches, last.bytes))
     } finally {
       this.#growing = null
     }
+
     if (last.index.end.position === last.bytes) last.index.add(batches)
     last.bytes += batches.length
     last.latest = Math.max(last.latest, latest)
@@ -91,11 +94,13 @@ export class Segments {
     const { disk, files, folder } = this.#parts
     const base = baseOffsetOf(batches)
     const path = pathOf(folder, base)
+
     await disk.makeFolder(folder)
     // After a cut, the new file may have the name of a file that compaction has replaced. That name must not be deleted any more.
     this.#replaced.delete(path)
     await files.use(path, file => file.writeDurably(batches, 0), 'create')
     await disk.syncFolder(folder)
+
     const index = new SegmentIndex(base)
     index.add(batches)
     const { first, latest } = spanOf(batches, this.#parts.now())
@@ -333,14 +338,17 @@ export class Segments {
     const version = this.#version
     const round = ++this.#round
     const fresh: Segment[] = []
+
     try {
       for await (const batch of batches) {
         if (this.#version !== version) break
         await this.#write(batch, fresh, round, segmentBytesMax)
       }
+
       for (const { path } of fresh) await this.#parts.files.use(path, file => file.sync())
       await this.#parts.disk.syncFolder(this.#parts.folder)
       if (this.#version !== version) return false
+
       this.#segments.splice(this.#segments.indexOf(old[0]!), old.length, ...fresh)
       for (const { path } of old) this.#replaced.add(path)
       this.#version += 1
@@ -366,6 +374,7 @@ export class Segments {
           ...{ index: new SegmentIndex(base), indexing: null },
         }
       : last
+
     if (isFull) fresh.push(segment)
     await files.use(segment.path, file => file.write(batch, segment.bytes), isFull ? 'create' : 'existing')
     segment.index.add(batch)

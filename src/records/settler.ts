@@ -141,16 +141,19 @@ export class Settler {
   async #next(): Promise<PartitionLog | null> {
     const old = this.#nextOld()
     if (old !== null) return old
+
     if (this.#isDropDue) {
       this.#isDropDue = false
       await this.#parts.patience.run(() => this.#parts.settledBefore(this.#keptFrom))
     }
+
     if (this.#newest > this.#keptFrom) {
       this.#keptFrom = this.#newest
       this.#old = new Set(this.#unsettled)
       this.#isDropDue = true
       return this.#next()
     }
+
     return this.#nextUrgent() ?? this.#nextLarge() ?? this.#nextOfAll()
   }
 

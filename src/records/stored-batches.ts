@@ -62,9 +62,11 @@ async function* journalBatches(
 ): AsyncGenerator<StoredBatch> {
   const checkpoint = await readCheckpoint(disk, folder)
   if (checkpoint === null) return
+
   const path = join(folder, 'journal')
   const { frames } = await readJournal(disk, path, checkpoint.journal)
   const owners = new Map<number, LogOwner>(checkpoint.logs.map(log => [log.log, log]))
+
   for (const { entries } of frames)
     for (const entry of entries) {
       follow(owners, entry)
