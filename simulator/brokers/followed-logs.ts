@@ -76,7 +76,7 @@ function followed(log: PartitionLog, logs: Map<string, StoredLog>, parts: Follow
   const key = keyOfLog(log)
   const named = { brokerId: parts.brokerId, key, stored: storedLog(logs, key) }
   named.stored.real = log
-  for (const follow of [followWrites, followRemovals, followReads]) follow(log, named, parts)
+  for (const follow of [followWrites, followRemovals, followReads, followRepairs]) follow(log, named, parts)
   return named
 }
 
@@ -129,6 +129,23 @@ function followReads(log: PartitionLog, named: NamedLog, { check }: FollowedLogs
 
     const batches = read.call(log, offset, bytesMax)
     return Array.isArray(batches) ? checked(batches) : batches.then(checked)
+  }
+}
+
+function followRepairs(log: PartitionLog, { stored }: NamedLog): void {
+  const { repair } = log
+  log.repair = async (range, batches) => {
+    const taken: Buffer[] = []
+    const isDone = await repair.call(log, range, noted(batches, taken))
+    if (isDone) for (const batch of taken) stored.fillIn(batch)
+    return isDone
+  }
+}
+
+async function* noted(batches: AsyncIterable<Buffer>, taken: Buffer[]): AsyncGenerator<Buffer> {
+  for await (const batch of batches) {
+    taken.push(batch)
+    yield batch
   }
 }
 

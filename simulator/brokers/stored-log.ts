@@ -39,7 +39,16 @@ export class StoredLog {
     this.records.push(...storedIn(batch).slice(this.records.length - baseOffset))
   }
 
+  /** Takes the records that were lost from the batch of a repair. */
+  fillIn(batch: Buffer): void {
+    const { baseOffset } = headerOf(batch)
+    for (const [i, record] of storedIn(batch).entries())
+      if (this.records[baseOffset + i] === LOST) this.records[baseOffset + i] = record
+  }
+
+  /** Notes that the log begins at this offset: nobody misses a record before it. */
   skipTo(offset: number): void {
+    for (let i = 0; i < offset; i++) if (this.records[i] === LOST) this.records[i] = DELETED
     while (this.records.length < offset) this.records.push(DELETED)
   }
 }
