@@ -57,7 +57,7 @@ type State = {
   isUnfinished: boolean
 }
 
-/** Reads all parts of a journal. `start`: where it goes on if there are none. */
+/** Reads all parts of a journal. If there are none, writing goes on at `start`. */
 export async function readJournal(
   disk: AsyncDisk,
   folder: string,
@@ -98,7 +98,7 @@ function readPart(part: Buffer, path: string, isLast: boolean, state: State): vo
   while (at < end) {
     const next = frameFrom(part, at, end, state)
     if (next === null) {
-      // Nothing in a part is unfinished if another part follows it.
+      // Only the last part can end with a write that a crash interrupted.
       state.isUnfinished = isLast && isUnfinished(part, at)
       if (state.isUnfinished) return
       state.damage.push(`${path}: a frame at ${at} is damaged, and nothing sound is behind it`)

@@ -265,7 +265,7 @@ export class PartitionLog {
 
   /** Cuts the log at this offset, where a batch begins, and gives it another number. Returns how many of the removed bytes were in no segment. */
   cut(offset: number, number: number): number {
-    // An empty log keeps no batch of deleted records: its next batch may begin before that one, and needs a file of the same name.
+    // If the cut empties the log, batches of deleted records go too. The leader's next batch may overlap them, and may need the same file name.
     const from = offset <= this.#start ? 0 : offset
     const bytes = this.#tail.cut(from)
     if (from < this.#settled) this.segments.cut(from)

@@ -23,7 +23,7 @@ export class Patience {
     this.#parts = parts
   }
 
-  /** Runs work until there was room for it. Each time it must write everything again: a part of what it wrote before may be lost. */
+  /** Runs `work`, and tries again while there is no room. Each attempt must write everything again: a failed one may have lost data. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     for (let isFirst = true; ; isFirst = false) {
       try {

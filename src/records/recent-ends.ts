@@ -18,7 +18,7 @@ export class RecentEnds {
   /** The last frame, and the earlier ones whose tables can be damaged together with it by one bad sector. */
   readonly #frames: Written[] = []
 
-  /** Number of frames that the next one repeats. */
+  /** Number of recent frames whose log ends the next frame repeats. */
   get frames(): number {
     return this.#frames.length
   }

@@ -10,7 +10,7 @@ const KEY_BYTES_MAX = 64 * 1024 * 1024
 const KEY_OVERHEAD = 100
 /** Bytes that a record takes in memory, beside its content. */
 const RECORD_OVERHEAD = 100
-/** Maximum size of the records in a batch that is made of several, in bytes. Readers open no batch that is far larger. */
+/** Maximum bytes of records in a joined batch. Readers refuse to decompress very large batches. */
 const BATCH_BYTES = 256 * 1024
 
 /** A batch of a log. `isAborted`: it was written in a transaction that was aborted, and its records do not count. */
@@ -75,7 +75,7 @@ export class RecordRewriter implements Rewriter {
     const batch = bufferOf(old)
     const next = coveredBy(batch)
     const records = await countingRecords(old)
-    // The batch stays as it is, with keys that nobody knows. So whatever deletes one of them has to stay, too.
+    // The keys of an unreadable batch are unknown. Any later tombstone may be for one of them, so all later tombstones stay.
     if (records === null) this.#outlived = 0
     if (records === null || isAbort(batch)) return [...(await this.finish()), batch]
 

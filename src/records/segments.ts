@@ -256,7 +256,7 @@ export class Segments {
     return this.#whileTheyStay(() => Promise.all(this.#segments.map(ofOne)))
   }
 
-  /** Every batch of the oldest segment that has records from this offset on. */
+  /** Reads the oldest segment, from the batch with this offset on. */
   oldest(from: number): AsyncIterable<Buffer> {
     return this.batchesIn(this.#segments.slice(0, 1), from)
   }

@@ -52,7 +52,7 @@ export class Transactions {
     if (!this.#open.has(producerId)) this.#open.set(producerId, { first, epoch })
   }
 
-  /** `marker`: its offset. */
+  /** Ends the producer's open transaction. `marker`: the offset of its commit or abort marker. */
   ended(producerId: number, marker: number, isCommitted: boolean): void {
     const open = this.#open.get(producerId)
     if (open === undefined) return
