@@ -40,7 +40,9 @@ export class Gaps {
   }
 
   cut(offset: number): void {
-    this.#all = this.#all.filter(({ from }) => from < offset)
+    this.#all = this.#all
+      .filter(({ from }) => from < offset)
+      .map(gap => ({ ...gap, to: Math.min(gap.to, offset) }))
   }
 
   startAt(offset: number): void {

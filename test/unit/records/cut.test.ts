@@ -291,3 +291,18 @@ test('a log that begins inside a batch is emptied, and takes a longer batch from
     [19],
   )
 })
+
+test('a log is cut inside a gap: the records that follow are served', async () => {
+  const { records } = await openRecords(new MemoryDisk())
+  const log = records.create('topic', 0)
+  log.beginEpoch(1)
+  log.append(batchOf({ count: 10 }), 1)
+  log.skipTo(20)
+  log.append(batchOf(), 1)
+  await durable(log)
+
+  await records.cut(log, 15)
+  log.append(batchOf(), 1)
+  assert.deepEqual(log.gaps.all, [{ from: 10, to: 15, isShared: true }])
+  assert.equal(lastOffsetOf((await log.read(15, 1))[0]!), 15)
+})
