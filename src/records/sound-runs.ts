@@ -1,7 +1,9 @@
 import type { AsyncFile } from '../io/async-disk.ts'
 import {
   BATCH_HEADER_BYTES,
+  BATCH_LENGTH_END,
   baseOffsetOf,
+  batchBytes,
   isSound,
   lastOffsetOf,
   leaderEpochOf,
@@ -14,6 +16,8 @@ import type { BatchPlace } from './segment-index.ts'
 
 /** Facts about a log that its batches must agree with. The checksum of a batch leaves out its offset and its leader epoch. */
 export type LogFacts = {
+  /** The offset after the last record. */
+  readonly end: number
   /** The leader epoch of the record with this offset; null: it is not known. */
   epochAt(offset: number): number | null
   /** Whether records before this offset are known to be missing. */
@@ -71,19 +75,28 @@ function follows(log: LogFacts, expected: number, batch: Buffer, next: Buffer | 
   return log.resumesAt(base) && (next === undefined || baseOffsetOf(next) > lastOffsetOf(batch))
 }
 
-/** Finds the first sound batch behind a damaged one. The length of that one may be wrong, so every position is tried. */
+/** Finds the first sound batch behind a damaged one. */
 async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace): Promise<Run> {
   const { bytes } = parts.segment
   for await (const position of candidates(file, damaged, bytes)) {
+    if (position === bytes) break
     const [batch] = await readBatches(file, position, bytes, BATCH_HEADER_BYTES)
-    if (batch !== undefined && isGenuine(parts, batch))
+    if (batch !== undefined && baseOffsetOf(batch) > damaged.offset && isGenuine(parts, batch))
       return { position, batches: [batch], damagedFrom: damaged.offset }
   }
   return { position: bytes, batches: [], damagedFrom: damaged.offset }
 }
 
-/** Yields the positions behind a batch whose bytes look like the header of a later one. */
+/**
+ * Yields positions at which the next batch may begin. The first is the one that the length of the damaged batch names, since a record in it may look
+ * like a batch. That length may be wrong, so all positions follow whose bytes look like a header.
+ */
 async function* candidates(file: AsyncFile, after: BatchPlace, end: number): AsyncGenerator<number> {
+  const head = Buffer.alloc(BATCH_LENGTH_END)
+  await readAroundErrors(file, head, after.position)
+  const length = batchBytes(head)
+  if (length >= BATCH_HEADER_BYTES && after.position + length <= end) yield after.position + length
+
   for (let start = after.position + BATCH_HEADER_BYTES; start < end; start += SCAN_BYTES) {
     const chunk = Buffer.allocUnsafe(Math.min(SCAN_BYTES + BATCH_HEADER_BYTES - 1, end - start))
     const count = await readAroundErrors(file, chunk, start)
@@ -92,12 +105,14 @@ async function* candidates(file: AsyncFile, after: BatchPlace, end: number): Asy
   }
 }
 
-/** Whether checksum and leader epoch are right. The log has forgotten the epochs of batches that were cut off. */
+/** Whether the checksum is right, and the log has such an offset in such an epoch. The log has forgotten batches that were cut off. */
 function isGenuine(parts: RunParts, batch: Buffer): boolean {
   if (!isSound(batch)) return false
   const last = lastOffsetOf(batch)
-  const epoch = isCutOff(parts, last) ? null : parts.log.epochAt(last)
-  return epoch === null || epoch === leaderEpochOf(batch)
+  if (isCutOff(parts, last)) return true
+
+  const epoch = parts.log.epochAt(last)
+  return last < parts.log.end && (epoch === null || epoch === leaderEpochOf(batch))
 }
 
 function isCutOff({ segment: { cut } }: RunParts, offset: number): boolean {

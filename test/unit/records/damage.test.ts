@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BATCH_HEADER_BYTES, baseOffsetOf } from '../../../src/protocol/kafka/record-batch.ts'
+import { BATCH_HEADER_BYTES, baseOffsetOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { DamagedRecords } from '../../../src/records/segment-file.ts'
 import { MemoryDisk, systemError } from '../io/memory-disk.ts'
@@ -79,6 +79,20 @@ test('a sector that the disk cannot read costs the batches in it, and no others'
   assert.deepEqual([await offsetAt(log, 3), await offsetAt(log, 9)], [3, 9])
   await assert.rejects(offsetAt(log, 6), /offsets 4 to 8/)
 })
+
+for (const [what, offset, damagedAt] of [
+  ['the next offset', 2, 900],
+  ['an offset behind the end', 5_000, 8],
+] as const)
+  test(`a damaged batch holds a record that looks like a batch with ${what}: it is not served`, async () => {
+    const { log } = await damaged((segment, at) => {
+      const inner = batchOf({ payload: 'forged' })
+      stamp(inner, offset, 1)
+      inner.copy(segment, at + 100)
+      segment[at + damagedAt]! ^= 0x80
+    })
+    assert.equal((await log.read(2, 1))[0]!.length, BATCH_BYTES)
+  })
 
 test('a search by time does not pass damaged records, which may have that time', async () => {
   const { log } = await damaged((segment, at) => void segment.fill(0, at, at + 100))
