@@ -64,46 +64,48 @@ export class LostRecords {
     const { place, peerRecords } = this.#parts
     const [range] = rangesToMend(place.image, held)
     if (range === undefined || isAlike(place.image, held)) return false
-    return (await this.#fromAnyPeer(held, id => drain(peerRecords.all(id, held, range)))) !== null
+    return 'found' in (await this.#fromAnyPeer(held, id => drain(peerRecords.all(id, held, range))))
   }
 
   /** Reads a range, with empty batches in the place of lost records. Adds their offsets to `lost`. */
   #salvaged(held: HeldPartition, range: Gap, lost: Gap[]): AsyncIterable<Buffer> {
-    const { place, peerRecords } = this.#parts
     const { log } = held
-    return mended(log, range, async (from, damage) => {
+    return mended(log, range, async (lacking, damage) => {
       // The system has refused the file, so its records may be sound.
       if (!(damage instanceof DamagedRange)) throw damage
-      const mayCopy = isAlike(place.image, held)
-      const copies = mayCopy ? await this.#fromAnyPeer(held, id => peerRecords.same(id, held, from)) : null
-      if (copies !== null) return copies
+      const copies = await this.#fromAnyPeer(held, id => this.#parts.peerRecords.same(id, held, lacking))
+      if ('found' in copies) return copies.found
 
+      const { from } = lacking
       const leaderEpoch = log.epochAt(from) ?? -1
-      const to = Math.min(
-        damage.to,
-        range.to,
-        log.endOfEpoch(leaderEpoch)?.end ?? log.end,
-        from + COVERED_MAX,
-      )
+      const epochEnd = log.endOfEpoch(leaderEpoch)?.end ?? log.end
+      const to = Math.min(lacking.to, copies.lackedTo, epochEnd, from + COVERED_MAX)
       if (to <= from) throw new DamagedRecords('the log was cut meanwhile')
+
       lost.push({ from, to })
       return [await rewrittenBatch({ base: from, last: to - 1, leaderEpoch, latest: -1, codec: 0 }, [])]
     })
   }
 
-  /** Asks one replica after the other. Null: all have answered that they lack the records. */
-  async #fromAnyPeer<T>(held: HeldPartition, ask: (brokerId: number) => Promise<T>): Promise<T | null> {
+  /** Asks one replica after the other. If all lack the records, `lackedTo` is the offset from which on one of them may have records again. */
+  async #fromAnyPeer<T>(
+    held: HeldPartition,
+    ask: (brokerId: number) => Promise<T>,
+  ): Promise<{ found: T } | { lackedTo: number }> {
     const { brokerId, image } = this.#parts.place
+    let lackedTo = Number.POSITIVE_INFINITY
     for (const other of held.replica.partition.replicas) {
       if (other === brokerId || image.broker(other) === undefined) continue
       if (!image.isActive(other)) throw new DamagedRecords(awayText(other))
+
       try {
-        return await ask(other)
+        return { found: await ask(other) }
       } catch (error) {
         if (!(error instanceof NotAtPeer)) throw error
+        lackedTo = Math.min(lackedTo, error.to)
       }
     }
-    return null
+    return { lackedTo }
   }
 }
 

@@ -8,14 +8,15 @@ import type { HeldPartition } from '../held-partition.ts'
 
 const BYTES_AT_ONCE = 1024 * 1024
 
-/** Resolves with at least one batch for the offset at which this disk has none. `damage`: the reason why it has none. */
-export type Filler = (offset: number, damage: DamagedRecords) => Promise<Buffer[]>
+/** Resolves with at least one batch from the beginning of a range that this disk lacks. `damage`: the reason why it lacks it. */
+export type Filler = (range: Gap, damage: DamagedRecords) => Promise<Buffer[]>
 
 /** Reads a range of a log: sound batches from this disk, and the others from `fill`. */
 export async function* mended(log: PartitionLog, { from, to }: Gap, fill: Filler): AsyncGenerator<Buffer> {
   for (let offset = Math.max(from, log.start); offset < to; ) {
     const own = await ownAt(log, offset)
-    for (const batch of own instanceof DamagedRecords ? await fill(offset, own) : own) {
+    const lacking = { from: offset, to: own instanceof DamagedRange ? Math.min(own.to, to) : to }
+    for (const batch of own instanceof DamagedRecords ? await fill(lacking, own) : own) {
       // The range ends here, or there is a gap to fill.
       if (baseOffsetOf(batch) > offset || offset >= to) break
       yield batch

@@ -1,3 +1,4 @@
+import { messageOf } from '../../base/errors.ts'
 import { fetch, fetched, plainFetch } from '../../protocol/kafka/apis/fetch.ts'
 import { decompressed } from '../../protocol/kafka/compression.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
@@ -12,7 +13,7 @@ import {
 import { recordsIn } from '../../protocol/kafka/records.ts'
 import { coveredBy, rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
-import { DamagedRecords } from '../../records/segment-file.ts'
+import { DamagedRange, DamagedRecords } from '../../records/segment-file.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import { PeerRequest } from '../peer-request.ts'
 import type { Peers } from '../peers.ts'
@@ -33,8 +34,12 @@ type Wanted = {
 
 /** Thrown when another replica has answered that it cannot give the records. */
 export class NotAtPeer extends DamagedRecords {
-  constructor(brokerId: number) {
+  /** The offset from which on it may have records again. */
+  readonly to: number
+
+  constructor(brokerId: number, to = Number.POSITIVE_INFINITY) {
     super(`broker ${brokerId} does not have these records, or not yet as committed`)
+    this.to = to
   }
 }
 
@@ -48,40 +53,40 @@ export class PeerRecords {
     READ.serve(peers, async request => {
       const { topicId, partitions } = request.topics[0]!
       const wanted = partitions[0]!
-      const records = await recordsFor(held(topicId, wanted.partition), wanted)
+      const found = await recordsFor(held(topicId, wanted.partition), wanted)
 
-      const partition = { ...fetched, partitionIndex: wanted.partition, records }
+      const partition = { ...fetched, partitionIndex: wanted.partition, ...found }
       const topics = [{ name: '', topicId, partitions: [partition] }]
       return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, sessionId: 0, topics }
     })
   }
 
-  /** Reads batches of another replica that are the same as those here were: at least one. */
-  async same(brokerId: number, held: HeldPartition, from: number): Promise<Buffer[]> {
-    const epoch = held.log.epochAt(from) ?? -1
-    const batches = await this.#read(brokerId, held, from, epoch)
+  /** Reads the first batches of the range from another replica, with the same leader epoch as here: at least one. */
+  async same(brokerId: number, held: HeldPartition, range: Gap): Promise<Buffer[]> {
+    const epoch = held.log.epochAt(range.from) ?? -1
+    const batches = await this.#read(brokerId, held, range.from, epoch)
 
     const same = batches.filter(batch => epoch < 0 || leaderEpochOf(batch) === epoch)
     if (same[0] !== batches[0]) throw new NotAtPeer(brokerId)
-    return same
+    return partsIn(held, range, same)
   }
 
-  /** Reads everything that another replica still has of the range, in its own batches. */
-  async *all(brokerId: number, held: HeldPartition, { from, to }: Gap): AsyncGenerator<Buffer> {
-    for (let offset = Math.max(from, held.start); offset < to; )
-      for (const batch of await this.#read(brokerId, held, offset)) {
-        if (offset >= to) return
-        offset = lastOffsetOf(batch) + 1
-        yield offset <= to
-          ? batch
-          : await endingAt(to, batch).catch(() => Promise.reject(new NotAtPeer(brokerId)))
-      }
+  /** Reads all committed records that another replica still has of the range, in its own batches. */
+  async *all(brokerId: number, held: HeldPartition, range: Gap): AsyncGenerator<Buffer> {
+    const { to } = range
+    for (let from = Math.max(range.from, held.start); from < to; ) {
+      const batches = await this.#read(brokerId, held, from)
+      // The other replica has compacted meanwhile: its later batches do not fit the earlier ones.
+      if (baseOffsetOf(batches[0]!) < from && from > held.start) throw new NotAtPeer(brokerId)
+      yield* await partsIn(held, { from, to }, batches)
+      from = lastOffsetOf(batches.at(-1)!) + 1
+    }
   }
 
-  /** Reads sound batches that follow each other, from this offset on: at least one. */
+  /** Reads sound batches that follow each other, from the one with this offset on: at least one. */
   async #read(
     brokerId: number,
-    { topicId, id, start }: HeldPartition,
+    { topicId, id }: HeldPartition,
     offset: number,
     currentLeaderEpoch = -1,
   ): Promise<Buffer[]> {
@@ -92,31 +97,37 @@ export class PeerRecords {
       ...{ maxWaitMs: 0, minBytes: 0, maxBytes: BYTES_AT_ONCE },
       topics: [{ name: '', topicId, partitions: [partition] }],
     })
-    if (answer === null) throw new DamagedRecords(`broker ${brokerId} does not answer`)
+    const found = answer?.topics[0]?.partitions[0]
+    if (found === undefined) throw new DamagedRecords(`broker ${brokerId} does not answer`)
+    if (found.errorCode !== KAFKA_ERRORS.NONE)
+      throw new DamagedRecords(`broker ${brokerId} cannot read them now; its log has the reason`)
 
-    const batches = unbroken(Buffer.concat(answer.topics[0]?.partitions[0]?.records ?? []))
-    const base = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
-    // The log may begin inside a batch.
-    if (base === offset || (base < offset && offset === start)) return batches
-    throw new NotAtPeer(brokerId)
+    const batches = unbroken(Buffer.concat(found.records))
+    const next = batches[0] === undefined ? found.logStartOffset : baseOffsetOf(batches[0])
+    if (next > offset) throw new NotAtPeer(brokerId, next)
+    if (batches.length === 0) throw new NotAtPeer(brokerId)
+    return batches
   }
 }
 
-/** Reads records for another node. Empty: they are not here, or may not be given. */
+/** Reads records for another node. If they are damaged here too, `logStartOffset` says where the damage ends. */
 async function recordsFor(
   held: HeldPartition | undefined,
   { fetchOffset, currentLeaderEpoch }: Wanted,
-): Promise<Buffer[]> {
-  if (held === undefined) return []
+): Promise<Partial<typeof fetched>> {
+  const notNow = { errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
+  if (held === undefined) return notNow
   const end = currentLeaderEpoch < 0 ? held.highWatermark : held.durableEnd
-  if (fetchOffset >= end) return []
+  if (fetchOffset >= end) return {}
 
   try {
     const batches = await held.log.read(fetchOffset, BYTES_AT_ONCE)
-    return batches.filter(batch => lastOffsetOf(batch) < end)
+    return { records: batches.filter(batch => lastOffsetOf(batch) < end) }
   } catch (error) {
     if (!(error instanceof DamagedRecords)) throw error
-    return []
+    const segment = held.log.damaged.find(({ to }) => to > fetchOffset)
+    if (!(error instanceof DamagedRange) || segment === undefined) return notNow
+    return { logStartOffset: Math.min(error.to, segment.to) }
   }
 }
 
@@ -133,11 +144,22 @@ function unbroken(records: Buffer): Buffer[] {
   return batches
 }
 
-/** Returns the part of a batch before this offset: compaction has joined records on both sides of it. */
-async function endingAt(end: number, batch: Buffer): Promise<Buffer> {
-  const records = recordsIn(await decompressed(batch))
+/** Returns what the batches have of the range. The first batch of a log keeps its deleted records. */
+function partsIn({ start }: HeldPartition, { from, to }: Gap, batches: readonly Buffer[]): Promise<Buffer[]> {
+  const inRange = batches.filter(batch => baseOffsetOf(batch) < to)
+  return Promise.all(inRange.map(batch => partOf(batch, { from: from > start ? from : 0, to })))
+}
+
+/** Returns the part of a batch in the range. It reaches further only if compaction has joined records, or an operator has given them up. */
+async function partOf(batch: Buffer, { from, to }: Gap): Promise<Buffer> {
+  const covered = coveredBy(batch)
+  if (covered.base >= from && covered.last < to) return batch
+
+  const plain = await decompressed(batch).catch((error: unknown) =>
+    Promise.reject(new DamagedRecords(messageOf(error))),
+  )
   return rewrittenBatch(
-    { ...coveredBy(batch), last: end - 1 },
-    records.filter(({ offset }) => offset < end),
+    { ...covered, base: Math.max(from, covered.base), last: Math.min(to - 1, covered.last) },
+    recordsIn(plain).filter(({ offset }) => offset >= from && offset < to),
   )
 }

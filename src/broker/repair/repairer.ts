@@ -86,7 +86,7 @@ export class Repairer {
     for (const brokerId of held.replica.partition.replicas) {
       if (brokerId === place.brokerId || !place.image.isActive(brokerId)) continue
       const batches = hasSameBatches
-        ? mended(held.log, range, offset => peerRecords.same(brokerId, held, offset))
+        ? mended(held.log, range, lacking => peerRecords.same(brokerId, held, lacking))
         : peerRecords.all(brokerId, held, range)
       if (!(await records.repair(held.log, range, batches))) continue
       return events.repaired({ topicId: held.topicId, partition: held.id, ...range, brokerId })

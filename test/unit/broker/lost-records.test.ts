@@ -77,6 +77,10 @@ for (const policy of ['delete', 'compact']) {
     const { lostRecords, held } = await replicas.noticed()
     assert.deepEqual(await lostRecords.giveUp(held), [])
 
+    replicas.disks[2].readFault = ({ path }) => {
+      throw systemError('EMFILE', path)
+    }
+    await assert.rejects(lostRecords.giveUp(held), /broker 2 cannot read them now/)
     replicas.answering = () => Promise.reject(new Error('the answer is lost'))
     await assert.rejects(lostRecords.giveUp(held), /broker 2 does not answer/)
     await replicas.stop(2)
@@ -84,14 +88,15 @@ for (const policy of ['delete', 'compact']) {
   })
 }
 
-test('records that another replica has are copied when others of the same segment are given up', async () => {
-  await using replicas = await new Replicas().fill()
-  replicas.erase(1, [1, 2, 4])
-  replicas.erase(2, [2])
-  const { lostRecords, held } = await replicas.noticed()
-  assert.deepEqual(await lostRecords.giveUp(held), [{ from: 2, to: 3 }])
-  assert.deepEqual(await replicas.offsetsAt(1), [0, 1, 3, 4, 5])
-})
+for (const policy of ['delete', 'compact'])
+  test(`only records that all replicas lack are given up, and the others are copied (${policy})`, async () => {
+    await using replicas = await new Replicas().fill(policy)
+    replicas.erase(1, [1, 2, 3, 4])
+    replicas.erase(2, [2])
+    const { lostRecords, held } = await replicas.noticed()
+    assert.deepEqual(await lostRecords.giveUp(held), [{ from: 2, to: 3 }])
+    assert.deepEqual(await replicas.offsetsAt(1), [0, 1, 3, 4, 5])
+  })
 
 test('nothing is given up of a file that the system refuses', async () => {
   await using replicas = await new Replicas().fill()
