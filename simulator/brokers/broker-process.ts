@@ -52,6 +52,8 @@ export type BrokerProcessParts = {
   readonly onBug: (error: unknown) => void
 }
 
+type Produced = { readonly key: string; readonly value: number; readonly acks: number }
+
 export const PRODUCE_PATH = '/produce'
 export const DELETE_PATH = '/delete-records'
 /** Takes any request of Kafka's protocol. */
@@ -310,7 +312,7 @@ export class BrokerProcess implements Site {
 
   #serve(request: Request): Promise<Answer> {
     if (request.path === KAFKA_PATH) return this.#answer(request.body as Buffer)
-    if (request.path === PRODUCE_PATH) return this.#produce(request.body as { key: string; value: number })
+    if (request.path === PRODUCE_PATH) return this.#produce(request.body as Produced)
     if (request.path === DELETE_PATH) return this.#deleteRecords(request.body as { key: string })
     return this.#endpoints!.answer(request)
   }
@@ -329,11 +331,11 @@ export class BrokerProcess implements Site {
     return { status: 200, body: null }
   }
 
-  async #produce({ key, value }: { key: string; value: number }): Promise<Answer> {
+  async #produce({ key, value, acks }: Produced): Promise<Answer> {
     const [topicId, partition] = key.split('/') as [string, string]
     const topic = this.copy.image.topicById(topicId)
     if (topic === undefined || this.#kafka === null) return { status: 503, body: null }
-    const record = { value, timestamp: this.clock.epoch() - AGE_MS }
+    const record = { value, acks, timestamp: this.clock.epoch() - AGE_MS }
     const request = produceRequest(topic.name, Number(partition), record, PRODUCE_TIMEOUT_MS)
     const response = await this.#kafka.answer(request, CLIENT)
     const { errorCode, baseOffset: offset } = produceAnswer(response!)

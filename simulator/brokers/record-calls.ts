@@ -6,16 +6,15 @@ import { requestBytes, responseIn } from '../clients/kafka-message.ts'
 
 const PRODUCE_VERSION = 9
 const FETCH_VERSION = 13
-const ALL = -1
 const RECORDS_MAX = 3
 const KEYS = 40
 const FETCH_BYTES = 1_000
 
-/** A request of a producer with acks=all, for a few records. The first has this value, and all have this time (epoch milliseconds). */
+/** A request of a producer, for a few records. The first has this value, and all have this time (epoch milliseconds). */
 export function produceRequest(
   topic: string,
   partition: number,
-  { value, timestamp }: { readonly value: number; readonly timestamp: number },
+  { value, timestamp, acks }: Record<'value' | 'timestamp' | 'acks', number>,
   timeoutMs: number,
 ): Buffer {
   const records = Array.from({ length: 1 + (value % RECORDS_MAX) }, (_, i) => ({
@@ -25,7 +24,7 @@ export function produceRequest(
   const topics = [
     { name: topic, partitions: [{ index: partition, records: batchWith(records, { timestamp }) }] },
   ]
-  return requestBytes(produce, PRODUCE_VERSION, { transactionalId: null, acks: ALL, timeoutMs, topics })
+  return requestBytes(produce, PRODUCE_VERSION, { transactionalId: null, acks, timeoutMs, topics })
 }
 
 export function produceAnswer(pieces: readonly Buffer[]): { errorCode: number; baseOffset: number } {

@@ -83,7 +83,9 @@ export class BrokerRun extends Run {
       copied: (brokerId, version, hash) =>
         this.#guarded(() => this.invariants.copied(brokerId, version, hash)),
       diskFailed: (machine, error) => {
-        if (hasStruck(error)) this.brokerNemesis.diskFailed(machine)
+        // A process that cannot write down what its journal has lost must not go on.
+        const cannotNoteLoss = machine.isJournalDamaged && (error as NodeJS.ErrnoException).code === 'ENOSPC'
+        if (hasStruck(error) || cannotNoteLoss) this.brokerNemesis.diskFailed(machine)
         else this.#bug(error)
       },
       bug: error => this.#bug(error),

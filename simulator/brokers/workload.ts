@@ -18,6 +18,9 @@ const TIMEOUT_MS = 3_000
 const DELETIONS = 0.01
 /** Probability that a consumer reads then. */
 const READS = 0.2
+/** Probability that another record is written then, with acks=1. A leader takes those also when it is alone, so that logs part more often. */
+const UNSAFE_WRITES = 0.25
+const ALL = -1
 
 export type WorkloadParts = {
   readonly world: BrokerWorld
@@ -26,7 +29,7 @@ export type WorkloadParts = {
   readonly coverage: BrokerCoverage
 }
 
-/** Producers with acks=all, and consumers. No two of their records have the same value. Each record goes to the broker that its producer takes for the leader. */
+/** Producers and consumers. No two of their records have the same value. Each record goes to the broker that its producer takes for the leader. */
 export class BrokerWorkload implements Caller {
   readonly nodeId = CLIENT
   readonly life = new ProcessLife()
@@ -51,6 +54,7 @@ export class BrokerWorkload implements Caller {
       if (partition === null) return this.#produceLater(chance)
       if (chance.happens(DELETIONS)) void this.#deleteRecords(partition.key, partition.leader)
       if (chance.happens(READS)) void this.#consume(partition.key, partition.leader, chance)
+      if (chance.happens(UNSAFE_WRITES)) void this.#write(partition.key, partition.leader, ++this.#values, 1)
       void this.produce(partition.key, partition.leader).then(() => this.#produceLater(chance))
     })
   }
@@ -97,11 +101,7 @@ export class BrokerWorkload implements Caller {
   async produce(key: string, leader: number): Promise<boolean> {
     const { records, coverage } = this.#parts
     const value = ++this.#values
-    const answer = await this.ask(
-      leader,
-      { method: 'POST', path: PRODUCE_PATH, body: { key, value } },
-      TIMEOUT_MS,
-    )
+    const answer = await this.#write(key, leader, value, ALL)
     if (answer?.status !== 200) {
       coverage.add(answer === null ? 'recordsUnknown' : 'recordsRefused')
       return false
@@ -110,6 +110,10 @@ export class BrokerWorkload implements Caller {
     coverage.add('recordsAcknowledged')
     records.acknowledged(key, offset, { epoch, key: '', value: String(value) })
     return true
+  }
+
+  #write(key: string, leader: number, value: number, acks: number): Promise<Answer | null> {
+    return this.ask(leader, { method: 'POST', path: PRODUCE_PATH, body: { key, value, acks } }, TIMEOUT_MS)
   }
 
   /** Null: no answer came. */
