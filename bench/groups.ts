@@ -21,7 +21,7 @@ const HEARTBEAT_MS = 3_000
 
 type Member = {
   readonly generation: number
-  fallSilent(): void
+  kill(): void
   leave(port: number): Promise<void>
 }
 type Join = (target: Target, group: string, heartbeatMs: number) => Promise<Member>
@@ -58,15 +58,16 @@ async function timesOf(target: Target, protocol: string): Promise<Times> {
   return { joinMs: median(joins), leaveMs: median(leaves) }
 }
 
-/** Milliseconds from the end of a silent member's session until other members have its partitions. Sessions of the newer protocol take 45 s. */
-async function silentTime({ port }: Target): Promise<number> {
-  const join = () => GroupMember.join(port, 'silent', 100)
+/** Milliseconds from the end of a dead member's session until other members have its partitions. Sessions of the newer protocol take 45 s. */
+async function deathTime({ port }: Target, death: 'kill' | 'fallSilent'): Promise<number> {
+  const join = () => GroupMember.join(port, death, 100)
   const members = [await join(), await join()]
   const times: number[] = []
   for (let round = 0; round < values.rounds; round++) {
-    const silent = await join()
-    while (!areTogether([...members, silent])) await pause(5)
-    times.push((await untilShared(members, () => silent.fallSilent())) - SESSION_MS)
+    const victim = await join()
+    while (!areTogether([...members, victim])) await pause(5)
+    times.push((await untilShared(members, () => victim[death]())) - SESSION_MS)
+    victim.kill()
   }
   for (const member of members) await member.leave(port)
   return median(times)
@@ -98,7 +99,7 @@ async function costOf(target: Target, protocol: string): Promise<Cost> {
   await pause(values.seconds * 1_000)
   const cpuPercent = (cpuOf(target) - cpu) / 1e4 / values.seconds
   const mib = memoryOf(target) - before
-  for (const member of members) member.fallSilent()
+  for (const member of members) member.kill()
   return { mib, cpuPercent }
 }
 
@@ -110,11 +111,11 @@ function memoryOf({ servers }: Target): number {
 console.log(machineLine())
 await withTargets({ brokers: 1, partitions: 1 }, async all => {
   const kinds = all.slice(0, 2)
-  console.log('\n          commits/s  silent ms')
+  console.log('\n          commits/s  killed ms  silent ms')
   for (const target of kinds) {
     await coordinates(target.port)
-    const silentMs = await silentTime(target)
-    const cells = [(await commitRate(target)).toFixed(0).padStart(10), silentMs.toFixed(0).padStart(10)]
+    const deaths = [await deathTime(target, 'kill'), await deathTime(target, 'fallSilent')]
+    const cells = [await commitRate(target), ...deaths].map(figure => figure.toFixed(0).padStart(10))
     console.log([target.name.padEnd(8), ...cells].join(' '))
   }
   console.log('\n          protocol  join ms  leave ms  memory MiB  idle CPU %')
@@ -129,6 +130,6 @@ await withTargets({ brokers: 1, partitions: 1 }, async all => {
       console.log([target.name.padEnd(8), ...cells].join(' '))
     }
   console.log(
-    `\njoin, leave: until all members have their shares again; silent: the same, after the ${SESSION_MS / 1_000} s of a session`,
+    `\njoin, leave: until all members have their shares again; killed, silent: the same, after the ${SESSION_MS / 1_000} s of a session`,
   )
 })

@@ -77,15 +77,20 @@ export class GroupMember {
     if ((await this.#client.ask(syncGroup, 3, asks)).errorCode === NONE) this.generation = generationId
   }
 
-  /** Closes the connection without a word, as a crashed member would. */
+  /** Says nothing more, and keeps the connection open. */
   fallSilent(): void {
+    this.#isOver = true
+  }
+
+  /** Closes the connection without a word, as a crashed member would. */
+  kill(): void {
     this.#isOver = true
     this.#client.close()
   }
 
   /** Tells the coordinator that the member leaves. */
   async leave(port: number): Promise<void> {
-    this.fallSilent()
+    this.kill()
     const client = await RawClient.connect(port)
     const members = [{ memberId: this.#memberId, groupInstanceId: null, reason: null }]
     await client.ask(leaveGroup, 3, { groupId: this.#groupId, memberId: '', members })

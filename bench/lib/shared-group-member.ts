@@ -60,7 +60,7 @@ export class SharedGroupMember {
   }
 
   /** Closes the connection without a word, as a crashed member would. */
-  fallSilent(): void {
+  kill(): void {
     this.#isOver = true
     this.#client.close()
   }
