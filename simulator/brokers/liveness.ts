@@ -1,5 +1,6 @@
 import type { Image } from '../../src/metadata/image.ts'
 import { countOf } from '../../src/metadata/replication.ts'
+import type { PartitionLog } from '../../src/records/partition-log.ts'
 import { keyOf, show } from '../invariants/brokers-names.ts'
 import { violated } from '../invariants/violation.ts'
 import { RECORDS_FOLDER } from './broker-machine.ts'
@@ -73,7 +74,7 @@ export class BrokerLiveness {
         .then(() => {
           unread -= 1
         })
-    while (unread > 0 || logs.some(({ isDamaged }) => isDamaged)) {
+    while (unread > 0 || logs.some(log => canBeRepaired(log, logs))) {
       if (timeline.now > end) violated('B7', `not within ${HEAL_MS} ms of peace: damaged records are copied`)
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)
     }
@@ -201,4 +202,13 @@ export class BrokerLiveness {
       await this.#run.advance(timeline.now + WRITE_AGAIN_MS)
     }
   }
+}
+
+/** A new leader may have records that all other replicas have deleted already. Nobody can give those back. */
+function canBeRepaired(log: PartitionLog, all: readonly PartitionLog[]): boolean {
+  if (!log.isDamaged) return false
+  const others = all.filter(
+    other => other !== log && other.topicId === log.topicId && other.partition === log.partition,
+  )
+  return others.length === 0 || others.some(({ start }) => start <= log.start)
 }
