@@ -50,7 +50,11 @@ test('who waits for a drain is told what it waits for, and fails when somebody t
   assert.match(undrained.out, /^broker 1 is no longer drained/)
   const { code, err, out } = await waiting
   assert.deepEqual([code, out], [1, 'broker 1 is ONLINE, and is not drained\n'])
-  assert.match(err, /^0 of 4 moved, 4 left \(t2-0: it has no other replica; decommission moves it\)$/m)
+  // Two leaderships may have gone back to the broker before this drain began.
+  assert.match(
+    err,
+    /^(0 of 4|2 of 6) moved, 4 left \(t2-0: it has no other replica; decommission moves it\)$/m,
+  )
 })
 
 test('to undrain a broker that is not drained changes nothing, and says so', async () => {

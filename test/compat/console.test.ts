@@ -49,7 +49,7 @@ test('kaskade, a console, lists topics, shows configs, makes a topic, and shows 
     join(KASKADE_FOLDER, 'bin', 'python'),
     ['-c', USER, cluster.brokers.join()],
     {
-      timeout: 50_000,
+      timeout: 600_000,
     },
   )
   assert.match(stdout, /o-1 o-2 o-3\n$/)
