@@ -26,5 +26,6 @@ export const BROKER_CORPUS: readonly KeptBrokerSeed[] = [
   { seed: 86, nodes: null, brokers: 4, why: 'a process is taken for the one before it' },
   { seed: 151, nodes: null, brokers: 4, why: 'an ISR is proposed, and its fate is not known' },
   { seed: 13, nodes: null, brokers: 4, why: 'logs part over several leader epochs' },
+  { seed: 200_173, nodes: null, brokers: 3, why: 'a late answer looks like a gap of the leader' },
   { seed: 200_104, nodes: null, brokers: 3, why: 'damage to records that the other replica has deleted' },
 ]

@@ -253,6 +253,7 @@ export class ReplicaFetcher {
     held.learned(highWatermark)
     const bytes = records[0] ?? Buffer.alloc(0)
     if (isMovedHere(held)) this.#parts.limit.count(bytes.length)
+    if (isForLongerLog(held, bytes, fetched.gapFrom)) return
     if (isInside(held, bytes)) return void this.#goBack(followed, baseOffsetOf(bytes))
 
     // The records are copied out of the answer: they stay in memory until they are in a segment, and would keep the whole answer there.
@@ -316,6 +317,11 @@ function endInCommon(
 ): number {
   const own = held.hasLog ? held.log.endOfEpoch(leader.epoch) : null
   return own === null ? 0 : held.log.batchBefore(Math.min(leader.endOffset, own.end))
+}
+
+/** Whether the records answer a position from before a cut. They begin behind the end of the log, and the leader has no gap there. */
+function isForLongerLog({ end }: HeldPartition, records: Buffer, gapFrom: number): boolean {
+  return records.length >= BATCH_HEADER_BYTES && baseOffsetOf(records) > end && gapFrom !== end
 }
 
 /** Whether the first batch begins before the end of the log, and ends after it. Only a log without any batch can take such a one. */

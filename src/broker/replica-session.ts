@@ -4,6 +4,7 @@ import type { Session, SessionAnswer } from '../io/session.ts'
 import type { Member } from '../partition/replica.ts'
 import { fetch, fetched } from '../protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../protocol/kafka/error-codes.ts'
+import { baseOffsetOf } from '../protocol/kafka/record-batch.ts'
 import { WireReader } from '../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../protocol/kafka/wire-writer.ts'
 import { DamagedRecords } from '../records/segment-file.ts'
@@ -224,7 +225,10 @@ async function read({ held, wanted }: Position, bytesMax: number): Promise<typeo
     if (isOver()) return null
     // The records may have been deleted while they were read.
     const { start } = held!
-    return fetchOffset < start ? outOfRange(answer, start) : { ...answer, records }
+    if (fetchOffset < start) return outOfRange(answer, start)
+
+    const hasGap = records[0] !== undefined && baseOffsetOf(records[0]) > fetchOffset
+    return { ...answer, records, gapFrom: hasGap ? fetchOffset : -1 }
   } catch (error) {
     if (!(error instanceof DamagedRecords)) throw error
     return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }

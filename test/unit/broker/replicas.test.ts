@@ -170,3 +170,32 @@ test('an answer from an earlier leadership of the same broker comes late, and is
   await new Promise(resolve => setImmediate(resolve))
   assert.equal(brokers.held(2).end, 3)
 })
+
+test('an answer to a position from before a cut comes late, and is not taken for a gap of the leader', async () => {
+  await using brokers = new Brokers()
+  brokers.createTopic('t')
+  for (const id of [1, 2]) await brokers.start(id)
+  write(brokers, 1, 3)
+  await inSync(brokers, [1, 2], 3)
+
+  const heldBack: (() => void)[] = []
+  brokers.answering = () => new Promise(resolve => heldBack.push(resolve))
+  write(brokers, 1, 1)
+  await until(
+    () => 'the new record is on its way',
+    () => heldBack.length === 1,
+  )
+
+  const follower = brokers.held(2)
+  await follower.beginAt(0)
+  follower.fetcher!.synced(follower)
+  await until(
+    () => 'all records are on their way',
+    () => heldBack.length === 2,
+  )
+  brokers.answering = async () => {}
+  for (const deliver of heldBack) deliver()
+
+  await inSync(brokers, [1, 2], 4)
+  assert.deepEqual(follower.log.gaps.all, [])
+})

@@ -18,6 +18,8 @@ const partition = struct({
   logStartOffset: i64.since(5).or(-1),
   divergingEpoch: struct({ epoch: i32.or(-1), endOffset: i64.or(-1) }).tagged(0, 12),
   currentLeader: struct({ leaderId: i32.or(-1), leaderEpoch: i32.or(-1) }).tagged(1, 12),
+  /** Our own field, for followers: the leader lacks the records from this offset up to its first batch. */
+  gapFrom: i64.or(-1).tagged(10_000, 12),
   abortedTransactions: list(struct({ producerId: i64, firstOffset: i64 }))
     .since(4)
     .nullable(4),
