@@ -118,6 +118,7 @@ export class BrokerLiveness {
       if (broker === undefined) return `broker ${id} is not registered`
       if (!image.isActive(id)) return `broker ${id} is ${broker.status}: ${broker.statusReason}`
       if (process === null) return `broker ${id} has no process`
+      if (process.isStopping) return `broker ${id} is still stopping`
       const { copy } = process
       if (copy.image.version !== image.version)
         return `broker ${id} has version ${copy.image.version}, the newest is ${image.version}`
