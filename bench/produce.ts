@@ -5,6 +5,7 @@
 // of the disk: what dd writes to it, synced, shared by all copies. Needs Java 17 and Maven.
 //
 // The last table is about one client that waits for each acknowledgement. Its limit is one synced write and two round trips.
+import { execFileSync } from 'node:child_process'
 import { cpuOf, inTurns, producedRate, type Target, withTargets } from './lib/kafka-targets.ts'
 import { diskWriteRate, syncedWriteMs } from './lib/limits.ts'
 import { machineLine } from './lib/machine.ts'
@@ -20,13 +21,16 @@ const values = benchOptions(
     partitions: [100, 'of the topic'],
     bytes: [[100, 1_000, 1_000_000], 'of a record'],
     megabytes: [60, 'in each measurement'],
-    rounds: [3, 'measurements of each; the median counts'],
+    rounds: [5, 'measurements of each; the median counts'],
   },
 )
 
 const ONE_BY_ONE = 1_000
 
 async function measure(target: Target, bytes: number, megabytes: number): Promise<Figures> {
+  // Kafka leaves its records in the page cache. The next target must not share the disk with them.
+  execFileSync('sync')
+
   const count = Math.ceil((megabytes * 1e6) / bytes)
   const before = cpuOf(target)
   const rate = await producedRate(target, { count, bytes })
