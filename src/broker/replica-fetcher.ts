@@ -1,3 +1,4 @@
+import { owned } from '../base/bytes.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Clock, Timer } from '../io/clock.ts'
 import type { Hello, Session, SessionDialer } from '../io/session.ts'
@@ -14,6 +15,7 @@ import {
 } from '../protocol/kafka/record-batch.ts'
 import { WireReader } from '../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../protocol/kafka/wire-writer.ts'
+import { PIECE_BYTES } from '../records/settler.ts'
 import { ByPartition } from './by-partition.ts'
 import type { CopyLimit } from './copy-limit.ts'
 import type { ReplicationEvents } from './events.ts'
@@ -256,8 +258,7 @@ export class ReplicaFetcher {
     if (isForLongerLog(held, bytes, fetched.gapFrom)) return
     if (isInside(held, bytes)) return void this.#goBack(followed, baseOffsetOf(bytes))
 
-    // The records are copied out of the answer: they stay in memory until they are in a segment, and would keep the whole answer there.
-    const fault = replicate(held, Buffer.from(bytes), followed.epoch)
+    const fault = replicate(held, toKeep(bytes), followed.epoch)
     if (logStartOffset > held.start && logStartOffset <= held.end) void this.#delete(followed, logStartOffset)
     if (fault !== null) this.#askAgain(followed, fault)
     else if (held.end > followed.told.offset) this.#settling.add(followed)
@@ -331,6 +332,11 @@ function isInside(held: HeldPartition, records: Buffer): boolean {
   return (
     isWhole && baseOffsetOf(records) < end && lastOffsetOf(records) >= end && (start < end || held.bytes > 0)
   )
+}
+
+/** Returns records in a form in which the log can keep them. A large batch needs no copy: it is settled next, and then lets go of the answer. */
+function toKeep(records: Buffer): Buffer {
+  return records.length >= PIECE_BYTES && batchBytes(records) === records.length ? records : owned(records)
 }
 
 /** Appends whole batches that follow what is here. Null: all is well; else what is wrong with the next one. */

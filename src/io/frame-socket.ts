@@ -1,8 +1,11 @@
 import type { Socket } from 'node:net'
+import { freeChunk } from './socket-chunk.ts'
 
 export const FRAME_BYTES_MAX = 32 * 1024 * 1024
 /** Most bytes that are queued on one stream; beyond it, frames are dropped and the sender is told. */
 const QUEUED_BYTES_MAX = 16 * 1024 * 1024
+/** Pieces are joined before they are written if they are shorter than this on average. */
+const JOINED_BYTES_MAX = 2 * 1024
 
 /** Time after which the other side counts as gone, if it takes none of the queued bytes. */
 const STUCK_MS = 5_000
@@ -53,7 +56,7 @@ export class FrameSocket {
     if (head.length > 0) this.#receive(head)
   }
 
-  /** One frame, in one piece or several. */
+  /** Sends one frame, in one piece or several. Its bytes must not change afterwards. */
   send(...frame: readonly Buffer[]): boolean {
     if (
       this.#socket.destroyed ||
@@ -71,12 +74,17 @@ export class FrameSocket {
     return true
   }
 
-  /** Writes all frames as one buffer: that is one system call, without the detour through vectors of small buffers. */
+  /** Writes all frames in one system call. Small pieces are joined first, which is cheaper than a vector of them. Large ones are not worth copying. */
   #flush(): void {
-    const bytes = this.#outgoing.length === 0 ? null : Buffer.concat(this.#outgoing)
+    const isSmall = this.#outgoingBytes < this.#outgoing.length * JOINED_BYTES_MAX
+    const pieces = isSmall ? [Buffer.concat(this.#outgoing)] : this.#outgoing
     this.#outgoing = []
     this.#outgoingBytes = 0
-    if (bytes !== null && !this.#socket.destroyed) this.#socket.write(bytes)
+    if (this.#socket.destroyed) return
+
+    this.#socket.cork()
+    for (const piece of pieces) this.#socket.write(piece)
+    this.#socket.uncork()
   }
 
   /** True if the other host went silent and takes nothing more: then the stream to it is given up, and dialled anew. */
@@ -109,7 +117,7 @@ export class FrameSocket {
     this.#receivedBytes += chunk.length
     if (this.#receivedBytes < this.#wantedBytes) return
 
-    let rest = this.#received.length === 1 ? chunk : Buffer.concat(this.#received)
+    let rest = this.#received.length === 1 ? chunk : joined(this.#received)
     while (rest.length >= 4) {
       const length = rest.readUInt32LE(0)
       if (length > this.frameBytesMax) {
@@ -129,4 +137,10 @@ export class FrameSocket {
     this.#receivedBytes = rest.length
     this.#wantedBytes = rest.length < 4 ? 4 : 4 + rest.readUInt32LE(0)
   }
+}
+
+function joined(chunks: readonly Buffer[]): Buffer {
+  const bytes = Buffer.concat(chunks)
+  for (const chunk of chunks) freeChunk(chunk)
+  return bytes
 }

@@ -2,6 +2,7 @@ import type { AddressInfo } from 'node:net'
 import { createServer, type Server, type Socket } from 'node:net'
 import { type Deferred, deferred } from '../base/deferred.ts'
 import type { Clock, Timer } from './clock.ts'
+import { freeChunk } from './socket-chunk.ts'
 
 const LENGTH_BYTES = 4
 /** Requests of one connection that may wait for their answers; no more are read while so many do. */
@@ -313,6 +314,7 @@ class Connection implements Client {
       else at += this.#readRequest(this.#request, bytes, at)
     }
 
+    freeChunk(bytes)
     if (!this.#mayRead) this.#socket.pause()
   }
 

@@ -3,7 +3,7 @@ import type { PartitionLog } from './partition-log.ts'
 import type { Patience } from './patience.ts'
 
 /** Bytes that are written to a segment at a time. Smaller pieces cost more than they are worth, larger ones hold up the journal. */
-const PIECE_BYTES = 256 * 1024
+export const PIECE_BYTES = 256 * 1024
 
 export type SettlerParts = {
   readonly segmentBytes: number

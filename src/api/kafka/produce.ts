@@ -1,3 +1,4 @@
+import { owned } from '../../base/bytes.ts'
 import type { Led } from '../../broker/broker.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
 import type { Clock } from '../../io/clock.ts'
@@ -146,11 +147,6 @@ function write({ held }: Led, wanted: Wanted, { acks }: Request): Taken {
   const answer = { ...produced, index: wanted.index, baseOffset, logStartOffset: log.start }
   // A repeat is answered on the same condition as the first one.
   return { answer, appended: { held, behind: baseOffset + header.count, errorCode: null } }
-}
-
-/** Copies a batch that is a small part of its request: the log keeps it for a while, and would keep the whole request with it. */
-function owned(batch: Buffer): Buffer {
-  return batch.length < batch.buffer.byteLength / 2 ? Buffer.from(batch) : batch
 }
 
 function refusedWith({ index }: Wanted, errorCode: number, errorMessage: string | null = null): Taken {

@@ -68,6 +68,23 @@ test('a request may come in any pieces, and one that wants no answer gets none',
   await server.close()
 })
 
+test('long requests arrive whole, also those that have to wait for memory or for their turn', async () => {
+  const texts = Array.from({ length: 40 }, (_, i) => `${i} `.repeat(i % 2 === 0 ? 50_000 : 2_000))
+  const requests: Buffer[] = []
+  const answerLater: Handle = bytes => {
+    requests.push(bytes)
+    return new Promise(resolve => setImmediate(resolve, [Buffer.from('.')]))
+  }
+  const { server, socket } = await serve(answerLater, { requestBytesMax: 200_000, memoryBytesMax: 300_000 })
+
+  socket.write(Buffer.concat(texts.map(request)))
+  await received(socket, texts.length)
+
+  assert.deepEqual(requests.map(String), texts)
+  socket.destroy()
+  await server.close()
+})
+
 test('a length that is not possible, and an answer that is to close, end the connection and no other', async () => {
   const { server, port, socket } = await serve(bytes => (bytes.toString() === 'x' ? undefined : [bytes]))
   for (const hostile of ['00000000', 'ffffffff', '7fffffff', '000003e9']) {
