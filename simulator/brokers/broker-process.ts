@@ -4,6 +4,7 @@ import type { StorageContext } from '../../src/api/rest/storage-context.ts'
 import { Broker } from '../../src/broker/broker.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
 import { GroupCoordinator } from '../../src/broker/groups/group-coordinator.ts'
+import { KeptLogs } from '../../src/broker/kept-logs.ts'
 import { ProducerIds } from '../../src/broker/producer-ids.ts'
 import { MarkerWriter } from '../../src/broker/transactions/marker-writer.ts'
 import { TransactionCoordinator } from '../../src/broker/transactions/transaction-coordinator.ts'
@@ -139,6 +140,7 @@ export class BrokerProcess implements Site {
 
     const broker = new Broker({
       ...{ place: node, records, clock, ages: hasty(clock), lagMs: plan.lagMs, events },
+      keptLogs: new KeptLogs({ disk: this.machine.disk, folder: RECORDS_FOLDER, records }),
       dialer: new VirtualDialer(wire, this, plan.stuckMs),
       observer: held => this.#watched.changed(held),
     })
@@ -146,7 +148,7 @@ export class BrokerProcess implements Site {
     this.#kafka = this.#newKafkaApi(broker, node)
 
     const context: StorageContext = {
-      ...{ broker: node, key, clock, lostRecords: () => broker.lostRecords },
+      ...{ broker: node, key, clock, lostRecords: () => broker.lostRecords, keptLogs: () => broker.keptLogs },
       ...{ logOf: () => null, groups: () => null, transactions: () => null, records: () => null },
     }
     this.#endpoints = new EndpointTable('/api/v1/storage', STORAGE, context, onBug)

@@ -11,6 +11,7 @@ import { CopyLimit } from './copy-limit.ts'
 import type { RecordEvents, ReplicationEvents } from './events.ts'
 import type { HeldPartition } from './held-partition.ts'
 import { IsrKeeper } from './isr-keeper.ts'
+import type { KeptLogs } from './kept-logs.ts'
 import { Peers } from './peers.ts'
 import type { Place } from './place.ts'
 import { LostRecords } from './repair/lost-records.ts'
@@ -28,6 +29,7 @@ const LAG_MS = 30_000
 export type BrokerParts = {
   readonly place: Place
   readonly records: Records
+  readonly keptLogs: KeptLogs
   readonly clock: Clock
   /** Clock for the ages of records, members and transactions; left out: the same as `clock`. Tests let it leap. */
   readonly ages?: Clock
@@ -110,6 +112,10 @@ export class Broker {
 
   get place(): Place {
     return this.#parts.place
+  }
+
+  get keptLogs(): KeptLogs {
+    return this.#parts.keptLogs
   }
 
   get clock(): Clock {

@@ -19,9 +19,9 @@ export type RecordEvents = {
   }): void
   /** The logs of replicas that this node does not hold any more were deleted. */
   deleted(event: { readonly partitions: number }): void
-  /** The metadata has lost this topic. The logs that this node has of it stay. */
-  kept(event: { readonly topicId: string }): void
-  /** Files of such logs are left: the next start tries again. */
+  /** The metadata has lost the partitions of so many logs. The logs stay. */
+  kept(event: { readonly partitions: number }): void
+  /** Files of deleted logs are left: the next start tries again. */
   notDeleted(event: { readonly error: unknown }): void
 }
 

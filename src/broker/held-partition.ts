@@ -289,12 +289,6 @@ export class HeldPartition implements LogEnds {
     this.#isCutting = false
     this.#parts.cut()
   }
-
-  /** Deletes the replica. Resolves when its files are gone. */
-  async delete(): Promise<void> {
-    this.resign()
-    if (this.#log !== null) await this.#parts.records.delete(this.#log)
-  }
 }
 
 /** Segments in the time that records are kept. Whole segments are deleted: with four, no record is kept for much longer. */

@@ -10,6 +10,8 @@ export type Place = {
   readonly incarnationId: string
   readonly image: Image
   readonly clusterId: string | null
+  /** Grows with each `dmq recover`. */
+  readonly recoveryEpoch: number
   /**
    * How far this node's clock is ahead of the controller's, in milliseconds; 0: it is not. Nothing is deleted for its age before both clocks say
    * that it is old enough: one of them may be wrong.

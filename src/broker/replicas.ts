@@ -6,6 +6,7 @@ import type { Changed } from '../storage-node/copy/changed-partitions.ts'
 import { ByPartition } from './by-partition.ts'
 import type { RecordEvents } from './events.ts'
 import { HeldPartition, type HeldPartitionParts } from './held-partition.ts'
+import type { KeptLogs } from './kept-logs.ts'
 import type { Place } from './place.ts'
 import type { ReplicaFetcher } from './replica-fetcher.ts'
 
@@ -15,6 +16,7 @@ const SLICE = 500
 export type ReplicasParts = {
   readonly place: Place
   readonly records: Records
+  readonly keptLogs: KeptLogs
   readonly clock: Clock
   readonly events: RecordEvents
   /** Returns the fetcher that copies records from this leader. */
@@ -42,11 +44,16 @@ export class Replicas {
   #queue: Iterator<void>[] = []
   #isWorking = false
   #deleted = 0
-  readonly #toldLost = new Set<string>()
 
   constructor(parts: ReplicasParts) {
     this.#parts = parts
-    for (const log of parts.records.logs) this.#found.set(log.topicId, log.partition, log)
+    const { records, keptLogs } = parts
+
+    // A crash can leave two logs of one partition. The newer one is that of the replica.
+    for (const log of [...records.logs].sort((a, b) => b.created - a.created)) {
+      if (this.#found.get(log.topicId, log.partition) !== undefined) keptLogs.add(log)
+      if (!keptLogs.all.has(log)) this.#found.set(log.topicId, log.partition, log)
+    }
   }
 
   get all(): Iterable<HeldPartition> {
@@ -66,6 +73,9 @@ export class Replicas {
   metadataChanged(): void {
     const { serves, changedPartitions } = this.#parts.place
     const changed = changedPartitions.take()
+    if (changedPartitions.takeGoneBack()) this.#parts.keptLogs.wentBack()
+    if (changed === null && this.#isSortingDue) this.#takeBackKeptLogs()
+
     if (changed === null || serves !== this.#served) this.#queue = [this.#lookAtAll()]
     else this.#queue.push(this.#lookAt(changed))
     this.#served = serves
@@ -87,6 +97,7 @@ export class Replicas {
     for (const topicId of new Set([...this.#held.topicIds, ...this.#found.topicIds]))
       yield* this.#lookAtTopic(topicId)
     for (const row of image.rowsWithReplicaOn(brokerId)) yield this.#lookAtRow(row)
+    if (this.#isSortingDue && this.#parts.place.serves) this.#sorted()
   }
 
   *#lookAt({ rows, topicIds }: Changed): Generator<void> {
@@ -153,29 +164,59 @@ export class Replicas {
     fetcher?.follow(held)
   }
 
-  /** Serves a partition no longer, and keeps its records: the metadata has lost the topic, and may get it back. */
-  #keepLost(topicId: string, id: number): void {
-    const held = this.#held.get(topicId, id)
-    held?.fetcher?.forget(held)
-    if (held?.replica.isLeader === true) held.resign()
-    if (!this.#toldLost.has(topicId)) this.#parts.events.kept({ topicId })
-    this.#toldLost.add(topicId)
-  }
-
   #deleteIfGone(topicId: string, id: number): void {
-    const { image, brokerId, serves } = this.#parts.place
+    const { place, records, keptLogs, events } = this.#parts
+    const { image, brokerId, serves } = place
     const row = image.topicById(topicId)?.rows[id]
     if (!serves || (row !== undefined && image.partition(row).replicas.includes(brokerId))) return
-    if (this.#parts.place.changedPartitions.lostTopics.has(topicId)) return this.#keepLost(topicId, id)
 
+    const log = this.#release(topicId, id)
+    if (log === undefined) return
+    if (this.#isSortingDue) return keptLogs.add(log)
+
+    records.delete(log).catch(error => events.notDeleted({ error }))
+    this.#deleted += 1
+  }
+
+  /** Ends the replica of a partition. Returns its log; undefined: it has none. */
+  #release(topicId: string, id: number): PartitionLog | undefined {
     const held = this.#held.get(topicId, id)
-    const log = this.#found.get(topicId, id)
+    const log = this.#logOf(topicId, id)
     this.#held.delete(topicId, id)
     this.#found.delete(topicId, id)
-    held?.fetcher?.forget(held)
 
-    const deleting = held === undefined ? log && this.#parts.records.delete(log) : held.delete()
-    deleting?.catch(error => this.#parts.events.notDeleted({ error }))
-    if (log !== undefined || held?.hasLog === true) this.#deleted += 1
+    held?.fetcher?.forget(held)
+    held?.resign()
+    return log
+  }
+
+  #logOf(topicId: string, id: number): PartitionLog | undefined {
+    const held = this.#held.get(topicId, id)
+    return held?.hasLog === true ? held.log : this.#found.get(topicId, id)
+  }
+
+  // After the metadata has gone back in time.
+
+  get #isSortingDue(): boolean {
+    return this.#parts.keptLogs.isSortingDue(this.#parts.place.recoveryEpoch)
+  }
+
+  /** Has kept logs sorted again: the new metadata may know their partitions. A log stays kept if its partition has another one by now. */
+  #takeBackKeptLogs(): void {
+    const { keptLogs } = this.#parts
+    for (const log of keptLogs.all) {
+      const { topicId, partition } = log
+      if (this.#logOf(topicId, partition) !== undefined) continue
+
+      this.#release(topicId, partition)
+      keptLogs.takeBack(log)
+      this.#found.set(topicId, partition, log)
+    }
+  }
+
+  #sorted(): void {
+    const { place, keptLogs, events } = this.#parts
+    keptLogs.sorted(place.recoveryEpoch)
+    if (keptLogs.all.size > 0) events.kept({ partitions: keptLogs.all.size })
   }
 }

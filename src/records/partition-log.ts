@@ -35,7 +35,8 @@ export type LogParts = SegmentsParts & { readonly journal: (entry: JournalEntry)
  */
 export class PartitionLog {
   number: number
-  readonly #created: number
+  /** The number that the log was created with. It stays when the log is cut. */
+  readonly created: number
   readonly topicId: string
   readonly partition: number
   readonly segments: Segments
@@ -62,7 +63,7 @@ export class PartitionLog {
 
   constructor(state: LogState, parts: LogParts) {
     this.number = state.log
-    this.#created = state.created ?? state.log
+    this.created = state.created ?? state.log
     this.topicId = state.topicId
     this.partition = state.partition
 
@@ -145,7 +146,7 @@ export class PartitionLog {
   get state(): LogState {
     return {
       log: this.number,
-      ...(this.#created === this.number ? {} : { created: this.#created }),
+      ...(this.created === this.number ? {} : { created: this.created }),
       topicId: this.topicId,
       partition: this.partition,
       segments: this.segments.state,

@@ -87,7 +87,7 @@ function recovery(program: Command): void {
     )
     .addOption(logStoreOption())
     .option('--copy <file>', 'metadata-copy of a storage node; may be given several times', several, [])
-    .option('--without-copies', 'forget what only storage nodes know: they delete its records')
+    .option('--without-copies', 'forget what only storage nodes know: they stop serving its records')
     .option(
       '--node-id <id>',
       'the node, where its folder is empty and a copy is all that there is',

@@ -20,8 +20,8 @@ export type Recovery = {
 }
 
 export const COPIES_NEEDED =
-  'this log may lack what storage nodes know: topics, and where records lie since. What the recovered metadata does not know, storage nodes delete, records ' +
-  'and all. Copy the file metadata-copy from the data directory of every storage node, and name each with --copy; or give all that up with --without-copies'
+  'this log may lack what storage nodes know: topics, and where records lie since. Storage nodes stop serving records that the recovered metadata ' +
+  'does not know. Copy the file metadata-copy from the data directory of every storage node, and name each with --copy; or give all that up with --without-copies'
 
 const TOPICS_SHOWN = 10
 
@@ -32,7 +32,7 @@ export function divergedText({ path, onlyInLog, onlyInCopy }: Divergence, nodeId
     `- ${topicsText('the log', onlyInLog)}`,
     `- ${topicsText('the copy', onlyInCopy)}`,
     'either metadata nodes were put back from older copies, and have lost what this log still has; or these topics were deleted since. ' +
-      'Storage nodes delete the records of topics that the recovered metadata does not know',
+      'Storage nodes stop serving the records of topics that the recovered metadata does not know',
     '- to keep the log: run this command with --without-copies in place of each --copy',
     `- to keep the copy: move the data directory elsewhere, and run this command again with --node-id ${nodeId}`,
   ].join('\n')

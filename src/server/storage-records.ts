@@ -103,7 +103,7 @@ export function recordsLogger(log: Log): RecordEvents & ReplicationEvents {
       log(
         'error',
         'records.kept',
-        `the metadata has lost topic ${event.topicId}, of which records are here: the cluster went back in time. The records stay until this node starts again. Recover the metadata before that: docs/operations.md, "Keep the entries of this node"`,
+        `the metadata went back in time, and has lost ${counted(event.partitions, 'partition')} with records on this node. The records stay: see dmq broker kept-logs`,
         event,
       ),
     notDeleted: ({ error }) =>

@@ -6,6 +6,7 @@ import type { KafkaGate } from '../api/kafka/kafka-api.ts'
 import { storageApi, storageSessionApi } from '../api/rest/storage-api.ts'
 import type { StorageContext } from '../api/rest/storage-context.ts'
 import { Broker, type BrokerParts } from '../broker/broker.ts'
+import { KeptLogs } from '../broker/kept-logs.ts'
 import type { Clock } from '../io/clock.ts'
 import { HttpClient } from '../io/http-client.ts'
 import { REPLICATION_SESSION } from '../io/session.ts'
@@ -71,6 +72,7 @@ export async function startStorageServer(
   const replication = new SessionNetwork(key, REPLICATION_SESSION)
   const broker = new Broker({
     ...{ place: node, records, clock, ages, dialer: replication, events: recordsLogger(log) },
+    keptLogs: new KeptLogs({ disk, folder: recordsIn, records }),
     ...(rewriter === undefined ? {} : { rewriter }),
   })
   const freeBytesMin = options.freeBytesMin!
@@ -178,6 +180,7 @@ function recordsContext(
   return {
     logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
     lostRecords: () => broker.lostRecords,
+    keptLogs: () => broker.keptLogs,
     groups: () => kafka?.groups ?? null,
     transactions: () => kafka?.transactions ?? null,
     records: () => kafka?.records ?? null,

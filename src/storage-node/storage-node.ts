@@ -146,6 +146,10 @@ export class StorageNode {
     return this.#copy.clusterId
   }
 
+  get recoveryEpoch(): number {
+    return this.#copy.recoveryEpoch
+  }
+
   /** Whether this very process is registered and may lead, by its own copy of the metadata. An older copy says nothing about it. */
   get serves(): boolean {
     const { brokerId } = this.#options

@@ -1,5 +1,4 @@
 import { appendFileSync } from 'node:fs'
-import { setFlagsFromString } from 'node:v8'
 
 /**
  * Loaded into a node by NODE_OPTIONS. Writes to the file STALLS how much processor time each long turn of the event loop took, in
@@ -15,8 +14,6 @@ function used(): number {
 
 let last = used()
 if (file !== undefined) {
-  // V8's compiler thread would optimize code only much later on a busy machine.
-  setFlagsFromString('--no-concurrent-recompilation')
   setInterval(() => {
     const now = used()
     if (now - last > STALL_MIN_MS) appendFileSync(file, `${now - last}\n`)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { test } from 'node:test'
 import { answers, Cluster, until } from '../cluster/processes.ts'
 import { createTopic, startKafkaCluster } from '../kafka/kafka-cluster.ts'
@@ -80,6 +80,43 @@ test('an old backup, or no backup at all: the copies of storage nodes bring back
     assert.match(await cluster.dmq('consume', 'since'), /kept/)
     await createTopic(cluster, `topic-${Date.now()}`)
   }
+})
+
+test('a restore deletes no records: those of newer topics stay over restarts, until an operator deletes them', async () => {
+  await using cluster = await startKafkaCluster(1)
+  const [metadata, storage] = [cluster.metadata[0]!, cluster.storage[0]!]
+  const backup = `${metadata.folder}.backup`
+  await metadata.end('SIGTERM')
+  cpSync(metadata.folder, backup, { recursive: true })
+  metadata.start()
+  await answers(metadata, '/health/ready')
+  await createTopic(cluster, 'since')
+  await cluster.dmq('produce', 'since', '--value', 'precious')
+
+  await metadata.end('SIGKILL')
+  rmSync(metadata.folder, { recursive: true })
+  cpSync(backup, metadata.folder, { recursive: true })
+  await cluster.dmq('recover', metadata.folder, '--without-copies', '--yes')
+  metadata.start()
+  const keptLogs = (...more: string[]) =>
+    cluster.dmq('broker', 'kept-logs', String(storage.entry.id), ...more)
+  await until('the log is kept', async () => /RECORDS/.test(await keptLogs().catch(String)))
+
+  await storage.end('SIGTERM')
+  storage.start()
+  await answers(storage, '/health/ready')
+  const [, partition] = /--partition (\S+)/.exec(await keptLogs())!
+  await storage.end('SIGTERM')
+  assert.match(
+    await cluster.dmq('log', 'dump', storage.folder, '--partition', partition!, '--records'),
+    /precious/,
+  )
+
+  storage.start()
+  await answers(storage, '/health/ready')
+  assert.match(await keptLogs('--delete'), /are deleted/)
+  assert.match(await keptLogs(), /keeps no log/)
+  assert.deepEqual(readdirSync(`${storage.folder}/records/logs`), [])
 })
 
 test('a log that goes as far as the copies stays', async () => {

@@ -15,6 +15,7 @@ import {
 } from './storage/consumer-groups.ts'
 import { giveUpDamage, showDamage } from './storage/damage.ts'
 import { storageFeatures } from './storage/features.ts'
+import { deleteKeptLogs, listKeptLogs } from './storage/kept-logs.ts'
 import { logEnds } from './storage/log-ends.ts'
 import { logs } from './storage/logs.ts'
 import { receiveMetadata } from './storage/metadata.ts'
@@ -38,6 +39,8 @@ export const STORAGE = [
   storagePartition,
   showDamage,
   giveUpDamage,
+  listKeptLogs,
+  deleteKeptLogs,
   positions,
   logs,
   logEnds,

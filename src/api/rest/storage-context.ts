@@ -1,5 +1,6 @@
 import type { GroupCoordinator } from '../../broker/groups/group-coordinator.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
+import type { KeptLogs } from '../../broker/kept-logs.ts'
 import type { LostRecords } from '../../broker/repair/lost-records.ts'
 import type { TransactionCoordinator } from '../../broker/transactions/transaction-coordinator.ts'
 import type { Clock } from '../../io/clock.ts'
@@ -16,6 +17,7 @@ export type StorageContext = {
   /** Null: this node has no replica of the partition. */
   readonly logOf: (topicId: string, partition: number) => HeldPartition | null
   readonly lostRecords: () => LostRecords
+  readonly keptLogs: () => KeptLogs
   /** Null: this node serves none of Kafka's clients, or not yet. */
   readonly groups: () => GroupCoordinator | null
   readonly transactions: () => TransactionCoordinator | null

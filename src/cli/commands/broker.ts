@@ -7,6 +7,7 @@ import { clusterOptions, inSession, wholeNumber } from '../session.ts'
 import { sheet, table } from '../table.ts'
 import { isGhost, timeText } from '../views.ts'
 import { brokerDrain } from './broker-drain.ts'
+import { brokerKeptLogs } from './broker-kept-logs.ts'
 
 const BROKERS = '/api/v1/metadata/brokers'
 
@@ -52,6 +53,7 @@ export function broker(program: Command): void {
       })
     })
   brokerDrain(group)
+  brokerKeptLogs(group)
 }
 
 function whyText(view: BrokerView): string {

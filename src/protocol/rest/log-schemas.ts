@@ -60,3 +60,17 @@ export const LostRanges = Type.Object({
   ),
 })
 export type LostRanges = Static<typeof LostRanges>
+
+export const KeptLogList = Type.Object({
+  logs: Type.Array(
+    Type.Object({
+      topicId: Type.String(),
+      topic: Nullable(Type.String({ description: 'null: the metadata has no such topic' })),
+      partition: Id,
+      startOffset: Offset,
+      endOffset: Offset,
+      bytes: Bytes,
+    }),
+  ),
+})
+export type KeptLogList = Static<typeof KeptLogList>

@@ -13,11 +13,7 @@ export class ChangedPartitions {
   #rows: (Int32Array | readonly number[])[] = []
   #topicIds = new Set<string>()
   #isAll = true
-  /**
-   * Ids of topics that vanished when the image was replaced by force. Nobody has deleted them: the cluster went back in
-   * time. A recovery may bring them back.
-   */
-  readonly lostTopics = new Set<string>()
+  #hasGoneBack = false
   /** The cluster config as last seen. A change of it affects every partition. Null: not seen yet for this image. */
   #config: ClusterConfig | undefined | null = null
 
@@ -41,6 +37,18 @@ export class ChangedPartitions {
     this.#config = null
     this.#rows = []
     this.#topicIds = new Set()
+  }
+
+  /** Notes an image that does not follow from the one before. It may lack partitions that nobody has deleted. */
+  noteGoneBack(): void {
+    this.#hasGoneBack = true
+  }
+
+  /** Returns whether {@link noteGoneBack} was called since the last call of this. */
+  takeGoneBack(): boolean {
+    const hasGoneBack = this.#hasGoneBack
+    this.#hasGoneBack = false
+    return hasGoneBack
   }
 
   /** Returns the changes since the last call. Null: everything may have changed. */

@@ -52,6 +52,10 @@ export class MetadataCopy {
     return this.#clusterId
   }
 
+  get recoveryEpoch(): number {
+    return this.#recoveryEpoch
+  }
+
   /** False: the message is of an older term, and nothing in it counts. */
   heardController(heard: KnownController): boolean {
     if (this.#controller !== null && heard.term < this.#controller.term) return false
@@ -126,23 +130,12 @@ export class MetadataCopy {
     }
     if (force ? this.#isElsewhere(head) : this.#isOlder(head)) return 'stale'
 
-    if (force) this.#noteLost(image)
-    for (const id of this.changedPartitions.lostTopics)
-      if (image.topicById(id) !== undefined) this.changedPartitions.lostTopics.delete(id)
-
+    if (force) this.changedPartitions.noteGoneBack()
     this.image = image
     this.changedPartitions.noteAll()
     this.#clusterId = head.clusterId
     this.#recoveryEpoch = head.recoveryEpoch
     return 'applied'
-  }
-
-  #noteLost(next: Image): void {
-    const { lostTopics } = this.changedPartitions
-    for (const name of this.image.topicNames) {
-      const { id } = this.image.topic(name)!
-      if (next.topicById(id) === undefined) lostTopics.add(id)
-    }
   }
 
   #isElsewhere({ clusterId, recoveryEpoch }: ImageHead): boolean {

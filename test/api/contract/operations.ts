@@ -70,6 +70,8 @@ const BUILT = [
   'GET /api/v1/storage/partitions/{name}/{id}',
   'GET /api/v1/storage/partitions/{name}/{id}/damage',
   'DELETE /api/v1/storage/partitions/{name}/{id}/damage',
+  'GET /api/v1/storage/kept-logs',
+  'DELETE /api/v1/storage/kept-logs',
   'GET /health/live',
   'GET /health/ready',
   'GET /metrics',

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Broker } from '../../../src/broker/broker.ts'
 import type { HeldPartition } from '../../../src/broker/held-partition.ts'
+import { KeptLogs } from '../../../src/broker/kept-logs.ts'
 import type { Place } from '../../../src/broker/place.ts'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
@@ -29,8 +30,12 @@ export class Brokers {
   readonly repaired: number[] = []
   /** Awaited before the broker `to` gets an answer of another one. */
   answering: (to: number) => Promise<void> = async () => {}
-  /** Ids of topics that the metadata has lost, though nobody deleted them. */
-  readonly lostTopics = new Set<string>()
+  /** {@link Place.recoveryEpoch} */
+  recoveryEpoch = 0
+  /** Set for the next change of the metadata if it goes back in time without a recovery. */
+  goesBack = false
+  /** Has the list of kept logs, in a folder for each broker. */
+  readonly keptLists = new MemoryDisk()
   /** {@link Place.clockAheadMs} */
   clockAheadMs = 0
   /** Errors of disks. A real process would end with them. */
@@ -62,10 +67,14 @@ export class Brokers {
     const { records, failures } = await openRecordsOn(disk, SMALL)
     this.failures.push(failures)
 
+    const folder = `/${brokerId}`
+    this.keptLists.makeFolder(folder)
+
     const ignored = (): void => {}
     const broker = new Broker({
       place: this.#placeOf(brokerId),
       records,
+      keptLogs: new KeptLogs({ disk: this.keptLists, folder, records }),
       clock: nodeClock,
       // No replica ever counts as lagging: otherwise a test could pass only because the check for such replicas wakes
       // something.
@@ -95,14 +104,18 @@ export class Brokers {
   #placeOf(brokerId: number): Place {
     const { machine } = this
     const changed = (): void => this.changed()
+    const recoveryEpoch = (): number => this.recoveryEpoch
 
     return {
       ...{ brokerId, incarnationId: `process of ${brokerId}`, clusterId: 'cluster' },
       changedPartitions: {
         take: () => null,
-        lostTopics: this.lostTopics,
+        takeGoneBack: () => this.goesBack,
       } as unknown as Place['changedPartitions'],
       clockAheadMs: this.clockAheadMs,
+      get recoveryEpoch() {
+        return recoveryEpoch()
+      },
       get image() {
         return machine.image
       },
@@ -125,6 +138,7 @@ export class Brokers {
   /** Tells all brokers that the metadata changed. */
   changed(): void {
     for (const broker of this.#brokers.values()) broker.metadataChanged()
+    this.goesBack = false
   }
 
   /** Changes the broker's status in the metadata, as the controller would. */

@@ -43,29 +43,6 @@ test('a topic is made again while a broker is away: the broker keeps nothing of 
   )
 })
 
-test('records of a topic that the metadata has lost stay, and are served again when it is back', async () => {
-  const machine = new Machine().withBrokers(1, 2)
-  await using brokers = new Brokers(machine)
-  const disk = new MemoryDisk()
-  await brokers.start(1, asyncDisk(disk))
-  const topic = { topicName: 't', topicId: 'the id', assignments: [[1]], config: {} }
-  machine.accept({ type: 'CreateTopicCommand', ...topic })
-  brokers.changed()
-  write(brokers, 1, 5)
-  await until(
-    () => 'all is committed',
-    () => brokers.held(1).highWatermark === 5,
-  )
-
-  brokers.lostTopics.add(topic.topicId)
-  machine.accept({ type: 'DeleteTopicCommand', topicName: 't' })
-  brokers.changed()
-  assert.equal(brokers.broker(1).held(topic.topicId, 0)!.replica.isLeader, false)
-  machine.accept({ type: 'CreateTopicCommand', ...topic })
-  brokers.changed()
-  assert.deepEqual([brokers.held(1).replica.isLeader, brokers.held(1).end], [true, 5])
-})
-
 test('metadata in which this process is not registered deletes nothing', async () => {
   await using brokers = new Brokers()
   brokers.createTopic('t')

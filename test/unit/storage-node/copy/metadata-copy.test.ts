@@ -322,20 +322,19 @@ describe('a node that disagrees', () => {
   })
 })
 
-test('a topic that is missing in an image which does not follow from the copy was lost, until it is there again', () => {
+test('an image that does not follow from the copy is told once, and a recovery by its epoch', () => {
   const source = someSource()
   const copy = source.copy()
-  const { id } = copy.image.topic('t')!
   const other = new Source().accept(plainBroker(1)).accept(plainBroker(2)).accept(plainBroker(3))
   const headOf = ({ version, stateHash }: Source, recoveryEpoch = 0) => ({
     ...{ clusterId: CLUSTER, recoveryEpoch, version, stateHash },
   })
+
   assert.equal(copy.install(headOf(other), other.copy().image, true), 'applied')
-  assert.deepEqual([...copy.changedPartitions.lostTopics], [id])
+  assert.equal(copy.changedPartitions.takeGoneBack(), true)
+
   assert.equal(copy.install(headOf(source, 1), source.copy().image), 'applied')
-  assert.equal(copy.changedPartitions.lostTopics.size, 0)
-  assert.equal(copy.install(headOf(other, 2), other.copy().image), 'applied')
-  assert.equal(copy.changedPartitions.lostTopics.size, 0, 'this cluster was recovered without it')
+  assert.deepEqual([copy.changedPartitions.takeGoneBack(), copy.recoveryEpoch], [false, 1])
 })
 
 describe('a snapshot', () => {
