@@ -36,6 +36,8 @@ export class BrokerMachine {
   isJournalDamaged = false
   /** Copies of the disk from when its last two processes were registered. */
   #copies: readonly MemoryDisk[] = []
+  /** Copy of the disk from when its last process was about to register. */
+  #unanswered: MemoryDisk | null = null
 
   constructor(id: number, rack: string, clock: MachineClock, chance: Chance) {
     this.id = id
@@ -65,6 +67,11 @@ export class BrokerMachine {
     this.#use(this.#disk.outage((_, versions) => this.chance.between(0, versions - 1)))
   }
 
+  /** A process is about to register. */
+  registers(): void {
+    this.#unanswered = this.hasServed && !this.isJournalDamaged ? this.#disk.killed() : null
+  }
+
   /** A process is registered, and about to serve. */
   registered(): void {
     this.hasServed = true
@@ -79,12 +86,15 @@ export class BrokerMachine {
     this.hasServed = false
     this.isWhole = false
     this.#copies = []
+    this.#unanswered = null
   }
 
   /** Puts back a copy of the disk from before the last process was registered. Returns whether there is one. */
   putBackDisk(): boolean {
-    const [copy, newer] = this.#copies
-    if (copy === undefined || newer === undefined) return false
+    const copies = [this.#copies.at(-2), this.#unanswered].filter(copy => copy instanceof MemoryDisk)
+    if (copies.length === 0) return false
+
+    const copy = this.chance.pick(copies)
     this.loseDisk()
     this.#use(copy)
     this.hasServed = true

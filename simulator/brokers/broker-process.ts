@@ -178,7 +178,8 @@ export class BrokerProcess implements Site {
         host: hostOf(id),
         port: STORAGE_PORT,
         rack: machine.rack,
-        incarnationId: last?.incarnationId ?? chance.uuid(),
+        incarnationId: chance.uuid(),
+        unansweredId: last?.incarnationId,
         previousBrokerEpoch: last?.brokerEpoch ?? null,
         damaged: last?.damaged ?? [],
         pairedMetadataServiceId: chance.pick([null, chance.pick(metadataIds)]),
@@ -195,7 +196,14 @@ export class BrokerProcess implements Site {
         copy: this.copy,
         recordsWrite: () => records.writing,
         lastRegistration: {
-          registers: incarnationId => this.#registration.registers(incarnationId),
+          registers: incarnationId => {
+            this.#registration.registers(incarnationId)
+            machine.registers()
+          },
+          lost: partitions => {
+            this.#registration.lost(partitions)
+            machine.hasServed = false
+          },
           registered: brokerEpoch => {
             this.#registration.registered(brokerEpoch)
             machine.registered()

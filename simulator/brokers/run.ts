@@ -318,6 +318,7 @@ export class BrokerRun extends Run {
       controllerMissing: note('misses'),
       diskHangs: note('has a disk that hangs'),
       registered: note('registers'),
+      diskWentBack: () => this.#distrusted(brokerId),
       registrationRefused: note('refused'),
       sessionRefused: note('session'),
       keyOther: note('key'),

@@ -36,6 +36,13 @@ export function brokerLogger(log: Log, keyFrom: string): BrokerEvents {
         `registered as broker ${event.brokerId}, epoch ${event.brokerEpoch}`,
         event,
       ),
+    diskWentBack: event =>
+      log(
+        'error',
+        'records.missing',
+        'the data directory is an older copy, and may lack records that this node had acknowledged. Other replicas lead, and what is missing is copied from them',
+        event,
+      ),
     registrationRefused: event =>
       log('warn', 'refused', `registration refused (${event.code}): ${event.message}`, event),
     sessionRefused: event =>

@@ -5,6 +5,8 @@ export type BrokerEvents = {
   controllerMissing(event: { reason: string }): void
   controllerLost(event: { url: string; reason: string }): void
   registered(event: { brokerId: number; brokerEpoch: number }): void
+  /** The data directory is a copy from before the last process served. */
+  diskWentBack(event: { brokerId: number }): void
   registrationRefused(event: { code: string; message: string }): void
   /** The node works by REST instead. */
   sessionRefused(event: { url: string; reason: string }): void

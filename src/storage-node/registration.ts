@@ -1,5 +1,5 @@
 import type { Listener } from '../metadata/broker.ts'
-import type { DamagedReplica } from '../metadata/commands/register-broker.ts'
+import { type DamagedReplica, STARTING } from '../metadata/commands/register-broker.ts'
 import type { BrokerView } from '../protocol/rest/schemas.ts'
 import type { BrokerEvents } from './events.ts'
 import { failureOf, type MetadataClient } from './metadata-client.ts'
@@ -10,8 +10,10 @@ export type RegistrationOptions = {
   readonly host: string
   readonly port: number
   readonly rack: string | null
-  /** Random id, new with every process start. Exception: if the last process got no answer to its registration, its id is used again. */
+  /** Random id, new with every process start. */
   readonly incarnationId: string
+  /** Id of the last process, if the disk says that its registration got no answer. It is used in place of `incarnationId`. */
+  readonly unansweredId?: string | undefined
   /** Epoch of this broker's last process, if everything that it acknowledged is here; null: nobody knows. */
   readonly previousBrokerEpoch: number | null
   /** Exceptions to `previousBrokerEpoch`: partitions that lack acknowledged records. */
@@ -34,7 +36,10 @@ export class Registration {
   readonly #client: MetadataClient
   readonly #events: BrokerEvents
   readonly #last: StorageNodeParts['lastRegistration']
+  #incarnationId: string
   #brokerEpoch: number | null = null
+  /** Set while this process has the id of an earlier one, and has not had an answer either. */
+  #isResuming: boolean
   /** Epoch up to which everything that was acknowledged is here; null: no such epoch is known. */
   #previousEpoch: number | null
   /** Damaged partitions that no controller has heard of yet. */
@@ -50,6 +55,8 @@ export class Registration {
     this.#client = client
     this.#events = events
     this.#last = lastRegistration
+    this.#incarnationId = options.unansweredId ?? options.incarnationId
+    this.#isResuming = options.unansweredId !== undefined
     this.#previousEpoch = options.previousBrokerEpoch
     this.#damaged = options.damaged ?? []
   }
@@ -57,6 +64,10 @@ export class Registration {
   /** Null while it is not registered. */
   get brokerEpoch(): number | null {
     return this.#brokerEpoch
+  }
+
+  get incarnationId(): string {
+    return this.#incarnationId
   }
 
   isDue({ pairedMetadataServiceId }: Amendable): boolean {
@@ -69,7 +80,7 @@ export class Registration {
 
   /** Throws when no answer comes, or no controller answers. A refusal is reported, once. */
   async register(url: string, amendable: Amendable): Promise<void> {
-    if (this.#brokerEpoch === null) this.#last?.registers(this.#options.incarnationId)
+    if (this.#brokerEpoch === null) this.#last?.registers(this.#incarnationId)
     const answer = await this.#client.send({
       method: 'POST',
       url: `${url}${PATH}`,
@@ -78,17 +89,9 @@ export class Registration {
     })
 
     if (answer.status === 200 || answer.status === 201) {
-      const { brokerEpoch } = answer.body as BrokerView
-      if (brokerEpoch !== this.#brokerEpoch) {
-        this.#last?.registered(brokerEpoch)
-        this.#previousEpoch = brokerEpoch
-        this.#damaged = []
-        this.#events.registered({ brokerId: this.#options.brokerId, brokerEpoch })
-      }
-      this.#brokerEpoch = brokerEpoch
-      this.#pairedId = amendable.pairedMetadataServiceId
-      this.#lastRefusal = ''
-      return
+      const { brokerEpoch, statusReason } = answer.body as BrokerView
+      const hasServedUnknown = brokerEpoch !== this.#previousEpoch && statusReason !== STARTING
+      return this.#isResuming && hasServedUnknown ? this.#wentBack() : this.#accepted(brokerEpoch, amendable)
     }
 
     const failure = failureOf(answer)
@@ -97,15 +100,42 @@ export class Registration {
     this.#lastRefusal = failure.code
   }
 
+  #accepted(brokerEpoch: number, { pairedMetadataServiceId }: Amendable): void {
+    if (brokerEpoch !== this.#brokerEpoch) {
+      this.#last?.registered(brokerEpoch)
+      this.#previousEpoch = brokerEpoch
+      this.#damaged = []
+      this.#events.registered({ brokerId: this.#options.brokerId, brokerEpoch })
+    }
+
+    this.#brokerEpoch = brokerEpoch
+    this.#isResuming = false
+    this.#pairedId = pairedMetadataServiceId
+    this.#lastRefusal = ''
+  }
+
+  /**
+   * Gives up the proof of this disk. The earlier process has served, and the disk knows nothing of that: it is a copy from before. The next attempt is
+   * that of a new incarnation, since a repeated registration takes nobody out of an ISR.
+   */
+  #wentBack(): void {
+    this.#last?.lost(null)
+    this.#incarnationId = this.#options.incarnationId
+    this.#isResuming = false
+    this.#previousEpoch = null
+    this.#damaged = []
+    this.#events.diskWentBack({ brokerId: this.#options.brokerId })
+  }
+
   #body({ clusterId, pairedMetadataServiceId }: Amendable) {
-    const { brokerId, host, port, rack, incarnationId, resources, listeners } = this.#options
+    const { brokerId, host, port, rack, resources, listeners } = this.#options
     const previousBrokerEpoch = this.#previousEpoch
     return {
       brokerId,
       host,
       port,
       rack,
-      incarnationId,
+      incarnationId: this.#incarnationId,
       ...(listeners === undefined ? {} : { listeners: listeners() }),
       ...(resources === undefined ? {} : { resources: resources() }),
       ...(previousBrokerEpoch === null ? {} : { previousBrokerEpoch }),

@@ -27,7 +27,7 @@ export type StorageNodeParts = DiskWatchParts & {
   /** Copy that takes the metadata; a new one by default. */
   readonly copy?: MetadataCopy
   /** Keeps the last registration on disk. */
-  readonly lastRegistration?: Pick<LastRegistration, 'registers' | 'registered'>
+  readonly lastRegistration?: Pick<LastRegistration, 'registers' | 'registered' | 'lost'>
 }
 
 /** Calls from a storage node to the parts that are built on it. It gets them when it starts, since these parts need the node first. */

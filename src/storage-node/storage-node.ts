@@ -122,7 +122,7 @@ export class StorageNode {
   }
 
   get incarnationId(): string {
-    return this.#options.incarnationId
+    return this.#registration.incarnationId
   }
 
   get changedPartitions(): ChangedPartitions {
@@ -299,7 +299,7 @@ export class StorageNode {
 
   /** Returns whether this node has another cluster key than the controller. If so, it neither registers nor sends heartbeats. */
   async #isStranger(url: string): Promise<boolean> {
-    const { brokerId, incarnationId } = this.#options
+    const { brokerId, incarnationId } = this
     if (this.brokerEpoch === null || this.#key.isStranger)
       await this.#key.ask(url, { brokerId, incarnationId, brokerEpoch: this.brokerEpoch ?? 0 })
     return this.#key.isStranger
@@ -337,9 +337,9 @@ export class StorageNode {
 
   /** Null: this node is not registered, and there is nothing to say. */
   async #beat(url: string, wantShutdown: boolean): Promise<HeartbeatOutcome | null> {
-    const { brokerEpoch } = this
+    const { brokerEpoch, incarnationId } = this
     if (brokerEpoch === null) return null
-    const { brokerId, incarnationId, resources } = this.#options
+    const { brokerId, resources } = this.#options
     if (!wantShutdown) this.#session.follow(url, { brokerId, brokerEpoch, incarnationId })
     return this.#heartbeats.beat(url, {
       brokerEpoch,
@@ -386,12 +386,12 @@ export class StorageNode {
 
   /** Returns the status of this node, without its partitions. */
   summary() {
-    const { brokerId, incarnationId, host, port, rack } = this.#options
+    const { brokerId, host, port, rack } = this.#options
     const { image, controller, clusterId } = this.#copy
 
     return {
       brokerId,
-      incarnationId,
+      incarnationId: this.incarnationId,
       host,
       port,
       rack,

@@ -1,5 +1,6 @@
 import type { History } from '../../history/history.ts'
 import type { Broker } from '../../metadata/broker.ts'
+import { STARTING } from '../../metadata/commands/register-broker.ts'
 import type { Image } from '../../metadata/image.ts'
 import { type Finding, finding } from './finding.ts'
 import { originOf, removalEntry, statusEntry } from './past.ts'
@@ -25,8 +26,7 @@ export function awayFinding(history: History, broker: Broker): Finding {
 
 function remedyOf({ brokerId, status, statusReason, incarnationId }: Broker): string {
   if (status === 'SHUTTING_DOWN') return `wait until broker ${brokerId} has stopped, then start it again`
-  if (statusReason.startsWith('starting'))
-    return `wait until broker ${brokerId} has caught up with the metadata`
+  if (statusReason === STARTING) return `wait until broker ${brokerId} has caught up with the metadata`
   if (incarnationId === null) return `a heartbeat of broker ${brokerId} brings it back`
   return `start broker ${brokerId}, or look why its heartbeats do not arrive`
 }

@@ -27,6 +27,9 @@ export type DamagedReplica = { readonly topicId: string; readonly partition: num
 /** Maximum of damaged replicas that a registration names. A broker with more registers without proof, as if it had lost data everywhere. */
 export const DAMAGED_MAX = 1_000
 
+/** Reason for the status of a broker from its registration until it is ONLINE for the first time. */
+export const STARTING = 'starting: it has not caught up with its registration yet'
+
 export function decide(image: Image, command: RegisterBrokerCommand, moment: Moment): Decision {
   assert(command.brokerId >= 0 && command.brokerId < 2 ** 31, 'broker ids fit the columns of partitions')
   const before = image.broker(command.brokerId)
@@ -54,7 +57,7 @@ function newBroker(
   const broker: Broker = {
     ...registrationOf(command),
     status: 'OFFLINE',
-    statusReason: 'starting: it has not caught up with its registration yet',
+    statusReason: STARTING,
     // A process that starts again and again has been away all the time.
     statusSince: before?.status === 'OFFLINE' ? before.statusSince : time,
     drain: before?.drain ?? null,

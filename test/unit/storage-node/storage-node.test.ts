@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HttpClient, HttpRequest } from '../../../src/io/http-client.ts'
+import { STARTING } from '../../../src/metadata/commands/register-broker.ts'
 import type { BrokerEvents } from '../../../src/storage-node/events.ts'
 import { MetadataClient } from '../../../src/storage-node/metadata-client.ts'
 import { StorageNode } from '../../../src/storage-node/storage-node.ts'
@@ -28,14 +29,18 @@ function unready(asked: HttpRequest[]): HttpClient {
 }
 
 /** A controller that accepts everything. */
-function ready(asked: HttpRequest[]): HttpClient {
+function ready(asked: HttpRequest[], statusReason = STARTING): HttpClient {
   const send = async (request: HttpRequest) => {
     asked.push(request)
     const { url } = request
     const heartbeatAnswer = { brokerStatus: 'ONLINE', currentVersion: 0, instructions: [] }
     if (url.endsWith('/controller'))
       return { status: 200, headers: {}, body: { controllerId: 1, url: 'http://m1:9091', term: 3 } }
-    return { status: 200, headers: {}, body: url.endsWith('/brokers') ? { brokerEpoch: 7 } : heartbeatAnswer }
+    return {
+      status: 200,
+      headers: {},
+      body: url.endsWith('/brokers') ? { brokerEpoch: 7, statusReason } : heartbeatAnswer,
+    }
   }
   return { send } as unknown as HttpClient
 }
@@ -92,6 +97,30 @@ test('what the node has goes with its registration, and with every heartbeat as 
     heartbeats.map((_, i) => ({ diskBytesTotal: 1_000, diskBytesFree: 99 - i })),
   )
 })
+
+for (const [statusReason, registrations] of [
+  [STARTING, [['earlier', 5]]],
+  [
+    'heartbeats arrive',
+    [
+      ['earlier', 5],
+      ['one', undefined],
+    ],
+  ],
+] as const)
+  test(`a process goes on with an unanswered registration only if that has never served: ${statusReason}`, async () => {
+    const asked: HttpRequest[] = []
+    const options = { unansweredId: 'earlier', previousBrokerEpoch: 5 }
+    await started(ready(asked, statusReason), options).pass(2_000)
+
+    const bodies = asked
+      .filter(({ url }) => url.endsWith('/brokers'))
+      .map(({ body }) => JSON.parse(String(body)))
+    assert.deepEqual(
+      bodies.map(body => [body.incarnationId, body.previousBrokerEpoch]),
+      registrations,
+    )
+  })
 
 test('a node whose disk hangs sends no heartbeats, so that others lead, and goes on when the disk answers', async () => {
   const asked: HttpRequest[] = []
