@@ -52,7 +52,7 @@ async function readInto(stored: StoredLog, log: PartitionLog, before = new Store
 
 function followWholeLogs(records: Records, parts: FollowedLogsParts): void {
   const { brokerId, logs, check, isRegistered } = parts
-  const { create, delete: remove, cut } = records
+  const { create, delete: remove } = records
   records.create = (topicId, partition) => {
     const log = create.call(records, topicId, partition)
     followed(log, logs, parts)
@@ -64,11 +64,6 @@ function followWholeLogs(records: Records, parts: FollowedLogsParts): void {
     storedLog(logs, keyOfLog(log)).isDeleted = true
     logs.delete(keyOfLog(log))
     return remove.call(records, log)
-  }
-
-  records.cut = (log, offset) => {
-    storedLog(logs, keyOfLog(log)).cutAt = offset
-    return cut.call(records, log, offset)
   }
 }
 
@@ -97,8 +92,13 @@ function followWrites(log: PartitionLog, named: NamedLog, { check }: FollowedLog
 }
 
 function followRemovals(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
-  const { cut, startAt } = log
+  const { batchBefore, cut, startAt } = log
   const { stored } = named
+  log.batchBefore = async offset => {
+    stored.cutAt = await batchBefore.call(log, offset)
+    return stored.cutAt
+  }
+
   log.cut = (offset, number) => {
     check(invariants => invariants.cuts(named, offset))
     stored.records.length = offset

@@ -223,7 +223,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   mutation(
     'L34: a follower goes back one epoch at most',
     FETCHER,
-    'held.log.batchBefore(Math.min(leader.endOffset, own.end))',
+    'Math.min(leader.endOffset, own.end)',
     'leader.endOffset',
   ),
   mutation(

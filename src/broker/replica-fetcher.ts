@@ -282,11 +282,8 @@ export class ReplicaFetcher {
    * Cuts this log where one of its batches begins, and copies everything from there again. The leader has compacted these records, and its batches begin
    * at other offsets. This replica is not in sync: it lacks some of these records, which were committed before they were compacted.
    */
-  async #goBack(followed: Followed, offset: number): Promise<void> {
-    const { held } = followed
-    const from = held.log.batchBefore(offset)
-    if (from <= held.start) await this.#settle(followed, held.beginAt(held.start))
-    else await this.#cut(followed, from)
+  #goBack(followed: Followed, offset: number): Promise<void> {
+    return this.#cut(followed, Math.max(offset, followed.held.start))
   }
 
   #cut(followed: Followed, offset: number): Promise<void> {
@@ -317,7 +314,7 @@ function endInCommon(
   leader: { readonly epoch: number; readonly endOffset: number },
 ): number {
   const own = held.hasLog ? held.log.endOfEpoch(leader.epoch) : null
-  return own === null ? 0 : held.log.batchBefore(Math.min(leader.endOffset, own.end))
+  return own === null ? 0 : Math.min(leader.endOffset, own.end)
 }
 
 /** Whether the records answer a position from before a cut. They begin behind the end of the log, and the leader has no gap there. */

@@ -257,11 +257,20 @@ export class PartitionLog {
   }
 
   /**
-   * Takes an offset where a batch of another replica begins, and returns one where a batch of this log begins. That is the same offset, or an
-   * earlier one if compaction has joined batches here.
+   * Takes an offset where a batch of another replica begins, and returns one where this log can be cut. That is the same offset, or an earlier one
+   * if compaction has joined batches, here or at the leader from which they were copied.
    */
-  batchBefore(offset: number): number {
-    return offset < this.#settled ? this.segments.batchBefore(offset) : offset
+  async batchBefore(offset: number): Promise<number> {
+    if (offset <= this.#start || offset >= this.#end) return offset
+
+    try {
+      const [batch] = await this.read(offset, 1)
+      return batch === undefined ? offset : Math.max(this.#start, Math.min(offset, baseOffsetOf(batch)))
+    } catch (error) {
+      if (!(error instanceof DamagedRecords)) throw error
+      // A cut further back would take committed records.
+      return offset
+    }
   }
 
   /** Cuts the log at this offset, where a batch begins, and gives it another number. Returns how many of the removed bytes were in no segment. */

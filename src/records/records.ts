@@ -176,7 +176,7 @@ export class Records {
   }
 
   /**
-   * Cuts off everything from an offset on, where a batch begins. Durable when it resolves. Nobody may write to the log meanwhile. The log gets
+   * Cuts off the batch with this offset, and all later ones. Durable when it resolves. Nobody may write to the log meanwhile. The log gets
    * another number, so that older entries in the journal do not apply to it any more.
    */
   async cut(log: PartitionLog, offset: number): Promise<void> {
@@ -185,8 +185,12 @@ export class Records {
     await cutting
   }
 
-  async #cut(log: PartitionLog, offset: number): Promise<void> {
+  async #cut(log: PartitionLog, inside: number): Promise<void> {
     await this.#settler.settle(log)
+    // A rewrite could join batches across the cut.
+    log.segments.giveUp()
+    const offset = await log.batchBefore(inside)
+
     const number = this.#nextLog++
     await new Promise<void>(resolve => {
       this.#cuts.set(number, resolve)
@@ -223,7 +227,7 @@ export class Records {
   /** Runs work that replaces segments of the log. Resolves with whether any were replaced. */
   async #writeAnew(log: PartitionLog, work: () => Promise<boolean>): Promise<boolean> {
     const isGoing = this.#deletions.has(log.number) || this.#logs.get(log.number) !== log
-    if (this.#isClosed || this.#compacting !== null || isGoing) return false
+    if (this.#isClosed || this.#compacting !== null || this.#cutting.has(log) || isGoing) return false
 
     const done = work().catch((error: unknown) => {
       // Nothing has changed: what could not be written is tried again later.

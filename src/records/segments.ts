@@ -283,15 +283,6 @@ export class Segments {
     if (cut !== undefined) segment.bytes = index.end.position
   }
 
-  /**
-   * {@link PartitionLog.batchBefore}. In a segment that compaction has written, this is the first batch. That is simple, and costs little: the
-   * records there were committed, and are hardly ever cut off.
-   */
-  batchBefore(offset: number): number {
-    const segment = this.#segments.findLast(({ base }) => base <= offset)
-    return segment?.round === undefined ? offset : segment.base
-  }
-
   /** Cuts off the batches from this offset on. Later batches go to a new file, so that a write that is still under way can do no harm. */
   cut(offset: number): void {
     this.#end = null
@@ -393,7 +384,7 @@ export class Segments {
     for (const path of paths) this.#replaced.delete(path)
   }
 
-  /** Stops a rewrite that is under way: the log is about to be deleted or closed. */
+  /** Stops a rewrite that is under way: the log is about to be cut, deleted or closed. */
   giveUp(): void {
     this.#version += 1
   }

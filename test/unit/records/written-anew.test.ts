@@ -97,3 +97,25 @@ test('a log can be deleted while one repair follows the other', async () => {
   await repairs
   assert.deepEqual(failures, [])
 })
+
+test('a cut takes no batch before it, also in a segment that was repaired', async () => {
+  const { records, log } = await settled()
+  const batches = await contentOf(log)
+  const { from, to } = log.ranges[1]!
+  async function* copies() {
+    yield* batches.slice(from, to)
+  }
+  assert.ok(await records.repair(log, { from, to }, copies()))
+
+  await records.cut(log, to - 1)
+  assert.deepEqual(await contentOf(log), batches.slice(0, to - 1))
+})
+
+test('a cut inside a batch takes all of it: a leader may have joined the batches that another one has apart', async () => {
+  const { records, log } = await settled()
+  const batches = await contentOf(log)
+  log.append(batchOf({ count: 10 }), 0)
+
+  await records.cut(log, 25)
+  assert.deepEqual([log.end, await contentOf(log)], [20, batches])
+})
