@@ -1,5 +1,5 @@
 import { Histogram, LATENCY_BOUNDS_MS } from '../../base/histogram.ts'
-import type { Client, Response } from '../../io/request-server.ts'
+import type { Client, Response } from '../../io/request-connection.ts'
 import type { AnyApi, Api } from '../../protocol/kafka/apis/api.ts'
 import { apiVersions } from '../../protocol/kafka/apis/api-versions.ts'
 import { BoundedReader } from '../../protocol/kafka/bounded-reader.ts'

@@ -1,6 +1,6 @@
 import type { Broker } from '../../broker/broker.ts'
 import { KAFKA_LISTENER } from '../../broker/listener.ts'
-import type { Client } from '../../io/request-server.ts'
+import type { Client } from '../../io/request-connection.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
 import { WireReader } from '../../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../protocol/kafka/wire-writer.ts'

@@ -3,13 +3,8 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { nodeClock } from '../../../src/io/node-clock.ts'
-import {
-  type Client,
-  RequestServer,
-  type RequestServerOptions,
-  type Response,
-  type ServerClock,
-} from '../../../src/io/request-server.ts'
+import type { Client, Response, ServerClock } from '../../../src/io/request-connection.ts'
+import { RequestServer, type RequestServerOptions } from '../../../src/io/request-server.ts'
 
 type Handle = (request: Buffer, from: Client) => Response | Promise<Response>
 

@@ -1,0 +1,280 @@
+import type { Socket } from 'node:net'
+import type { Clock, Timer } from './clock.ts'
+import { freeChunk } from './socket-chunk.ts'
+
+const LENGTH_BYTES = 4
+/** Requests of one connection that may wait for their answers; no more are read while so many do. */
+const PIPELINED_MAX = 10
+/** Size from which an answer counts as long: it takes memory until the system has it. Shorter ones are given to it at once. */
+const LONG_ANSWER_BYTES = 64 * 1024
+/** Time after which a half-read request loses its connection and its memory, if nothing more of it comes. */
+const STALLED_MS = 30_000
+const IDLE_MS = 10 * 60_000
+/** Time that a connection may keep memory while others wait for it: for half a request, or for an answer that is not taken. */
+const HELD_MS = 20_000
+
+/** The pieces of an answer. Null: there is no answer. Undefined: the answer is to close the connection. */
+export type Response = readonly Buffer[] | null | undefined
+
+export type ServerClock = Pick<Clock, 'monotonic' | 'timer' | 'afterPending'>
+
+/** The client at the other end of one connection. */
+export type Client = {
+  /** The client's address. */
+  readonly host: string
+  /** Name of the listener that accepted the connection. */
+  readonly listener: string
+  /** True while the connection is open. */
+  readonly isOpen: boolean
+  /** Reads no further request of this client for so many milliseconds. */
+  hold(ms: number): void
+}
+
+/** Gives back the memory of a request. Further calls do nothing. */
+export type GiveBack = () => void
+
+export type Handle = (request: Buffer, from: Client) => Response | Promise<Response>
+
+type ConnectionParts = {
+  readonly listener: string
+  readonly clock: ServerClock
+  readonly requestBytesMax: number
+  readonly handle: Handle
+  /** True when there is memory for a request of so many bytes; without a number: for any request. */
+  readonly hasRoom: (bytes?: number) => boolean
+  /** Takes memory for answers; a negative number gives it back. */
+  readonly take: (bytes: number) => void
+  readonly takeForRequest: (bytes: number) => GiveBack
+  /** Leaves a request to its handler, which keeps it in memory though nobody waits for the answer. */
+  readonly abandon: (giveBack: GiveBack) => void
+  readonly closed: () => void
+}
+
+/** `bytes`: the memory of a long answer. `giveBack`: for that of the request. */
+type Slot = { response: Response; isReady: boolean; bytes: number; readonly giveBack: GiveBack }
+
+/** One connection of a request server: it reads requests while there is memory for them, and writes their answers in the same order. */
+export class Connection implements Client {
+  readonly host: string
+  readonly listener: string
+  readonly #socket: Socket
+  readonly #parts: ConnectionParts
+  readonly #length = Buffer.alloc(LENGTH_BYTES)
+  #lengthRead = 0
+  #request: Buffer | null = null
+  #requestRead = 0
+  #giveBack: GiveBack = () => {}
+  #slots: Slot[] = []
+  #isWriting = false
+  #isClosed = false
+  #heardAt: number
+  /** Time at which the request that is being read began; infinity: there is none. */
+  #requestSince = Number.POSITIVE_INFINITY
+  /** Time since which the client has taken none of its waiting long answers; infinity: none waits. */
+  #answersSince = Number.POSITIVE_INFINITY
+  #longAnswers = 0
+  /** True while the next request waits for memory. */
+  #isPutBack = false
+  #heldUntil = 0
+  #held: Timer | null = null
+
+  constructor(socket: Socket, parts: ConnectionParts) {
+    this.#socket = socket
+    this.#parts = parts
+    this.host = socket.remoteAddress ?? ''
+    this.listener = parts.listener
+    this.#heardAt = parts.clock.monotonic()
+    socket.on('data', bytes => this.#read(bytes))
+    socket.on('error', () => this.close())
+    socket.on('close', () => this.#release())
+    socket.on('drain', () => this.resume())
+  }
+
+  close(): void {
+    this.#socket.destroy()
+  }
+
+  get isOpen(): boolean {
+    return !this.#isClosed
+  }
+
+  hold(ms: number): void {
+    const until = this.#parts.clock.monotonic() + ms
+    if (this.#isClosed || until <= this.#heldUntil) return
+    this.#heldUntil = until
+    this.#held?.cancel()
+    this.#held = this.#parts.clock.timer(ms, () => {
+      this.#held = null
+      this.resume()
+    })
+    if (!this.#mayRead) this.#socket.pause()
+  }
+
+  get isIdle(): boolean {
+    return this.#slots.length === 0 && this.#request === null && this.#longAnswers === 0 && !this.#isClosed
+  }
+
+  closeIfStalled(now: number, isCrowded: boolean): void {
+    const isInTheWay = isCrowded && now - Math.min(this.#requestSince, this.#answersSince) > HELD_MS
+    const silentMs = now - this.#heardAt
+    const isStalled = this.#request !== null && silentMs > STALLED_MS
+    const isIdle = this.#slots.length === 0 && !this.#socket.isPaused() && silentMs > IDLE_MS
+    if (isStalled || isIdle || isInTheWay) this.close()
+  }
+
+  resume(): void {
+    if (this.#socket.isPaused() && this.#mayRead) this.#socket.resume()
+  }
+
+  /** A request that has begun has its memory already, and is read to its end. */
+  get #mayRead(): boolean {
+    if (this.#request !== null || this.#isClosed) return true
+    if (this.#held !== null) return false
+    if (this.#isPutBack && !this.#parts.hasRoom()) return false
+    return this.#slots.length < PIPELINED_MAX && !this.#socket.writableNeedDrain
+  }
+
+  #read(bytes: Buffer): void {
+    if (this.#isClosed) return
+    this.#heardAt = this.#parts.clock.monotonic()
+
+    let at = 0
+    while (at < bytes.length && !this.#isClosed) {
+      if (this.#request === null && (this.#slots.length >= PIPELINED_MAX || this.#held !== null)) {
+        this.#socket.pause()
+        this.#socket.unshift(bytes.subarray(at))
+        return
+      }
+      if (this.#request === null) at += this.#readLength(bytes, at)
+      else at += this.#readRequest(this.#request, bytes, at)
+    }
+
+    freeChunk(bytes)
+    if (!this.#mayRead) this.#socket.pause()
+  }
+
+  #readLength(bytes: Buffer, at: number): number {
+    const count = bytes.copy(this.#length, this.#lengthRead, at)
+    this.#lengthRead += count
+    if (this.#lengthRead < LENGTH_BYTES) return count
+
+    const length = this.#length.readInt32BE()
+    if (length <= 0 || length > this.#parts.requestBytesMax) {
+      this.close()
+      this.#isClosed = true
+      return count
+    }
+
+    this.#isPutBack = !this.#parts.hasRoom(length)
+    if (this.#isPutBack) return this.#putBack(bytes.subarray(at + count))
+
+    this.#giveBack = this.#parts.takeForRequest(length)
+    this.#request = Buffer.allocUnsafeSlow(length)
+    this.#requestRead = 0
+    this.#requestSince = this.#heardAt
+    this.#lengthRead = 0
+    return count
+  }
+
+  /** Puts a length back into the socket: there is no memory for its request. The length is read again when there is some. */
+  #putBack(rest: Buffer): number {
+    this.#lengthRead = 0
+    this.#socket.pause()
+    this.#socket.unshift(Buffer.concat([this.#length, rest]))
+    return Number.POSITIVE_INFINITY
+  }
+
+  #readRequest(request: Buffer, bytes: Buffer, at: number): number {
+    const count = bytes.copy(request, this.#requestRead, at)
+    this.#requestRead += count
+    if (this.#requestRead === request.length) {
+      this.#request = null
+      this.#requestSince = Number.POSITIVE_INFINITY
+      this.#serve(request)
+    }
+    return count
+  }
+
+  #serve(request: Buffer): void {
+    const slot: Slot = { response: null, isReady: false, bytes: 0, giveBack: this.#giveBack }
+    this.#slots.push(slot)
+
+    const ready = (response: Response): void => {
+      const bytes = response?.reduce((sum, piece) => sum + piece.length, 0) ?? 0
+      if (bytes >= LONG_ANSWER_BYTES && !this.#isClosed) {
+        slot.bytes = bytes
+        this.#parts.take(bytes)
+      }
+      slot.giveBack()
+      slot.response = response
+      slot.isReady = true
+      this.#writeSoon()
+    }
+
+    const response = this.#parts.handle(request, this)
+    if (response instanceof Promise) response.then(ready, () => this.close())
+    else ready(response)
+  }
+
+  #writeSoon(): void {
+    if (this.#isWriting) return
+    this.#isWriting = true
+    this.#parts.clock.afterPending(() => {
+      this.#isWriting = false
+      if (!this.#isClosed) this.#write()
+    })
+  }
+
+  #write(): void {
+    this.#socket.cork()
+    while (this.#slots[0]?.isReady === true) {
+      const { response, bytes } = this.#slots.shift()!
+      if (response === undefined) {
+        this.#socket.end()
+        this.#free(bytes)
+        break
+      }
+      this.#send(response ?? [], bytes)
+    }
+
+    this.#socket.uncork()
+    this.resume()
+  }
+
+  /** A long answer takes memory until the system has it, or the connection ends: both call back. */
+  #send(pieces: readonly Buffer[], bytes: number): void {
+    const isLong = bytes >= LONG_ANSWER_BYTES && pieces.length > 0
+    if (!isLong) this.#parts.take(-bytes)
+    else if (this.#longAnswers++ === 0) this.#answersSince = this.#parts.clock.monotonic()
+    for (const [i, piece] of pieces.entries()) {
+      if (isLong && i === pieces.length - 1) this.#socket.write(piece, () => this.#taken(bytes))
+      else this.#socket.write(piece)
+    }
+  }
+
+  #taken(bytes: number): void {
+    this.#longAnswers -= 1
+    this.#answersSince = this.#longAnswers === 0 ? Number.POSITIVE_INFINITY : this.#parts.clock.monotonic()
+    this.#parts.take(-bytes)
+  }
+
+  #release(): void {
+    this.#parts.closed()
+    this.#free(0)
+  }
+
+  /** Stops serving. Bytes that still come are read and dropped, so that the end of the connection is noticed. */
+  #free(bytes: number): void {
+    this.#isClosed = true
+    this.#held?.cancel()
+    this.#held = null
+    this.#isPutBack = false
+    this.#requestSince = Number.POSITIVE_INFINITY
+    if (this.#request !== null) this.#giveBack()
+    for (const { isReady, giveBack } of this.#slots) if (!isReady) this.#parts.abandon(giveBack)
+    const waiting = this.#slots.reduce((sum, slot) => sum + slot.bytes, bytes)
+    this.#slots = []
+    this.#request = null
+    if (waiting > 0) this.#parts.take(-waiting)
+  }
+}
