@@ -18,6 +18,7 @@ import type { JournalEntry } from './journal-frame.ts'
 import { type EpochEnd, type EpochStart, LeaderEpochs } from './leader-epochs.ts'
 import type { LogState } from './log-state.ts'
 import { Producers } from './producers.ts'
+import { readTransactions } from './read-transactions.ts'
 import { DamagedRange, DamagedRecords, fitting, joined, type SegmentLimits, spanOf } from './segment-file.ts'
 import { Segments, type SegmentsParts } from './segments.ts'
 import { Tail } from './tail.ts'
@@ -323,7 +324,8 @@ export class PartitionLog {
   async repair(range: Gap, batches: AsyncIterable<Buffer>): Promise<boolean> {
     const taken = this.#compacted.replacedBy(batches, range.from)
     if (!(await this.segments.repair(range, taken, this.limits.segmentBytes))) return false
-    this.gaps.fill(range)
+    // A gap counts until its transactions are known, so that it is repaired again.
+    if (!this.gaps.isIn(range) || (await readTransactions(this))) this.gaps.fill(range)
     return true
   }
 

@@ -26,7 +26,7 @@ export class Transactions {
   /** In the order of their first records. */
   #open: Map<number, Open>
   /** All aborted transactions, and the committed ones whose markers may still be cut off. */
-  readonly #ended: EndedTransaction[]
+  #ended: EndedTransaction[]
   /** Number of transactions at the front of `#ended` that are aborted for good. */
   #settled = 0
 
@@ -119,10 +119,15 @@ export class Transactions {
     this.#settled = Math.max(0, this.#settled - gone)
   }
 
+  /** Takes over all that `other` knows. Nobody may use `other` any more. */
+  replaceBy(other: Transactions): void {
+    this.#open = other.#open
+    this.#ended = other.#ended
+    this.#settled = other.#settled
+  }
+
   /** Forgets all transactions: the log goes on at another offset. */
   clear(): void {
-    this.#open = new Map()
-    this.#ended.length = 0
-    this.#settled = 0
+    this.replaceBy(new Transactions())
   }
 }
