@@ -205,6 +205,27 @@ groups:
         annotations:
           summary: Storage node {{ $labels.instance }} gets records faster than its disk takes them.
           runbook: Producers wait at 64 MiB. Is the disk slow, or busy with something else? More storage nodes share the load after dmq rebalance.
+      - alert: DmqRecordsDamaged
+        expr: dmq_records_damaged_logs > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: Storage node {{ $labels.instance }} has damaged records that no other replica has given back.
+          runbook: Its log names the partitions (records.lost). Start the replicas that are away. dmq topic damage shows what is lost for good.
+      - alert: DmqRecordsDiskLow
+        expr: dmq_records_disk_low == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Storage node {{ $labels.instance }} refuses records, since its disk is nearly full.
+          runbook: Make room, shorten the retention of large topics, or move partitions to other brokers.
+      - alert: DmqLogsKept
+        expr: dmq_records_kept_logs > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Storage node {{ $labels.instance }} has records of partitions that the metadata has lost.
+          runbook: dmq broker kept-logs shows them. Recover the metadata that has them, or delete them.
       - alert: DmqGroupBehind
         expr: sum by (group, topic) (dmq_partition_end_offset - on (topic, partition) group_right () dmq_group_committed_offset) > 100000
         for: 15m

@@ -10,6 +10,7 @@ import {
   leaderEpochOf,
   NO_PRODUCER,
   stamp,
+  timeOf,
 } from '../protocol/kafka/record-batch.ts'
 import { CompactedPart } from './compacted-part.ts'
 import { type CompactionRules, compact } from './compaction.ts'
@@ -137,6 +138,13 @@ export class PartitionLog {
 
   get bytes(): number {
     return this.segments.bytes + this.#tail.bytes
+  }
+
+  /** The time of the newest records, in epoch milliseconds; null: there are none, or they have no time. */
+  get newestTime(): number | null {
+    const batch = this.#tail.batches.at(-1)
+    const time = batch === undefined ? this.segments.latest : timeOf(batch.bytes)
+    return time >= 0 && Number.isFinite(time) ? time : null
   }
 
   /** Returns the bytes of the batches from this offset on. The segment that holds the offset counts with an estimated share. */

@@ -56,6 +56,11 @@ export class Segments {
     return this.#segments.reduce((sum, segment) => sum + segment.bytes, 0)
   }
 
+  /** {@link SegmentState.latest} of the newest segment; -1: there is none. */
+  get latest(): number {
+    return this.#segments.at(-1)?.latest ?? -1
+  }
+
   /** Estimates the bytes from this offset on: all records of one segment count as equally long. `end`: the offset after the last segment. */
   bytesFrom(offset: number, end: number): number {
     return this.#segments.reduce((sum, { base, bytes }, i) => {

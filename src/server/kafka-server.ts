@@ -125,7 +125,7 @@ export async function startKafkaServer(
 
   const listening = await Promise.all(listeners.map(listener => listen(server, listener)))
   kafkaMetrics(scrape, { api, server })
-  groupMetrics(scrape, { groups, broker })
+  groupMetrics(scrape, groups)
 
   return {
     listeners: listening,

@@ -24,6 +24,7 @@ import { kafkaListeners, warnOfOpenListeners } from './kafka-listeners.ts'
 import { type KafkaServer, startKafkaServer } from './kafka-server.ts'
 import { listeningAt, tellIfAlone } from './listening.ts'
 import { recordsMetrics } from './metrics/kafka.ts'
+import { partitionLogMetrics } from './metrics/partition-logs.ts'
 import { storageMetrics } from './metrics/storage-metrics.ts'
 import type { NodeSetup } from './node-setup.ts'
 import type { Options } from './options.ts'
@@ -81,6 +82,7 @@ export async function startStorageServer(
   const requests = new RequestMeasures()
   const scrape = storageMetrics(self.id, node, requests)
   recordsMetrics(scrape, records)
+  partitionLogMetrics(scrape, broker)
 
   const kafkaParts = {
     ...{ clock, ages, node, broker, gate, onBug, log, scrape },

@@ -373,6 +373,13 @@ describe("what Kafka's clients rely on, byte for byte", () => {
     assert.equal(await written(), before + batchOf().length)
 
     const families = await scrape(node!)
+    const ofLog = (name: string) =>
+      sampleOf(families, `dmq_partition_${name}`, { topic: 'measured', partition: '0' })
+    assert.deepEqual(
+      ['start_offset', 'end_offset', 'size_bytes', 'last_record_timestamp_seconds'].map(ofLog),
+      [0, 1, batchOf().length, 1],
+    )
+
     const rows = documented("Kafka's clients")
     assert.equal(rows.length, 3)
     for (const { name, type, help } of rows) {

@@ -1,0 +1,84 @@
+import type { Broker } from '../../broker/broker.ts'
+import type { HeldPartition } from '../../broker/held-partition.ts'
+import type { Exposition } from './exposition.ts'
+
+type Watched = Pick<Broker, 'replicas' | 'place' | 'keptLogs' | 'writeFault'>
+
+/** `read` returns null if the partition has no such value. */
+type OfPartition = {
+  readonly name: string
+  readonly help: string
+  readonly read: (held: HeldPartition) => number | null
+}
+
+const OF_PARTITIONS: readonly OfPartition[] = [
+  {
+    name: 'dmq_partition_start_offset',
+    help: 'Offset of the first record of a partition that this node leads.',
+    read: ({ start }) => start,
+  },
+  {
+    name: 'dmq_partition_end_offset',
+    help: 'Offset after the last committed record of a partition that this node leads.',
+    read: ({ highWatermark }) => highWatermark,
+  },
+  {
+    name: 'dmq_partition_size_bytes',
+    help: 'Bytes of the records of a partition that this node leads.',
+    read: ({ bytes }) => bytes,
+  },
+  {
+    name: 'dmq_partition_last_record_timestamp_seconds',
+    help: 'Time of the newest records of a partition that this node leads, as their producer gave it.',
+    read: held => {
+      const time = held.hasLog ? held.log.newestTime : null
+      return time === null ? null : time / 1_000
+    },
+  },
+]
+
+/** Metrics of partition logs. Each partition is told by its leader. */
+export function partitionLogMetrics(exposition: Exposition, broker: Watched): void {
+  const led = exposition.once(() => ledPartitions(broker))
+  for (const { name, help, read } of OF_PARTITIONS)
+    exposition.gauges({ name, help, labels: ['topic', 'partition'] }, tell => {
+      for (const { topic, held } of led()) {
+        const value = read(held)
+        if (value !== null) tell(value, { topic, partition: held.id })
+      }
+    })
+
+  troubleMetrics(exposition, broker)
+}
+
+function ledPartitions({ place: { image }, replicas }: Watched): { topic: string; held: HeldPartition }[] {
+  return [...replicas].flatMap(held => {
+    const topic = held.replica.isLeader ? image.topicById(held.topicId)?.name : undefined
+    return topic === undefined ? [] : [{ topic, held }]
+  })
+}
+
+function troubleMetrics(exposition: Exposition, broker: Watched): void {
+  exposition.gauge(
+    {
+      name: 'dmq_records_damaged_logs',
+      help: 'Partition logs with damaged or missing records that are not repaired yet.',
+    },
+    () => [...broker.replicas].filter(isDamaged).length,
+  )
+  exposition.gauge(
+    {
+      name: 'dmq_records_kept_logs',
+      help: 'Partition logs that the metadata has lost. They stay until an operator deletes them.',
+    },
+    () => broker.keptLogs.all.size,
+  )
+  exposition.gauge(
+    { name: 'dmq_records_disk_low', help: '1: the disk is nearly full, and records of clients are refused.' },
+    () => Number(broker.writeFault !== null),
+  )
+}
+
+function isDamaged(held: HeldPartition): boolean {
+  return held.hasLog && (held.log.isDamaged || held.log.gaps.all.length > 0)
+}
