@@ -4,11 +4,14 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { createServer } from 'node:net'
 import { join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
-import { FatalError } from '../base/errors.ts'
+import type { Static } from 'typebox'
+import { FatalError, messageOf } from '../base/errors.ts'
+import { RestClient } from '../cli/rest-client.ts'
 import { DEFAULT_BOOTSTRAP, wholeNumber } from '../cli/session.ts'
 import { HttpClient } from '../io/http-client.ts'
 import { parseServices, type Service, type Services } from '../io/services.ts'
 import { mirrorAddress } from '../mirror/address.ts'
+import type { FeaturesSchema } from '../protocol/rest/feature-schemas.ts'
 import { LOCAL_KEY_FILE } from './cluster-key.ts'
 import { missingHeapFlags } from './heap-flags.ts'
 import { EXIT, outlivesHangUp } from './process.ts'
@@ -82,6 +85,7 @@ async function runCluster(options: UpOptions): Promise<void> {
   stopTogether(nodes)
 
   const controller = await ready(nodes)
+  await raiseLevel(services)
   process.stdout.write(`\n${welcome(services, controller, options, performance.now() - begun)}\n\n`)
 }
 
@@ -310,6 +314,25 @@ async function ready(nodes: readonly Node[]): Promise<number> {
   })
   http.close()
   return (body as { controllerId: number }).controllerId
+}
+
+/** Raises `metadata.version` of a cluster that an earlier release has made. The controller refuses if a node that was started by hand is not ready for it. */
+async function raiseLevel({ metadata }: Services): Promise<void> {
+  const client = new RestClient(
+    metadata.map(({ url }) => url),
+    READY_TIMEOUT_MS,
+  )
+  const path = '/api/v1/metadata/features'
+  try {
+    const { features } = await client.send<Static<typeof FeaturesSchema>>({ method: 'GET', path })
+    for (const { feature, finalized, supported } of features)
+      if (finalized < supported.max)
+        await client.send({ method: 'POST', path, body: { features: { [feature]: supported.max } } })
+  } catch (error) {
+    process.stderr.write(`dmq: the features of this release are not in force yet: ${messageOf(error)}\n`)
+  } finally {
+    client.close()
+  }
 }
 
 async function answersReady(http: HttpClient, url: string): Promise<boolean> {

@@ -342,6 +342,7 @@ test('dmq up runs a cluster, keeps its data, names ports in use, and ends with i
   const start = async () => {
     const more = ['--metadata-port', String(port), '--mirror', `sqlite:${file}`]
     const child = spawn(process.execPath, [dmq, ...args, ...more], {
+      env: { ...process.env, METADATA_FIRST_VERSION: '5' },
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     errors = ''
@@ -362,6 +363,8 @@ test('dmq up runs a cluster, keeps its data, names ports in use, and ends with i
     return child
   }
   const first = await start()
+  const [level] = (await ask('GET', `${url}/api/v1/metadata/features`)).body.features
+  assert.equal(level.finalized, level.supported.max, 'a cluster at an older level is raised')
   assert.equal(
     (
       await ask('POST', `${url}/api/v1/metadata/topics`, {
