@@ -1,9 +1,13 @@
 import { withList } from '../base/json-text.ts'
+import { lowerBound } from '../base/lower-bound.ts'
 import type { Image } from '../metadata/image.ts'
 import { PinnedImage } from '../metadata/pinned-image.ts'
 import { membersOf } from '../metadata/replication.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { Topic } from '../metadata/topic.ts'
+import type { StoragePageQuery } from '../protocol/rest/schemas.ts'
+
+const PAGE_REPLICAS = 1_000
 
 type LogStatus = {
   readonly start: number
@@ -44,6 +48,23 @@ function* replicaTexts(
     const { name: topic } = topicOf(pinned.topicNumber(row))
     yield [JSON.stringify({ topic, ...roleOf(pinned.partition(row), held) })]
   }
+}
+
+/** Returns a page of the replicas of a broker, in the order of their rows. `next` leads to the next page; null: this is the last. */
+export function pageOf(
+  image: Image,
+  held: HeldReplicas,
+  { after = -1, limit = PAGE_REPLICAS }: StoragePageQuery,
+) {
+  const rows = image.rowsWithReplicaOn(held.brokerId)
+  const first = lowerBound(rows.length, i => rows[i]! <= after)
+  const page = rows.slice(first, first + limit)
+
+  const partitions = page.map(row => {
+    const partition = image.partition(row)
+    return { topic: image.topicById(partition.topicId)!.name, ...roleOf(partition, held) }
+  })
+  return { partitions, next: first + limit < rows.length ? page.at(-1)! : null }
 }
 
 /** Returns one replica, with its epochs and its log; null if the broker holds no replica of the partition. */

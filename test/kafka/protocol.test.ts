@@ -389,6 +389,24 @@ describe("what Kafka's clients rely on, byte for byte", () => {
     }
   })
 
+  test('a storage node lists its replicas in pages, each replica once', async () => {
+    await createTopic(cluster, 'paged', { numPartitions: 7 })
+    await sendBatch('paged')
+    const get = async (path: string) =>
+      (await ask('GET', `${cluster.storage[0]!.url}/api/v1/storage${path}`)).body
+    const { partitions: all } = await get('/status')
+
+    for (const path of ['/partitions', '/status']) {
+      const pages = [await get(`${path}?limit=3`)]
+      while (pages.at(-1).next !== null) pages.push(await get(`${path}?limit=3&after=${pages.at(-1).next}`))
+      assert.equal(pages.length, Math.ceil(all.length / 3))
+      assert.deepEqual(
+        pages.flatMap(({ partitions }) => partitions),
+        all,
+      )
+    }
+  })
+
   test('records that are none do not hold up a search by time', async () => {
     await createTopic(cluster, 'nonsense')
     // The batch claims two thousand million records, and the length of the first one is -1.

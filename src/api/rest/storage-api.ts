@@ -20,6 +20,7 @@ import { logEnds } from './storage/log-ends.ts'
 import { logs } from './storage/logs.ts'
 import { receiveMetadata } from './storage/metadata.ts'
 import { storagePartition } from './storage/partition.ts'
+import { storagePartitions } from './storage/partitions.ts'
 import { ping } from './storage/ping.ts'
 import { positions } from './storage/positions.ts'
 import { readRecords, writeRecords } from './storage/records.ts'
@@ -36,6 +37,7 @@ export const STORAGE = [
   receiveMetadata,
   storageStatus,
   storageFeatures,
+  storagePartitions,
   storagePartition,
   showDamage,
   giveUpDamage,

@@ -145,8 +145,18 @@ export type WriteQuery = Static<typeof WriteQuery>
 export const ReadQuery = Type.Object(read, closed)
 export type ReadQuery = Static<typeof ReadQuery>
 
-/** `partitions=false` leaves them out, for there may be hundreds of thousands. */
-export const StorageStatusQuery = Type.Object({ partitions: Type.Optional(Type.Boolean()) }, closed)
+const storagePage = {
+  limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 10_000 })),
+  after: Type.Optional(Type.Integer({ minimum: 0, description: '`next` of the page before' })),
+}
+export const StoragePageQuery = Type.Object(storagePage, closed)
+export type StoragePageQuery = Static<typeof StoragePageQuery>
+
+/** There may be hundreds of thousands of partitions. `partitions=false` leaves them out, and `limit` gives a page of them. */
+export const StorageStatusQuery = Type.Object(
+  { partitions: Type.Optional(Type.Boolean()), ...storagePage },
+  closed,
+)
 export type StorageStatusQuery = Static<typeof StorageStatusQuery>
 
 export const ListTopicsQuery = Type.Object(

@@ -67,6 +67,7 @@ const BUILT = [
   'POST /api/v1/storage/metadata',
   'GET /api/v1/storage/status',
   'GET /api/v1/storage/features',
+  'GET /api/v1/storage/partitions',
   'GET /api/v1/storage/partitions/{name}/{id}',
   'GET /api/v1/storage/partitions/{name}/{id}/damage',
   'DELETE /api/v1/storage/partitions/{name}/{id}/damage',

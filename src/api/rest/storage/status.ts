@@ -1,5 +1,5 @@
 import { StorageStatusQuery } from '../../../protocol/rest/schemas.ts'
-import { statusText } from '../../../storage-node/storage-status.ts'
+import { pageOf, statusText } from '../../../storage-node/storage-status.ts'
 import { JsonParts } from '../../http/answer.ts'
 import { storageEndpoint } from '../storage-context.ts'
 
@@ -14,8 +14,12 @@ export const storageStatus = storageEndpoint({
   handle({ broker, logOf }, { query }) {
     const { brokerId, image } = broker
     const summary = broker.summary()
-    return query.partitions === false
-      ? summary
-      : new JsonParts(statusText(summary, image, { brokerId, logOf }))
+    if (query.partitions === false) return summary
+
+    const held = { brokerId, logOf }
+    const isPaged = query.limit !== undefined || query.after !== undefined
+    return isPaged
+      ? { ...summary, ...pageOf(image, held, query) }
+      : new JsonParts(statusText(summary, image, held))
   },
 })

@@ -1,0 +1,11 @@
+import { StoragePageQuery } from '../../../protocol/rest/schemas.ts'
+import { pageOf } from '../../../storage-node/storage-status.ts'
+import { storageEndpoint } from '../storage-context.ts'
+
+export const storagePartitions = storageEndpoint({
+  name: 'partitions',
+  method: 'GET',
+  path: '/partitions',
+  schema: { summary: 'The replicas on this node, a page at a time.', querystring: StoragePageQuery },
+  handle: ({ broker: { image, brokerId }, logOf }, { query }) => pageOf(image, { brokerId, logOf }, query),
+})
