@@ -1,4 +1,4 @@
-import { type Fault, MemoryDisk, systemError } from '../../test/unit/io/memory-disk.ts'
+import { type Fault, MemoryDisk } from '../../test/unit/io/memory-disk.ts'
 import type { Chance } from '../chance.ts'
 import type { MachineClock } from '../world/virtual-clock.ts'
 import type { BrokerProcess } from './broker-process.ts'
@@ -16,8 +16,10 @@ export class BrokerMachine {
   #disk = emptyDisk()
   /** Fault of the disk at present. It outlives the processes, and what is on the disk. */
   diskFault: Fault = () => {}
-  /** Paths of files whose sectors cannot be read. A new file of the same name can. */
-  readonly unreadable = new Set<string>()
+  /** Bytes of files that cannot be read, by their paths. A new file of the same name can. */
+  readonly unreadable = new Map<string, { readonly from: number; readonly to: number }>()
+  /** Some reads of segments fail before this time, or give wrong bytes. */
+  readsBadlyUntil = 0
   /** No call to the disk ends before this time. */
   diskStuckUntil = 0
   /** Contents of the record logs on the disk, for the checks. */
@@ -56,9 +58,6 @@ export class BrokerMachine {
       this.diskFault(operation)
       if (operation.kind === 'create') this.unreadable.delete(operation.path)
     }
-    disk.readFault = ({ path }) => {
-      if (this.unreadable.has(path)) throw systemError('EIO', path)
-    }
     this.#disk = disk
   }
 
@@ -83,6 +82,7 @@ export class BrokerMachine {
   loseDisk(): void {
     this.#use(emptyDisk())
     this.logs.clear()
+    this.unreadable.clear()
     this.hasServed = false
     this.isWhole = false
     this.#copies = []

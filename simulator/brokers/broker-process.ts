@@ -14,6 +14,7 @@ import type { ClusterKey } from '../../src/io/cluster-key.ts'
 import type { Image } from '../../src/metadata/image.ts'
 import type { PartitionLog } from '../../src/records/partition-log.ts'
 import { Records } from '../../src/records/records.ts'
+import { RecordsSpace } from '../../src/server/records-space.ts'
 import type { BrokerEvents } from '../../src/storage-node/events.ts'
 import { LastRegistration } from '../../src/storage-node/last-registration.ts'
 import { MetadataClient } from '../../src/storage-node/metadata-client.ts'
@@ -61,6 +62,7 @@ export const DELETE_PATH = '/delete-records'
 export const KAFKA_PATH = '/kafka'
 /** Small, so that coordinators rewrite their logs now and then. */
 const LOG_BYTES_MIN = 4 * 1024
+export const FREE_BYTES_MIN = 1_000_000
 const PRODUCE_TIMEOUT_MS = 2_500
 const CLIENT = { host: '', listener: '', isOpen: true, hold() {} }
 
@@ -87,7 +89,8 @@ export class BrokerProcess implements Site {
   readonly #parts: BrokerProcessParts
   readonly #watched: WatchedReplicas
   readonly #registration: LastRegistration
-  /** These three are null while the records are being recovered. */
+  /** These four are null while the records are being recovered. */
+  records: Records | null = null
   node: StorageNode | null = null
   broker: Broker | null = null
   #endpoints: EndpointTable<StorageContext> | null = null
@@ -135,6 +138,7 @@ export class BrokerProcess implements Site {
     const { clock } = this
     const records = await this.#recover()
     const node = this.#newNode(records)
+    this.records = records
     this.node = node
     started({ incarnationId: node.incarnationId, foundAll: this.foundAll })
 
@@ -146,6 +150,8 @@ export class BrokerProcess implements Site {
     })
     this.broker = broker
     this.#kafka = this.#newKafkaApi(broker, node)
+    const reserve = { folder: RECORDS_FOLDER, freeBytesMin: FREE_BYTES_MIN }
+    new RecordsSpace(reserve, { disk: this.machine.disk, clock, log: () => {} }, broker)
 
     const context: StorageContext = {
       ...{ broker: node, key, clock, lostRecords: () => broker.lostRecords, keptLogs: () => broker.keptLogs },
@@ -259,12 +265,9 @@ export class BrokerProcess implements Site {
   async #recover(): Promise<Records> {
     const { timeline, plan, onBug, diskFailed } = this.#parts
     const { machine } = this
-    const { disk, chance, logs, id } = machine
+    const { logs, id } = machine
     const records = await Records.open(RECORDS_OPTIONS, {
-      disk: brokerDisk({
-        ...{ disk, life: this.life, timeline, chance, callMs: plan.diskMs },
-        stuckUntil: () => machine.diskStuckUntil,
-      }),
+      disk: brokerDisk(machine, this.life, timeline, plan.diskMs),
       clock: this.clock,
       salt: id,
       events: {

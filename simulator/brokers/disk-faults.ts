@@ -8,6 +8,7 @@ type Place = { readonly at: number; readonly bytes: number }
 
 /** Operations after which a fault strikes, at most. */
 const OPERATIONS_MAX = 30
+const WHOLE_FILE = { from: 0, to: Number.POSITIVE_INFINITY }
 
 /** The disk works. */
 export const none: Fault = () => {}
@@ -18,17 +19,20 @@ export const full: Fault = ({ kind, path }) => {
   if (needsSpace) throw systemError('ENOSPC', path)
 }
 
-/** One write or sync fails soon, and only that one. A failed write ends after some of its sectors. After a failed sync, the system takes the data for written. */
-export function failedWrite(chance: Chance): Fault {
+/**
+ * One call that changes the disk fails soon, and only that one: the disk is broken or full. A failed write ends after some of its sectors. After a
+ * failed sync, the system takes the data for written.
+ */
+export function failedCall(chance: Chance): Fault {
   let left = chance.between(1, OPERATIONS_MAX)
   return ({ kind, path, position = 0, bytes = 0 }) => {
-    if (kind !== 'write' && kind !== 'sync') return
+    if (kind === 'close') return
     left -= 1
     if (left !== 0) return
 
     const end = position + chance.between(0, bytes)
     const written = Math.max(0, end - (end % SECTOR_BYTES) - position)
-    throw Object.assign(systemError('EIO', path), { written })
+    throw Object.assign(systemError(chance.pick(['EIO', 'ENOSPC']), path), { written, isStrike: true })
   }
 }
 
@@ -53,7 +57,7 @@ export function damageRecords(
 
   const isClosed = name !== disk.list(join(logs, log)).at(-1)
   const isCommitted = batches.reduce((sum, { bytes }) => sum + bytes, 0) === disk.readFile(path).length
-  if (isClosed && isCommitted && chance.happens(0.4)) unreadable.add(path)
+  if (isClosed && isCommitted && chance.happens(0.4)) unreadable.set(path, WHOLE_FILE)
   else damageBatch(disk, path, batches, chance)
   return path
 }
@@ -67,18 +71,33 @@ function damageBatch(disk: MemoryDisk, path: string, batches: readonly Place[], 
   })
 }
 
-/** Flips a bit of what is written in the journal. Returns where; null: there is no journal. */
-export function damageJournal(disk: MemoryDisk, folder: string, chance: Chance): string | null {
+/** Flips a bit of what is written in the journal, or makes a sector of it unreadable. Returns where; null: there is no journal. */
+export function damageJournal(
+  { disk, unreadable }: BrokerMachine,
+  folder: string,
+  chance: Chance,
+): string | null {
   const parts = journalParts(disk, folder)
   if (parts.length === 0) return null
 
   const path = chance.pick(parts)
-  const at = chance.between(
-    0,
-    disk.readFile(path).findLastIndex(byte => byte !== 0),
-  )
-  disk.damage(path, bytes => flipBit(bytes, at, chance.between(0, 7)))
+  const last = disk.readFile(path).findLastIndex(byte => byte !== 0)
+  const at = chance.between(0, last)
+  if (chance.happens(0.3)) unreadable.set(path, { from: at, to: at + 1 })
+  else disk.damage(path, bytes => flipBit(bytes, at, chance.between(0, 7)))
   return `${path} at ${at}`
+}
+
+/** Flips a bit in one copy of the checkpoint, if the other one is as good. Returns whether it did. */
+export function damageCheckpoint(disk: MemoryDisk, folder: string, chance: Chance): boolean {
+  const paths = ['checkpoint', 'checkpoint.copy'].map(name => join(folder, name))
+  const [one, other] = paths.filter(path => disk.exists(path)).map(path => disk.readFile(path))
+  if (other === undefined || !other.equals(one!)) return false
+
+  disk.damage(chance.pick(paths), bytes =>
+    flipBit(bytes, chance.between(0, bytes.length - 1), chance.between(0, 7)),
+  )
+  return true
 }
 
 export function journalParts(disk: MemoryDisk, folder: string): string[] {
@@ -93,8 +112,8 @@ function putAnother(segment: Buffer, at: number, other: Place): void {
   segment.copy(segment, at, other.at, other.at + other.bytes)
 }
 
-function flipBit(segment: Buffer, at: number, bit: number): void {
-  segment[at] = segment[at]! ^ (1 << bit)
+export function flipBit(bytes: Buffer, at: number, bit: number): void {
+  bytes[at] = bytes[at]! ^ (1 << bit)
 }
 
 /** Returns where the batches before this offset lie, up to the first one that has a damaged length. */
@@ -109,7 +128,7 @@ function committedBatches(segment: Buffer, end: number): Place[] {
   return found
 }
 
-/** Whether the error comes from {@link failedWrite}. */
+/** Tells whether the error comes from {@link failedCall}. */
 export function hasStruck(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException).code === 'EIO'
+  return (error as { isStrike?: boolean }).isStrike === true
 }

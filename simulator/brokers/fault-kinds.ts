@@ -4,6 +4,7 @@ export const BROKER_FAULT_KINDS = [
   'flicker',
   'powerFailure',
   'rackOutage',
+  'blackout',
   'pause',
   'cleanStop',
   'stopTwice',
@@ -21,11 +22,15 @@ export const BROKER_FAULT_KINDS = [
 
 /** Faults of their disks. A run has all of them, or none. */
 export const DISK_FAULT_KINDS = [
-  'failedWrite',
+  'failedCall',
   'fullDisk',
+  'lowDisk',
+  'badReads',
   'damagedRecords',
   'damagedJournal',
+  'damagedCheckpoint',
   'stuckDisk',
 ] as const
 
-export type BrokerFaultKind = (typeof BROKER_FAULT_KINDS | typeof DISK_FAULT_KINDS)[number]
+export type DiskFaultKind = (typeof DISK_FAULT_KINDS)[number]
+export type BrokerFaultKind = (typeof BROKER_FAULT_KINDS)[number] | DiskFaultKind

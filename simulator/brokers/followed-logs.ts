@@ -71,7 +71,15 @@ function followed(log: PartitionLog, logs: Map<string, StoredLog>, parts: Follow
   const key = keyOfLog(log)
   const named = { brokerId: parts.brokerId, key, stored: storedLog(logs, key) }
   named.stored.real = log
-  for (const follow of [followWrites, followRemovals, followReads, followRepairs]) follow(log, named, parts)
+  for (const follow of [
+    followWrites,
+    followRemovals,
+    followReads,
+    followSearches,
+    followRepairs,
+    followCompactions,
+  ])
+    follow(log, named, parts)
   return named
 }
 
@@ -129,6 +137,33 @@ function followReads(log: PartitionLog, named: NamedLog, { check }: FollowedLogs
 
     const batches = read.call(log, offset, bytesMax)
     return Array.isArray(batches) ? checked(batches) : batches.then(checked)
+  }
+}
+
+function followSearches(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
+  const { firstSince } = log
+  log.firstSince = async time => {
+    const { number, end } = log
+    const found = await firstSince.call(log, time)
+    if (log.number === number && !named.stored.isDeleted)
+      check(invariants => invariants.searches(named, time, end, found))
+    return found
+  }
+}
+
+function followCompactions(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
+  const { compact, segments } = log
+  const { replace } = segments
+  let taken: Buffer[] = []
+  segments.replace = (old, batches, bytesMax) => {
+    taken = []
+    return replace.call(segments, old, noted(batches, taken), bytesMax)
+  }
+
+  log.compact = async rules => {
+    const isDone = await compact.call(log, rules)
+    if (isDone) check(invariants => invariants.compacts(named, taken))
+    return isDone
   }
 }
 

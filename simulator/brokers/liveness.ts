@@ -34,8 +34,8 @@ export class BrokerLiveness {
 
   async play(): Promise<void> {
     await this.comeRight()
-    await this.#disksHeal()
-    await this.#writesEverywhere()
+    await this.disksHeal()
+    await this.writesEverywhere()
     await this.#nothingPilesUp()
     this.#run.coverage.add('peaceReached')
   }
@@ -50,6 +50,10 @@ export class BrokerLiveness {
         `the journal of broker ${id} is short`,
         () => journalParts(machine.disk, RECORDS_FOLDER).length <= JOURNAL_PARTS_MAX,
       )
+      await this.#soon('P18', `broker ${id} counts the memory that its logs take`, () => {
+        const { logs, unsettledBytes } = process!.records!
+        return unsettledBytes === [...logs].reduce((sum, log) => sum + log.unsettledBytes, 0)
+      })
     }
   }
 
@@ -60,9 +64,9 @@ export class BrokerLiveness {
   }
 
   /** Damages a disk, and reads all records on every one. Those that are damaged must be copied from other replicas. */
-  async #disksHeal(): Promise<void> {
+  async disksHeal(): Promise<void> {
     const { timeline, world, brokerNemesis } = this.#run
-    brokerNemesis.damageAtRest()
+    brokerNemesis.disks.damageAtRest()
     const end = timeline.now + HEAL_MS
     const logs = world.machines.flatMap(({ process }) =>
       [...(process?.broker?.replicas ?? [])].filter(({ hasLog }) => hasLog).map(({ log }) => log),
@@ -184,7 +188,7 @@ export class BrokerLiveness {
   }
 
   /** Waits until the leader of each partition has taken a record. Leadership may still go back to the preferred replica meanwhile. */
-  async #writesEverywhere(): Promise<void> {
+  async writesEverywhere(): Promise<void> {
     const { records, timeline, operator } = this.#run
     const acknowledged = new Set<string>()
     const end = timeline.now + WRITE_MS

@@ -1,25 +1,13 @@
 import type { TopicPartition } from '../../src/metadata/image.ts'
 import { originalReplicas } from '../../src/metadata/reassignment.ts'
 import type { Partition } from '../../src/metadata/table/partition-table.ts'
-import type { Chance } from '../chance.ts'
 import { Cuts, type Way } from '../nemesis/cuts.ts'
-import type { Trace } from '../trace.ts'
-import { type BrokerMachine, RECORDS_FOLDER } from './broker-machine.ts'
-import type { BrokerCoverage } from './coverage.ts'
-import { damageJournal, damageRecords, failedWrite, full, none } from './disk-faults.ts'
+import type { BrokerMachine } from './broker-machine.ts'
+import { DiskNemesis, type DiskNemesisParts } from './disk-nemesis.ts'
 import type { BrokerFaultKind } from './fault-kinds.ts'
 import type { Operator } from './operator.ts'
-import type { BrokerWorld } from './world.ts'
 
-export type BrokerNemesisParts = {
-  readonly world: BrokerWorld
-  readonly chance: Chance
-  readonly coverage: BrokerCoverage
-  readonly trace: Trace
-  /** Tells whether all replicas are in sync and all brokers are there. */
-  readonly allInSync: () => boolean
-  /** Tells whether other brokers have all committed records that this one has. */
-  readonly isCopied: (machine: BrokerMachine) => boolean
+export type BrokerNemesisParts = Omit<DiskNemesisParts, 'when' | 'losePower'> & {
   /** The operator who begins and cancels moves. */
   readonly moves: Pick<Operator, 'beginMove' | 'cancelMove' | 'throttle'>
   /** Kills the current controller too, for `ms`. */
@@ -27,8 +15,6 @@ export type BrokerNemesisParts = {
 }
 
 const FLICKER_MS_MAX = 80
-/** A node takes a write for stuck after 10 s. */
-const HANGS_MS = 10_000
 const MOMENT_WAIT_MS = 2_000
 const MOMENT_LOOK_MS = 2
 
@@ -38,11 +24,15 @@ export class BrokerNemesis {
   #stopped = false
   readonly #cuts = new Cuts()
   #disksLost = 0
-  /** The one machine whose disk has damaged records. */
-  #damaged: BrokerMachine | null = null
+  readonly disks: DiskNemesis
 
   constructor(parts: BrokerNemesisParts) {
     this.#parts = parts
+    this.disks = new DiskNemesis({
+      ...parts,
+      when: struck => this.#when(struck),
+      losePower: (machine, ms) => this.#losePower([machine], ms),
+    })
   }
 
   /** Starts all storage nodes at about the same time. */
@@ -64,9 +54,7 @@ export class BrokerNemesis {
 
   #strike(kind: BrokerFaultKind, machine: BrokerMachine, ms: number): void {
     const { world, coverage, trace, chance } = this.#parts
-    // Only a lost disk loses records. A careful run has none while a replica is out of sync.
-    if (kind === 'lostDisk' && world.plan.careful && !(this.#isSpared(machine) && this.#parts.allInSync()))
-      return
+    if (kind === 'lostDisk' && !this.#mayLoseDisk(machine)) return
     trace.note(machine.id, 'strike', () => `${kind} for ${ms.toFixed(0)} ms`)
     switch (kind) {
       case 'kill':
@@ -80,6 +68,8 @@ export class BrokerNemesis {
       case 'rackOutage':
         coverage.add('rackOutages')
         return this.#losePower(this.#rackOf(machine), ms)
+      case 'blackout':
+        return this.#blackout(machine, ms)
       case 'pause':
         coverage.add('brokerPauses')
         return world.pause(machine, ms)
@@ -92,16 +82,6 @@ export class BrokerNemesis {
         return this.#stopTwice(machine, ms)
       case 'lostDisk':
         return this.#loseDisk(machine, ms)
-      case 'failedWrite':
-        return this.#failWrite(machine)
-      case 'fullDisk':
-        return this.#fillDisk(machine, ms)
-      case 'damagedRecords':
-        return this.#damageSoon(machine)
-      case 'damagedJournal':
-        return this.#when(() => this.#damageJournal(machine, ms))
-      case 'stuckDisk':
-        return this.#stickDisk(machine, ms)
       case 'cutFromController':
         return this.#cut(this.#between([machine.id], [world.controller?.nodeId ?? 1]), ms)
       case 'cutFromMetadata':
@@ -125,6 +105,8 @@ export class BrokerNemesis {
         return this.#overtakeProposal(machine, ms)
       case 'strikeMove':
         return this.#strikeMove(ms)
+      default:
+        return this.disks.strike(kind, machine, ms)
     }
   }
 
@@ -180,6 +162,20 @@ export class BrokerNemesis {
     }
   }
 
+  /** All machines lose power at once, and come back one after the other. One of them may lose its disk, too. */
+  #blackout(victim: BrokerMachine, ms: number): void {
+    const { world, coverage, chance } = this.#parts
+    coverage.add('blackouts')
+    if (this.#mayLoseDisk(victim)) this.#loseDisk(victim, chance.exponential(ms))
+    for (const machine of world.machines) this.#losePower([machine], chance.exponential(ms))
+  }
+
+  /** Only a lost disk loses records. A careful run has none while a replica is out of sync. */
+  #mayLoseDisk(machine: BrokerMachine): boolean {
+    const { world, allInSync } = this.#parts
+    return !world.plan.careful || (this.disks.isSpared(machine) && allInSync())
+  }
+
   /** Loses the disk. Every other time an old copy of it is put back, if there is one. */
   #loseDisk(machine: BrokerMachine, ms: number): void {
     const { world, coverage } = this.#parts
@@ -191,10 +187,6 @@ export class BrokerNemesis {
     this.#startLater(machine, ms)
   }
 
-  #failWrite(machine: BrokerMachine): void {
-    machine.diskFault = failedWrite(this.#parts.chance)
-  }
-
   /** Ends a process whose disk has failed. The next one finds a disk that works. */
   diskFailed(machine: BrokerMachine): void {
     const { world, coverage, trace, chance } = this.#parts
@@ -202,67 +194,6 @@ export class BrokerNemesis {
     trace.note(machine.id, 'disk', () => 'fails')
     world.kill(machine)
     this.#startLater(machine, chance.exponential(world.plan.outageMs))
-  }
-
-  #damageSoon(machine: BrokerMachine): void {
-    if (this.#parts.world.plan.careful) this.#when(() => this.#isSpared(machine) && this.#damage(machine))
-  }
-
-  /** Damages records on some disk, while nothing else happens. */
-  damageAtRest(): void {
-    const { world, chance } = this.#parts
-    this.#damage(this.#damaged ?? chance.pick(world.machines))
-  }
-
-  /** Does nothing, and returns false, if other replicas could not give back what is damaged. */
-  #damage(machine: BrokerMachine): boolean {
-    const { world, coverage, trace, chance, isCopied } = this.#parts
-    if (!isCopied(machine)) return false
-    const path = damageRecords(machine, RECORDS_FOLDER, log => world.committedEnd(log), chance)
-    if (path === null) return false
-    this.#damaged = machine
-    machine.isDamaged = true
-    coverage.add('recordsDamaged')
-    trace.note(machine.id, 'damage', () => path)
-    return true
-  }
-
-  /** The power fails, and a bit of the journal flips. Does nothing, and returns false, if other replicas could not give back what is lost. */
-  #damageJournal(machine: BrokerMachine, ms: number): boolean {
-    const { world, coverage, trace, chance, allInSync } = this.#parts
-    if (!world.plan.careful || !this.#isSpared(machine) || !allInSync()) return false
-
-    this.#losePower([machine], ms)
-    const place = damageJournal(machine.disk, RECORDS_FOLDER, chance)
-    if (place === null) return true
-
-    machine.isJournalDamaged = true
-    machine.isDamaged = true
-    machine.isWhole = false
-    coverage.add('journalsDamaged')
-    trace.note(machine.id, 'damage', () => place)
-    return true
-  }
-
-  /** Whether all other disks are free of damage. */
-  #isSpared(machine: BrokerMachine): boolean {
-    return this.#damaged === null || this.#damaged === machine
-  }
-
-  /** Long enough for the node to notice it, and to let others lead. */
-  #stickDisk(machine: BrokerMachine, ms: number): void {
-    const { world, coverage } = this.#parts
-    coverage.add('brokerDisksStuck')
-    machine.diskStuckUntil = world.cluster.timeline.now + HANGS_MS + ms
-  }
-
-  #fillDisk(machine: BrokerMachine, ms: number): void {
-    const { world, coverage } = this.#parts
-    coverage.add('brokerDisksFull')
-    machine.diskFault = full
-    world.cluster.timeline.after(ms, () => {
-      if (machine.diskFault === full) machine.diskFault = none
-    })
   }
 
   #startLater(machine: BrokerMachine, ms: number): void {
@@ -422,8 +353,7 @@ export class BrokerNemesis {
     for (const cut of this.#cuts.all) this.#mend(cut)
     for (const machine of world.machines) {
       this.#setSlow(machine.id, 0)
-      machine.diskFault = none
-      machine.diskStuckUntil = 0
+      this.disks.mend(machine)
       machine.downUntil = world.cluster.timeline.now
       this.#boot(machine)
     }

@@ -9,7 +9,13 @@ import type { BrokerWorld } from './world.ts'
 const TIMEOUT_MS = 5_000
 const PARTITIONS_MAX = 12
 const TOPICS_MAX = 4
-const CLEANUPS = [{}, {}, { 'retention.bytes': '6000' }, { 'cleanup.policy': 'compact,delete' }]
+/** Compacted often, so that records without a value go within a run. */
+const COMPACTED = {
+  'cleanup.policy': 'compact,delete',
+  'delete.retention.ms': '500',
+  'min.cleanable.dirty.ratio': '0.1',
+}
+const CLEANUPS = [{}, {}, { 'retention.bytes': '6000' }, COMPACTED]
 
 export type OperatorParts = {
   readonly world: BrokerWorld

@@ -1,4 +1,5 @@
 import { fetch, plainFetch } from '../../src/protocol/kafka/apis/fetch.ts'
+import { listOffsets } from '../../src/protocol/kafka/apis/list-offsets.ts'
 import { produce } from '../../src/protocol/kafka/apis/produce.ts'
 import { batchBytes } from '../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../src/protocol/kafka/records.ts'
@@ -6,11 +7,12 @@ import { requestBytes, responseIn } from '../clients/kafka-message.ts'
 
 const PRODUCE_VERSION = 9
 const FETCH_VERSION = 13
+const LIST_OFFSETS_VERSION = 7
 const RECORDS_MAX = 3
 const KEYS = 40
 const FETCH_BYTES = 1_000
 
-/** A request of a producer, for a few records. The first has this value, and all have this time (epoch milliseconds). */
+/** A request of a producer, for a few records. The first has this value, a third one has none, and all have this time (epoch milliseconds). */
 export function produceRequest(
   topic: string,
   partition: number,
@@ -19,7 +21,7 @@ export function produceRequest(
 ): Buffer {
   const records = Array.from({ length: 1 + (value % RECORDS_MAX) }, (_, i) => ({
     key: Buffer.from(String((value + i) % KEYS)),
-    value: Buffer.from(`${value}${'+'.repeat(i)}`),
+    value: i === RECORDS_MAX - 1 ? null : Buffer.from(`${value}${'+'.repeat(i)}`),
   }))
   const topics = [
     { name: topic, partitions: [{ index: partition, records: batchWith(records, { timestamp }) }] },
@@ -39,6 +41,17 @@ export function fetchRequest(topicId: string, partition: number, fetchOffset: nu
     ...plainFetch,
     ...{ maxWaitMs: 100, minBytes: 1, maxBytes: FETCH_BYTES },
     topics: [{ name: '', topicId, partitions }],
+  })
+}
+
+/** A request for the first offset since a time (epoch milliseconds). */
+export function timeRequest(name: string, partitionIndex: number, timestamp: number): Buffer {
+  const topics = [{ name, partitions: [{ partitionIndex, currentLeaderEpoch: -1, timestamp }] }]
+  return requestBytes(listOffsets, LIST_OFFSETS_VERSION, {
+    replicaId: -1,
+    isolationLevel: 0,
+    topics,
+    timeoutMs: 0,
   })
 }
 

@@ -8,8 +8,9 @@ import type { BrokerEvents } from '../../src/storage-node/events.ts'
 import type { Chance } from '../chance.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { BrokerInvariants, type VersionObserver } from '../invariants/brokers.ts'
+import { EndInvariants } from '../invariants/brokers-ends.ts'
 import { checkFencing } from '../invariants/brokers-fencing.ts'
-import { checkEnds, LogInvariants } from '../invariants/brokers-logs.ts'
+import { LogInvariants } from '../invariants/brokers-logs.ts'
 import { show } from '../invariants/brokers-names.ts'
 import { PaceInvariants } from '../invariants/brokers-pace.ts'
 import { RecordInvariants } from '../invariants/brokers-records.ts'
@@ -36,6 +37,9 @@ export function runBrokerSeed(options: RunOptions & { readonly brokers: number }
   return resultOf(new BrokerRun(options), options.seed)
 }
 
+const ASK_AGAIN_MS = 2_000
+const ASK_MS = 10_000
+
 const COPIED_BY = {
   push: 'copiesByPush',
   pull: 'copiesByPull',
@@ -53,6 +57,7 @@ export class BrokerRun extends Run {
   readonly records: BrokerWorkload
   readonly operator: Operator
   readonly brokerNemesis: BrokerNemesis
+  readonly #ends: EndInvariants
   readonly #pace = new PaceInvariants()
   readonly #decommissioned = new Set<string>()
 
@@ -69,7 +74,8 @@ export class BrokerRun extends Run {
     this.recordInvariants = new RecordInvariants(this.invariants.trust, () =>
       coverage.add('committedRecordsLost'),
     )
-    const logs = new LogInvariants(this.recordInvariants, () => coverage.add('compactedRecordsRead'))
+    this.#ends = new EndInvariants(this.recordInvariants)
+    const logs = new LogInvariants(this.recordInvariants, counter => coverage.add(counter))
     this.world = new BrokerWorld(this.cluster, this.brokerPlan, chance.fork(), {
       replicas: this.#replicaObserver(),
       checkLog: work => this.#guarded(() => work(logs)),
@@ -105,7 +111,7 @@ export class BrokerRun extends Run {
       chance: chance.fork(),
       coverage,
       trace: this.trace,
-      allInSync: () => this.#allInSync(),
+      allInSync: () => this.allInSync(),
       isCopied: machine => this.#isCopied(machine),
       strikeController: ms => {
         const machine = this.workload.leader()
@@ -142,18 +148,46 @@ export class BrokerRun extends Run {
   }
 
   protected override async phases(): Promise<void> {
-    this.trace.note(0, 'plan', () => JSON.stringify(this.brokerPlan))
-    await this.found()
-    this.brokerNemesis.boot()
-    const { timeline, world } = this
-    const registered = () =>
-      (this.operator.image?.brokers() ?? []).filter(({ status }) => status === 'ONLINE')
-    await this.until(() => registered().length === world.machines.length, 20_000, 'all brokers are ONLINE')
+    await this.boot()
     await this.work()
     this.nemesis.start()
     this.brokerNemesis.start()
-    await this.advance(timeline.now + this.plan.chaosMs)
+    await this.advance(this.timeline.now + this.plan.chaosMs)
     await this.peace()
+  }
+
+  /** Starts all nodes, and waits until the storage nodes are ONLINE. */
+  protected async boot(): Promise<void> {
+    this.trace.note(0, 'plan', () => JSON.stringify(this.brokerPlan))
+    await this.found()
+    this.brokerNemesis.boot()
+
+    const online = () => (this.operator.image?.brokers() ?? []).filter(({ status }) => status === 'ONLINE')
+    await this.until(() => online().length === this.world.machines.length, 20_000, 'all brokers are ONLINE')
+  }
+
+  /** Creates a topic with three replicas, of which two must be in sync. */
+  protected createTopic(topicName: string, numPartitions: number): Promise<void> {
+    const body = { topicName, numPartitions, replicationFactor: 3, config: { 'min.insync.replicas': '2' } }
+    return this.askUntil('POST', '/topics', body, image => image.topic(topicName) !== undefined)
+  }
+
+  /** Sends a request to the controller until the metadata shows its effect. A request is lost when the controller changes. */
+  protected async askUntil(
+    method: string,
+    path: string,
+    body: object | undefined,
+    isDone: (image: Image) => boolean,
+  ): Promise<void> {
+    const hasEffect = (): boolean => this.operator.image !== null && isDone(this.operator.image)
+    const ask = (): void => {
+      if (hasEffect()) return
+      void this.operator.ask(method, path, body)
+      this.timeline.after(ASK_AGAIN_MS, ask)
+    }
+
+    ask()
+    await this.until(hasEffect, ASK_MS, `${method} ${path} has its effect`)
   }
 
   /** Starts the operator and the producers. */
@@ -167,7 +201,7 @@ export class BrokerRun extends Run {
   }
 
   /** Returns whether all replicas are in sync and all brokers are there, by the newest metadata. */
-  #allInSync(): boolean {
+  protected allInSync(): boolean {
     const { image } = this.operator
     if (image === null || image.version !== this.invariants.version) return false
     const full = image.topicNames
@@ -262,7 +296,7 @@ export class BrokerRun extends Run {
           `${replica.key} in epoch ${replica.epoch}, end ${replica.log.records.length}, committed ${replica.log.highWatermark}`,
       )
     return {
-      changed: (held: HeldPartition) => this.#guarded(() => checkEnds(held)),
+      changed: (held: HeldPartition) => this.#guarded(() => this.#ends.check(held)),
       leads: (replica: ActingReplica) =>
         this.#guarded(() => {
           const { key, brokerId, epoch, log } = replica

@@ -6,7 +6,10 @@ import type { PartitionLog } from '../../src/records/partition-log.ts'
 export type StoredRecord = {
   readonly epoch: number
   readonly key: string
+  /** Empty: the record deletes its key. */
   readonly value: string
+  /** Epoch milliseconds. */
+  readonly time?: number
   /** Id and epoch of its producer, and its number there; left out: the producer does not number its records. */
   readonly numbered?: { readonly producer: string; readonly sequence: number }
 }
@@ -74,9 +77,9 @@ export function storedIn(batch: Buffer): StoredRecord[] {
   const isNumbered = baseSequence >= 0 && !isControl(batch)
 
   const stored = new Array<StoredRecord>(lastOffset - baseOffset + 1).fill(DELETED)
-  for (const { offset, key, value } of recordsIn(batch))
+  for (const { offset, key, value, timestamp: time } of recordsIn(batch))
     stored[offset - baseOffset] = {
-      ...{ epoch, key: key?.toString('latin1') ?? '', value: value?.toString('latin1') ?? '' },
+      ...{ epoch, time, key: key?.toString('latin1') ?? '', value: value?.toString('latin1') ?? '' },
       ...(isNumbered ? { numbered: { producer, sequence: baseSequence + offset - baseOffset } } : {}),
     }
   return stored

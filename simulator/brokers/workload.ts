@@ -6,7 +6,7 @@ import type { RecordInvariants } from '../invariants/brokers-records.ts'
 import { ProcessLife } from '../world/process-life.ts'
 import { DELETE_PATH, KAFKA_PATH, PRODUCE_PATH } from './broker-process.ts'
 import type { BrokerCoverage } from './coverage.ts'
-import { fetchedBatches, fetchRequest } from './record-calls.ts'
+import { fetchedBatches, fetchRequest, timeRequest } from './record-calls.ts'
 import { storedIn } from './stored-log.ts'
 import type { Answer, Caller, Request } from './wire.ts'
 import type { BrokerWorld } from './world.ts'
@@ -18,6 +18,8 @@ const TIMEOUT_MS = 3_000
 const DELETIONS = 0.01
 /** Probability that a consumer reads then. */
 const READS = 0.2
+/** Probability that a client searches by time then. */
+const SEARCHES = 0.05
 /** Probability that another record is written then, with acks=1. A leader takes those also when it is alone, so that logs part more often. */
 const UNSAFE_WRITES = 0.25
 const ALL = -1
@@ -54,6 +56,7 @@ export class BrokerWorkload implements Caller {
       if (partition === null) return this.#produceLater(chance)
       if (chance.happens(DELETIONS)) void this.#deleteRecords(partition.key, partition.leader)
       if (chance.happens(READS)) void this.#consume(partition.key, partition.leader, chance)
+      if (chance.happens(SEARCHES)) this.#searchByTime(partition.key, partition.leader, chance)
       if (chance.happens(UNSAFE_WRITES)) void this.#write(partition.key, partition.leader, ++this.#values, 1)
       void this.produce(partition.key, partition.leader).then(() => this.#produceLater(chance))
     })
@@ -74,6 +77,19 @@ export class BrokerWorkload implements Caller {
       coverage.add('batchesConsumed')
       for (const [i, record] of storedIn(batch).entries()) records.shown(key, baseOffsetOf(batch) + i, record)
     }
+  }
+
+  /** Asks for the time of some record, or one next to it. The checks of the log see the answer. */
+  #searchByTime(key: string, leader: number, chance: Chance): void {
+    const [topicId, partition] = key.split('/') as [string, string]
+    const { logs, process } = this.#parts.world.machine(leader)
+    const records = logs.get(key)?.records ?? []
+    const topic = process?.copy.image.topicById(topicId)
+    if (topic === undefined || records.length === 0) return
+
+    const time = Math.max(0, (chance.pick(records).time ?? 0) + chance.between(-1, 1))
+    const body = timeRequest(topic.name, Number(partition), time)
+    void this.ask(leader, { method: 'POST', path: KAFKA_PATH, body }, TIMEOUT_MS)
   }
 
   async #deleteRecords(key: string, leader: number): Promise<void> {

@@ -9,12 +9,9 @@ import { ClientLiveness } from './liveness.ts'
 import { type ClientPlan, drawClientPlan } from './plan.ts'
 import { ClientWorkload, INPUT, OUTPUT } from './workload.ts'
 
-const REPLICAS = 3
 /** High, because the internal topics have many partitions, most of them without a record. */
 const MOVES_MAX = 30
 const SEGMENT_BYTES = 256 * 1024
-const CREATE_AGAIN_MS = 2_000
-const CREATE_MS = 10_000
 
 /** Runs one seed with storage nodes and clients. */
 export function runClientsSeed(options: RunOptions & { readonly brokers: number }): Promise<RunResult> {
@@ -52,33 +49,20 @@ export class ClientsRun extends BrokerRun {
 
   protected override async work(): Promise<void> {
     this.trace.note(0, 'plan', () => JSON.stringify(this.clientPlan))
-    await this.#createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
-    await this.#createTopic(TRANSACTIONS_TOPIC, INTERNAL_PARTITIONS)
-    await this.#createTopic(INPUT, this.clientPlan.inputs)
-    await this.#createTopic(OUTPUT, this.clientPlan.outputs)
+    await this.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
+    await this.createTopic(TRANSACTIONS_TOPIC, INTERNAL_PARTITIONS)
+    await this.createTopic(INPUT, this.clientPlan.inputs)
+    await this.createTopic(OUTPUT, this.clientPlan.outputs)
     this.operator.hasClients = true
     this.operator.start()
     this.clients.start()
   }
 
-  async #createTopic(topicName: string, numPartitions: number): Promise<void> {
-    const config = { 'min.insync.replicas': '2' }
-    const body = { topicName, numPartitions, replicationFactor: REPLICAS, config }
-    const isThere = () => this.operator.image?.topic(topicName) !== undefined
-    // The request is lost when the controller changes.
-    const ask = (): void => {
-      if (isThere()) return
-      void this.operator.ask('POST', '/topics', body)
-      this.timeline.after(CREATE_AGAIN_MS, ask)
-    }
-
-    ask()
-    await this.until(isThere, CREATE_MS, `topic ${topicName} is there`)
-  }
-
   protected override async peace(): Promise<void> {
     this.clients.stop()
-    await new BrokerLiveness(this).comeRight()
+    const liveness = new BrokerLiveness(this)
+    await liveness.comeRight()
+    await liveness.disksHeal()
     await new ClientLiveness(this).play()
   }
 }

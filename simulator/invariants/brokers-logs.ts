@@ -1,7 +1,6 @@
-import type { HeldPartition } from '../../src/broker/held-partition.ts'
-import { baseOffsetOf, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
+import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from '../../src/protocol/kafka/record-batch.ts'
+import type { BrokerCounter } from '../brokers/coverage.ts'
 import { DELETED, type StoredLog, type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
-import { keyOf } from './brokers-names.ts'
 import type { RecordInvariants } from './brokers-records.ts'
 import { violated } from './violation.ts'
 
@@ -18,12 +17,11 @@ export class LogInvariants {
   readonly #written = new Map<string, Written>()
   /** Partitions of which some replica has given out compacted batches. */
   readonly #compacted = new Set<string>()
-  readonly #onCompacted: () => void
+  readonly #count: (counter: BrokerCounter) => void
 
-  /** `onCompacted` is called when compacted batches are read. */
-  constructor(records: RecordInvariants, onCompacted: () => void) {
+  constructor(records: RecordInvariants, count: (counter: BrokerCounter) => void) {
     this.#records = records
-    this.#onCompacted = onCompacted
+    this.#count = count
   }
 
   /** Checks a batch that a leader takes. */
@@ -81,16 +79,42 @@ export class LogInvariants {
     }
   }
 
-  /** Checks that a record which compaction has removed has a newer one with the same key. */
+  /** Checks that a record which compaction has removed has a newer one with the same key, or had no value. */
   #checkReplaced(log: NamedLog, offset: number): void {
     this.#compacted.add(log.key)
-    this.#onCompacted()
+    this.#count('compactedRecordsRead')
     const committed = this.#records.committedOf(log.key)
     if (committed === null) return
 
-    const key = committed[offset]?.record.key
-    if (committed.findLastIndex(({ record }) => record.key === key) <= offset)
-      wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
+    const { key, value } = committed[offset]?.record ?? {}
+    if (committed.findLastIndex(({ record }) => record.key === key) > offset) return
+    if (value !== '') wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
+    this.#count('tombstonesRemoved')
+  }
+
+  /** Checks that a reader of the whole log ends with the same values when these batches have replaced others. So no deleted key comes back. */
+  compacts(log: NamedLog, batches: readonly Buffer[]): void {
+    const { records, real } = log.stored
+    const compacted = [...records]
+    for (const batch of batches)
+      for (const [i, record] of storedIn(batch).entries()) compacted[baseOffsetOf(batch) + i] = record
+
+    const [before, after] = [records, compacted].map(all => valuesIn(all.slice(real!.start)))
+    if (before !== after) wrong('P13', log, `has the values ${after} after a compaction, and had ${before}`)
+  }
+
+  /** Checks that a search by time has passed over no record of that time or later. `end`: the end of the log when the search began. */
+  searches(log: NamedLog, time: number, end: number, found: Buffer | null): void {
+    const { records, real } = log.stored
+    this.#count('timesSearched')
+    if (found !== null && maxTimestampOf(found) < time)
+      wrong('P19', log, `finds a batch from before time ${time}`)
+
+    const passed = records.slice(real!.start, found === null ? end : baseOffsetOf(found))
+    const missed = passed.find(record => (record.time ?? -1) >= time)
+    const isCompacted = real!.compactedEnd > 0 || this.#compacted.has(log.key)
+    if (missed !== undefined && !isCompacted)
+      wrong('P19', log, `misses ${show(missed)} in a search for time ${time}`)
   }
 
   /** A follower that is far behind may begin anew, or go back to where a compacted batch of its leader begins. So may one that has lost records. */
@@ -129,13 +153,10 @@ export class LogInvariants {
   }
 }
 
-export function checkEnds(held: HeldPartition): void {
-  const { start, highWatermark, durableEnd, end, replica, isCutting } = held
-  const isInOrder =
-    start <= highWatermark && highWatermark <= Math.max(start, durableEnd) && durableEnd <= end
-  const log = { brokerId: replica.brokerId, key: keyOf(held) }
-  if (!isInOrder && !isCutting)
-    wrong('P3', log, `has ${JSON.stringify({ start, highWatermark, durableEnd, end })}`)
+/** Returns the value of each key that a reader of these records ends with. A record without a value deletes its key. */
+function valuesIn(records: readonly StoredRecord[]): string {
+  const newest = new Map(records.map(({ key, value }) => [key, value]))
+  return JSON.stringify([...newest].filter(([key, value]) => key !== '' && value !== '').sort())
 }
 
 function checkEpoch(log: NamedLog, { epoch }: StoredRecord): void {
