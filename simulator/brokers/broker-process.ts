@@ -256,7 +256,8 @@ export class BrokerProcess implements Site {
   /** The checks read all logs before the broker holds them. So it hears only now what they have found. */
   #tellDamage(): void {
     for (const [log, reason] of this.#damagedAtStart) {
-      if (this.broker?.held(log.topicId, log.partition) === undefined) continue
+      const held = this.broker?.held(log.topicId, log.partition)
+      if (held?.hasLog !== true || held.log !== log) continue
       this.#damagedAtStart.delete(log)
       log.onDamaged(reason)
     }
