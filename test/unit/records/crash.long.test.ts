@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { seeded } from '../../../simulator/chance.ts'
+import type { AsyncDisk, AsyncFile } from '../../../src/io/async-disk.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
+import { asyncDisk } from '../io/async-memory-disk.ts'
 import { type Fault, failOnce, MemoryDisk, outages } from '../io/memory-disk.ts'
 import { batchOf } from './batches.ts'
-import { contentOf, durable, openRecords } from './store.ts'
+import { contentOf, durable, openRecords, openRecordsOn, SMALL } from './store.ts'
 
 /**
  * Runs short histories, and stops the machine after every change of the disk. Then opens the disks that a power failure could leave:
@@ -28,8 +31,8 @@ class History {
     disk.changed = () => this.moments.push({ disk: disk.killed(), ledger: structuredClone(this.ledger) })
   }
 
-  async run(rounds: readonly Round[]): Promise<void> {
-    const { records } = await openRecords(this.disk)
+  async run(rounds: readonly Round[], disk = asyncDisk(this.disk)): Promise<void> {
+    const { records } = await openRecordsOn(disk, SMALL)
     const logs = new Map<string, PartitionLog>()
     for (const round of rounds) {
       for (const { log: name, bytes } of round) {
@@ -109,6 +112,11 @@ async function explore(rounds: readonly Round[]): Promise<number> {
 
 const one = (log: string, bytes = 100): Round => [{ log, bytes }]
 
+const LONG_HISTORY: readonly Round[] = Array.from({ length: 9 }, (_, i) => [
+  { log: 'a', bytes: 1_100 },
+  { log: i % 2 === 0 ? 'b' : 'c', bytes: 600 },
+])
+
 const HISTORIES: Readonly<Record<string, readonly Round[]>> = {
   'one log': [one('a'), one('a'), one('a', 900)],
   'several logs in a round': [
@@ -123,10 +131,7 @@ const HISTORIES: Readonly<Record<string, readonly Round[]>> = {
       { log: 'a', bytes: 10 },
     ],
   ],
-  'parts of the journal and segments that follow each other': Array.from({ length: 9 }, (_, i) => [
-    { log: 'a', bytes: 1_100 },
-    { log: i % 2 === 0 ? 'b' : 'c', bytes: 600 },
-  ]),
+  'parts of the journal and segments that follow each other': LONG_HISTORY,
   'a batch that is larger than all others': [one('a'), one('a', 9_000), one('b')],
 }
 
@@ -135,6 +140,49 @@ for (const [name, rounds] of Object.entries(HISTORIES)) {
     t.diagnostic(`${await explore(rounds)} outages`)
   })
 }
+
+/** Turns of the event loop for which a call hangs. That is enough for all other work of a history that does not need its result. */
+const HANGING_TURNS = 200
+
+/** Returns a disk whose nth write or sync hangs. `hung` is called before it goes on. */
+function hangingAt(disk: AsyncDisk, nth: number, hung: () => void): AsyncDisk {
+  let calls = 0
+  const late = async (call: () => Promise<void>): Promise<void> => {
+    if (++calls === nth) {
+      for (let i = 0; i < HANGING_TURNS; i++) await nextTurn()
+      hung()
+    }
+    return call()
+  }
+
+  const lateFile = (file: AsyncFile): AsyncFile => ({
+    ...file,
+    write: (bytes, position) => late(() => file.write(bytes, position)),
+    writeDurably: (bytes, position) => late(() => file.writeDurably(bytes, position)),
+    sync: () => late(() => file.sync()),
+  })
+  return {
+    ...disk,
+    open: async (path, mode) => lateFile(await disk.open(path, mode)),
+    replaceFile: (path, bytes) => late(() => disk.replaceFile(path, bytes)),
+    syncFolder: path => late(() => disk.syncFolder(path)),
+  }
+}
+
+test('any write or sync hangs while other work goes on, and power fails meanwhile or later: nothing durable is missing', async () => {
+  const random = seeded(1)
+  for (let nth = 1; ; nth++) {
+    const history = new History(new MemoryDisk())
+    const moments: Moment[] = []
+    const keep = () => moments.push({ disk: history.disk.killed(), ledger: structuredClone(history.ledger) })
+    await history.run(LONG_HISTORY, hangingAt(asyncDisk(history.disk), nth, keep))
+    if (moments.length === 0) return assert.ok(nth > 30)
+
+    keep()
+    for (const { disk, ledger } of moments)
+      for (const left of outages(disk, 8, random)) await check(left, ledger, `call ${nth} hangs`)
+  }
+})
 
 test('an operation of the disk fails at any point, and the process starts again: nothing durable is missing', async t => {
   let failures = 0
