@@ -1,18 +1,14 @@
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { type Cluster, endWithUs } from '../test/cluster/processes.ts'
+import { CONFLUENT } from '../test/compat/foreign-client.ts'
 import { kafkaPort } from '../test/kafka/kafka-cluster.ts'
 import { partitionsOf } from './partitions.ts'
 
 /** The group of all copiers. */
 export const GROUP = 'copiers'
-
-/** Returns whether the client is installed that the copiers are written for. */
-function hasClient(): boolean {
-  return spawnSync('python3', ['-c', 'import confluent_kafka']).status === 0
-}
 
 /** Members of a group that copy records in transactions. Each is a process with an unmodified client, and is started again when it ends. */
 export class Copiers {
@@ -23,7 +19,7 @@ export class Copiers {
   readonly #running = new Map<string, ChildProcess>()
 
   static async start(cluster: Cluster, count: number, source: string, target: string): Promise<Copiers> {
-    if (!hasClient()) throw new Error('confluent-kafka is not installed for python3')
+    if (!CONFLUENT.isInstalled()) throw new Error('confluent-kafka is not installed for python3')
     const copiers = new Copiers()
     const servers = await serversOf(cluster)
     for (let i = 0; i < count; i++) copiers.#start(`copier-${i}`, [source, target, servers])
@@ -62,7 +58,7 @@ export async function committedIn(cluster: Cluster, topic: string): Promise<numb
   return stdout.trim().split('\n').map(Number)
 }
 
-async function serversOf(cluster: Cluster): Promise<string> {
+export async function serversOf(cluster: Cluster): Promise<string> {
   const ports = await Promise.all(cluster.storage.map(node => kafkaPort(cluster, node)))
   return ports.map(port => `localhost:${port}`).join()
 }

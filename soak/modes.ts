@@ -91,7 +91,7 @@ export const MODES: Readonly<Record<string, Mode>> = {
   },
   records: {
     purpose:
-      'storage nodes and controllers are killed, stopped, cut off, drained and wiped, and partitions move, while producers write with acks=all',
+      'storage nodes and controllers are killed, stopped, cut off, drained and wiped, and partitions move, while kafkajs and librdkafka write with acks=all',
     options: {
       faults: {
         what: 'one after the other; by default each kind five times',

@@ -1,14 +1,17 @@
 import { ask, type Cluster, until } from '../test/cluster/processes.ts'
+import { CONFLUENT } from '../test/compat/foreign-client.ts'
 import { kafkaPort, patientClient } from '../test/kafka/kafka-cluster.ts'
 import { NumberWriter } from '../test/kafka/number-writer.ts'
 import { readAll } from '../test/kafka/read-all.ts'
+import { serversOf } from './copiers.ts'
 import { type StrikeOptions, strike } from './faults.ts'
 import { leaderOf, PARTITIONS, partitionsOf, startWithTopics } from './partitions.ts'
+import { PipelinedWriter } from './pipelined-writer.ts'
 import type { Report } from './report.ts'
 
 const TOPIC = 'soaked'
 
-/** `clients`: producers. Each has one record under way. `losesPower`: a storage node that is killed loses what it has not synced. */
+/** `clients`: producers with kafkajs, each with one record under way. One with librdkafka writes beside them. `losesPower`: a storage node that is killed loses what it has not synced. */
 export type RecordsOptions = StrikeOptions & { readonly clients: number; readonly losesPower: boolean }
 
 /**
@@ -19,36 +22,46 @@ export async function records(options: RecordsOptions): Promise<Report> {
   const { seed, clients, losesPower, tell } = options
   await using cluster = await startWithTopics([TOPIC], losesPower)
   const kafka = await patientClient(cluster)
-  const writers = Array.from({ length: clients }, (_, i) => {
-    return new NumberWriter(kafka, { topic: TOPIC, partition: i % PARTITIONS, first: i, step: clients })
+  const step = clients + 1
+  const plain = Array.from({ length: clients }, (_, i) => {
+    return new NumberWriter(kafka, { topic: TOPIC, partition: i % PARTITIONS, first: i, step })
   })
-  await Promise.all(writers.map(writer => writer.start()))
+  await Promise.all(plain.map(writer => writer.start()))
+
+  const numbers = { topic: TOPIC, first: clients, step }
+  using pipelined = CONFLUENT.isInstalled() ? new PipelinedWriter(await serversOf(cluster), numbers) : null
+  if (pipelined === null) tell('confluent-kafka is not installed for python3: only kafkajs writes')
+  const writers = pipelined === null ? plain : [...plain, pipelined]
+
   const goOn = () => Promise.all(writers.map(writer => writer.more(20)))
   const faults = await strike({ cluster, topic: TOPIC }, goOn, options)
   await Promise.all(writers.map(writer => writer.stop()))
 
   tell('reading everything')
-  const violations = await verdicts(cluster, writers)
-  const acknowledged = writers.reduce((sum, writer) => sum + writer.acknowledged.length, 0)
+  const violations = [...(pipelined?.failures ?? [])]
+  let acknowledged = 0
+  for (const { id } of await partitionsOf(cluster, TOPIC)) {
+    const expected = writers.map(writer => writer.acknowledgedIn(id))
+    acknowledged += expected.flat().length
+    violations.push(...(await verdicts(cluster, id, expected, step)), ...(await differences(cluster, id)))
+  }
   return { figures: { seed, acknowledged, faults }, violations }
 }
 
-async function verdicts(cluster: Cluster, writers: readonly NumberWriter[]): Promise<string[]> {
-  const violations: string[] = []
-  for (const { id } of await partitionsOf(cluster, TOPIC)) {
-    const found = await readAll(await kafkaPort(cluster, await leaderOf(cluster, TOPIC, id)), TOPIC, id)
-    for (const [i, { acknowledged }] of writers.entries()) {
-      if (i % PARTITIONS !== id) continue
-      const own = found.filter(number => number % writers.length === i)
-      const first = own.findIndex((number, at) => number !== acknowledged[at])
-      if (first >= 0 || own.length !== acknowledged.length)
-        violations.push(
-          `${TOPIC}-${id}: producer ${i} was acknowledged ${acknowledged.length} records, and ${own.length} are there; the first difference is at ${first}`,
-        )
-    }
-    violations.push(...(await differences(cluster, id)))
-  }
-  return violations
+/** Compares a partition with the numbers that each producer was acknowledged there. Producer i writes those that leave i when divided by `step`. */
+async function verdicts(
+  cluster: Cluster,
+  id: number,
+  expected: readonly number[][],
+  step: number,
+): Promise<string[]> {
+  const found = await readAll(await kafkaPort(cluster, await leaderOf(cluster, TOPIC, id)), TOPIC, id)
+  return expected.flatMap((acknowledged, i) => {
+    const own = found.filter(number => number % step === i)
+    const first = own.findIndex((number, at) => number !== acknowledged[at])
+    if (first < 0 && own.length === acknowledged.length) return []
+    return `${TOPIC}-${id}: producer ${i} was acknowledged ${acknowledged.length} records, and ${own.length} are there; the first difference is at ${first}`
+  })
 }
 
 /** Finds replicas that end at different offsets though nobody writes. */

@@ -41,6 +41,11 @@ export class NumberWriter {
     }
   }
 
+  /** Returns the acknowledged numbers of a partition, if the writer has one partition. */
+  acknowledgedIn(partition: number): number[] {
+    return partition === this.#numbers.partition ? this.acknowledged : []
+  }
+
   more(count: number): Promise<unknown> {
     const least = this.acknowledged.length + count
     return until(`${count} more are acknowledged`, async () => this.acknowledged.length >= least)

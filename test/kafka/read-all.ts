@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
 import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
 import { batchBytes, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
+import { recordsIn } from '../../src/protocol/kafka/records.ts'
 import { RawClient } from './raw-client.ts'
 
-/** Returns the numbers in a partition, in the order of offsets. The node at `port` must lead it, and each record must have come in a batch of its own. */
+/** Returns the numbers in a partition, in the order of offsets. The node at `port` must lead it. */
 export async function readAll(port: number, topic: string, partition = 0): Promise<number[]> {
   const client = await RawClient.connect(port)
   const values: number[] = []
@@ -13,7 +14,7 @@ export async function readAll(port: number, topic: string, partition = 0): Promi
     const batches = await batchesAt(client, { topic, partition, fetchOffset })
     if (batches.length === 0) break
     for (const batch of batches) {
-      values.push(Number(/\d+(?=\0$)/.exec(batch.toString('latin1'))![0]))
+      values.push(...recordsIn(batch).map(({ value }) => Number(value)))
       fetchOffset = lastOffsetOf(batch) + 1
     }
   }
