@@ -257,13 +257,18 @@ export const BROKERS_BUGS: readonly Mutation[] = [
       {
         file: RECORDS,
         find: `    await this.#settler.settle(log)
+    // A rewrite could join batches across the cut.
+    log.segments.giveUp()
+    const offset = await log.batchBefore(inside)
+
     const number = this.#nextLog++
     await new Promise<void>(resolve => {
       this.#cuts.set(number, resolve)
       this.#journal.add({ kind: 'cut', log: number, offset, epoch: log.number, bytes: Buffer.alloc(0) })
     })
 `,
-        replace: `    const [before, number] = [log.number, this.#nextLog++]
+        replace: `    const offset = await log.batchBefore(inside)
+    const [before, number] = [log.number, this.#nextLog++]
     this.#journal.add({ kind: 'cut', log: number, offset, epoch: before, bytes: Buffer.alloc(0) })
     this.#cuts.set(number, () => {})
     this.#renumber(before, number, offset)
