@@ -101,7 +101,7 @@ groups:
         for: 30s
         labels: { severity: warning }
         annotations:
-          summary: A write of the log of {{ $labels.instance }} takes longer than half an election timeout.
+          summary: A write of the Raft log of {{ $labels.instance }} takes longer than half an election timeout.
           runbook: Look at the disk. A controller hands over by itself; a follower delays nobody while a majority is quick.
       - alert: DmqSnapshotsFail
         expr: increase(dmq_snapshots_total{result="failed"}[1h]) > 0

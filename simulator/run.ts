@@ -184,17 +184,17 @@ export class Run {
     if (this.steps > STEPS_MAX) throw new Violation('I19', `${STEPS_MAX} steps, and no end`)
 
     await settled()
-    if (this.witness.touchedProcesses.size > 0) this.#check()
+    if (this.witness.reachedProcesses.size > 0) this.#check()
     if (this.witness.failure !== null) throw this.witness.failure
     if (this.steps % STEPS_PER_TURN === 0) await new Promise(resolve => setImmediate(resolve))
     return true
   }
 
   #check(): void {
-    const touched = [...this.witness.touchedProcesses]
-    this.witness.touchedProcesses.clear()
+    const reached = [...this.witness.reachedProcesses]
+    this.witness.reachedProcesses.clear()
     if (this.witness.failure !== null) return
-    for (const process of touched) if (process.life.alive) this.safety.check(process)
+    for (const process of reached) if (process.life.alive) this.safety.check(process)
   }
 
   /** Cuts the power during an install. An install is short, so this is the time for it. */

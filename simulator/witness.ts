@@ -64,7 +64,7 @@ export type WitnessParts = {
 /** Sees everything that happens in a run: writes the trace, counts rare events, and hands on what must be checked. */
 export class Witness implements ClusterObserver, CommitObserver {
   /** Processes that something has reached in this step. */
-  readonly touchedProcesses = new Set<MetadataProcess>()
+  readonly reachedProcesses = new Set<MetadataProcess>()
   failure: Error | null = null
   readonly #parts: WitnessParts
   readonly #votedTerms = new Set<number>()
@@ -117,8 +117,8 @@ export class Witness implements ClusterObserver, CommitObserver {
 
   // Processes.
 
-  touched(process: MetadataProcess): void {
-    this.touchedProcesses.add(process)
+  reached(process: MetadataProcess): void {
+    this.reachedProcesses.add(process)
   }
 
   opened(process: MetadataProcess): void {

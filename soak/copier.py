@@ -14,7 +14,7 @@ member = {"group.instance.id": name, "session.timeout.ms": 6000, "heartbeat.inte
 SECONDS_MAX = 10
 
 
-def say(**event):
+def print_event(**event):
     print(json.dumps(event), flush=True)
 
 
@@ -24,7 +24,7 @@ def patiently(attempt):
         try:
             return attempt()
         except KafkaException as error:
-            say(failed=str(error))
+            print_event(failed=str(error))
 
 
 def new_producer():
@@ -53,7 +53,7 @@ def commit(count):
     """Offsets of a group without members: each is there when the next one is committed."""
     [found] = patiently(lambda: counter.committed([TopicPartition(source, 0)]))
     if count > 1 and found.offset != count - 1:
-        say(lost=f"{name} committed offset {count - 1}, and {found.offset} is there")
+        print_event(lost=f"{name} committed offset {count - 1}, and {found.offset} is there")
     patiently(lambda: counter.commit(offsets=[TopicPartition(source, 0, count)], asynchronous=False))
 
 
@@ -74,7 +74,7 @@ while True:
     try:
         copy(records)
     except KafkaException as error:
-        say(failed=str(error))
+        print_event(failed=str(error))
         producer = patiently(new_producer)
         # It goes on from what the group has committed.
         consumer.assign(consumer.assignment())

@@ -12,18 +12,18 @@ if ('wrong' in options) {
 else process.exit(await run(options))
 
 async function run({ name, mode, values, flags, json }: Options): Promise<number> {
-  const say = json ? console.error : console.log
+  const print = json ? console.error : console.log
   const asked = Object.entries(values).map(([option, value]) => `--${option} ${value}`)
   const replay = `npm run soak -- ${[name, ...asked, ...[...flags].map(flag => `--${flag}`)].join(' ')}`
-  say(replay)
+  print(replay)
   const began = performance.now()
   const tell = (line: string): void =>
-    say(`${String(Math.round((performance.now() - began) / 1000)).padStart(5)} s  ${line}`)
+    print(`${String(Math.round((performance.now() - began) / 1000)).padStart(5)} s  ${line}`)
   const report = await mode.run({ values, flags, tell })
   const sound = report.violations.length === 0
   if (json) console.log(JSON.stringify({ mode: name, ...values, sound, ...report }, null, 2))
   else for (const line of ['', ...linesOf(report)]) console.log(line)
   for (const violation of report.violations) console.error(`VIOLATION: ${violation}`)
-  say(sound ? mode.shows : `again: ${replay}`)
+  print(sound ? mode.shows : `again: ${replay}`)
   return sound ? 0 : 1
 }

@@ -50,7 +50,7 @@ export async function writers<W extends Write>(options: Writers<W>): Promise<voi
 
 async function send(pool: Pool, { method, path, body, headers }: Write): Promise<Answered> {
   const sentAt = performance.now()
-  const told = (status: number, code = '', message = ''): Answered => {
+  const outcome = (status: number, code = '', message = ''): Answered => {
     return { status, code, message, sentAt, tookMs: performance.now() - sentAt }
   }
   try {
@@ -61,10 +61,10 @@ async function send(pool: Pool, { method, path, body, headers }: Write): Promise
       body: JSON.stringify(body),
     })
     const text = await answer.body.text()
-    if (answer.statusCode < 300) return told(answer.statusCode)
+    if (answer.statusCode < 300) return outcome(answer.statusCode)
     const { error } = JSON.parse(text) as { error: { code: string; message: string } }
-    return told(answer.statusCode, error.code, error.message)
+    return outcome(answer.statusCode, error.code, error.message)
   } catch (error) {
-    return told(0, 'no answer', String(error))
+    return outcome(0, 'no answer', String(error))
   }
 }

@@ -58,7 +58,7 @@ function missing({ claim, files }: Case): string | null {
   return found.length === 0 ? claim : `${claim} (it is in ${found[0]!.file})`
 }
 
-/** Whether a page means this file by `name`: the end of its path, or a folder that it is in. */
+/** True if a page means this file by `name`: the end of its path, or a folder that it is in. */
 function isNamed(file: string, name: string): boolean {
   const path = `/${file}`
   const endings = ['.test.ts', '.long.test.ts']

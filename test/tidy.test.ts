@@ -150,7 +150,7 @@ function commentsOf(file: string): string[] {
 }
 
 test('a comment begins with the thing that it is about', () => {
-  const late = /: (What|Who|Whom|Whose|Whoever|Whatever|Of|Those|Such|That|Nor|But)\b/
+  const late = /: (What|Who|Whom|Whose|Whoever|Whatever|Of|Those|Such|That|Nor|But|Whether|How|Why)\b/
   const sources = globSync('{src,simulator,soak,test,bench,scripts}/**/*.ts', { cwd: root })
   assert.deepEqual(
     sources.flatMap(commentsOf).filter(comment => late.test(comment)),

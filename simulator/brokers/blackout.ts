@@ -39,7 +39,7 @@ export class BlackoutRun extends BrokerRun {
 
   protected override drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
     const plan = drawBrokerPlan(chance, brokers)
-    const controller = { ...plan.controller, firstLevels: { 'metadata.version': NEWEST } }
+    const controller = { ...plan.controller, foundingLevels: { 'metadata.version': NEWEST } }
     return { ...plan, controller, allowsLoss: false, careful: true, minIsr: 2 }
   }
 

@@ -74,7 +74,7 @@ export class DiskNemesis {
     machine.diskFault = none
     machine.diskStuckUntil = 0
     machine.readsBadlyUntil = 0
-    machine.disk.room = Number.POSITIVE_INFINITY
+    machine.disk.free = Number.POSITIVE_INFINITY
   }
 
   /** Does nothing, and returns false, if other replicas could not give back what is damaged. */
@@ -129,7 +129,7 @@ export class DiskNemesis {
     machine.diskStuckUntil = world.cluster.timeline.now + HANGS_MS + ms
   }
 
-  /** Another program takes all room at once, so that the node has no warning. */
+  /** Another program takes all space at once, so that the node has no warning. */
   #fill(machine: BrokerMachine, ms: number): void {
     const { world, coverage } = this.#parts
     coverage.add('brokerDisksFull')
@@ -139,13 +139,13 @@ export class DiskNemesis {
     })
   }
 
-  /** Leaves so little room that the node refuses clients, or copies nothing from its leaders either. */
+  /** Leaves so little space that the node refuses clients, or copies nothing from its leaders either. */
   #takeReserve({ disk }: BrokerMachine, ms: number): void {
     const { world, coverage, chance } = this.#parts
     coverage.add('brokerDisksLow')
-    disk.room = chance.pick([0, FREE_BYTES_MIN])
+    disk.free = chance.pick([0, FREE_BYTES_MIN])
     world.cluster.timeline.after(ms, () => {
-      disk.room = Number.POSITIVE_INFINITY
+      disk.free = Number.POSITIVE_INFINITY
     })
   }
 }

@@ -12,7 +12,7 @@ export type FollowedLogsParts = {
   readonly brokerId: number
   /** The stored logs of the machine, by partition. */
   readonly logs: Map<string, StoredLog>
-  /** Whether the process has metadata with its own registration. */
+  /** True if the process has metadata with its own registration. */
   readonly isRegistered: () => boolean
   /** Runs a check, and fails the run if it throws. */
   readonly check: (work: (invariants: LogInvariants) => void) => void

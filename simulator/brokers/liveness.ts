@@ -177,10 +177,10 @@ export class BrokerLiveness {
         const others = partition.replicas.filter(id => !image.isDraining(id))
         if (partition.leader === brokerId && others.length > 0)
           return `${show(image, partition)}: led by a broker that is drained`
-        const room = image
+        const hasTaker = image
           .brokers()
           .some(other => other.drain === null && !partition.replicas.includes(other.brokerId))
-        if (drain.mode === 'DECOMMISSION' && room)
+        if (drain.mode === 'DECOMMISSION' && hasTaker)
           return `${show(image, partition)}: not moved off ${brokerId}`
       }
     }

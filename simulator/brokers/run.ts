@@ -12,8 +12,8 @@ import { EndInvariants } from '../invariants/brokers-ends.ts'
 import { checkFencing } from '../invariants/brokers-fencing.ts'
 import { LogInvariants } from '../invariants/brokers-logs.ts'
 import { show } from '../invariants/brokers-names.ts'
-import { PaceInvariants } from '../invariants/brokers-pace.ts'
 import { RecordInvariants } from '../invariants/brokers-records.ts'
+import { RetryInvariants } from '../invariants/brokers-retries.ts'
 import { Violation } from '../invariants/violation.ts'
 import { drawPlan, type Plan } from '../plan.ts'
 import { Run, type RunOptions, type RunResult, resultOf } from '../run.ts'
@@ -58,7 +58,7 @@ export class BrokerRun extends Run {
   readonly operator: Operator
   readonly brokerNemesis: BrokerNemesis
   readonly #ends: EndInvariants
-  readonly #pace = new PaceInvariants()
+  readonly #retries = new RetryInvariants()
   readonly #decommissioned = new Set<string>()
 
   constructor(options: RunOptions & { readonly brokers: number }) {
@@ -83,7 +83,8 @@ export class BrokerRun extends Run {
       brokers: brokerId => this.#brokerEvents(brokerId),
       controller: this.#controllerEvents(),
       asked: (from, to, { path }) => {
-        if (path.endsWith('/controller')) this.#guarded(() => this.#pace.asked(from, to, this.timeline.now))
+        if (path.endsWith('/controller'))
+          this.#guarded(() => this.#retries.asked(from, to, this.timeline.now))
       },
       started: process => this.invariants.trust.started(process),
       copied: (brokerId, version, hash) =>
@@ -288,7 +289,7 @@ export class BrokerRun extends Run {
   }
 
   #replicaObserver() {
-    const said = (replica: ActingReplica, what: string): void =>
+    const noteReplica = (replica: ActingReplica, what: string): void =>
       this.trace.note(
         replica.brokerId,
         what,
@@ -300,17 +301,17 @@ export class BrokerRun extends Run {
       leads: (replica: ActingReplica) =>
         this.#guarded(() => {
           const { key, brokerId, epoch, log } = replica
-          said(replica, 'leads')
+          noteReplica(replica, 'leads')
           this.invariants.acts(key, brokerId, epoch)
           this.recordInvariants.leads(key, brokerId, epoch, log)
         }),
       leadsNoMore: (replica: ActingReplica) => {
-        said(replica, 'resigns')
+        noteReplica(replica, 'resigns')
         this.recordInvariants.leadsNoMore(replica.key, replica.brokerId)
       },
       commits: (replica: ActingReplica) =>
         this.#guarded(() => {
-          said(replica, 'commits')
+          noteReplica(replica, 'commits')
           this.#inSyncLogs.commits(replica)
         }),
     }

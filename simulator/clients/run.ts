@@ -42,8 +42,8 @@ export class ClientsRun extends BrokerRun {
   protected override drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
     const plan = drawBrokerPlan(chance, brokers)
     // Only controllers of newer levels give ids to producers.
-    const firstLevels = { 'metadata.version': NEWEST }
-    const controller = { ...plan.controller, firstLevels, movesMax: MOVES_MAX }
+    const foundingLevels = { 'metadata.version': NEWEST }
+    const controller = { ...plan.controller, foundingLevels, movesMax: MOVES_MAX }
     return { ...plan, controller, allowsLoss: false, careful: true, minIsr: 2 }
   }
 

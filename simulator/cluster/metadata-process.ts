@@ -13,7 +13,7 @@ import type { Machine } from './machine.ts'
 
 export interface ProcessObserver {
   /** Called when something has reached the process. */
-  touched(process: MetadataProcess): void
+  reached(process: MetadataProcess): void
   opened(process: MetadataProcess): void
   /** Called when the process is killed or loses power. */
   ended(process: MetadataProcess): void
@@ -71,7 +71,7 @@ export class MetadataProcess implements Endpoint {
     this.nodeId = machine.id
     this.machine = machine
     this.#parts = parts
-    this.life = new ProcessLife(() => parts.observer.touched(this))
+    this.life = new ProcessLife(() => parts.observer.reached(this))
     this.clock = new VirtualClock(parts.timeline, machine.clock, this.life, machine.chance, parts.lateness)
   }
 

@@ -5,7 +5,7 @@ const WINDOW_MS = 1_000
 const ASKED_MAX = 30
 
 /** Checks that no broker asks a metadata node again and again, without a pause, who the controller is. */
-export class PaceInvariants {
+export class RetryInvariants {
   readonly #asked = new Map<string, number[]>()
 
   asked(from: number, to: number, now: number): void {

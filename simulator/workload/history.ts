@@ -77,7 +77,7 @@ export class History {
     return versions
   }
 
-  // How calls end.
+  // Ends of calls.
 
   /** Checks a write that was acknowledged at `index`. */
   acknowledged(call: Call, index: number, output: TopicOutput | null, now: number): void {

@@ -11,7 +11,7 @@ const ORDER: readonly Arrival[] = ['timer', 'disk', 'frame', 'call', 'idle']
  * nothing, a paused one hears it when it goes on.
  */
 export class ProcessLife {
-  readonly #touched: () => void
+  readonly #reached: () => void
   #alive = true
   #paused = false
   /** Time at which it last went on after a pause. */
@@ -19,9 +19,9 @@ export class ProcessLife {
   #held: { kind: Arrival; run: () => void }[] = []
   readonly #onEnd = new Set<() => void>()
 
-  /** `touched` is called whenever something has reached the process. */
-  constructor(touched = (): void => {}) {
-    this.#touched = touched
+  /** `reached` is called whenever something has reached the process. */
+  constructor(reached = (): void => {}) {
+    this.#reached = reached
   }
 
   get alive(): boolean {
@@ -38,7 +38,7 @@ export class ProcessLife {
       this.#held.push({ kind, run })
       return
     }
-    this.#touched()
+    this.#reached()
     run()
   }
 

@@ -3,7 +3,7 @@ export type ErrorRow = {
   readonly status: number
   /** The Kafka protocol error number; -1 where Kafka has none. */
   readonly kafka: number
-  /** Whether the same request can succeed later without being changed. */
+  /** True if the same request can succeed later without being changed. */
   readonly retriable: boolean
   readonly meaning: string
 }

@@ -53,7 +53,7 @@ export type Led = {
   readonly held: HeldPartition
 }
 
-/** Entry point of this room: the replicas on this storage node, the callers that write and read them, and everything that copies them. */
+/** Entry point of this capacity: the replicas on this storage node, the callers that write and read them, and everything that copies them. */
 export class Broker {
   /** Requests between storage nodes, beside the copying of records. */
   readonly peers: Peers
@@ -92,12 +92,12 @@ export class Broker {
     }
     const followed = (held: HeldPartition): void => this.#isrs.progressed(held)
     const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
-    const hasRoom = (): boolean => this.writeFault === null
+    const hasSpace = (): boolean => this.writeFault === null
     this.#replicas = new Replicas({ ...parts, fetcherOf, changed, followed, damaged })
 
     this.#isrs = new IsrKeeper({ place, clock, lagMs, led: () => this.#replicas.all })
     this.#retention = new Retention({ place, clock: ages, held: () => this.#replicas.all })
-    this.#compactor = new Compactor({ ...parts, hasRoom, clock: ages, held: () => this.#replicas.all })
+    this.#compactor = new Compactor({ ...parts, hasSpace, clock: ages, held: () => this.#replicas.all })
     this.#scrubber = new Scrubber({ clock, held: () => this.#replicas.all })
 
     this.peers = new Peers({
@@ -106,7 +106,7 @@ export class Broker {
       url: brokerId => this.#urlOf(brokerId),
     })
     const peerRecords = new PeerRecords(this.peers, this.#replicas.of)
-    this.#repairer = new Repairer({ ...parts, hasRoom, peerRecords, held: this.#replicas.of })
+    this.#repairer = new Repairer({ ...parts, hasSpace, peerRecords, held: this.#replicas.of })
     this.lostRecords = new LostRecords({ ...parts, peerRecords })
   }
 
@@ -192,12 +192,12 @@ export class Broker {
     return this.#served.promise
   }
 
-  /** Resolves when there is room for more records. Null: there is. */
-  room(): Promise<void> | null {
-    return this.#parts.records.room()
+  /** Resolves when there is space for more records. Null: there is. */
+  capacity(): Promise<void> | null {
+    return this.#parts.records.capacity()
   }
 
-  /** Says whether the replicas here may copy records. They copy nothing while the disk has no room; their leaders go on without them. */
+  /** Says whether the replicas here may copy records. They copy nothing while the disk has no space; their leaders go on without them. */
   mayCopy(may: boolean): void {
     this.#copying?.resolve()
     this.#copying = may ? null : deferred()
@@ -239,7 +239,7 @@ export class Broker {
     if (known !== undefined) return known
     const fetcher = new ReplicaFetcher(leaderId, {
       ...{ dialer, clock, events, limit: this.#limits.taken },
-      room: () => this.#copying?.promise ?? this.room(),
+      capacity: () => this.#copying?.promise ?? this.capacity(),
       url: () => this.#urlOf(leaderId),
       hello: () => this.#hello(),
     })

@@ -19,8 +19,8 @@ export type CompactorParts = {
   readonly clock: Clock
   readonly records: Records
   readonly held: () => Iterable<HeldPartition>
-  /** Whether the disk has room to rewrite segments. */
-  readonly hasRoom: () => boolean
+  /** True if the disk has space to rewrite segments. */
+  readonly hasSpace: () => boolean
   /** Left out: the compaction works in this thread. */
   readonly rewriter?: Rewriter
 }
@@ -59,7 +59,7 @@ export class Compactor {
       // Coordinators rewrite the logs of internal topics by themselves.
       if (
         this.#isStopped ||
-        !this.#parts.hasRoom() ||
+        !this.#parts.hasSpace() ||
         topic === undefined ||
         INTERNAL_TOPICS.has(topic.name) ||
         !one.hasLog

@@ -114,7 +114,7 @@ export class HeldPartition implements LogEnds {
   }
 
   /**
-   * Whether a move adds a replica on this broker, and that replica still lacks committed records. `end`: its end offset.
+   * True if a move adds a replica on this broker, and that replica still lacks committed records. `end`: its end offset.
    *
    * Only such replicas are throttled. This delays no commit: members of the ISR, and brokers that are proposed for it,
    * have all committed records.

@@ -13,7 +13,7 @@ export type Place = {
   /** Grows with each `dmq recover`. */
   readonly recoveryEpoch: number
   /**
-   * How far this node's clock is ahead of the controller's, in milliseconds; 0: it is not. Nothing is deleted for its age before both clocks say
+   * Milliseconds by which this node's clock is ahead of the controller's; 0: it is not. Nothing is deleted for its age before both clocks say
    * that it is old enough: one of them may be wrong.
    */
   readonly clockAheadMs: number

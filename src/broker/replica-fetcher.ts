@@ -43,8 +43,8 @@ export type FetcherParts = {
   readonly url: () => string | null
   /** This process, as it is registered. */
   readonly hello: () => Hello
-  /** Resolves when the disk has room for more; null: it keeps up. */
-  readonly room: () => Promise<void> | null
+  /** Resolves when the disk has space for more; null: it keeps up. */
+  readonly capacity: () => Promise<void> | null
 }
 
 /** A partition that is followed. `epoch`: the leader epoch. `told`: what the leader was told of it last. */
@@ -102,7 +102,7 @@ export class ReplicaFetcher {
     this.#followed.delete(held.topicId, held.id)
     this.#toName.delete(followed)
     this.#settling.delete(followed)
-    this.#saySoon()
+    this.#sendSoon()
   }
 
   /** Called when all records that the partition has received are durable. */
@@ -121,16 +121,16 @@ export class ReplicaFetcher {
 
   #name(followed: Followed): void {
     this.#toName.add(followed)
-    this.#saySoon()
+    this.#sendSoon()
   }
 
   /** Sends a request at the end of this turn of the event loop, with everything that becomes durable until then. */
-  readonly #saySoon = (): void => {
+  readonly #sendSoon = (): void => {
     if (this.#isDue || this.#isStopped) return
     this.#isDue = true
     this.#parts.clock.afterPending(() => {
       this.#isDue = false
-      void this.#say()
+      void this.#send()
     })
   }
 
@@ -151,7 +151,7 @@ export class ReplicaFetcher {
         this.#session = session
         this.#retryMs = RETRY_MS_MIN
         this.#parts.events.follows({ leaderId: this.#leaderId })
-        this.#saySoon()
+        this.#sendSoon()
       },
       closed: reason => {
         if (this.#dialled === dialled) this.#closed(reason)
@@ -179,9 +179,9 @@ export class ReplicaFetcher {
   }
 
   /** Names the partitions whose positions have moved. If none has moved, and none will soon, sends a request without names, and waits for news. */
-  async #say(): Promise<void> {
-    const room = this.#parts.room()
-    if (room !== null) await room
+  async #send(): Promise<void> {
+    const capacity = this.#parts.capacity()
+    if (capacity !== null) await capacity
     const session = this.#session
     if (session === null) return this.#dial()
     if (this.#dialled!.hello.brokerEpoch !== this.#parts.hello().brokerEpoch)
@@ -212,7 +212,7 @@ export class ReplicaFetcher {
   #isHeldUp(held: HeldPartition): boolean {
     const { limit } = this.#parts
     if (!limit.isReached || !isMovedHere(held)) return false
-    limit.awaitFree(this.#saySoon)
+    limit.awaitFree(this.#sendSoon)
     return true
   }
 
@@ -224,7 +224,7 @@ export class ReplicaFetcher {
       if (this.#session !== session) return
       this.#asked -= 1
       this.#took(readAnswer(body as Buffer))
-      this.#saySoon()
+      this.#sendSoon()
     } catch (error) {
       if (this.#session === session) this.#dialled!.close(messageOf(error))
     }
@@ -317,12 +317,12 @@ function endInCommon(
   return own === null ? 0 : Math.min(leader.endOffset, own.end)
 }
 
-/** Whether the records answer a position from before a cut. They begin behind the end of the log, and the leader has no gap there. */
+/** True if the records answer a position from before a cut. They begin behind the end of the log, and the leader has no gap there. */
 function isForLongerLog({ end }: HeldPartition, records: Buffer, gapFrom: number): boolean {
   return records.length >= BATCH_HEADER_BYTES && baseOffsetOf(records) > end && gapFrom !== end
 }
 
-/** Whether the first batch begins before the end of the log, and ends after it. Only a log without any batch can take such a one. */
+/** True if the first batch begins before the end of the log, and ends after it. Only a log without any batch can take such a one. */
 function isInside(held: HeldPartition, records: Buffer): boolean {
   const { start, end } = held
   const isWhole = records.length >= BATCH_HEADER_BYTES

@@ -239,7 +239,7 @@ function outOfRange(answer: typeof fetched, logStartOffset: number): typeof fetc
   return { ...answer, logStartOffset, errorCode: KAFKA_ERRORS.OFFSET_OUT_OF_RANGE }
 }
 
-/** Whether the answer has no records and no error. */
+/** True if the answer has no records and no error. */
 function isEmptyAnswer({ errorCode, divergingEpoch, records }: typeof fetched): boolean {
   return errorCode === KAFKA_ERRORS.NONE && divergingEpoch.endOffset < 0 && records.length === 0
 }

@@ -61,7 +61,7 @@ export class Retention {
   }
 }
 
-/** Whether records of the topic may be deleted; else it keeps the newest of each key. */
+/** True if records of the topic may be deleted; else it keeps the newest of each key. */
 export function isDeleting(config: Readonly<Record<string, string>>): boolean {
   return (config['cleanup.policy'] ?? 'delete').split(',').includes('delete')
 }

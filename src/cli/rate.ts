@@ -29,7 +29,7 @@ export class Rate {
     this.#isShown = true
   }
 
-  /** Makes room for other lines on the same screen. */
+  /** Makes space for other lines on the same screen. */
   hide(): void {
     if (this.#isShown) this.#screen.write(ERASE)
     this.#isShown = false

@@ -50,7 +50,7 @@ export class Proposals {
     return done.promise
   }
 
-  /** Refuses a proposal because the disk lacks room. */
+  /** Refuses a proposal because the disk lacks space. */
   refuse(reason: string): Promise<never> {
     this.refused.storageFull += 1
     return Promise.reject(new DmqError('STORAGE_FULL', reason))

@@ -42,7 +42,7 @@ export async function restore(
   else if (log.firstIndex > 1) throw missing(log, damaged)
   if (hardState.commit > Math.max(log.lastIndex, newest?.id.index ?? 0)) {
     throw new DamagedLog(
-      `the log ends with entry ${log.lastIndex}, but entry ${hardState.commit} was committed: its end is missing. ` +
+      `the Raft log ends with entry ${log.lastIndex}, but entry ${hardState.commit} was committed: its end is missing. ` +
         BEGIN_ANEW,
     )
   }
@@ -140,7 +140,7 @@ function withoutLog(damaged: readonly string[]): DamagedLog {
 function missing(log: Log, damaged: readonly string[]): DamagedLog {
   const why = damaged.length > 0 ? ` (${damaged.join('; ')})` : ''
   return new DamagedLog(
-    `the log begins with entry ${log.firstIndex}, and no sound snapshot covers what was before${why}. ${BEGIN_ANEW}`,
+    `the Raft log begins with entry ${log.firstIndex}, and no sound snapshot covers what was before${why}. ${BEGIN_ANEW}`,
   )
 }
 

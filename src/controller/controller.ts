@@ -34,7 +34,7 @@ export type ControllerOptions = {
   /** Time that a broker is ONLINE before leaderships go back to it, for which it is preferred; 0: they never do by themselves. */
   readonly leaderBalanceDelayMs: number
   /** Feature levels of a cluster that is founded now. */
-  readonly firstLevels: FeatureLevels
+  readonly foundingLevels: FeatureLevels
   readonly moves: AutomaticMoveOptions
   /** Limit for partitions that are moved at the same time, until an operator sets another one. */
   readonly movesMax: number
@@ -133,10 +133,10 @@ export class Controller {
   }
 
   #begin({ term }: Leadership): Duties {
-    const { sessionTimeoutMs, leaderBalanceDelayMs, firstLevels } = this.#options
+    const { sessionTimeoutMs, leaderBalanceDelayMs, foundingLevels } = this.#options
     const proposer = new Proposer(this.#parts)
     const parts = { ...this.#parts, proposer }
-    void raiseFoundingLevels(firstLevels, parts)
+    void raiseFoundingLevels(foundingLevels, parts)
 
     const publisher = new Publisher(this.#identity(term), { ...this.#parts, counts: this.pushCounts })
     const brokers = new BrokerLifecycle(sessionTimeoutMs, {

@@ -11,7 +11,7 @@ import { MetadataTime } from '../metadata-node/metadata-time.ts'
 /** A command without its time: the controller stamps it. */
 export type Intent = Command extends infer C ? (C extends Command ? Omit<C, 'time'> : never) : never
 
-/** How a write is to be done. */
+/** Options of a write. */
 export type Write = {
   readonly timeoutMs: number
   /** Cause of the write, as the history shows it. */

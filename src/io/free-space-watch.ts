@@ -10,7 +10,7 @@ export type FreeSpaceEvents = {
 
 const LOOK_MS = 1_000
 /**
- * A low disk has enough room again at `freeBytesMin` times this factor. The margin keeps the state from flipping with
+ * A low disk has enough space again at `freeBytesMin` times this factor. The margin keeps the state from flipping with
  * every file.
  */
 const MARGIN = 1.25

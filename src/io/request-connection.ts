@@ -41,7 +41,7 @@ type ConnectionParts = {
   readonly requestBytesMax: number
   readonly handle: Handle
   /** True when there is memory for a request of so many bytes; without a number: for any request. */
-  readonly hasRoom: (bytes?: number) => boolean
+  readonly hasSpace: (bytes?: number) => boolean
   /** Takes memory for answers; a negative number gives it back. */
   readonly take: (bytes: number) => void
   readonly takeForRequest: (bytes: number) => GiveBack
@@ -130,7 +130,7 @@ export class Connection implements Client {
   get #mayRead(): boolean {
     if (this.#request !== null || this.#isClosed) return true
     if (this.#held !== null) return false
-    if (this.#isPutBack && !this.#parts.hasRoom()) return false
+    if (this.#isPutBack && !this.#parts.hasSpace()) return false
     return this.#slots.length < PIPELINED_MAX && !this.#socket.writableNeedDrain
   }
 
@@ -165,7 +165,7 @@ export class Connection implements Client {
       return count
     }
 
-    this.#isPutBack = !this.#parts.hasRoom(length)
+    this.#isPutBack = !this.#parts.hasSpace(length)
     if (this.#isPutBack) return this.#putBack(bytes.subarray(at + count))
 
     this.#giveBack = this.#parts.takeForRequest(length)

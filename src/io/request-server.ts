@@ -40,7 +40,7 @@ export class RequestServer {
   readonly #abandoned = new Map<GiveBack, number>()
   /** A connection waits for memory. */
   #isAwaited = false
-  #room: Deferred<void> | null = null
+  #capacity: Deferred<void> | null = null
   #timer: Timer | null = null
 
   constructor(options: RequestServerOptions, clock: ServerClock, handle: Handle) {
@@ -75,9 +75,9 @@ export class RequestServer {
 
   /** Takes memory for data that is read for an answer. Resolves when there is some, with a function that gives it back. */
   async reserve(bytes: number): Promise<() => void> {
-    while (!this.#hasRoomForAnswers()) {
-      this.#room ??= deferred()
-      await this.#room.promise
+    while (!this.#hasSpaceForAnswers()) {
+      this.#capacity ??= deferred()
+      await this.#capacity.promise
     }
     this.#take(bytes)
     return () => this.#take(-bytes)
@@ -100,7 +100,7 @@ export class RequestServer {
       ...{ listener, clock: this.#clock, requestBytesMax },
       handle: this.#handle,
       // Every connection may always use this share: short requests are read also while long ones wait.
-      hasRoom: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasRoom(),
+      hasSpace: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasSpace(),
       take: bytes => this.#take(bytes),
       takeForRequest: bytes => this.#takeForRequest(bytes),
       abandon: giveBack => void this.#abandoned.set(giveBack, this.#clock.monotonic()),
@@ -109,13 +109,13 @@ export class RequestServer {
     this.#connections.add(connection)
   }
 
-  #hasRoom(): boolean {
-    const hasRoom = this.#bytes < this.#options.memoryBytesMax
-    if (!hasRoom) this.#isAwaited = true
-    return hasRoom
+  #hasSpace(): boolean {
+    const hasSpace = this.#bytes < this.#options.memoryBytesMax
+    if (!hasSpace) this.#isAwaited = true
+    return hasSpace
   }
 
-  #hasRoomForAnswers(): boolean {
+  #hasSpaceForAnswers(): boolean {
     const { memoryBytesMax } = this.#options
     return this.#bytes < memoryBytesMax || this.#bytes - this.#requestBytes < ANSWERS_SHARE * memoryBytesMax
   }
@@ -137,9 +137,9 @@ export class RequestServer {
 
   #take(bytes: number): void {
     this.#bytes += bytes
-    if (this.#room !== null && this.#hasRoomForAnswers()) {
-      this.#room.resolve()
-      this.#room = null
+    if (this.#capacity !== null && this.#hasSpaceForAnswers()) {
+      this.#capacity.resolve()
+      this.#capacity = null
     }
 
     if (!this.#isAwaited || this.#bytes >= this.#options.memoryBytesMax) return

@@ -67,7 +67,7 @@ export const CONTROLLER_SESSION: SessionKind = {
   isBinary: false,
 }
 
-/** Session in which a storage node copies records from another one. A frame has room for the longest batch of a client. */
+/** Session in which a storage node copies records from another one. A frame has space for the longest batch of a client. */
 export const REPLICATION_SESSION: SessionKind = {
   protocol: 'dmq-replication',
   path: '/api/v1/storage/replication',

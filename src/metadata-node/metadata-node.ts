@@ -42,7 +42,7 @@ export type MetadataNodeEvents = Omit<ConsensusEvents, 'membersChanged'> & {
   /** The process of a node was found to be gone. */
   lost(nodeId: number): void
   tornWriteCut(torn: NonNullable<SegmentedLog['torn']>): void
-  /** There is too little room left; proposals are refused until there is more. */
+  /** There is too little space left; proposals are refused until there is more. */
   lowDisk(bytes: number, least: number): void
   enoughDisk(): void
   /** The members changed, as this node's own log says. */

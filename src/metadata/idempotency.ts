@@ -12,7 +12,7 @@ export type FirstResult = PartResults & {
   readonly rejection?: Rejection
 }
 
-/** Longest time that a result is kept, in the time of the commands. It may be dropped earlier for want of room. */
+/** Longest time that a result is kept, in the time of the commands. It may be dropped earlier for want of space. */
 const KEPT_MS = 24 * 3_600_000
 /** A result younger than this is never dropped: its sender may still be trying. */
 const YOUNG_MS = 10 * 60_000
@@ -40,8 +40,8 @@ export class IdempotencyKeys {
     return found === undefined || time - found.time > KEPT_MS ? null : found
   }
 
-  /** Drops old results. Returns why there is no room for another result; null if there is. */
-  makeRoom(time: number): Rejection | null {
+  /** Drops old results. Returns why there is no space for another result; null if there is. */
+  makeSpace(time: number): Rejection | null {
     for (const [key, result] of this.#results) {
       const age = time - result.time
       if (age <= KEPT_MS && (this.#results.size < this.#max || age <= YOUNG_MS)) break

@@ -34,7 +34,7 @@ export function apply(image: Image, command: Command, index: number, witness?: W
 
 /**
  * Applies a command as {@link apply} does, but each keyed request only once. A repeat changes nothing and gets the first
- * result, even if that is a rejection. Rejections for want of room are not kept.
+ * result, even if that is a rejection. Rejections for want of space are not kept.
  */
 export function applyOnce(
   image: Image,
@@ -48,7 +48,7 @@ export function applyOnce(
   const time = Math.max(image.time, command.time)
   const first = keys.find(idempotency.key, time)
   if (first !== null) return replay(first, idempotency)
-  const full = keys.makeRoom(time)
+  const full = keys.makeSpace(time)
   if (full !== null) return full
   const applied = apply(image, command, index, witness)
   keys.add({ ...idempotency, version: index, time, ...kept(applied) })

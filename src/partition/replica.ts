@@ -255,7 +255,7 @@ function newFollower(endThen: number, now: number): Follower {
 }
 
 /**
- * Whether a proposal is decided. Either the partition has changed since, by this proposal or otherwise, or a member was
+ * True if a proposal is decided. Either the partition has changed since, by this proposal or otherwise, or a member was
  * removed or has registered anew.
  */
 function isOver({ partitionEpoch, members }: IsrProposal, partition: Partition, image: Image): boolean {

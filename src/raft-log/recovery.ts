@@ -264,7 +264,7 @@ function isZero(bytes: Buffer, from: number): boolean {
   return true
 }
 
-const REMEDY = `The log is refused, because the lost part may hold votes or acknowledged entries. ${BEGIN_ANEW}`
+const REMEDY = `The Raft log is refused, because the lost part may hold votes or acknowledged entries. ${BEGIN_ANEW}`
 
 function refuse(cursor: Cursor, path: string, offset: number, what: string): never {
   throw new DamagedLog(

@@ -152,7 +152,7 @@ export class SegmentedLog implements Log {
     this.#state = state ?? this.#state
   }
 
-  /** True when the newest segment has room for a frame of so many bytes, and its format allows every kind of frame. */
+  /** True when the newest segment has space for a frame of so many bytes, and its format allows every kind of frame. */
   #takes(bytes: number): boolean {
     const { header, end } = this.#segment
     return header.format === FORMAT_VERSION && end + bytes <= header.bytes
@@ -188,7 +188,7 @@ export class SegmentedLog implements Log {
 
   #prepareNext(): Promise<DiskFile> {
     this.#preparing ??= prepareSegment(this.#disk, this.#folder, this.#segmentBytes)
-    // This failure is not final: when the segment is needed, there may be room for it.
+    // This failure is not final: when the segment is needed, there may be space for it.
     this.#preparing.catch(() => {
       this.#preparing = null
     })

@@ -17,7 +17,7 @@ export class FollowerLag {
   #goalSince: Milliseconds = 0
   #caughtUp = false
 
-  told(term: Term, commit: Index, applied: Index, now: Milliseconds): void {
+  heard(term: Term, commit: Index, applied: Index, now: Milliseconds): void {
     if (term !== this.#term) this.#begin(term)
     else if (this.#reached(applied)) this.#caughtUp = true
     this.#commit = Math.max(this.#commit, commit)
@@ -27,7 +27,7 @@ export class FollowerLag {
   }
 
   hinted(term: Term, commit: Index, applied: Index, now: Milliseconds): void {
-    if (this.#knows(term)) this.told(term, commit, applied, now)
+    if (this.#knows(term)) this.heard(term, commit, applied, now)
   }
 
   /** Null: the leader of the term has not told yet how far it is. */

@@ -120,7 +120,7 @@ export class LogView {
     this.#last = base.index
   }
 
-  /** Forgets the terms of entries that a snapshot covers. Entries in the tail stay while there is room for them. */
+  /** Forgets the terms of entries that a snapshot covers. Entries in the tail stay while there is space for them. */
   compact(index: Index): void {
     const term = present(this.termAt(index), 'the term of what is forgotten last')
     const kept = this.#runs.findLastIndex(run => run.first <= index + 1)

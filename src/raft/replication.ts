@@ -47,8 +47,8 @@ function mayAppend(core: Core, progress: Progress): boolean {
   if (progress.reading || progress.paused) return false
   if (progress.state === 'probe') return true
   const { inflightCountMax, inflightBytesMax } = core.options
-  const room = progress.inflight.count < inflightCountMax && progress.inflight.bytes < inflightBytesMax
-  return room && progress.next <= core.log.lastIndex
+  const hasSpace = progress.inflight.count < inflightCountMax && progress.inflight.bytes < inflightBytesMax
+  return hasSpace && progress.next <= core.log.lastIndex
 }
 
 function emitAppend(core: Core, peer: NodeId, progress: Progress, entries: readonly Entry[]): void {
@@ -194,7 +194,7 @@ export function isLive(core: Core, progress: Progress | undefined): boolean {
   return progress !== undefined && core.now - progress.contactAt < core.options.electionTimeoutMs
 }
 
-/** Steps down if a quorum no longer answers, to make room for a leader that it does answer (thesis 6.2). */
+/** Steps down if a quorum no longer answers, to make space for a leader that it does answer (thesis 6.2). */
 export function checkQuorum(core: Core, leader: Leader): void {
   leader.quorumCheckAt = core.now + core.options.heartbeatIntervalMs
   const live = hasQuorum(
@@ -209,7 +209,7 @@ export function checkQuorum(core: Core, leader: Leader): void {
 export function receiveAppend(core: Core, envelope: Envelope, received: Append): void {
   const { from, via } = envelope
   followLeader(core, from)
-  core.lag.told(core.term, received.commit, core.applied, core.now)
+  core.lag.heard(core.term, received.commit, core.applied, core.now)
 
   const append = behindBase(core, received)
   const { term, session } = append

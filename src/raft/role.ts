@@ -18,7 +18,7 @@ export type Founding = {
   kind: 'founding'
   /** Data directories of the voters that said so. */
   answers: Map<NodeId, string>
-  /** Why the last answer of a voter does not count, and what to do. */
+  /** Reason why the last answer of a voter does not count, and what to do. */
   objections: Map<NodeId, string>
   probeAt: Milliseconds
 }

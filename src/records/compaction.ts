@@ -67,10 +67,10 @@ async function learn(
 ): Promise<number> {
   let end = parts.compacted
   for await (const piece of piecesOf(closed, parts, parts.compacted)) {
-    const hasRoom = await rewriter.learn(piece)
+    const hasSpace = await rewriter.learn(piece)
     end = lastOffsetOf(piece.at(-1)!.bytes) + 1
     await parts.pause?.()
-    if (!hasRoom || haveGone()) break
+    if (!hasSpace || haveGone()) break
   }
   return end
 }

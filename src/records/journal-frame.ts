@@ -155,7 +155,7 @@ function headerChecksum(part: Buffer, at: number): number {
 }
 
 /**
- * Whether the write of the last frame, which begins at `at`, may have been interrupted. Then at least one sector of the frame is still all zero. If
+ * True if the write of the last frame, which begins at `at`, may have been interrupted. Then at least one sector of the frame is still all zero. If
  * the header is damaged, the length of the frame is not known: only the sectors of the header are checked.
  */
 export function isUnfinished(part: Buffer, at: number): boolean {
@@ -167,7 +167,7 @@ export function isUnfinished(part: Buffer, at: number): boolean {
   return hasZeroSector(part, at, Math.min(end, part.length))
 }
 
-/** Whether a sector from `from` to `to` is all zero, as it was before anything was written there. */
+/** True if a sector from `from` to `to` is all zero, as it was before anything was written there. */
 function hasZeroSector(part: Buffer, from: number, to: number): boolean {
   for (let start = from; start < to; ) {
     const end = Math.min(to, start + SECTOR_BYTES - (start % SECTOR_BYTES))

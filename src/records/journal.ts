@@ -159,7 +159,7 @@ export class Journal {
     const bytes = Math.max(partBytes(), leastBytes)
     const gone = before === null ? Promise.resolve() : before.file.then(file => file.close())
     const file = gone.then(() => preparePart(disk, folder, bytes))
-    // A part that could not be prepared is tried again when it is needed: there may be room for it by then. Only the caller that needs it gets the
+    // A part that could not be prepared is tried again when it is needed: there may be space for it by then. Only the caller that needs it gets the
     // error.
     file.catch(() => {
       if (this.#prepared?.file === file) this.#prepared = null

@@ -195,7 +195,7 @@ export class PartitionLog {
     this.#end = offset
   }
 
-  /** Whether the batch is the next one. If the log is empty, the batch may begin with records from before the start: batches are kept whole. */
+  /** True if the batch is the next one. If the log is empty, the batch may begin with records from before the start: batches are kept whole. */
   continues(batch: Buffer): boolean {
     const base = baseOffsetOf(batch)
     if (this.#start < this.#end) return base === this.#end
@@ -385,7 +385,7 @@ export class PartitionLog {
     throw this.#noted(new DamagedRange(this.segments.folder, offset, base), offset)
   }
 
-  /** Whether records before this offset are known to be missing: they were deleted, or lost with the journal. */
+  /** True if records before this offset are known to be missing: they were deleted, or lost with the journal. */
   resumesAt(offset: number): boolean {
     return offset <= this.#start || this.gaps.endsAt(offset)
   }

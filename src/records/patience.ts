@@ -9,12 +9,12 @@ export type PatienceParts = {
   readonly waits: (error: unknown) => void
 }
 
-/** True if the disk has no room for now, or the process too few file descriptors. The disk is as good as before. */
+/** True if the disk has no space for now, or the process too few file descriptors. The disk is as good as before. */
 export function isPassing(error: unknown): boolean {
   return isFull(error) || isShortage(error)
 }
 
-/** Lets work wait while the disk is full. Clients and other nodes then see a disk that stands still, and the node goes on when there is room. */
+/** Lets work wait while the disk is full. Clients and other nodes then see a disk that stands still, and the node goes on when there is space. */
 export class Patience {
   readonly #parts: PatienceParts
   #hasEnded = false
@@ -23,7 +23,7 @@ export class Patience {
     this.#parts = parts
   }
 
-  /** Runs `work`, and tries again while there is no room. Each attempt must write everything again: a failed one may have lost data. */
+  /** Runs `work`, and tries again while there is no space. Each attempt must write everything again: a failed one may have lost data. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     for (let isFirst = true; ; isFirst = false) {
       try {
@@ -36,7 +36,7 @@ export class Patience {
     }
   }
 
-  /** From now on work fails if there is no room for it. */
+  /** From now on work fails if there is no space for it. */
   end(): void {
     this.#hasEnded = true
   }

@@ -27,7 +27,7 @@ const PRODUCERS_MAX = 500_000
 const PART_BYTES_MAX = 1024 * MIB
 
 /**
- * Entry point of this room: the partition logs of one disk. New batches go to the journal first, synced together with those of all other logs, and later
+ * Entry point of this capacity: the partition logs of one disk. New batches go to the journal first, synced together with those of all other logs, and later
  * to a segment of their own log.
  *
  * ```
@@ -249,9 +249,9 @@ export class Records {
     await this.#compacting.done
   }
 
-  /** Resolves when there is room for more: producers may be faster than the disk. Null: there is room now. */
-  room(): Promise<void> | null {
-    return this.#settler.room()
+  /** Resolves when there is space for more: producers may be faster than the disk. Null: there is space now. */
+  capacity(): Promise<void> | null {
+    return this.#settler.capacity()
   }
 
   /** Settles everything, so that the next start has nothing to read but the checkpoint. Nobody may write any more. */
@@ -331,7 +331,7 @@ export class Records {
   #fail(error: unknown): void {
     if (this.#hasFailed) return
     this.#hasFailed = true
-    // A stop does not wait for room. The journal keeps what could not be settled.
+    // A stop does not wait for space. The journal keeps what could not be settled.
     if (!this.#isClosed || !isPassing(error)) this.#parts.events.failed(error)
   }
 

@@ -81,12 +81,12 @@ export class RecordRewriter implements Rewriter {
 
     const needed = records.filter(record => this.#isNeeded(record))
     const bytes = needed.reduce((sum, record) => sum + RECORD_OVERHEAD + contentBytes(record), 0)
-    const done = this.#hasRoom(next, bytes) ? [] : await this.finish()
+    const done = this.#hasSpace(next, bytes) ? [] : await this.finish()
     this.#add(next, needed, bytes)
     return done
   }
 
-  #hasRoom(next: Covered, bytes: number): boolean {
+  #hasSpace(next: Covered, bytes: number): boolean {
     const open = this.#open
     return open !== null && open.bytes + bytes <= BATCH_BYTES && follows(next, open.covered)
   }
@@ -107,7 +107,7 @@ export class RecordRewriter implements Rewriter {
     return open === null ? [] : [await rewrittenBatch(open.covered, open.records)]
   }
 
-  /** Whether the record stays. One without a key always does: no newer record can replace it. */
+  /** True if the record stays. One without a key always does: no newer record can replace it. */
   #isNeeded({ key, value, offset }: ReadRecord): boolean {
     if (key === null) return true
     if ((this.#newest.get(key.toString('latin1')) ?? -1) > offset) return false
@@ -131,12 +131,12 @@ async function countingRecords(old: OldBatch): Promise<ReadRecord[] | null> {
   return isReadable ? records : null
 }
 
-/** Whether the batch is the marker of an aborted transaction. Consumers that are told of the transaction wait for this marker. */
+/** True if the batch is the marker of an aborted transaction. Consumers that are told of the transaction wait for this marker. */
 function isAbort(batch: Buffer): boolean {
   return isControl(batch) && readMarker(batch)?.isCommitted === false
 }
 
-/** Whether the batch can be joined to the one before. Offsets in a batch are 32 bits wide. */
+/** True if the batch can be joined to the one before. Offsets in a batch are 32 bits wide. */
 function follows(next: Covered, { base, last, leaderEpoch }: Covered): boolean {
   return next.base === last + 1 && next.leaderEpoch === leaderEpoch && next.last - base < 2 ** 31
 }

@@ -43,7 +43,7 @@ export class Settler {
   #looksAgain = false
   #working: Promise<void> | null = null
   #piece: { readonly log: PartitionLog; readonly done: Promise<void> } | null = null
-  #room: Deferred<void> | null = null
+  #capacity: Deferred<void> | null = null
 
   constructor(parts: SettlerParts) {
     this.#parts = parts
@@ -60,12 +60,12 @@ export class Settler {
     this.#bytes += bytes
   }
 
-  /** Resolves when there is room for more; null: there is room now. */
-  room(): Promise<void> | null {
+  /** Resolves when there is space for more; null: there is space now. */
+  capacity(): Promise<void> | null {
     if (this.#bytes <= this.#parts.unsettledBytesMax) return null
-    this.#room ??= deferred()
+    this.#capacity ??= deferred()
     this.#start()
-    return this.#room.promise
+    return this.#capacity.promise
   }
 
   /** Notes that the journal has more of these logs, in this part. */
@@ -180,16 +180,16 @@ export class Settler {
     return null
   }
 
-  /** Returns any log with durable batches, while producers wait for room or everything is to be settled. Otherwise null. */
+  /** Returns any log with durable batches, while producers wait for space or everything is to be settled. Otherwise null. */
   #nextOfAll(): PartitionLog | null {
-    if (this.#room === null && !this.#takesAll) return null
+    if (this.#capacity === null && !this.#takesAll) return null
     for (const log of this.#unsettled) if (log.oldestPart !== null) return log
     return null
   }
 
   async #settle(log: PartitionLog): Promise<void> {
     const { patience, segmentBytes } = this.#parts
-    // Deleting a log makes room, so a log that was forgotten meanwhile waits no longer.
+    // Deleting a log makes space, so a log that was forgotten meanwhile waits no longer.
     const settle = async () => (this.#unsettled.has(log) ? log.settle(this.#space, segmentBytes) : 0)
     this.#settled(await patience.run(settle))
     this.#progressed()
@@ -205,8 +205,8 @@ export class Settler {
 
   #settled(bytes: number): void {
     this.#bytes -= bytes
-    if (this.#room === null || this.#bytes > this.#parts.unsettledBytesMax / 2) return
-    this.#room.resolve()
-    this.#room = null
+    if (this.#capacity === null || this.#bytes > this.#parts.unsettledBytesMax / 2) return
+    this.#capacity.resolve()
+    this.#capacity = null
   }
 }

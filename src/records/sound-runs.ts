@@ -20,7 +20,7 @@ export type LogFacts = {
   readonly end: number
   /** The leader epoch of the record with this offset; null: it is not known. */
   epochAt(offset: number): number | null
-  /** Whether records before this offset are known to be missing. */
+  /** True if records before this offset are known to be missing. */
   resumesAt(offset: number): boolean
 }
 
@@ -68,7 +68,7 @@ async function runAt(parts: RunParts, file: AsyncFile, from: BatchPlace, bytesMa
   return batches.length > 0 ? { position, batches, damagedFrom: null } : runBehind(parts, file, from)
 }
 
-/** Whether the batch begins at the offset that is expected. It may begin later if the log lacks records there, and the next batch agrees. */
+/** True if the batch begins at the offset that is expected. It may begin later if the log lacks records there, and the next batch agrees. */
 function follows(log: LogFacts, expected: number, batch: Buffer, next: Buffer | undefined): boolean {
   const base = baseOffsetOf(batch)
   if (base <= expected) return base === expected
@@ -105,7 +105,7 @@ async function* candidates(file: AsyncFile, after: BatchPlace, end: number): Asy
   }
 }
 
-/** Whether the checksum is right, and the log has such an offset in such an epoch. The log has forgotten batches that were cut off. */
+/** True if the checksum is right, and the log has such an offset in such an epoch. The log has forgotten batches that were cut off. */
 function isGenuine(parts: RunParts, batch: Buffer): boolean {
   if (!isSound(batch)) return false
   const last = lastOffsetOf(batch)

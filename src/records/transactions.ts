@@ -84,7 +84,7 @@ export class Transactions {
     return found
   }
 
-  /** Whether a batch with this offset was written in a transaction that was aborted. */
+  /** True if a batch with this offset was written in a transaction that was aborted. */
   hasAborted(producerId: number, offset: number): boolean {
     return this.aborted(offset, offset + 1).some(one => one.producerId === producerId)
   }

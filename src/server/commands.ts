@@ -116,7 +116,7 @@ function recovery(program: Command): void {
 }
 
 function logStoreOption(): Option {
-  return new Option('--log-store <store>', 'where the log is, if not in segments').default('segments')
+  return new Option('--log-store <store>', 'where the Raft log is, if not in segments').default('segments')
 }
 
 function node(

@@ -78,7 +78,7 @@ export function peerLogger(log: Log): Omit<MetadataNodeEvents, 'changed' | 'refu
       log(
         'warn',
         'disk.slow',
-        'the disk is slow: a write of the log takes longer than half an election timeout',
+        'the disk is slow: a write of the Raft log takes longer than half an election timeout',
       ),
     snapshotFailed: reason => log('warn', 'snapshot.failed', reason, { reason }),
     snapshotDamaged: reason =>

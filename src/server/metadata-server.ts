@@ -211,7 +211,7 @@ function controllerOptions(options: Options, { id, url }: Service): ControllerOp
     url,
     sessionTimeoutMs: options.sessionTimeoutMs!,
     leaderBalanceDelayMs: options.leaderBalanceDelayMs!,
-    firstLevels: { 'metadata.version': options.firstMetadataVersion! },
+    foundingLevels: { 'metadata.version': options.firstMetadataVersion! },
     moves: { recoveryDelayMs: options.recoveryDelayMs! },
     movesMax: options.movesMax!,
   }

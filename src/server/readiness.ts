@@ -24,7 +24,7 @@ export function readiness({ consensus, freeSpace, electionTimeoutMs, faultOf }: 
       foundingFault(status, faultOf) ??
       quorumFault(status, consensus.leadership.ready, electionTimeoutMs),
     consensus.diskIsSlow
-      ? 'the disk is slow: a write of the log takes longer than half an election timeout'
+      ? 'the disk is slow: a write of the Raft log takes longer than half an election timeout'
       : null,
     freeSpace.isLow ? `the disk is nearly full: ${freeSpace.freeBytes} bytes are left; make room` : null,
   ].filter(reason => reason !== null)

@@ -6,7 +6,7 @@ import type { Log } from './logger.ts'
 
 export type SpaceParts = { readonly disk: Disk; readonly clock: Clock; readonly log: Log }
 
-/** Watches the room for records. A full disk would end the node, and with it all others that have the same records. */
+/** Watches the space for records. A full disk would end the node, and with it all others that have the same records. */
 export class RecordsSpace {
   readonly #forClients: FreeSpaceWatch
   readonly #forCopies: FreeSpaceWatch
@@ -44,7 +44,7 @@ export class RecordsSpace {
     })
   }
 
-  /** Reason why clients are refused. Null: there is room. */
+  /** Reason why clients are refused. Null: there is space. */
   get fault(): string | null {
     const { isLow, freeBytes } = this.#forClients
     return isLow ? `the disk is nearly full: ${freeBytes} bytes are left; make room` : null

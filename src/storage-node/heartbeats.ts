@@ -30,7 +30,7 @@ export class Heartbeats {
   readonly #events: BrokerEvents
   readonly #measures: BrokerMeasures
   #status: BrokerStatus | 'STARTING' = 'STARTING'
-  /** How far the clock of this node is ahead of the controller's, in milliseconds; 0: it is not, or no controller has answered yet. */
+  /** Milliseconds by which the clock of this node is ahead of the controller's; 0: it is not, or no controller has answered yet. */
   clockAheadMs = 0
 
   constructor(

@@ -150,7 +150,7 @@ export class StorageNode {
     return this.#copy.recoveryEpoch
   }
 
-  /** Whether this very process is registered and may lead, by its own copy of the metadata. An older copy says nothing about it. */
+  /** True if this very process is registered and may lead, by its own copy of the metadata. An older copy says nothing about it. */
   get serves(): boolean {
     const { brokerId } = this.#options
     const { image } = this.#copy

@@ -200,7 +200,7 @@ export function writeFault(
   return known!.state === 'Ongoing' && hasAll(known!.partitions, partitions) ? null : 'INVALID_TXN_STATE'
 }
 
-/** Whether it is decided how the transaction ends, but not all partitions know yet. */
+/** True if it is decided how the transaction ends, but not all partitions know yet. */
 export function isEnding({ state }: Transaction): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'
 }

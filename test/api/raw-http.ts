@@ -6,7 +6,7 @@ export type RawAnswer = { status: number; headers: Map<string, string>; text: st
 
 export type Exchange = {
   readonly answers: readonly RawAnswer[]
-  /** Whether the other side ended the connection. */
+  /** True if the other side ended the connection. */
   readonly closed: boolean
 }
 

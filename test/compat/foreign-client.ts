@@ -34,7 +34,7 @@ export type Join = { readonly topic: string; readonly config: Readonly<Record<st
 export type ClientSpec = Program & {
   readonly command: readonly [string, ...string[]]
   readonly codecs: readonly Codec[]
-  /** Whether it can create, configure and delete topics. */
+  /** True if it can create, configure and delete topics. */
   readonly hasAdmin: boolean
   /** Protocols of groups that are tested with it. */
   readonly groups: readonly GroupProtocol[]

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { connectionsMax } from '../../io/descriptors.ts'
 
-/** In place of a number of bytes: room was not looked for since the connection began to wait. */
+/** In place of a number of bytes: space was not looked for since the connection began to wait. */
 const NOT_LOOKED_AT = -1
 
 /**
@@ -21,7 +21,7 @@ export class ConnectionBound {
   readonly #full: (connections: number) => void
   /**
    * Connections that wait for their clients: for a request, for the rest of it, or until an answer is read. Longest first.
-   * Each has the number of bytes that it had moved when room was last looked for.
+   * Each has the number of bytes that it had moved when space was last looked for.
    */
   readonly #waiting = new Map<Socket, number>()
   /** Connections of which a request is being answered. Longest first. */
@@ -60,7 +60,7 @@ export class ConnectionBound {
       this.#forget(socket)
       if (this.#open < this.#max / 2) this.#isTold = false
     })
-    if (this.#open > this.#max) this.#makeRoom(socket)
+    if (this.#open > this.#max) this.#makeSpace(socket)
     if (!socket.destroyed) this.#waiting.set(socket, NOT_LOOKED_AT)
   }
 
@@ -70,7 +70,7 @@ export class ConnectionBound {
   }
 
   /** Closes `newest` only if all others were upgraded. */
-  #makeRoom(newest: Socket): void {
+  #makeSpace(newest: Socket): void {
     const [longestWorking] = this.#working
     const closed = this.#longestStill() ?? longestWorking ?? newest
     closed.destroy()

@@ -104,9 +104,9 @@ async function readAll(
   return found
 }
 
-type Room = { readonly bytesMax: number; readonly isFirst: boolean }
+type Allowance = { readonly bytesMax: number; readonly isFirst: boolean }
 
-async function read(led: Led, wanted: Wanted, isolationLevel: number, room: Room): Promise<Found> {
+async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance: Allowance): Promise<Found> {
   const { log, highWatermark, stableEnd } = led.held
   const { fetchOffset, lastFetchedEpoch } = wanted
   const state = { highWatermark, lastStableOffset: stableEnd, logStartOffset: log.start }
@@ -121,8 +121,8 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, room: Room
   if (fetchOffset > log.end) return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, state)
   if (log.gaps.all.some(({ from, to }) => fetchOffset >= from && fetchOffset < to))
     return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
-  const { isFirst } = room
-  const bytesMax = Math.min(wanted.partitionMaxBytes, room.bytesMax)
+  const { isFirst } = allowance
+  const bytesMax = Math.min(wanted.partitionMaxBytes, allowance.bytesMax)
   const end = readableEnd(led.held, isolationLevel)
   if (fetchOffset >= end || (bytesMax <= 0 && !isFirst))
     return { answer: empty, bytes: 0, isUrgent: false, led }

@@ -18,7 +18,7 @@ export type KafkaContext = {
   readonly writeCheck: WriteCheck
   /** Takes changes that clients want. */
   readonly controller: Pick<ControllerRequests, 'change'>
-  /** Whether a topic is made when a client names it and it is not there. */
+  /** True if a topic is made when a client names it and it is not there. */
   readonly createsTopics: boolean
   /** Records are refused below this level of `metadata.version`. Left out: all storage nodes are of this release, as in the simulator. */
   readonly recordsFromLevel?: number

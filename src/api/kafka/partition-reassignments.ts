@@ -44,7 +44,7 @@ export const moveReplicas = handler(alterPartitionReassignments, async (context,
   return { throttleTimeMs: 0, ...DONE, allowReplicationFactorChange, responses: await Promise.all(responses) }
 })
 
-/** Whether the partition has as many replicas after the move as before. If there is no such partition, the controller says so. */
+/** True if the partition has as many replicas after the move as before. If there is no such partition, the controller says so. */
 function keepsFactor({ broker }: KafkaContext, { topic, partition, replicas }: Move): boolean {
   const { image } = broker.place
   const row = image.topic(topic)?.rows[partition]

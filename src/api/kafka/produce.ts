@@ -40,8 +40,8 @@ export const produceRecords = handler(produce, async (context, request, { versio
   const { broker } = context
   const { acks, topics, transactionalId } = request
   if (version < PRODUCE_SERVED_FROM) return CLOSE
-  const room = broker.room()
-  if (room !== null) await room
+  const capacity = broker.capacity()
+  if (capacity !== null) await capacity
 
   const taking = topics.map(({ name, partitions }) => {
     const fault = requestFault(acks, name)

@@ -106,7 +106,7 @@ export class TopicReader {
       if (cursor.first !== undefined) {
         bytes += sizeOf(cursor.first)
         chunk.push(cursor.take())
-      } else if (cursor.hasBatch) await cursor.open(this.#room(this.#held))
+      } else if (cursor.hasBatch) await cursor.open(this.#bytesLeft(this.#held))
       else cursor.isWanted = true
       if (cursor.needsMore) break
     }
@@ -128,7 +128,7 @@ export class TopicReader {
   }
 
   /** Returns how much one partition may put into memory now: half of what is free, so that others can follow, and never less than its share. */
-  #room(held: number): number {
+  #bytesLeft(held: number): number {
     return Math.max(HELD_BYTES / this.#cursors.length, (HELD_BYTES - held) / 2)
   }
 
@@ -187,7 +187,7 @@ export class TopicReader {
       // Older records were deleted meanwhile.
       if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE) cursor.next = Math.max(cursor.next, logStartOffset)
       if (errorCode !== KAFKA_ERRORS.NONE) continue
-      cursor.receive(Buffer.concat(records), abortedTransactions ?? [], this.#room(held))
+      cursor.receive(Buffer.concat(records), abortedTransactions ?? [], this.#bytesLeft(held))
       held += cursor.bytes
     }
     return found.length > 0 && found.every(({ errorCode }) => errorCode === KAFKA_ERRORS.NONE)

@@ -18,7 +18,7 @@ import { GROUP_CODEC } from './stored-groups.ts'
 const NAME_MAX = 1_000
 const MINUTE_MS = 60_000
 
-/** Whether an offset belongs to the topic that has this name now. A topic that was deleted and created again has other records. */
+/** True if an offset belongs to the topic that has this name now. A topic that was deleted and created again has other records. */
 export function isCurrent(image: Image, { topic, topicId }: TopicPartition & CommittedOffset): boolean {
   const { id } = image.topic(topic) ?? {}
   return id !== undefined && (topicId === null || topicId === id)

@@ -39,7 +39,7 @@ export type GroupShardParts = {
   readonly clock: Clock
   readonly initialDelayMs: number
   readonly topics: ClusterTopics
-  /** Whether the topic is still the one that was read. */
+  /** True if the topic is still the one that was read. */
   readonly isCurrent: (offset: TopicPartition & CommittedOffset) => boolean
   /** Kafka's `offsets.retention.minutes`, in milliseconds. Offsets that nobody needed for this long are forgotten. */
   readonly retentionMs: () => number
@@ -223,7 +223,7 @@ export class GroupShard implements Shard {
     })
   }
 
-  /** Whether a transaction may still change how far the group has read there. */
+  /** True if a transaction may still change how far the group has read there. */
   isPending(id: string, partition: TopicPartition): boolean {
     return this.#pending.has(id, partition)
   }

@@ -47,7 +47,7 @@ export class PendingOffsets {
     this.#ending.delete(records)
   }
 
-  /** Whether a transaction may still change how far the group has read there. */
+  /** True if a transaction may still change how far the group has read there. */
   has(group: string, partition: TopicPartition): boolean {
     const all = [...Array.from(this.#open.values(), ({ records }) => records), ...this.#ending]
     return all.some(records => records.some(record => isOf(record, group, partition)))

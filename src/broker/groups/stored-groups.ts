@@ -58,7 +58,7 @@ export async function readGroups(
 }
 
 /**
- * Whether the record is a new commit of an offset. A rewrite of the log repeats old commits, and these must not displace
+ * True if the record is a new commit of an offset. A rewrite of the log repeats old commits, and these must not displace
  * the offsets of open transactions.
  */
 export function isNewOffset(record: GroupRecord, group: WrittenGroup | undefined): record is OffsetRecord {

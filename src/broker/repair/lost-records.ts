@@ -59,7 +59,7 @@ export class LostRecords {
     return all
   }
 
-  /** Whether the topic is compacted, and another replica has all that a repair needs. */
+  /** True if the topic is compacted, and another replica has all that a repair needs. */
   async #canBeCopiedWhole(held: HeldPartition): Promise<boolean> {
     const { place, peerRecords } = this.#parts
     const [range] = rangesToMend(place.image, held)

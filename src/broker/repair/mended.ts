@@ -37,7 +37,7 @@ async function ownAt(log: PartitionLog, offset: number): Promise<Buffer[] | Dama
 }
 
 /**
- * Whether all replicas have the same batches of the partition. A batch with the same offset and the same leader epoch is the same everywhere: each
+ * True if all replicas have the same batches of the partition. A batch with the same offset and the same leader epoch is the same everywhere: each
  * epoch has one leader, which gives each offset once. Compacted topics are different, since each replica compacts by itself.
  */
 export function isAlike(image: Image, { topicId, log }: HeldPartition): boolean {

@@ -18,8 +18,8 @@ export type RepairerParts = {
   readonly records: Records
   readonly peerRecords: PeerRecords
   readonly events: Pick<RecordEvents, 'repaired'>
-  /** Whether the disk has room to rewrite segments. */
-  readonly hasRoom: () => boolean
+  /** True if the disk has space to rewrite segments. */
+  readonly hasSpace: () => boolean
   /** Returns the replica of a partition; undefined: there is none here. */
   readonly held: (topicId: string, partition: number) => HeldPartition | undefined
 }
@@ -79,9 +79,9 @@ export class Repairer {
   }
 
   async #repair(held: HeldPartition, range: Gap): Promise<void> {
-    const { place, records, peerRecords, events, hasRoom } = this.#parts
+    const { place, records, peerRecords, events, hasSpace } = this.#parts
     const hasSameBatches = isAlike(place.image, held)
-    if (!hasRoom() || (!hasSameBatches && range.to > held.highWatermark)) return
+    if (!hasSpace() || (!hasSameBatches && range.to > held.highWatermark)) return
 
     for (const brokerId of held.replica.partition.replicas) {
       if (brokerId === place.brokerId || !place.image.isActive(brokerId)) continue

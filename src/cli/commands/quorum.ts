@@ -38,7 +38,7 @@ export function quorum(program: Command, readKey: ReadKey): void {
     .action((_: unknown, command: Command) => withMembers(command, readKey, show))
 
   withKey(group.command('add <id>'))
-    .description('add a metadata node: it gets the log as a learner, and then votes')
+    .description('add a metadata node: it gets the Raft log as a learner, and then votes')
     .addHelpText('after', '\nExample:\n  dmq quorum add 4 --url http://host4:9094')
     .requiredOption(
       '--url <url>',
@@ -150,7 +150,7 @@ async function add(members: Members, { id, url, vote, replaces }: Joining): Prom
       port: Number(port || (protocol === 'https:' ? 443 : 80)),
     }
     await ask({ method: 'POST', path: '/api/v1/raft/members', body })
-    progress(`node ${id} is a learner and gets the log`)
+    progress(`node ${id} is a learner and gets the Raft log`)
   }
 
   if (vote && !isVoter) {

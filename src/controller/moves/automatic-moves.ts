@@ -104,7 +104,7 @@ export class AutomaticMoves {
     else if (!this.rebalanceIsKept) this.#rebalancingSince ??= this.#parts.proposer.now()
   }
 
-  /** Whether a rebalance would outlive this controller. */
+  /** True if a rebalance would outlive this controller. */
   get rebalanceIsKept(): boolean {
     return this.#parts.metadata.image.cluster.features['metadata.version']! >= REBALANCE_IS_KEPT
   }
@@ -213,11 +213,11 @@ export class AutomaticMoves {
     const { image } = this.#parts.metadata
     const rebalances = kind === 'planned' && this.isRebalancing
     if (leaving.length === 0 && !rebalances) return
-    // The reasons include the state of the brokers: a disk that has room again makes no new metadata version.
+    // The reasons include the state of the brokers: a disk that has space again makes no new metadata version.
     const brokers = placementInputs(image, this.#parts.resourcesOf)
     const away = [...this.#awayIds()].join()
     const reasons = `${image.version} ${leaving.map(({ brokerId }) => brokerId).join()} ${away} ${rebalances} ${brokers}`
-    const { free } = this.#parts.throttle.room()
+    const { free } = this.#parts.throttle.slots()
     if (reasons === this.#idle[kind] || free <= 0) return
     const planned = this.#planLeaving(leaving, free) ?? (rebalances ? await this.#planEven(free) : null)
     if (planned === null || !(await this.#alter(planned))) this.#idle[kind] = reasons

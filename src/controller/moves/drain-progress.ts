@@ -23,7 +23,7 @@ const NAMED_MAX = 100
 
 /**
  * Returns the progress of a drain or decommission. It comes from the image, so every node gives the same answer, except for
- * which brokers have no room: brokers report that to the controller alone.
+ * which brokers have no space: brokers report that to the controller alone.
  */
 export function drainProgress(image: Image, broker: Broker, resourcesOf = asRegistered): DrainProgress {
   const { brokerId, status, drain } = broker

@@ -33,7 +33,7 @@ export class InternalReplicas {
 
   #lookLater(): Timer {
     return this.#parts.clock.timer(EVERY_MS, async () => {
-      // A change is refused while the topic moves, or if no disk has room. The next look tries again.
+      // A change is refused while the topic moves, or if no disk has space. The next look tries again.
       for (const name of INTERNAL_TOPICS) await this.#grow(name).catch(() => {})
       if (!this.#hasEnded) this.#timer = this.#lookLater()
     })

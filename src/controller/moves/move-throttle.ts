@@ -34,7 +34,7 @@ export class MoveThrottle {
     this.#parts = parts
   }
 
-  room(): MoveSlots {
+  slots(): MoveSlots {
     return new MoveSlots(this.#parts.metadata.image, this.configured)
   }
 

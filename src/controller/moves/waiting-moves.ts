@@ -27,13 +27,13 @@ export class WaitingMoves {
     this.#parts = parts
   }
 
-  /** Begins moves of partitions that have lost a replica with one of these brokers, as many as there is room for. */
+  /** Begins moves of partitions that have lost a replica with one of these brokers, as many as there is space for. */
   async beginUrgent(lost: ReadonlySet<number>): Promise<void> {
     if (lost.size > 0)
       await this.#begin('urgent', [...lost].join(), at => at.replicas.some(id => lost.has(id)))
   }
 
-  /** Begins as many moves as there is room for. */
+  /** Begins as many moves as there is space for. */
   async beginNext(): Promise<void> {
     await this.#begin('any', '', () => true)
   }
@@ -47,7 +47,7 @@ export class WaitingMoves {
     else await proposer.propose(this.#turnOf(changes), BY)
   }
 
-  /** Returns the command that begins these moves. It includes the limit: there may be less room when the command is applied. */
+  /** Returns the command that begins these moves. It includes the limit: there may be less space when the command is applied. */
   #turnOf(changes: readonly ReplicasChange[]): Intent {
     const { configured: movesMax } = this.#parts.throttle
     return { type: 'AlterReplicasCommand', cause: 'MANUAL', changes, movesMax, inTurn: true }
@@ -55,7 +55,7 @@ export class WaitingMoves {
 
   #due(which: (at: Partition) => boolean): ReplicasChange[] {
     const { image } = this.#parts.metadata
-    const slots = this.#parts.throttle.room()
+    const slots = this.#parts.throttle.slots()
     const due: ReplicasChange[] = []
 
     for (const [row, move] of image.moves.waiting) {

@@ -52,7 +52,7 @@ export class Assignments {
     return this.#rows.length
   }
 
-  /** Whether a plan must leave the partition alone: it is being reassigned, or has a replica on a removed broker, which is replaced first. */
+  /** True if a plan must leave the partition alone: it is being reassigned, or has a replica on a removed broker, which is replaced first. */
   isFixed(partition: number): boolean {
     return this.#view.isReassigning(this.#rows[partition]!) || this.#broken.has(this.original(partition))
   }

@@ -7,7 +7,7 @@ export type Deal = {
   readonly seed: number
   readonly racks: Int32Array
   readonly shares: RackShares
-  /** How many replicas each broker gets, and how many of them lead. */
+  /** Number of replicas that each broker gets, and of those that lead. */
   readonly replicas: Int32Array
   readonly leaders: Int32Array
   readonly rackReplicas: Int32Array

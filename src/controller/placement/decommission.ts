@@ -90,9 +90,9 @@ function replaceMore(
   away: readonly number[],
 ): Replacement {
   if ('obstacle' in begun) return begun
-  const room = REPLICATION_FACTOR_MAX - begun.replicas.length - gone.length
+  const spare = REPLICATION_FACTOR_MAX - begun.replicas.length - gone.length
   let { replicas } = begun
-  for (const brokerId of away.slice(0, Math.max(0, room))) {
+  for (const brokerId of away.slice(0, Math.max(0, spare))) {
     const found = replacements.replace(replicas, brokerId)
     if ('obstacle' in found) break
     replicas = found.replicas

@@ -49,19 +49,19 @@ export class Quotas {
     this.#open = free.map(rack => new Heap(rack, (a, b) => this.#compare(a, b) < 0))
   }
 
-  /** Gives units to one rack, which must have room. */
+  /** Gives units to one rack, which must have space. */
   giveToRack(rack: number, units: number): void {
     for (let left = units; left > 0; left--) this.#give(rack)
   }
 
   /** Gives units to all racks, but to no rack more than `most` in total. */
   give(units: number, most: (rack: number) => number): void {
-    const hasRoom = (rack: number): boolean =>
+    const hasSpace = (rack: number): boolean =>
       this.#open[rack]!.size > 0 && this.givenToRack[rack]! < most(rack)
-    const open = new Heap([...this.givenToRack.keys()].filter(hasRoom), (a, b) => this.#rackBefore(a, b))
+    const open = new Heap([...this.givenToRack.keys()].filter(hasSpace), (a, b) => this.#rackBefore(a, b))
     for (let left = units; left > 0; left--) {
       this.#give(open.first)
-      if (hasRoom(open.first)) open.firstChanged()
+      if (hasSpace(open.first)) open.firstChanged()
       else open.removeFirst()
     }
   }

@@ -17,7 +17,7 @@ export function rackNumbers(brokers: readonly { readonly rack: string | null }[]
   return racks === brokers.length ? rackOf.fill(0) : rackOf
 }
 
-/** How many replicas of one partition each rack gets, at least and at most; the sum of `least` is less than all replicas. */
+/** Number of replicas of one partition that each rack gets, at least and at most; the sum of `least` is less than all replicas. */
 export type RackShares = { readonly least: Int32Array; readonly most: Int32Array }
 
 /**

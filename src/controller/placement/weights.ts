@@ -5,7 +5,7 @@ import type { Unavailable } from './view.ts'
 const WEIGHT_NAMES = ['weight', 'diskBytesTotal']
 /** Below this share of free disk a broker gets no new replicas. */
 const FREE_SHARE_MIN = 0.05
-/** More than this is room enough, however large the disk. */
+/** More than this is space enough, however large the disk. */
 const FREE_BYTES_ENOUGH = 5 * 2 ** 30
 
 /**

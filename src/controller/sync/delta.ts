@@ -19,7 +19,7 @@ export function delta(image: Image, commands: readonly AcceptedCommand[]): RowCh
 }
 
 /** Counts the partitions that {@link delta} would show. */
-export function partitionsTouched(image: Image, commands: readonly AcceptedCommand[]): number {
+export function changedPartitionCount(image: Image, commands: readonly AcceptedCommand[]): number {
   const topics = affectedTopics(image, commands)
   let partitions = 0
   for (const name of topics) partitions += image.topic(name)?.rows.length ?? 0

@@ -2,7 +2,7 @@ import type { AcceptedCommand } from '../../metadata/change-ring.ts'
 import type { MetadataState } from '../../metadata-node/metadata-state.ts'
 import { renderImage } from '../../protocol/rest/metadata-json.ts'
 import type { StorageUpdate } from '../../protocol/rest/storage-update.ts'
-import { delta, partitionsTouched } from './delta.ts'
+import { changedPartitionCount, delta } from './delta.ts'
 import type { Subscriber } from './subscriber.ts'
 
 /** Data about the controller that storage nodes are sent. */
@@ -44,7 +44,7 @@ function draft(identity: ControllerIdentity, metadata: MetadataState, subscriber
   if (commands === null) return wholeOf(common, metadata)
   // Our storage nodes replay commands: the loss of a broker costs them 200 bytes. Other clients get the rows.
   if (broker.incarnationId !== null) return replayOf(common, fromVersion, commands)
-  return partitionsTouched(image, commands) > SNAPSHOT_PARTITIONS_MAX
+  return changedPartitionCount(image, commands) > SNAPSHOT_PARTITIONS_MAX
     ? mustPull(common)
     : { ...common, updateType: 'DELTA', fromVersion, changes: delta(image, commands) }
 }

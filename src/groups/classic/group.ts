@@ -113,7 +113,7 @@ export class Group {
     return this.#members.values()
   }
 
-  /** Whether the round waits for this member: it has not joined yet, or it leads the group and has not assigned the partitions yet. */
+  /** True if the round waits for this member: it has not joined yet, or it leads the group and has not assigned the partitions yet. */
   awaits({ id, joining, syncing }: Readonly<Member>): boolean {
     if (this.#state === 'PreparingRebalance') return joining === null
     return this.#state === 'CompletingRebalance' && id === this.#leader && syncing === null

@@ -26,7 +26,7 @@ export function joinFault(group: Joined, request: JoinRequest): GroupError | nul
   return others.length === 0 || fits ? null : 'INCONSISTENT_GROUP_PROTOCOL'
 }
 
-/** Whether others fill the group. During a round only those count that have joined: so a group that is too large becomes smaller. */
+/** True if others fill the group. During a round only those count that have joined: so a group that is too large becomes smaller. */
 function isFull({ members, isRound }: Joined, request: JoinRequest): boolean {
   const counted = [...members.values()].filter(({ joining }) => !isRound || joining !== null)
   return counted.length >= request.groupMaxSize && !counted.some(member => isSame(member, request))

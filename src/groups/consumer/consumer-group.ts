@@ -260,7 +260,7 @@ export class ConsumerGroup {
     return generation === member.holding.epoch ? null : 'ILLEGAL_GENERATION'
   }
 
-  /** Whether the member could take its next step now. */
+  /** True if the member could take its next step now. */
   #isBehind({ id, target, holding }: ConsumerMember): boolean {
     if (holding.epoch !== this.#epoch || holding.revoking.size > 0) return true
     const isFree = this.#holders.isFreeFor.bind(this.#holders, id)
@@ -313,7 +313,7 @@ export class ConsumerGroup {
       this.#changes.add({ part, memberId, value: null })
   }
 
-  /** Whether the targets have exactly the partitions that members want. */
+  /** True if the targets have exactly the partitions that members want. */
   #areTopicsShared(): boolean {
     const { version } = this.#topics
     if (version === this.#topicsVersion) return true

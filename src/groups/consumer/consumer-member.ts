@@ -70,7 +70,7 @@ export function newConsumerMember(id: string): ConsumerMember {
   }
 }
 
-/** Whether partitions must be assigned anew because of this change. */
+/** True if partitions must be assigned anew because of this change. */
 export function wantsOthers(before: ConsumerDetails, after: ConsumerDetails): boolean {
   const wish = ({ topicNames, pattern, assignor }: ConsumerDetails): string =>
     JSON.stringify([topicNames.toSorted(), pattern, assignor])

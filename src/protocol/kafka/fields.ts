@@ -9,7 +9,7 @@ import type { WireWriter } from './wire-writer.ts'
  * struct({ name: text.nullable(12), topicId: uuid.since(10), partitions: list(struct({ … })) })
  * ```
  *
- * A field that a version lacks is read as its default, and not written. From its first *flexible* version on, a message has short lengths, and room
+ * A field that a version lacks is read as its default, and not written. From its first *flexible* version on, a message has short lengths, and space
  * for tagged fields after each struct.
  */
 export type Codec<T> = { read(reader: WireReader): T; write(writer: WireWriter, value: T): void }
@@ -120,7 +120,7 @@ export const uuid = new Field<string>(
   NO_UUID,
 )
 
-/** The older form of lengths has no room for longer texts, and a text that one version reads may have to be written in another. */
+/** The older form of lengths has no space for longer texts, and a text that one version reads may have to be written in another. */
 const TEXT_BYTES_MAX = 32_767
 /** Texts up to this length always fit: a character takes three bytes at most. */
 const SHORT_CHARACTERS = TEXT_BYTES_MAX / 3

@@ -113,14 +113,14 @@ export function checksumOf(batch: Buffer): number {
   return crc32c(batch.subarray(CHECKED_FROM))
 }
 
-/** Whether a stamped batch could begin here, as far as its header tells. The buffer must have room for a header. */
+/** True if a stamped batch could begin here, as far as its header tells. The buffer must have space for a header. */
 export function mayBeBatch(buffer: Buffer, at: number): boolean {
   if (buffer[at + 16] !== BATCH_FORMAT) return false
   const { baseOffset, lastOffset, count } = headerOf(buffer, at)
   return Number.isSafeInteger(baseOffset) && count >= 0 && count <= lastOffset - baseOffset + 1
 }
 
-/** Whether these bytes are one whole batch without damage. */
+/** True if these bytes are one whole batch without damage. */
 export function isSound(batch: Buffer): boolean {
   return (
     batch.length >= BATCH_HEADER_BYTES &&

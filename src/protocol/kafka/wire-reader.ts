@@ -69,7 +69,7 @@ export class WireReader {
     return this.#buffer.toString('utf8', at, at + length)
   }
 
-  /** Checks the count of a list. Each item has at least one byte, so no client can make us reserve room for items that it has not sent. */
+  /** Checks the count of a list. Each item has at least one byte, so no client can make us reserve space for items that it has not sent. */
   count(count: number): number | null {
     if (count < 0) return null
     if (count > this.remaining) throw new MalformedMessage(`a list of ${count} in ${this.remaining} bytes`)

@@ -58,7 +58,7 @@ export class PostgresTable implements LogTable {
       if (error instanceof FatalError) throw error
       const at = new URL(url)
       throw new FatalError(
-        `postgres://${at.host}${at.pathname}: the log cannot be opened there (${messageOf(error)})`,
+        `postgres://${at.host}${at.pathname}: the Raft log cannot be opened there (${messageOf(error)})`,
       )
     }
   }

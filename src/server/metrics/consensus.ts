@@ -25,7 +25,7 @@ function proposalMetrics(exposition: Exposition, { proposals }: Measures): void 
   exposition.counters(
     {
       name: 'dmq_raft_proposals_refused_total',
-      help: 'Proposals that were not taken into the log, by reason.',
+      help: 'Proposals that were not taken into the Raft log, by reason.',
       labels: ['reason'],
     },
     tell => {
@@ -64,20 +64,20 @@ function logMetrics(exposition: Exposition, { disk }: Measures): void {
   exposition.latency(
     {
       name: 'dmq_raft_log_write_latency_seconds',
-      help: 'Time from the moment a write of the log is wanted until it is durable (append and sync).',
+      help: 'Time from the moment a write of the Raft log is wanted until it is durable (append and sync).',
     },
     disk.writeMs,
   )
   exposition.gauge(
     {
       name: 'dmq_raft_log_write_oldest_seconds',
-      help: 'Time for which the oldest write of the log has been under way; 0: none is.',
+      help: 'Time for which the oldest write of the Raft log has been under way; 0: none is.',
     },
     () => disk.oldestMs / 1_000,
   )
 
   exposition.gauge(
-    { name: 'dmq_disk_slow', help: '1: a write of the log takes longer than half an election timeout.' },
+    { name: 'dmq_disk_slow', help: '1: a write of the Raft log takes longer than half an election timeout.' },
     () => Number(disk.isSlow),
   )
 }

@@ -1,7 +1,7 @@
 import type { FreeSpaceWatch } from '../../io/free-space-watch.ts'
 import type { Exposition } from './exposition.ts'
 
-/** Metrics of the room on the disk of the log. */
+/** Metrics of the space on the disk of the log. */
 export function freeSpaceMetrics(
   exposition: Exposition,
   freeSpace: Pick<FreeSpaceWatch, 'freeBytes' | 'isLow'>,

@@ -98,12 +98,12 @@ function positionMetrics(exposition: Exposition, status: ReadStatus): void {
   exposition.gauge(
     {
       name: 'dmq_raft_log_first_index',
-      help: 'First entry of the log; what came before is in the snapshot.',
+      help: 'First entry of the Raft log; what came before is in the snapshot.',
     },
     () => status().first,
   )
   exposition.gauge(
-    { name: 'dmq_raft_log_last_index', help: 'Last entry of the log.' },
+    { name: 'dmq_raft_log_last_index', help: 'Last entry of the Raft log.' },
     () => status().last.index,
   )
 }
@@ -157,7 +157,7 @@ function peerMetrics(exposition: Exposition, { isConnected }: Quorum, status: Re
     () => status().voters.length,
   )
   exposition.gauge(
-    { name: 'dmq_raft_learners', help: 'Metadata nodes that get the log and do not vote.' },
+    { name: 'dmq_raft_learners', help: 'Metadata nodes that get the Raft log and do not vote.' },
     () => status().learners.length,
   )
 

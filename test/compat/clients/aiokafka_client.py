@@ -8,7 +8,7 @@ from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 from aiokafka.errors import KafkaError
 
-from json_lines import say, serve
+from json_lines import print_event, serve
 
 SERVERS = {"bootstrap_servers": sys.argv[1]}
 
@@ -88,20 +88,20 @@ async def join(topic, config):
 
     class Owned(ConsumerRebalanceListener):
         def on_partitions_revoked(self, revoked):
-            say(owned=[])
+            print_event(owned=[])
 
         def on_partitions_assigned(self, assigned):
-            say(owned=[one.partition for one in assigned])
+            print_event(owned=[one.partition for one in assigned])
 
     async def take():
         async for record in consumer:
             value = record.value.decode()
-            say(read=value)
+            print_event(read=value)
             try:
                 await consumer.commit({TopicPartition(topic, record.partition): record.offset + 1})
-                say(committed=value)
+                print_event(committed=value)
             except KafkaError as error:
-                say(refused=repr(error))
+                print_event(refused=repr(error))
 
     consumer.subscribe([topic], listener=Owned())
     await consumer.start()

@@ -6,7 +6,7 @@ from uuid import uuid4
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-from json_lines import say, serve
+from json_lines import print_event, serve
 
 SERVERS = {"bootstrap.servers": sys.argv[1]}
 ADMIN = AdminClient(SERVERS)
@@ -74,11 +74,11 @@ def join(topic, config):
 
     def assigned(_, partitions):
         owned.update(one.partition for one in partitions)
-        say(owned=list(owned))
+        print_event(owned=list(owned))
 
     def revoked(_, partitions):
         owned.difference_update(one.partition for one in partitions)
-        say(owned=list(owned))
+        print_event(owned=list(owned))
 
     consumer = Consumer({**SERVERS, "auto.offset.reset": "earliest", "enable.auto.commit": False, **config})
     consumer.subscribe([topic], on_assign=assigned, on_revoke=revoked, on_lost=revoked)
@@ -87,12 +87,12 @@ def join(topic, config):
         if record is None or record.error():
             continue
         value = record.value().decode()
-        say(read=value)
+        print_event(read=value)
         try:
             consumer.commit(record, asynchronous=False)
-            say(committed=value)
+            print_event(committed=value)
         except KafkaException as error:
-            say(refused=str(error))
+            print_event(refused=str(error))
     consumer.close()
 
 

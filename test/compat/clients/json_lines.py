@@ -3,7 +3,7 @@ import json
 import sys
 
 
-def say(**event):
+def print_event(**event):
     print(json.dumps(event), flush=True)
 
 
@@ -12,6 +12,6 @@ def serve(abilities):
     for line in sys.stdin:
         call = json.loads(line)
         try:
-            say(result=abilities[call.pop("do")](**call))
+            print_event(result=abilities[call.pop("do")](**call))
         except Exception as error:
-            say(failure=repr(error))
+            print_event(failure=repr(error))

@@ -30,7 +30,7 @@ test('compaction rests as long as it has worked, and not for every batch', async
     ...{
       clock,
       records,
-      hasRoom: () => true,
+      hasSpace: () => true,
       place: { image: { topicById: () => topic, configOf: () => topic.config } },
     },
     held: () => [{ topicId: 'id', hasLog: true, stableEnd: 0, log: {} }],

@@ -188,7 +188,10 @@ const ROWS: Record<string, () => Promise<void>> = {
   'the log begins behind what the snapshots cover': async () => {
     const none = await disk({ taken: [9], dropBefore: 9 })
     none.remove(snapshotPath(none, 9))
-    await assertRefused(none, /the log begins with entry \d, and no sound snapshot covers what was before/)
+    await assertRefused(
+      none,
+      /the Raft log begins with entry \d, and no sound snapshot covers what was before/,
+    )
     const early = await disk({ taken: [3, 9], dropBefore: 9 })
     early.remove(snapshotPath(early, 9))
     await assertRefused(early, /no sound snapshot/)
@@ -202,7 +205,7 @@ const ROWS: Record<string, () => Promise<void>> = {
   'the log and the snapshots end before the commit index': async () => {
     await assertRefused(
       await disk({ last: 8, commit: 9 }),
-      /the log ends with entry 8, but entry 9 was committed/,
+      /the Raft log ends with entry 8, but entry 9 was committed/,
     )
     await assertRefused(
       await disk({ last: 8, commit: 10, received: [9] }),

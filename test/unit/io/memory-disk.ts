@@ -52,10 +52,10 @@ export class MemoryDisk implements Disk {
   }
 
   /** Result of {@link freeBytes}. */
-  room = Number.POSITIVE_INFINITY
+  free = Number.POSITIVE_INFINITY
 
   freeBytes(): number {
-    return this.room
+    return this.free
   }
 
   // Methods of `Disk`.

@@ -113,7 +113,7 @@ test('no change leaves a majority that does not answer: from the moment it is ap
 })
 
 describe('what is in force', () => {
-  test('a learner gets the log, and counts for nothing', () => {
+  test('a learner gets the Raft log, and counts for nothing', () => {
     const leader = leaderOf(3)
     leader.change(ADD_4)
     leader.persist()

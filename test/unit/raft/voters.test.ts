@@ -48,7 +48,7 @@ test('what a snapshot covers is forgotten, but for the one in force there (I19)'
   assert.equal(all.at(8)?.index, 4)
 })
 
-test('everybody gets the log once; learners elect nobody', () => {
+test('everybody gets the Raft log once; learners elect nobody', () => {
   const joint = configuration(2, { voters: named([1, 4]), outgoing: named([3, 1]), learners: named([9, 5]) })
   assert.deepEqual(
     membersOf(joint).map(({ id }) => id),

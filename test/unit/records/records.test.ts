@@ -200,11 +200,11 @@ test('producers wait while the disk is slower than they are, and go on when ther
   const log = records.create('topic', 0)
   const release = disk.hold()
   for (let i = 0; i < 30; i++) append(log, [{ payload: Buffer.alloc(5_000, i) }])
-  const room = records.room()
-  assert.notEqual(room, null)
+  const capacity = records.capacity()
+  assert.notEqual(capacity, null)
   release()
-  await room
-  assert.equal(records.room(), null)
+  await capacity
+  assert.equal(records.capacity(), null)
   assert.ok(log.unsettledBytes <= 50_000)
   await records.close()
 })

@@ -54,7 +54,7 @@ test('under a load without a pause old parts of the journal go, and a deletion e
   for (let i = 0; i < 60; i++) {
     busy.append(batchOf({ payload: PIECE }), 1)
     while (busy.end - busy.durableEnd > 2) await turn()
-    await records.room()
+    await records.capacity()
   }
   assert.ok(isDeleted)
   const parts = disk.list('/data/journal').length

@@ -112,7 +112,7 @@ test('before the cluster is founded, a node says for each other one why it waits
 
 test('a slow disk and a full one are told besides', () => {
   assert.deepEqual(reasons({ slow: true, low: true }), [
-    'the disk is slow: a write of the log takes longer than half an election timeout',
+    'the disk is slow: a write of the Raft log takes longer than half an election timeout',
     'the disk is nearly full: 1234 bytes are left; make room',
   ])
   assert.equal(reasons({ role: 'CANDIDATE', leader: null, health: NOWHERE, slow: true }).length, 2)

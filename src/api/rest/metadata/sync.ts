@@ -1,6 +1,6 @@
 import { Type } from 'typebox'
 import { DmqError } from '../../../base/errors.ts'
-import { delta, partitionsTouched } from '../../../controller/sync/delta.ts'
+import { changedPartitionCount, delta } from '../../../controller/sync/delta.ts'
 import { bare, firstBytes } from '../../../controller/sync/storage-update.ts'
 import { renderImage } from '../../../protocol/rest/metadata-json.ts'
 import { NotModified } from '../../../protocol/rest/schemas.ts'
@@ -72,7 +72,7 @@ async function changesSince(context: Context, since: number, query: SyncQuery) {
   if (commands === null) return { ...at, snapshot: SNAPSHOT_PATH }
 
   if (query.form !== 'commands') {
-    return partitionsTouched(image, commands) > JSON_PARTITIONS_MAX
+    return changedPartitionCount(image, commands) > JSON_PARTITIONS_MAX
       ? { ...at, snapshot: SNAPSHOT_PATH }
       : { ...at, changes: delta(image, commands), commands: commands.map(bare) }
   }
