@@ -81,13 +81,13 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   mutation(
     'whoever leaves while the ISR is too small is not eligible',
     LEADERSHIP,
-    '    else if (joinsElr) this.elr |= bit\n',
-    '',
+    'elrUnder(this.isr & ~bit, this, minIsr)',
+    'elrUnder(this.isr & ~bit, this, minIsr) & ~(this.isr & bit)',
   ),
   mutation(
     'the ELR outlasts an ISR that suffices',
     UPDATE_ISR,
-    'countOf(isr) < minIsrOf(before, rules) ? (before.elr | before.isr) & ~isr : 0',
+    'elrUnder(isr, before, minIsrOf(before, rules))',
     '(before.elr | before.isr) & ~isr',
   ),
   // Moves.

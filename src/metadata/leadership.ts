@@ -41,10 +41,8 @@ export class Leadership {
     loss: Loss,
     { replicas, adding, minIsr }: Pick<Electorate, 'replicas' | 'adding' | 'minIsr'>,
   ): void {
-    const joinsElr = (this.isr & bit) !== 0 && loss === 'none'
+    this.elr = elrUnder(this.isr & ~bit, this, minIsr)
     this.isr &= ~bit
-    if (countOf(this.isr) >= minIsr) this.elr = 0
-    else if (joinsElr) this.elr |= bit
     if (loss !== 'none') this.elr &= ~bit
     // Others may have records that this broker has lost. With it as the leader, they would cut them off.
     const isOnly = replicas.length === countOf(adding | bit)
@@ -113,6 +111,18 @@ export class Leadership {
     this.elr = elr
     this.#ledBy(leader)
   }
+}
+
+/**
+ * Returns the ELR under a new ISR (KIP-966). An ISR below its minimum commits nothing, so replicas that leave it still hold every committed record.
+ * A larger one commits without the others, and none of them is eligible.
+ */
+export function elrUnder(
+  isr: number,
+  before: { readonly isr: number; readonly elr: number },
+  minIsr: number,
+): number {
+  return countOf(isr) < minIsr ? (before.elr | before.isr) & ~isr : 0
 }
 
 /** Returns the first replica of `mask` that may lead, in replica order. A draining one only if there is no other. */

@@ -1,4 +1,4 @@
-import { bitOf, countOf, type Electorate, Leadership, type Loss, NOBODY } from './leadership.ts'
+import { bitOf, countOf, type Electorate, elrUnder, Leadership, type Loss, NOBODY } from './leadership.ts'
 import { originalReplicas, withMoveDone } from './reassignment.ts'
 
 export { bitOf, countOf, type Loss }
@@ -78,7 +78,8 @@ export function underRules(state: Replication, rules: Rules): Replication {
 
 /** Empties the ELR if the ISR has enough members: it commits without the others then, and none of them is eligible. */
 function withElrInForce(state: Replication, rules: Rules): Replication {
-  return state.elr === 0 || countOf(state.isr) < minIsrOf(state, rules) ? state : { ...state, elr: 0 }
+  const elr = elrUnder(state.isr, state, minIsrOf(state, rules))
+  return elr === state.elr ? state : { ...state, elr }
 }
 
 /** Returns how many members the ISR must have for a write to be acknowledged. Replicas that are just being added do not count. */

@@ -1,7 +1,8 @@
 import { rulesFor } from '../../metadata/commands/partitions-of-broker.ts'
 import type { Image } from '../../metadata/image.ts'
+import { elrUnder } from '../../metadata/leadership.ts'
 import { beginMove, withMoveDone } from '../../metadata/reassignment.ts'
-import { countOf, maskOf, minIsrOf } from '../../metadata/replication.ts'
+import { maskOf, minIsrOf } from '../../metadata/replication.ts'
 import type { Partition } from '../../metadata/table/partition-table.ts'
 import type { Absent } from '../placement/decommission.ts'
 
@@ -13,8 +14,7 @@ export function canComplete(image: Image, partition: Partition, away: ReadonlySe
   const { replicas, reassignment, isr: before } = partition
   const { target } = reassignment!
   const isr = before | maskOf(replicas, id => target.includes(id) && !away.has(id))
-  const isBelow = countOf(isr) < minIsrOf(partition, rulesFor(image, partition, image))
-  const elr = isBelow ? partition.elr & ~isr : 0
+  const elr = elrUnder(isr, partition, minIsrOf(partition, rulesFor(image, partition, image)))
   return withMoveDone({ ...partition, isr, elr }).reassignment === null
 }
 

@@ -1,7 +1,8 @@
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
 import type { Image } from '../image.ts'
-import { bitOf, countOf, minIsrOf, type Replication, settle } from '../replication.ts'
+import { elrUnder } from '../leadership.ts'
+import { bitOf, minIsrOf, type Replication, settle } from '../replication.ts'
 import type { Partition } from '../table/partition-table.ts'
 import { type NamedPartition, rowOf } from './named-partition.ts'
 import { revised, rulesFor } from './partitions-of-broker.ts'
@@ -133,13 +134,9 @@ function isrMask({ replicas, isr }: Partition, change: IsrChange | IsrRemoval): 
   return change.newIsr.reduce((mask, { brokerId }) => mask | bitOf(replicas, brokerId), 0)
 }
 
-/**
- * Returns the partition under a new ISR. Replicas that leave while the ISR falls below its minimum still hold every
- * committed record: they are the ELR (KIP-966).
- */
 function underIsr(image: Image, before: Partition, isr: number): Replication {
   const rules = rulesFor(image, before, image)
-  const elr = countOf(isr) < minIsrOf(before, rules) ? (before.elr | before.isr) & ~isr : 0
+  const elr = elrUnder(isr, before, minIsrOf(before, rules))
   return settle({ ...before, isr, elr }, rules)
 }
 
