@@ -3,33 +3,29 @@ import type { Socket } from 'node:net'
 import type { SessionEndpoints } from '../api/rest/session-endpoints.ts'
 import type { Consensus, Leadership } from '../consensus/consensus.ts'
 import type { BrokerLink, BrokerLinks } from '../controller/brokers/broker-links.ts'
-import type { ClusterKey } from '../io/cluster-key.ts'
 import type { Hello, Session } from '../io/session.ts'
-import { type Refused, SessionNetwork } from '../io/session-network.ts'
+import type { Refused, SessionNetwork } from '../io/session-network.ts'
 import type { MetadataState } from '../metadata-node/metadata-state.ts'
 import type { Log } from './logger.ts'
 
 type Parts = {
-  readonly key: ClusterKey
   readonly links: BrokerLinks
   readonly api: Pick<SessionEndpoints<never>, 'answer'>
   readonly consensus: Consensus
   readonly metadata: MetadataState
   readonly log: Log
-  /** The network that sessions come in on; the sockets of Node by default. */
-  readonly network?: Pick<SessionNetwork, 'accept'>
+  /** The network that sessions come in on. */
+  readonly network: Pick<SessionNetwork, 'accept'>
 }
 
 /** Joins the sessions that storage nodes open to this node with the controller's links and the endpoints that they reach. */
 export class BrokerSessions {
   readonly #parts: Parts
-  readonly #network: Pick<SessionNetwork, 'accept'>
   /** Term of the leadership that the sessions belong to. Null: this node is not the controller. */
   #term: number | null = null
 
   constructor(parts: Parts) {
     this.#parts = parts
-    this.#network = parts.network ?? new SessionNetwork(parts.key)
   }
 
   /** Ends all sessions when the controller changes. A session is with the controller of one term; with the next one it is opened anew. */
@@ -41,7 +37,7 @@ export class BrokerSessions {
   }
 
   accept(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    this.#network.accept(request, socket, head, {
+    this.#parts.network.accept(request, socket, head, {
       refusal: hello => this.#refusal(hello),
       proven: (hello, session) => this.#opened(hello, session),
     })

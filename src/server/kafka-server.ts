@@ -14,7 +14,8 @@ import { WriteCheck } from '../broker/transactions/write-check.ts'
 import type { Clock } from '../io/clock.ts'
 import { connectionsMax } from '../io/descriptors.ts'
 import { nodeRandom } from '../io/node-random.ts'
-import { RequestServer } from '../io/request-server.ts'
+import type { RequestServer } from '../io/request-server.ts'
+import type { Sockets } from '../io/sockets.ts'
 import type { Listener } from '../metadata/broker.ts'
 import { RECORDS_ARE_HELD } from '../metadata/features.ts'
 import {
@@ -49,6 +50,7 @@ export type KafkaParts = {
   readonly clock: Clock
   /** Clock by which members and transactions grow old. */
   readonly ages: Clock
+  readonly sockets: Sockets
   readonly node: StorageNode
   /** Number of storage nodes that the cluster is configured with. */
   readonly storageNodes: number
@@ -74,9 +76,9 @@ export type KafkaServer = {
 
 export async function startKafkaServer(
   { listeners, groupDelayMs, groupHeartbeatMs, createsTopics }: KafkaServerOptions,
-  { clock, ages, node, storageNodes, broker, disk, quorum, gate, onBug, log, scrape }: KafkaParts,
+  { sockets, clock, ages, node, storageNodes, broker, disk, quorum, gate, onBug, log, scrape }: KafkaParts,
 ): Promise<KafkaServer> {
-  const server = new RequestServer(
+  const server = sockets.requestServer(
     {
       requestBytesMax: REQUEST_BYTES_MAX,
       memoryBytesMax: MEMORY_BYTES_MAX,

@@ -12,9 +12,8 @@ import type { Leadership } from '../consensus/consensus.ts'
 import { PROTOCOL } from '../consensus/message-codec.ts'
 import { BrokerLinks } from '../controller/brokers/broker-links.ts'
 import { Controller, type ControllerOptions } from '../controller/controller.ts'
-import { HttpClient } from '../io/http-client.ts'
 import type { Network } from '../io/network.ts'
-import { NodeNetwork, STREAM_PATH } from '../io/node-network.ts'
+import { STREAM_PATH } from '../io/node-network.ts'
 import type { Service } from '../io/services.ts'
 import { CONTROLLER_SESSION } from '../io/session.ts'
 import type { World } from '../io/world.ts'
@@ -68,20 +67,20 @@ export async function startMetadataServer(
   setup: NodeSetup,
   { fatal, ...world }: MetadataParts,
 ): Promise<MetadataServer> {
-  const { clock, random } = world
+  const { clock, random, sockets } = world
   const { services, self, key, log, folder, lock } = setup
   checkClusterSize(setup, options)
   const buildMirror = await prepareMirror(options, log)
 
   // Log, Raft and state: every metadata node has them.
-  const network = new NodeNetwork(self.id, self.url, key, PROTOCOL)
+  const network = sockets.streams(self.id, self.url, key, PROTOCOL)
   const leaderships = new LeadershipWatch(clock)
   const listeners: LeadershipListener[] = [leadershipLogger(log), now => leaderships.changed(now)]
   const node = await openNode(options, setup, { ...world, network }, { listeners, fatal })
   const { consensus, metadata } = node
 
   // Duties of the controller.
-  const http = new HttpClient()
+  const http = sockets.http()
   const links = new BrokerLinks()
   const parts = { consensus, metadata, clock, random, key, http, links }
   const controller = new Controller(controllerOptions(options, self), {
@@ -104,7 +103,12 @@ export async function startMetadataServer(
   const api = metadataSessionApi(context, (error, name) =>
     common.onBug(error, { method: 'SESSION', url: name }),
   )
-  const sessions = new BrokerSessions({ ...parts, api, log })
+  const sessions = new BrokerSessions({
+    ...parts,
+    api,
+    log,
+    network: sockets.sessions(key, CONTROLLER_SESSION),
+  })
   const streams = new RaftStreams(network, node, addresses)
 
   // The order matters: a session belongs to the controller of one term, and must end before the controller begins its next term.
@@ -147,6 +151,7 @@ export async function startMetadataServer(
       // The next controller is at work before this one goes: nobody waits for an election timeout.
       await consensus.handOver(HAND_OVER_TIMEOUT_MS)
 
+      // Requests that are under way get their answers from what stops here. REST waits for them, and so closes afterwards.
       controller.stop()
       await mirror?.stop()
       links.closeAll('the metadata node is stopping')

@@ -8,9 +8,9 @@ import type { StorageContext } from '../api/rest/storage-context.ts'
 import { Broker, type BrokerParts } from '../broker/broker.ts'
 import { KeptLogs } from '../broker/kept-logs.ts'
 import type { Clock } from '../io/clock.ts'
-import { HttpClient } from '../io/http-client.ts'
-import { REPLICATION_SESSION } from '../io/session.ts'
-import { SessionNetwork } from '../io/session-network.ts'
+import type { HttpClient } from '../io/http-client.ts'
+import { CONTROLLER_SESSION, REPLICATION_SESSION } from '../io/session.ts'
+import type { SessionNetwork } from '../io/session-network.ts'
 import type { World } from '../io/world.ts'
 import type { Records } from '../records/records.ts'
 import type { RecordsEvents } from '../records/records-parts.ts'
@@ -55,7 +55,7 @@ export async function startStorageServer(
   parts: StorageParts,
 ): Promise<StorageServer> {
   const { services, self, key, log, folder, lock, diskSpace } = setup
-  const { disk, asyncDisk, clock, ages = clock, fatal, gate, rewriter } = parts
+  const { disk, asyncDisk, sockets, clock, ages = clock, fatal, gate, rewriter } = parts
   const listeners = kafkaListeners(options, self)
   const common = front(options, services, log)
   const onBug = (error: unknown, url: string): void => common.onBug(error, { method: 'SESSION', url })
@@ -66,11 +66,11 @@ export async function startStorageServer(
   const lost: RecordsEvents['lost'] = logs => registration.lost(logs)
   const records = await recoverRecords(recordsIn, { disk: asyncDisk, clock, ages, log, lost, fatal })
 
-  const http = new HttpClient()
+  const http = sockets.http()
   const node = newStorageNode(options, setup, { ...parts, records, registration, http })
   await node.load()
 
-  const replication = new SessionNetwork(key, REPLICATION_SESSION)
+  const replication = sockets.sessions(key, REPLICATION_SESSION)
   const broker = new Broker({
     ...{ place: node, records, clock, ages, dialer: replication, events: recordsLogger(log) },
     keptLogs: new KeptLogs({ disk, folder: recordsIn, records }),
@@ -85,7 +85,7 @@ export async function startStorageServer(
   partitionLogMetrics(scrape, broker)
 
   const kafkaParts = {
-    ...{ clock, ages, node, broker, gate, onBug, log, scrape },
+    ...{ sockets, clock, ages, node, broker, gate, onBug, log, scrape },
     storageNodes: services.storage.length,
     disk: { folder: recordsIn, space: diskSpace },
     quorum: () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata }),
@@ -116,12 +116,16 @@ export async function startStorageServer(
     kafka,
     reload: () => reloadClusterKey(key, options, log),
     async stop() {
-      space.stop()
+      // Other brokers lead before this one stops serving.
       await node.stop()
+
+      // REST waits for the connections of followers, and so closes after the broker has ended them.
       await kafka?.stop()
+      space.stop()
       await broker.stop()
       await app.close()
       http.close()
+
       lock.release()
       log('info', 'stopped', 'stopped')
     },
@@ -137,7 +141,7 @@ type NodeParts = World & {
 function newStorageNode(
   options: Options,
   { services, self, key, log, folder, diskSpace }: NodeSetup,
-  { disk, clock, random, records, registration, http }: NodeParts,
+  { disk, sockets, clock, random, records, registration, http }: NodeParts,
 ): StorageNode {
   const last = registration.find()
   return new StorageNode(
@@ -158,7 +162,7 @@ function newStorageNode(
     },
     {
       client: new MetadataClient(services.metadata, http),
-      dialer: new SessionNetwork(key),
+      dialer: sockets.sessions(key, CONTROLLER_SESSION),
       disk,
       clock,
       events: brokerLogger(log, keySource(options.clusterKeyFile, options.clusterKey)),

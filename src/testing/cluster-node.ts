@@ -3,6 +3,7 @@ import type { ClusterKey } from '../io/cluster-key.ts'
 import { nodeClock } from '../io/node-clock.ts'
 import { nodeRandom } from '../io/node-random.ts'
 import type { Service, Services } from '../io/services.ts'
+import { nodeSockets } from '../io/sockets.ts'
 import type { World } from '../io/world.ts'
 import { type Identity, openIdentity } from '../server/identity.ts'
 import type { Log } from '../server/logger.ts'
@@ -65,7 +66,7 @@ export class ClusterNode<S extends Server> {
     const life = new Life(name, network)
     const { options } = readOptions({ flags, env: {}, file: null })
     const parts: Parts = {
-      ...{ disk: this.#disk, asyncDisk: asyncDisk(this.#disk), random: nodeRandom },
+      ...{ disk: this.#disk, asyncDisk: asyncDisk(this.#disk), random: nodeRandom, sockets: nodeSockets },
       ...{ clock: life.bound(nodeClock), ages: life.bound(ages) },
       fatal: error => {
         if (!life.isOver) log(name, `has ended: ${error}`)
