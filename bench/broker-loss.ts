@@ -50,6 +50,7 @@ async function lose(topic: string, partitions: number): Promise<{ ms: number; en
     leaders: number
   }
   if (before.leaders !== partitions) throw new Error(`broker 101 leads ${before.leaders} of ${partitions}`)
+
   const version = await versionNow()
   const begun = performance.now()
   const over = victim.end('SIGKILL')
@@ -59,6 +60,7 @@ async function lose(topic: string, partitions: number): Promise<{ ms: number; en
       if (leader !== null && leader !== 101) return performance.now() - begun
     }
   }
+
   const times = await Promise.all(others.map(seen))
   await over
   return { ms: Math.max(...times), entries: (await versionNow()) - version }

@@ -32,6 +32,7 @@ async function measure(group: Group, clients: number, seconds: number): Promise<
           body: '{"config":{"retention.ms":"{count}"}}',
         }
       : { method: 'POST', path: '/v3/kv/put', body: '{"key":"{client64}","value":"{count64}"}' }
+
   const { port } = await group.leader()
   const task: Task = { host: '127.0.0.1', port, clients, seconds, ...shape }
   const before = cpuOf(group)
@@ -39,6 +40,7 @@ async function measure(group: Group, clients: number, seconds: number): Promise<
   const used = cpuOf(group) - before
   const result = JSON.parse(stdout) as Result
   if (result.failed > 0) throw new Error(`${group.name}: ${result.failed} of ${result.done} requests failed`)
+
   return {
     ...result,
     serverCpuUs: (used * 1e6) / result.done,

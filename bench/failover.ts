@@ -79,6 +79,7 @@ async function firstWrite(group: Group, gone: Member, run: number): Promise<numb
   const survivors = group.members.filter(member => member !== gone)
   let count = run * 1_000_000
   let acknowledged = 0
+
   while (acknowledged === 0) {
     // Several writes may be under way: a node that takes a request and cannot answer must not hold up the next try.
     for (const member of survivors) {
@@ -88,6 +89,7 @@ async function firstWrite(group: Group, gone: Member, run: number): Promise<numb
     }
     await pause(RETRY_MS)
   }
+
   return acknowledged
 }
 

@@ -46,6 +46,7 @@ async function timesOf(target: Target, protocol: string): Promise<Times> {
   const joinAnother = () => PROTOCOLS[protocol]!(target, `timed ${protocol}`, 100)
   const members = [await joinAnother(), await joinAnother()]
   while (members.some(({ generation }) => generation === 0)) await pause(50)
+
   const joins: number[] = []
   const leaves: number[] = []
   for (let round = 0; round < values.rounds; round++) {
@@ -54,6 +55,7 @@ async function timesOf(target: Target, protocol: string): Promise<Times> {
     while (another.generation === 0) await pause(5)
     leaves.push(await untilShared(members, () => another.leave(target.port)))
   }
+
   for (const member of members) await member.leave(target.port)
   return { joinMs: median(joins), leaveMs: median(leaves) }
 }
@@ -95,6 +97,7 @@ async function costOf(target: Target, protocol: string): Promise<Cost> {
     members.push(...(await Promise.all(three)))
   }
   while (members.some(({ generation }) => generation === 0)) await pause(100)
+
   const cpu = cpuOf(target)
   await pause(values.seconds * 1_000)
   const cpuPercent = (cpuOf(target) - cpu) / 1e4 / values.seconds

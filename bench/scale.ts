@@ -50,10 +50,12 @@ async function measure(partitions: number): Promise<Figures> {
   let node = await openLoneNode(folder)
   const began = performance.now()
   await fill(node, { brokers: BROKERS, partitions, partitionsPerTopic: PER_TOPIC, replicas })
+
   const createSeconds = (performance.now() - began) / 1_000
   const residentMib = resident()
   const snapshot = await snapshotOf(node)
   await closeLoneNode(node)
+
   const restart = performance.now()
   node = await openLoneNode(folder)
   const restartMs = performance.now() - restart
@@ -92,9 +94,11 @@ async function brokerLoss(node: MetadataNode) {
     status: 'OFFLINE',
     reason: 'its process is gone: 10.0.0.1:9092 refuses connections',
   }
+
   const watch = new LoopWatch()
   const began = performance.now()
   await propose(node, command)
+
   const lossMs = performance.now() - began
   const lossStallMs = await watch.stop()
   if ((image.replicaCounts().get(1)?.leaders ?? 0) > 0) throw new Error('broker 1 still leads')
@@ -109,6 +113,7 @@ async function isrChange(node: MetadataNode): Promise<Pick<Figures, 'isrBytes' |
   const { leaderEpoch, partitionEpoch } = partition
   const version = image.version
   const began = performance.now()
+
   await propose(node, {
     type: 'UpdateISRCommand',
     time: Date.now(),
@@ -124,6 +129,7 @@ async function isrChange(node: MetadataNode): Promise<Pick<Figures, 'isrBytes' |
       },
     ],
   })
+
   const isrMs = performance.now() - began
   if (image.version === version) throw new Error('the ISR did not change')
   return { isrMs, isrBytes: pushBytes(node, version) }

@@ -36,6 +36,7 @@ async function changesUntilSnapshot(node: MetadataNode): Promise<LoopWatch['gaps
   const began = performance.now()
   const isFromNow = ({ at, ms }: { at: number; ms: number }) => at - ms > began
   const watch = new LoopWatch()
+
   for (let i = 0; !taken.some(isFromNow); i++) {
     const batch = Array.from({ length: 20 }, (_, n) => {
       const topicName = `topic-${(i * 20 + n) % (partitions / PER_TOPIC)}`
@@ -44,6 +45,7 @@ async function changesUntilSnapshot(node: MetadataNode): Promise<LoopWatch['gaps
     })
     await Promise.all(batch)
   }
+
   await watch.stop()
   return watch.gaps
 }

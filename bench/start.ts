@@ -45,11 +45,13 @@ async function theirs(folder: string): Promise<number> {
   await server.end('SIGKILL')
   const began = performance.now()
   server.restart()
+
   const kafka = new Kafka({
     brokers: [`127.0.0.1:${server.port}`],
     logLevel: logLevel.NOTHING,
     retry: { retries: 0 },
   })
+
   const producer = kafka.producer()
   await until('Kafka takes a record', async () => {
     try {
@@ -60,6 +62,7 @@ async function theirs(folder: string): Promise<number> {
       return null
     }
   })
+
   const took = performance.now() - began
   await producer.disconnect()
   await server.end('SIGKILL')

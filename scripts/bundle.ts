@@ -74,6 +74,7 @@ export async function bundleTesting(): Promise<void> {
   const sources = (...names: string[]): string[] => names.map(name => source(`testing/${name}`))
   const doors = sources('index', 'global')
   await build({ ...common, format: 'esm', entryPoints: doors })
+
   // Node prints the line that has thrown an error. So these files have lines of a readable length.
   await build({ ...common, ...COMMONJS, entryPoints: doors })
   // Small files load faster: a cluster starts 15 ms earlier. Names stay, so that stacks are readable.

@@ -31,11 +31,13 @@ export class Copiers {
     const process = spawn('python3', args, { stdio: ['ignore', 'pipe', 'inherit'] })
     endWithUs(process)
     this.#running.set(name, process)
+
     createInterface(process.stdout).on('line', line => {
       const { lost, failed } = JSON.parse(line) as { lost?: string; failed?: string }
       if (lost !== undefined) this.lost.push(lost)
       if (failed !== undefined) this.failures.push(failed)
     })
+
     process.once('exit', (code, signal) => {
       if (!this.#running.has(name)) return
       this.failures.push(`${name} ended: ${signal ?? code}`)

@@ -156,6 +156,7 @@ export async function strike(
   const done = new Map<string, number>()
   const end = performance.now() + seconds * 1_000
   let left: Fault[] = []
+
   for (let count = 0; count < faultsMax && performance.now() < end; count++) {
     // Every fault comes once before one comes again.
     if (left.length === 0) left = [...FAULTS]
@@ -166,5 +167,6 @@ export async function strike(
     await allInSync(target.cluster)
     await goOn()
   }
+
   return Object.fromEntries([...done].sort())
 }

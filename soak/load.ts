@@ -27,6 +27,7 @@ export async function load({ seconds, nodes, storage, clients, tell }: LoadOptio
   await using cluster = await Cluster.start({ metadata: nodes, storage, args })
   const replicationFactor = Math.min(3, storage)
   await createTopics(cluster, 'load', clients, { numPartitions: 1, replicationFactor })
+
   const controller = await cluster.controller()
   const before = await quorumStates(cluster.metadata)
   const loadBefore = loadavg()[0]!
@@ -36,12 +37,14 @@ export async function load({ seconds, nodes, storage, clients, tell }: LoadOptio
   const after = await quorumStates(cluster.metadata)
   const fenced = sampleOf(await scrape(controller), 'dmq_brokers_fenced') ?? Number.NaN
   const failures = [...failed].map(([answer, count]) => `${count} writes failed: ${answer}`)
+
   const violations = [
     ...electionsBetween(before, after),
     ...failures,
     ...(acknowledged === 0 ? ['nothing was written'] : []),
     ...(fenced === 0 ? [] : [`${fenced} storage nodes are fenced`]),
   ]
+
   if (violations.length > 0) warningsOf(cluster.all).forEach(tell)
   return {
     figures: {
@@ -75,6 +78,7 @@ async function write(url: string, clients: number, seconds: number, tell: (line:
   const began = performance.now()
   let told = { at: began, acknowledged }
   const over = (): boolean => performance.now() - began >= seconds * 1000
+
   await writers({
     url,
     clients,
@@ -94,6 +98,7 @@ async function write(url: string, clients: number, seconds: number, tell: (line:
     },
     over,
   })
+
   return { acknowledged, failed, latencies, ranMs: performance.now() - began }
 }
 

@@ -16,6 +16,7 @@ async function run({ name, mode, values, flags, json }: Options): Promise<number
   const asked = Object.entries(values).map(([option, value]) => `--${option} ${value}`)
   const replay = `npm run soak -- ${[name, ...asked, ...[...flags].map(flag => `--${flag}`)].join(' ')}`
   print(replay)
+
   const began = performance.now()
   const tell = (line: string): void =>
     print(`${String(Math.round((performance.now() - began) / 1000)).padStart(5)} s  ${line}`)

@@ -38,16 +38,19 @@ export async function minority(options: MinorityOptions): Promise<Report> {
     storage: 0,
     args: ['--session-timeout-ms', '3600000'],
   })
+
   await cluster.write('POST', '/brokers', { brokerId: BROKER, host: 'localhost', port: 9 })
   const survivor = await cluster.controller()
   const others = cluster.metadata.filter(node => node !== survivor)
   await leave(others, gone)
   tell(`node ${survivor.entry.id} is alone, the others: ${gone}`)
+
   const writes = new RefusedWrites(BROKER)
   const began = performance.now()
   let failed = false
   const over = (): boolean =>
     failed || performance.now() - began >= seconds * 1000 || writes.refusals >= refusalsMax
+
   const [samples] = await Promise.all([
     watch(survivor, over, tell).finally(() => {
       failed = !over()
@@ -63,9 +66,11 @@ export async function minority(options: MinorityOptions): Promise<Report> {
       over,
     }),
   ])
+
   const ranMs = performance.now() - began
   const backMs = await comeBack(cluster, others, gone)
   tell(`the others are back, and every node takes writes after ${Math.round(backMs)} ms`)
+
   const growth = growthAfter(began + Math.min(SETTLE_MS, ranMs / 3), samples)
   const last = samples.at(-1)
   return {

@@ -29,6 +29,7 @@ function parse(args: readonly string[]): Options | { help: string } {
     throw new Error(
       `there is no mode ${JSON.stringify(name)}; expected one of ${Object.keys(MODES).join(', ')}`,
     )
+
   const ownFlags = Object.keys(mode.flags ?? {})
   const strings = Object.keys(mode.options).map(option => [option, { type: 'string' } as const])
   const booleans = ['json', 'help', ...ownFlags].map(option => [option, { type: 'boolean' } as const])
@@ -37,6 +38,7 @@ function parse(args: readonly string[]): Options | { help: string } {
     options: Object.fromEntries([...strings, ...booleans]),
   }).values
   if (given.help === true) return { help: HELP }
+
   const values = Object.entries(mode.options).map(([option, spec]) => {
     return [option, number(option, given[option] as string | undefined, spec)] as const
   })

@@ -15,6 +15,7 @@ export class ProxiedCluster {
     const ports = await freePorts(size)
     const links = new Map<string, TcpProxy>()
     const nodes: NodeProcess[] = []
+
     for (let id = 1; id <= size; id++) {
       const services: { id: number; host: string; port: number }[] = []
       for (let to = 1; to <= size; to++) {
@@ -31,6 +32,7 @@ export class ProxiedCluster {
       const entry = { id, host: 'localhost', port: ports[id - 1]! }
       nodes.push(new NodeProcess('metadata', entry, home, ['--services', file, ...args]))
     }
+
     const cluster = new ProxiedCluster(home, nodes, links)
     try {
       for (const node of nodes) node.start()

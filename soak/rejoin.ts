@@ -26,26 +26,31 @@ export async function rejoin({ entries, clients, tell, args = [] }: RejoinOption
     storage: 0,
     args: ['--session-timeout-ms', '3600000', ...args],
   })
+
   await cluster.write('POST', '/brokers', { brokerId: BROKER, host: 'localhost', port: 9 })
   await createTopics(cluster, 'rejoin', clients, { assignments: [[BROKER]] })
   const controller = await cluster.controller()
   const absent = cluster.metadata.find(node => node !== controller)!
   await absent.end('SIGKILL')
+
   const left = (await logOf(controller)).last
   const writing = await write(controller, entries, clients, tell)
   const now = await logOf(controller)
   tell(
     `node ${absent.entry.id} lacks entries ${left + 1} to ${now.last}; the log of the others begins at ${now.first}`,
   )
+
   const began = performance.now()
   absent.start()
   await until('it has caught up', () => hasCaughtUp(absent, controller), CAUGHT_UP_MS_MAX)
+
   const caughtUpMs = performance.now() - began
   const there = await logOf(absent)
   const violations = [...writing.violations, ...(await disagreements(cluster.metadata))]
   if (there.installed === 0) violations.push('no snapshot was installed')
   if (there.first <= left + 1) violations.push(`it replayed all entries: its log begins at ${there.first}`)
   if (now.last - left < entries) violations.push(`it was away for ${now.last - left} entries only`)
+
   return {
     figures: {
       entriesAway: now.last - left,
@@ -71,6 +76,7 @@ async function write(
   const began = performance.now()
   let sent = 0
   let done = 0
+
   await writers({
     url,
     clients,
@@ -81,6 +87,7 @@ async function write(
     },
     over: () => sent >= entries || violations.length > 0,
   })
+
   return { seconds: (performance.now() - began) / 1000, violations }
 }
 

@@ -49,6 +49,7 @@ export async function soak({
   const args = ['--session-timeout-ms', '3600000', '--snapshot-bytes', '65536', '--log-level', 'warn']
   await using cluster = await ProxiedCluster.start(nodes, args)
   await prepare(cluster)
+
   const end = performance.now() + seconds * 1000
   const faults = new Map<string, number>()
   const struck = (): number => [...faults.values()].reduce((sum, count) => sum + count, 0)
@@ -59,15 +60,18 @@ export async function soak({
   const own = () => new Chance(chance.between(1, 1e9))
   const running = Array.from({ length: clients }, () => client(cluster, own(), values, over))
   const [, ...histories] = await Promise.all([nemesis(cluster, own(), over, tell, faults), ...running])
+
   cluster.heal()
   for (const node of cluster.nodes) if (node.running) node.wake()
   await cluster.serves()
+
   const history = histories.flat()
   const reads = await lastReads(cluster)
   // The nodes are asked before the history is checked. A long check blocks the proxies, which run in this process: the nodes would not hear each other,
   // and would not serve for a while after it.
   const disagreeing = await disagreements(cluster.nodes)
   const violations = [...verdicts([...history, ...reads]), ...disagreeing]
+
   return {
     operations: history.length,
     unknown: history.filter(({ output }) => output === null).length,

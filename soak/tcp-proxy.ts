@@ -62,11 +62,13 @@ export class TcpProxy {
     const target = createConnection(this.#target, 'localhost')
     const pair: [Socket, Socket] = [dialer, target]
     this.#pairs.add(pair)
+
     const end = (): void => {
       this.#pairs.delete(pair)
       dialer.destroy()
       target.destroy()
     }
+
     const ended = (): void => {
       if (this.#way.ends !== false) end()
     }

@@ -48,9 +48,11 @@ function missing({ claim, files }: Case): string | null {
   if (kind === 'planted:')
     return names!.split(', ').find(name => !MUTATIONS.some(({ id }) => id === name)) ?? null
   if (kind === 'cannot be:' || kind === 'not yet:') return null
+
   const parts = plain(claim.replace(/ ?\([^)]*\)/g, ''))
     .split('...')
     .map(part => part.trim())
+
   // A claim of dots and remarks alone would match every title.
   if (parts.every(part => part === '')) return `a name: "${claim}"`
   const found = tests.filter(({ title }) => parts.every(part => title.includes(part)))

@@ -104,12 +104,14 @@ export async function commits(port: number, groupId: string, topic: string, forM
   const partition = { partitionIndex: 0, committedLeaderEpoch: -1, committedMetadata: '' }
   const nobody = { generationId: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 }
   let count = 0
+
   for (const end = performance.now() + forMs; performance.now() < end; count++) {
     const topics = [{ name: topic, partitions: [{ ...partition, committedOffset: count }] }]
     const answer = await client.ask(offsetCommit, 7, { groupId, ...nobody, topics })
     const { errorCode } = answer.topics[0]!.partitions[0]!
     if (errorCode !== NONE) throw new Error(`a commit was refused with error ${errorCode}`)
   }
+
   client.close()
   return count
 }

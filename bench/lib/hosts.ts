@@ -21,6 +21,7 @@ export class Hosts {
       name,
       Array.from({ length: count }, (_, i) => `${subnet}.${i + 1}`),
     )
+
     try {
       hosts.#build(`${subnet}.254/24`)
       return hosts
@@ -40,6 +41,7 @@ export class Hosts {
     ip('link', 'add', bridge, 'address', BRIDGE_ADDRESS, 'type', 'bridge')
     ip('addr', 'add', own, 'dev', bridge)
     ip('link', 'set', bridge, 'up')
+
     for (const [i, address] of this.addresses.entries()) {
       const [space, link] = [this.#space(i), this.#link(i)]
       ip('netns', 'add', space)

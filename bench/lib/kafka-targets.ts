@@ -48,6 +48,7 @@ async function startOurs(folder: string, { brokers, partitions }: Shape, stops: 
   const ports = await freePorts(brokers)
   const group = await startDmq(folder, ids)
   stops.push(() => group.stop())
+
   const servers = startStorage(folder, ids, id => ['--kafka-port', String(ports[ids.indexOf(id)])])
   stops.push(() => Promise.all(servers.map(server => server.end(LAST_SIGNAL))))
   const base = `${(await group.leader()).url}/api/v1/metadata`

@@ -22,10 +22,12 @@ export function installKafka(): void {
   const done = join(KAFKA_LIBRARY, 'done')
   if (existsSync(done) && readFileSync(done, 'utf8') === ARTIFACTS.join()) return
   mkdirSync(KAFKA_LIBRARY, { recursive: true })
+
   const head =
     '<modelVersion>4.0.0</modelVersion><groupId>dmq</groupId><artifactId>bench</artifactId><version>1</version>'
   const dependencies = `<dependencies>${DEPENDENCIES.join('')}</dependencies>`
   writeFileSync(join(KAFKA_LIBRARY, 'pom.xml'), `<project>${head}${dependencies}</project>`)
+
   const args = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=.', '-DincludeScope=runtime']
   const { status } = spawnSync('mvn', args, { cwd: KAFKA_LIBRARY, stdio: 'inherit' })
   if (status !== 0)
@@ -55,6 +57,7 @@ export async function startKafka(folder: string, brokers = 1): Promise<Member[]>
     port: ports[2 * i]!,
     controller: ports[2 * i + 1]!,
   }))
+
   const voters = places.map(({ id, controller }) => `${id}@${HOST}:${controller}`).join(',')
   const members = await Promise.all(
     places.map(place => startBroker(join(folder, `${place.id}`), place, voters, Math.min(3, brokers))),

@@ -54,6 +54,7 @@ export async function openLoneNode(
       throw error
     },
   }
+
   keepHeapTight()
   const raft = { ...RAFT, random: Math.random, snapshotBytesMin: 16 * MIB }
   const node = await MetadataNode.open(
@@ -61,6 +62,7 @@ export async function openLoneNode(
     { disk: nodeDisk, clock: nodeClock, network: alone },
     events,
   )
+
   while (!node.consensus.leadership.ready) await new Promise(resolve => setTimeout(resolve, 1))
   return node
 }

@@ -66,6 +66,7 @@ export async function acknowledgedMs(
     }
     return median(times)
   }
+
   const roundTripMs = await timed(() => client.ask(apiVersions, 3, software))
   const ms = await timed(async () => {
     const errorCode = await writeOne(client, topic)

@@ -24,12 +24,14 @@ export function benchOptions<const G extends Given>(name: string, question: stri
       otherwise,
     )
   }
+
   const [first] = Object.entries(given)
   if (first !== undefined)
     program.addHelpText(
       'after',
       `\nExamples:\n  npm run bench -- ${name}\n  npm run bench -- ${name} --${first[0]} ${first[1][0]}`,
     )
+
   return program.parse().opts() as Values<G>
 }
 

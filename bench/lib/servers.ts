@@ -135,11 +135,13 @@ export async function startDmq(
   const all = await freePorts(3 + brokers.length)
   const ports = all.slice(0, 3)
   mkdirSync(folder, { recursive: true })
+
   const services = join(folder, 'services.json')
   const hostOf = (i: number): string => hosts?.addresses[i] ?? LOOPBACK
   const metadataServices = ports.map((port, i) => ({ id: i + 1, host: hostOf(i), port }))
   const storageServices = brokers.map((id, i) => ({ id, host: LOOPBACK, port: all[3 + i]! }))
   writeFileSync(services, JSON.stringify({ metadataServices, storageServices }))
+
   const members = ports.map((port, i) => {
     const args = [
       'metadata',
@@ -157,6 +159,7 @@ export async function startDmq(
     const start = () => spawn(command!, rest, { env: ENV, stdio: ['ignore', 'ignore', 'inherit'] })
     return new Member(port, start, hostOf(i))
   })
+
   const leads = async (url: string): Promise<boolean> => {
     const { status, body } = await request('GET', `${url}/api/v1/metadata/controller`)
     return status === 200 && body.nodeState === 'LEADER'
@@ -216,6 +219,7 @@ export async function startEtcd(folder: string, hosts: Hosts | null = null): Pro
   const hostOf = (i: number): string => hosts?.addresses[i] ?? LOOPBACK
   const peers = [0, 1, 2].map(i => `n${i}=http://${hostOf(i)}:${ports[i + 3]}`).join(',')
   mkdirSync(folder, { recursive: true })
+
   const members = [0, 1, 2].map(i => {
     const client = `http://${hostOf(i)}:${ports[i]}`
     const peer = `http://${hostOf(i)}:${ports[i + 3]}`
@@ -242,6 +246,7 @@ export async function startEtcd(folder: string, hosts: Hosts | null = null): Pro
     const [command, ...rest] = hosts?.on(i, ['etcd', ...args]) ?? ['etcd', ...args]
     return new Member(ports[i]!, () => spawn(command!, rest, { stdio: 'ignore' }), hostOf(i))
   })
+
   const leads = async (url: string): Promise<boolean> => {
     const { status, body } = await request('POST', `${url}/v3/maintenance/status`, {})
     return status === 200 && body.leader !== undefined && body.leader === body.header.member_id

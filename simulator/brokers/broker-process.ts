@@ -110,12 +110,14 @@ export class BrokerProcess implements Site {
     this.life = new ProcessLife()
     this.clock = new VirtualClock(timeline, machine.clock, this.life, chance, lateness)
     this.#watched = new WatchedReplicas(id, machine.logs, observer)
+
     const changed = ({ version, stateHash }: Image): void => {
       if (!this.life.alive) return
       copied(id, version, stateHash)
       this.broker?.metadataChanged()
       this.#tellDamage()
     }
+
     this.copy = new WatchedCopy(changed, why => onBug(new Violation('B4', `broker ${id} ${why}`)))
     this.#registration = new LastRegistration(machine.disk, DATA_FOLDER, RECORDS_FOLDER)
     this.foundAll = machine.isWhole
@@ -228,12 +230,14 @@ export class BrokerProcess implements Site {
       createTopic: async () => {},
       uuid: () => this.machine.chance.uuid(),
     })
+
     const transactions = new TransactionCoordinator({
       ...{ broker, clock: this.clock, producerIds, logBytesMin: LOG_BYTES_MIN },
       createTopic: async () => {},
     })
     new MarkerWriter(broker, groups).serve()
     this.#coordinators = [groups, transactions]
+
     const writeCheck = new WriteCheck(broker)
     const disk = { folder: 'records', space: () => ({ diskBytesTotal: 0, diskBytesFree: 0 }) }
     return new KafkaApi(

@@ -47,6 +47,7 @@ export class ControllerDesk implements Site {
     this.process = process
     this.#wire = wire
     this.#asked = asked
+
     const { consensus, metadata } = process.node!
     const { clock, nodeId, machine } = process
     const http = new VirtualHttp(wire, this).client
@@ -57,6 +58,7 @@ export class ControllerDesk implements Site {
       { nodeId, url: metadataUrl(nodeId), ...plan.controller },
       { ...parts, clock, http, events, random: { fraction: chance.fraction, uuid: () => chance.uuid() } },
     )
+
     const context: Context = {
       ...parts,
       nodeId,
@@ -67,6 +69,7 @@ export class ControllerDesk implements Site {
       timeoutMs: WRITE_TIMEOUT_MS,
       oldestProtocol: () => null,
     }
+
     this.#endpoints = new EndpointTable('/api/v1/metadata', METADATA, context, onBug)
     const api = metadataSessionApi(context, onBug)
     this.#sessions = new BrokerSessions({ ...parts, api, log: () => {}, network: offerNetwork })

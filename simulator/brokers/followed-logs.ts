@@ -71,6 +71,7 @@ function followed(log: PartitionLog, logs: Map<string, StoredLog>, parts: Follow
   const key = keyOfLog(log)
   const named = { brokerId: parts.brokerId, key, stored: storedLog(logs, key) }
   named.stored.real = log
+
   for (const follow of [
     followWrites,
     followRemovals,
@@ -80,6 +81,7 @@ function followed(log: PartitionLog, logs: Map<string, StoredLog>, parts: Follow
     followCompactions,
   ])
     follow(log, named, parts)
+
   return named
 }
 

@@ -72,12 +72,14 @@ export class BrokerLiveness {
       [...(process?.broker?.replicas ?? [])].filter(({ hasLog }) => hasLog).map(({ log }) => log),
     )
     let unread = logs.length
+
     for (const log of logs)
       void log
         .check(async () => {})
         .then(() => {
           unread -= 1
         })
+
     while (unread > 0 || logs.some(log => canBeRepaired(log, logs))) {
       if (timeline.now > end) violated('B7', `not within ${HEAL_MS} ms of peace: damaged records are copied`)
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)
@@ -93,6 +95,7 @@ export class BrokerLiveness {
     nemesis.stop([])
     brokerNemesis.stop()
     trace.note(0, 'peace', () => 'everything is mended')
+
     const end = timeline.now + PEACE_MS
     let missing: string | null = ''
     while (missing !== null) {

@@ -57,6 +57,7 @@ export class Operator {
     const { chance, world } = this.#parts
     const image = this.image
     if (image === null) return
+
     const acts = [
       () => this.createTopic(),
       () => this.#addPartitions(image),
@@ -76,6 +77,7 @@ export class Operator {
       () => this.ask('POST', '/rebalance', {}),
       () => this.#deleteTopic(image),
     ]
+
     const losing = [() => this.#unclean(), () => this.#forceOut(image), () => this.#allowUnclean(image)]
     return chance.pick(world.plan.allowsLoss ? [...acts, ...losing, ...losing] : acts)()
   }
@@ -147,6 +149,7 @@ export class Operator {
     const { chance, world } = this.#parts
     const name = this.#someTopic(image)
     if (name === null) return
+
     const topic = image.topic(name)!
     const partition = chance.between(0, topic.rows.length - 1)
     const { replicas } = image.partition(topic.rows[partition]!)
@@ -155,6 +158,7 @@ export class Operator {
       known.length,
       chance.pick([replicas.length, replicas.length, world.plan.careful ? 2 : 1, 2, 3]),
     )
+
     await this.ask('POST', '/reassignments', [
       { topic: name, partition, replicas: chance.shuffled(known).slice(0, count) },
     ])
@@ -211,6 +215,7 @@ export class Operator {
     const name = this.#someTopic(image)
     const speakers = image.brokers()
     if (name === null || speakers.length === 0) return
+
     const { brokerId: nodeId, brokerEpoch } = chance.pick(speakers)
     const partition = image.partition(chance.pick(image.topic(name)!.rows))
     const update = { topic: name, partition: partition.id, updateType: 'LAG_THRESHOLD_BREACHED' }

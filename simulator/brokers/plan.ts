@@ -60,6 +60,7 @@ export function drawBrokerPlan(chance: Chance, count: number): BrokerPlan {
   const drawn = chance.shuffled(BROKER_FAULT_KINDS).slice(0, chance.between(3, 7))
   const allowsLoss = chance.happens(0.25)
   const careful = !allowsLoss && chance.happens(0.5)
+
   const plan: BrokerPlan = {
     brokers: Array.from({ length: count }, (_, i) => ({ id: FIRST_BROKER + i, rack: `r${i % racks}` })),
     controller: {
@@ -84,6 +85,7 @@ export function drawBrokerPlan(chance: Chance, count: number): BrokerPlan {
     minIsr: careful ? 2 : chance.pick([1, 2, 2, 2]),
     careful,
   }
+
   const ofDisks = chance.happens(careful ? 0.6 : 0.2) ? DISK_FAULT_KINDS : []
   return { ...plan, faults: [...drawn, ...ofDisks] }
 }

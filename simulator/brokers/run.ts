@@ -68,6 +68,7 @@ export class BrokerRun extends Run {
     const chance = this.chance.fork()
     const coverage = this.coverage
     this.brokerPlan = this.drawBrokerPlan(chance.fork(), options.brokers)
+
     const { careful, controller } = this.brokerPlan
     const given = { mayLose: !careful, movesMax: controller.movesMax }
     this.invariants = new BrokerInvariants(seen => this.#versionSeen(seen), given)
@@ -75,6 +76,7 @@ export class BrokerRun extends Run {
       coverage.add('committedRecordsLost'),
     )
     this.#ends = new EndInvariants(this.recordInvariants)
+
     const logs = new LogInvariants(this.recordInvariants, counter => coverage.add(counter))
     this.world = new BrokerWorld(this.cluster, this.brokerPlan, chance.fork(), {
       replicas: this.#replicaObserver(),
@@ -97,6 +99,7 @@ export class BrokerRun extends Run {
       },
       bug: error => this.#bug(error),
     })
+
     const { world } = this
     this.#inSyncLogs = new InSyncLogs(world, this.invariants, this.recordInvariants)
     this.records = new BrokerWorkload({
@@ -105,6 +108,7 @@ export class BrokerRun extends Run {
       records: this.recordInvariants,
       coverage,
     })
+
     this.operator = new Operator({ world, chance: chance.fork(), workload: this.records, coverage })
     this.brokerNemesis = new BrokerNemesis({
       world,
@@ -255,6 +259,7 @@ export class BrokerRun extends Run {
       if (before !== null) count(pathsOf(command, before, now))
     }
     if (command.type === 'UpdateISRCommand') this.#inSyncLogs.changed(partitions)
+
     for (const { before, now } of brokers) {
       this.trace.note(
         0,
@@ -263,6 +268,7 @@ export class BrokerRun extends Run {
       )
       count(brokerPathsOf(command, before, now))
     }
+
     this.#countDecommissions(image)
   }
 

@@ -46,6 +46,7 @@ function movePaths(command: Command, { reassignment: old }: Partition, now: Part
     return [causes[moving.cause]]
   }
   if (old === null || moving !== null) return []
+
   const done = command.type !== 'AlterReplicasCommand' || now.replicas.join() === old.target.join()
   return [done ? 'movesCompleted' : 'movesCancelled']
 }
@@ -59,6 +60,7 @@ export function brokerPathsOf(command: Command, before: Broker | undefined, now:
     ]
   }
   if (command.type === 'DrainBrokerCommand' && now.drain !== null) return ['drains']
+
   if (command.type !== 'UpdateBrokerStatusCommand' || before === undefined) return []
   if (now.status === 'OFFLINE' && before.status === 'SHUTTING_DOWN') return ['cleanShutdowns']
   if (now.status === 'OFFLINE') {

@@ -68,17 +68,20 @@ export class VirtualDialer implements SessionDialer {
     const { timeline, links, isPowered } = this.#wire
     let over = false
     let open: SessionEnd | null = null
+
     const finish = (reason: string, refused = false): void => {
       if (over) return
       over = true
       late.cancelled = true
       events.closed(reason, refused)
     }
+
     const late = timeline.after(CONNECT_TIMEOUT_MS, () => life.enter('timer', () => finish('no answer')))
     const back = (run: () => void): void => {
       if (links.isCut(to, from)) return
       timeline.at(links.arrival(to, from, timeline.now), () => life.enter('frame', run))
     }
+
     const meet =
       (host: SessionHost) =>
       (acceptor: AcceptorEvents): void => {
@@ -99,12 +102,14 @@ export class VirtualDialer implements SessionDialer {
           events.opened(here)
         })
       }
+
     if (!links.isCut(from, to))
       timeline.at(links.arrival(from, to, timeline.now), () => {
         const host = this.#wire.site(to) as SessionHost | null
         if (host?.listens) host.life.enter('frame', () => host.acceptSession({ hello, meet: meet(host) }))
         else if (isPowered(to)) back(() => finish('connection refused', true))
       })
+
     return {
       close: reason => {
         open?.close(reason)
@@ -184,12 +189,14 @@ class SessionEnd implements Session {
     const { timeline, links } = this.#wire
     const first = this.#sending[0]
     if (first === undefined || (this.#over !== null && !this.#life.alive)) return
+
     if (!links.isCut(this.#self, this.#other)) {
       this.#sending.shift()
       this.#lastArrival = Math.max(this.#lastArrival, links.arrival(this.#self, this.#other, timeline.now))
       timeline.at(this.#lastArrival, first.deliver)
       return this.#push()
     }
+
     if (timeline.now - first.since > this.#stuckMs)
       return this.#life.enter('timer', () => this.#end('nothing is acknowledged'))
     timeline.after(AGAIN_MS, () => this.#push())

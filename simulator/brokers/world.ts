@@ -50,6 +50,7 @@ export class BrokerWorld {
       const clock = { skewMs: chance.between(0, 100_000), rate: 1, granularityMs: chance.pick([0, 0, 1]) }
       return new BrokerMachine(id, rack, new MachineClock(cluster.timeline, clock), chance.fork())
     })
+
     const { timeline, network } = cluster
     this.wire = new Wire({
       timeline,
@@ -128,6 +129,7 @@ export class BrokerWorld {
       diskFailed: error => this.#observer.diskFailed(machine, error),
       onBug,
     })
+
     machine.process = process
     process.start()
   }

@@ -23,6 +23,7 @@ export function checkFencing({ command, leadsForMs, sessionTimeoutMs, process }:
   const isThis = process?.node?.brokerEpoch === brokerEpoch
   if (status === 'ONLINE' && isThis && process.node!.metadataVersion < brokerEpoch)
     violated('B9', `broker ${brokerId} is ONLINE, and has not heard of its registration at ${brokerEpoch}`)
+
   if (status !== 'OFFLINE') return
   if (by === 'session timeout' && leadsForMs !== null && leadsForMs < LEAST_SHARE * sessionTimeoutMs)
     violated(

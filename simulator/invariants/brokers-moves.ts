@@ -22,12 +22,14 @@ export class MoveLimit {
       ({ before, now }) => before !== null && copies(image, before) && !copies(image, now),
     )
     const going = [...all].filter(each => exists(image, each) && copies(image, each)).length - ended.length
+
     // A move that replaces one of the controller's begins at once, though the replaced one may have stood still.
     const begun = changed.filter(
       each => copies(image, each.now) && !(each.before !== null && isMoving(each.before)),
     )
     const limit = image.cluster.movesMax ?? this.#configured
     if (begun.length === 0 || going + begun.length <= limit) return
+
     const names = changed.map(({ now }) => show(image, now)).join('; ')
     violated(
       'B11',

@@ -39,6 +39,7 @@ export class RecordInvariants {
     this.#acting.set(key, acting.set(brokerId, { epoch, log, checked: 0 }))
     // A later unclean election has replaced this leader already: it need not have the committed records.
     if (epoch < this.#trust.lossyEpoch(key)) return
+
     this.#settle(key, log)
     // A leader may begin late, when there is a newer one already. It must have only the records that were committed before its own epoch.
     const committed = this.#of(key)
@@ -94,6 +95,7 @@ export class RecordInvariants {
     if (epoch < this.#trust.lossyEpoch(key)) return
     const committed = this.#of(key)
     const acting = this.#acting.get(key)!.get(brokerId)!
+
     for (let offset = acting.checked; offset < log.highWatermark; offset++) {
       const record = log.records[offset]!
       const known = committed[offset]?.record
@@ -111,6 +113,7 @@ export class RecordInvariants {
           )
       if (known === undefined) committed.push({ record, by: epoch })
     }
+
     acting.checked = log.highWatermark
     checkSynced(key, log.highWatermark, [[brokerId, log], ...inSync])
   }

@@ -63,6 +63,7 @@ export class Trust {
     const { brokerEpoch } = image.broker(brokerId)!
     const before = this.#epochs.get(brokerId)
     this.#epochs.set(brokerId, brokerEpoch)
+
     const isAnother = before !== undefined && before !== brokerEpoch
     const again = this.#registeredOnce.has(incarnationId ?? '')
     this.#registeredOnce.add(incarnationId ?? '')
@@ -92,6 +93,7 @@ export class Trust {
       if (isr.length >= least) this.#committing.add(key)
       return void this.#trusted.set(key, isr)
     }
+
     let trusted = [...new Set([...(this.#trusted.get(key) ?? []), ...provedBy(command, now, image)])]
     const stay = trusted.filter(id => replicas.includes(id))
     const asked = command.type === 'ElectLeadersCommand' && command.electionType === 'UNCLEAN'
@@ -101,6 +103,7 @@ export class Trust {
         'B6',
         `${command.type} leaves none of ${trusted}, who hold all records, to ${nameOf(image, now)}`,
       )
+
     trusted = stay
     const elected = leader !== null && leaderEpoch !== before.leaderEpoch
     if (elected && !trusted.includes(leader)) {
@@ -115,9 +118,11 @@ export class Trust {
       }
       trusted = [leader]
     }
+
     if (isr.length >= least) this.#committing.add(key)
     const known = isr.length >= least ? isr : [...new Set([...trusted, ...isr])]
     this.#trusted.set(key, known)
+
     const said = membersOf(replicas, now.isr | now.elr)
     if (known.length !== said.length || known.some(id => !said.includes(id)))
       violated('B6', `${command.type}: ${known} hold all records, but it is ${show(image, now)}`)

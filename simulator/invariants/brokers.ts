@@ -72,18 +72,21 @@ export class BrokerInvariants {
     const { image } = process.node!.metadata
     const { version } = image
     if (version <= this.#version) return
+
     this.#version = version
     this.#hashes.set(version, image.stateHash)
     const brokers = this.#changedBrokers(image, changes)
     for (const { now } of brokers) this.#checkEpoch(now)
     checkSpeaker(image, command)
     this.trust.command(command, image)
+
     const rows = changes.flatMap(change => rowsOf(image, change))
     const partitions = rows.map(row => {
       const now = image.partition(row)
       const before = this.#partitions.get(keyOf(now)) ?? null
       return { before, now }
     })
+
     checkCompareAndSet(image, command, partitions)
     this.#moveLimit.check(image, command, partitions, this.#partitions.values())
     for (const { before, now } of partitions) this.#check(image, before, now, command)

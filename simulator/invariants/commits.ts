@@ -45,9 +45,11 @@ export class CommitInvariants {
     const { commit, applied, durable, last, id } = status
     if (applied > commit || commit > last.index)
       violated('I13', `node ${id}: applied ${applied}, commit ${commit}, last ${last.index}`)
+
     for (let index = this.#ledger.lastCommitted + 1; index <= commit; index++) this.#commit(index, look)
     if (durable > log.lastIndex)
       violated('I6', `node ${id} takes entry ${durable} for durable, its device ends at ${log.lastIndex}`)
+
     const certain = Math.min(commit, durable)
     const agreed = this.agreed(log)
     if (agreed < certain)
@@ -80,6 +82,7 @@ export class CommitInvariants {
       this.#configure(index, entry)
       return
     }
+
     const text = inForce.map(configuration => this.#show(index, configuration)).join('; or ')
     violated('I6', `entry ${index} counts as committed, but no quorum of the devices has it: ${text}`)
   }

@@ -123,11 +123,13 @@ export class DurableLog {
       (entry, i) => held[i] !== entry && !held[i]?.record.equals(entry.record),
     )
     if (parts >= 0) this.#cut(parts + 1)
+
     for (const entry of held.slice(this.entries.length)) {
       this.entries.push(entry)
       this.#addConfiguration(entry)
       this.#observer.added(this, this.lastIndex)
     }
+
     const newest = this.#states.pop()
     if (newest !== undefined) this.#save(newest)
   }
@@ -164,6 +166,7 @@ export class DurableLog {
     const bytes = name === undefined ? null : device.durableFile(`${folder}/${name}`)
     const header = bytes === null ? null : decodeSegmentHeader(bytes)
     if (header === null || 'unknownVersion' in header) return false
+
     // The segments in between were dropped before anybody looked. The entries that they led to are committed.
     if (header.sequence > after + 1) this.#skipTo(header)
     this.#segment = header

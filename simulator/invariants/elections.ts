@@ -35,6 +35,7 @@ export class ElectionInvariants {
         'I10',
         `node ${id} goes back from ${JSON.stringify(before)} to ${JSON.stringify({ term, commit, applied })}`,
       )
+
     if (
       before === undefined ||
       before.term !== term ||
@@ -43,6 +44,7 @@ export class ElectionInvariants {
       before.role !== role
     )
       this.#before.set(process, { term, commit, applied, role })
+
     const known = this.#ledger.leaders.get(term)
     if (known !== undefined && leader !== null && leader !== known)
       violated('I11', `node ${id} follows ${leader} in term ${term}, which ${known} leads`)
@@ -50,6 +52,7 @@ export class ElectionInvariants {
       this.#leading.delete(log)
       return
     }
+
     if (known === undefined) this.#elected(look)
     if (before?.role === 'LEADER' && before.term === term && commit > before.commit) this.#commitsItsOwn(look)
     this.#leading.set(log, term)
@@ -63,12 +66,14 @@ export class ElectionInvariants {
     } = look
     this.#ledger.leaders.set(term, id)
     this.#changes += 1
+
     const needed = this.#ledger.committedBefore(term)
     if (this.#commits.agreed(log) < needed)
       violated(
         'I3',
         `the leader of term ${term}, node ${id}, lacks committed entry ${this.#commits.agreed(log) + 1}`,
       )
+
     this.#configurations.elected(look)
     if (log.hardState.term !== term || log.hardState.votedFor !== id)
       violated('I17', `node ${id} leads term ${term}, but its device says ${JSON.stringify(log.hardState)}`)

@@ -62,6 +62,7 @@ export class OffsetInvariants {
         'G1',
         `${place}: a member of generation ${generation} commits, though it went to another one in ${commit.newest}`,
       )
+
     const answered = this.#answered.get(place) ?? []
     const lost = answered.find(one => one.ended < asked && isLater(one, before))
     if (lost !== undefined)
@@ -69,6 +70,7 @@ export class OffsetInvariants {
         'G2',
         `${place}: commit ${lost.id} was answered, and the next owner goes on from ${before?.id ?? 'nothing'}`,
       )
+
     commit.ended = now
     this.#answered.set(place, [...answered, commit])
     this.#counted()

@@ -18,6 +18,7 @@ export class LogInvariants {
     const previous = log.at(index - 1)?.term ?? 0
     if (entry.term < previous)
       violated('I15', `entry ${index} of term ${entry.term} follows one of term ${previous}`)
+
     const key = `${index} of term ${entry.term}`
     const known = this.#entries.get(key)
     if (known === undefined) {

@@ -37,9 +37,11 @@ export class ProgressInvariants {
         'I14',
         `leader ${status.id} has match ${match} and next ${next} for node ${id}, its log ends at ${status.last.index}`,
       )
+
     const theirs = this.#cluster.driveOf(uuid)?.log
     if (theirs === undefined) violated('I16', `leader ${status.id} counts on drive ${uuid}, which is nowhere`)
     theirs.refresh()
+
     // A follower that has gone on to a later term may have cut what this leader once counted.
     if (match === 0 || theirs.hardState.term > status.term) return
     const entry = theirs.at(match)
@@ -48,6 +50,7 @@ export class ProgressInvariants {
         'I14',
         `leader ${status.id} counts node ${id} up to ${match}, its device ends at ${theirs.lastIndex}`,
       )
+
     const own = log.at(match)
     if (own !== undefined && !same(own, entry))
       violated('I14', `leader ${status.id} counts entry ${match} of node ${id}, where another one is`)
@@ -80,6 +83,7 @@ export class ProgressInvariants {
     const own = (entry: StoredEntry | undefined): entry is StoredEntry => entry?.term === status.term
     let bytes = 0
     let largest = 0
+
     for (let index = status.commit + 1; index <= log.lastIndex; index++) {
       const entry = log.at(index)
       if (!own(entry)) continue
@@ -87,6 +91,7 @@ export class ProgressInvariants {
       bytes += size
       largest = Math.max(largest, size)
     }
+
     const { uncommittedBytesMax } = this.#cluster.plan.raft
     if (bytes > uncommittedBytesMax + largest)
       violated(

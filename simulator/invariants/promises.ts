@@ -15,6 +15,7 @@ export function checkPromise(process: MetadataProcess, { to, message }: Envelope
       `node ${process.nodeId} sends a ${message.type} from a drive that the cluster does not know`,
     )
   if ('preVote' in message && message.preVote) return
+
   const { log } = process.machine.drive
   log.refresh()
   const { hardState, last } = log
@@ -23,6 +24,7 @@ export function checkPromise(process: MetadataProcess, { to, message }: Envelope
       'I17',
       `node ${process.nodeId} sends a ${message.type} of term ${message.term} to ${to}, but ${why}`,
     )
+
   if (hardState.term < message.term) broken(`its device has term ${hardState.term}`)
   // The node may have said this before it cut its log. Nothing rests on a message of an older term any more.
   if (hardState.term > message.term) return

@@ -43,6 +43,7 @@ export class Safety implements DurableLogObserver {
     const { node, machine } = process
     if (process.hasFailedDisk) violated('T34', `node ${machine.id} goes on after its disk failed`)
     if (node === null || process.isStopping) return
+
     const { log } = machine.drive
     log.refresh()
     const look: Look = { process, status: node.consensus.status(), log }
@@ -59,6 +60,7 @@ export class Safety implements DurableLogObserver {
     const { process, status, log } = look
     if (process.machine.drive.isBusy || process.clock.idleWaiting > 0 || process.life.paused) return
     const { id, term, last, clusterId, snapshot } = status
+
     // A snapshot that has just come is on the device, and the node is about to hear of it.
     if (log.snapshotIndex > (snapshot?.index ?? 0)) return
     const { hardState } = log
@@ -72,6 +74,7 @@ export class Safety implements DurableLogObserver {
         'I17',
         `node ${id} at rest has ${JSON.stringify({ term, clusterId, last })}, its device ${JSON.stringify({ ...hardState, last: log.last })}`,
       )
+
     this.#configurations.rests(look)
   }
 

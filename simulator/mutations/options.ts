@@ -41,12 +41,14 @@ function parse(args: readonly string[], all: readonly Mutation[]): Options {
     options: { table: flag, json: flag, help: flag },
   })
   if (values.table && values.json) throw new Error('--table and --json are both given; expected one of them')
+
   const of = (part: string) => all.filter(({ id, bugClass }) => `${bugClass} ${id}`.includes(part))
   const nothing = positionals.find(part => of(part).length === 0)
   if (nothing !== undefined)
     throw new Error(
       `no planted bug has ${JSON.stringify(nothing)} in its case and name; npm run mutate -- ${JSON.stringify(all[0]?.id)} is one that there is`,
     )
+
   const wanted = new Set(positionals.flatMap(of))
   return {
     chosen: positionals.length === 0 ? all : all.filter(mutation => wanted.has(mutation)),

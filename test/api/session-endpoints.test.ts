@@ -17,6 +17,7 @@ function endpointsWith(handle: (body: any) => unknown) {
     path: '/',
     handle: (_: null, { body }: { body: unknown }) => handle(body),
   } as const
+
   const endpoints = [
     endpoint({ ...definition, name: 'heartbeat', schema: { summary: '', body: HeartbeatBody } }),
     endpoint({
@@ -25,6 +26,7 @@ function endpointsWith(handle: (body: any) => unknown) {
       schema: { summary: '', body: StorageHeartbeatBody },
     }),
   ]
+
   const session = new SessionEndpoints(endpoints, null, {
     onBug: error => bugs.push(error),
     onProblem: problem => ({ ...problem, message: `${problem.message}, told` }),

@@ -46,6 +46,7 @@ class Controller {
         },
       })
     })
+
     await once(server.listen(0, 'localhost'), 'listening')
     this.port = (server.address() as AddressInfo).port
     this.url = `http://localhost:${this.port}`
@@ -196,10 +197,12 @@ async function upgraded(port: number, prove = false): Promise<Socket> {
     'DMQ-Incarnation': 'process 1',
     'DMQ-Nonce': 'a nonce',
   }
+
   const dial = request({ host: 'localhost', port, path: CONTROLLER_SESSION.path, headers }).end()
   const [response, socket] = (await once(dial, 'upgrade')) as [IncomingMessage, Socket]
   socket.on('error', () => {})
   socket.resume()
+
   const proof = key.prove(
     'session dialer',
     '101',
@@ -208,6 +211,7 @@ async function upgraded(port: number, prove = false): Promise<Socket> {
     'a nonce',
     String(response.headers['dmq-nonce']),
   )
+
   if (prove) socket.write(frame(Buffer.from(proof)))
   return socket
 }

@@ -114,6 +114,7 @@ async function accepting(
   const server = createServer((_, response) => response.writeHead(404).end())
   const frames: [number, string][] = []
   const streams = new Set<FrameSocket>()
+
   server.on('upgrade', (request, socket, head) =>
     network.accept(request, socket as Socket, head, {
       opened: stream => streams.add(stream),
@@ -122,6 +123,7 @@ async function accepting(
       closed: stream => streams.delete(stream),
     }),
   )
+
   await once(server.listen(0, 'localhost'), 'listening')
   t.after(() => {
     for (const stream of streams) stream.close()

@@ -128,6 +128,7 @@ async function assertMirrorsCluster(place: Place, cluster: Cluster): Promise<voi
     typeof topic === 'string' ? topic : topic.topicName,
   )
   assert.deepEqual(tables.topics.map(({ topic }) => topic as string).sort(), names.sort())
+
   for (const name of names) {
     const { body } = await cluster.read(`/topics/${name}`)
     const rows = tables.partitions.filter(({ topic }) => topic === name)
@@ -139,6 +140,7 @@ async function assertMirrorsCluster(place: Place, cluster: Cluster): Promise<voi
       ),
     )
   }
+
   const versions = (await historyOf(place)).map(({ version }) => version as number)
   assert.deepEqual(
     versions,

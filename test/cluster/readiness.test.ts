@@ -34,11 +34,13 @@ async function wedge(survivor: NodeProcess): Promise<void> {
     assert.equal(answer.status, 503)
     return /no controller in term/.test(answer.body.reasons[0])
   })
+
   const families = await scrape(survivor)
   assert.deepEqual([sampleOf(families, 'dmq_ready'), sampleOf(families, 'dmq_raft_leader_id')], [0, -1])
   assert.equal(sampleOf(families, 'dmq_controller_active'), 0)
   for (const node of others) node.wake()
   await cluster.ready()
+
   const written = { brokerId: survivor.entry.id, host: 'localhost', port: 19_999 }
   assert.ok((await cluster.write('POST', '/brokers', written)).status <= 201)
 }

@@ -34,6 +34,7 @@ describe('pipelines of Apache Kafka, as they are', unlessInstalled(APACHE_KAFKA)
         .map(([name, value]) => `${name}=${value}\n`)
         .join(''),
     )
+
     const process = spawnKafka(className, [file])
     running.add(process)
     process.once('exit', () => running.delete(process))

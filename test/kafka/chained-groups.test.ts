@@ -24,6 +24,7 @@ async function copier(kafka: Kafka, producer: Producer, from: string, to: string
     maxWaitTimeInMs: 20,
     heartbeatInterval: 20,
   })
+
   await consumer.connect()
   await consumer.subscribe({ topics: [from], fromBeginning: true })
   const eachMessage: EachMessageHandler = async ({ message: { key, value } }) => {

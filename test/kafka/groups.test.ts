@@ -137,17 +137,20 @@ describe('consumer groups', () => {
     const pages = await Promise.all(cluster.storage.map(scrape))
     const rows = documented('Consumer groups')
     assert.equal(rows.length, 3)
+
     for (const { name, type, help } of rows) {
       const family = pages
         .map(page => page.get(name))
         .find(one => one !== undefined && one.samples.length > 0)
       assert.deepEqual([name, family?.type, family?.help], [name, type, help])
     }
+
     const sum = (name: string, labels: object) =>
       pages
         .flatMap(page => page.get(name)?.samples ?? [])
         .filter(sample => Object.entries(labels).every(([key, value]) => sample.labels[key] === value))
         .reduce((all, { value }) => all + value, 0)
+
     return sum('dmq_partition_end_offset', { topic }) - sum('dmq_group_committed_offset', { group, topic })
   }
 

@@ -34,6 +34,7 @@ async function consume(cluster: Cluster, topic: string, count: number): Promise<
   const consumer = clientOf(cluster).consumer({ groupId: `of ${topic}`, maxWaitTimeInMs: 50 })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
+
   const values: string[] = []
   await new Promise<void>((resolve, reject) => {
     const eachMessage = async ({ message }: { message: { value: Buffer | null } }) => {
@@ -41,6 +42,7 @@ async function consume(cluster: Cluster, topic: string, count: number): Promise<
     }
     consumer.run({ eachMessage }).catch(reject)
   })
+
   await consumer.disconnect()
   return values
 }

@@ -20,6 +20,7 @@ async function linked(t: TestContext) {
   ]
   const file = join(home, 'services.json')
   const services = { 'metadata-services': [controller], 'storage-services': [broker] }
+
   writeFileSync(file, JSON.stringify({ services }))
   const args = ['--services', file, ...ARGS]
   // The metadata node listens at another port than the one in the file: the proxy has that one.
@@ -28,12 +29,14 @@ async function linked(t: TestContext) {
     '--port',
     String(metadataPort),
   ])
+
   const storage = new NodeProcess('storage', broker, home, args)
   t.after(async () => {
     await Promise.all([metadata.end('SIGKILL'), storage.end('SIGKILL')])
     proxy.close()
     rmSync(home, { recursive: true, force: true })
   })
+
   metadata.start()
   storage.start()
   await until('it is ONLINE, and there is a session', async () => {

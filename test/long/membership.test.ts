@@ -20,12 +20,14 @@ async function underLoad(cluster: Cluster, work: () => Promise<void>): Promise<n
       count += 1
     }
   })()
+
   try {
     await work()
   } finally {
     over = true
     await writing
   }
+
   return count
 }
 

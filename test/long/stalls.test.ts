@@ -265,6 +265,7 @@ async function aloneInSync(): Promise<object> {
   const epochs = new Map<number, number>(brokers.map((each: any) => [each.brokerId, each.brokerEpoch]))
   const { partitions } = JSON.parse((await ask('GET', `${M}/topics/large-1`)).text)
   const led = partitions.filter(({ leader }: any) => leader === 101)
+
   const changes = led.map(({ id, leaderEpoch, partitionEpoch, replicas, isr }: any) => ({
     topic: 'large-1',
     partition: id,
@@ -275,6 +276,7 @@ async function aloneInSync(): Promise<object> {
       brokerEpoch: epochs.get(brokerId),
     })),
   }))
+
   return { brokerId: 101, brokerEpoch: epochs.get(101), changes }
 }
 

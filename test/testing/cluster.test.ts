@@ -36,10 +36,12 @@ async function startBilling(cluster: Cluster, more?: Partial<ConsumerConfig>): P
   const producer = kafka.producer()
   await Promise.all([consumer.connect(), producer.connect()])
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
+
   const eachMessage: EachMessageHandler = async ({ message }) => {
     await producer.send({ topic: 'bills', messages: [{ key: message.key, value: 'billed' }] })
   }
   await consumer.run({ eachMessage })
+
   return {
     async [Symbol.asyncDispose]() {
       await Promise.all([consumer.disconnect(), producer.disconnect()])

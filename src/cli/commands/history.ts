@@ -45,6 +45,7 @@ async function read({ client }: Session, options: HistoryOptions): Promise<Entry
   const { limit, from, ...filter } = options
   const entries: EntryView[] = []
   let after: number | undefined
+
   do {
     const start = after === undefined ? { from } : { after }
     const query = queryText({
@@ -58,6 +59,7 @@ async function read({ client }: Session, options: HistoryOptions): Promise<Entry
     entries.push(...page.entries)
     after = page.next
   } while (after !== undefined)
+
   return entries
 }
 

@@ -33,6 +33,7 @@ function holdsReplicas(image: Image, { brokerId, status }: Broker, rows: readonl
   const named = firstByName(image, held)
   const waits = [...image.moves.waiting].some(([row]) => held.has(row)) ? ', or is to get,' : ''
   const more = rows.length > named.length ? ` and ${rows.length - named.length} more` : ''
+
   return reject(
     'BROKER_HAS_REPLICAS',
     ...remedied(

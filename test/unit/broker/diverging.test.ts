@@ -26,6 +26,7 @@ async function parted(leaderships: readonly Leadership[]): Promise<Brokers> {
     () => [1, 2].every(id => brokers.held(id).highWatermark === COMMITTED),
   )
   brokers.setStatus(2, 'OFFLINE')
+
   for (const [leader, records] of leaderships) {
     const other = 3 - leader
     if (brokers.machine.image.isActive(other)) brokers.setStatus(other, 'OFFLINE')
@@ -36,6 +37,7 @@ async function parted(leaderships: readonly Leadership[]): Promise<Brokers> {
       () => brokers.held(leader).durableEnd === brokers.held(leader).end,
     )
   }
+
   return brokers
 }
 

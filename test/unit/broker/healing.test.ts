@@ -223,6 +223,7 @@ async function withGap(brokers: Brokers, others: readonly number[], batchAt = pl
     () => 'all have all',
     () => [1, ...others].every(id => brokers.held(id).durableEnd === 20),
   )
+
   const whole = await contentOf(brokers.held(1).log)
   const left = disk.killed()
   for (const name of left.list('/data/journal').map(each => `/data/journal/${each}`))
@@ -230,6 +231,7 @@ async function withGap(brokers: Brokers, others: readonly number[], batchAt = pl
       name,
       bytes => void (bytes.includes('batch 7.') && bytes.write('BAD', bytes.indexOf('batch 7.'))),
     )
+
   await brokers.start(1, asyncDisk(left))
   assert.deepEqual(brokers.held(1).log.gaps.all, [{ from: 7, to: 8 }])
   return whole
@@ -261,6 +263,7 @@ async function fillGap(brokers: Brokers): Promise<void> {
     () => 'they are committed',
     () => brokers.held(1).highWatermark === 25,
   )
+
   await brokers.start(1)
   await brokers.held(1).log.check(pause)
   await until(

@@ -40,6 +40,7 @@ async function momentsOf({ steps }: Script): Promise<Moment[]> {
   let allowed: readonly Model[] = [NOTHING]
   let when = 'opening'
   disk.changed = () => moments.push({ allowed, when, disk: disk.killed() })
+
   const node = await openNode(disk)
   let before = NOTHING
   for (const { name, run, after } of steps) {
@@ -51,6 +52,7 @@ async function momentsOf({ steps }: Script): Promise<Moment[]> {
     when = `after ${name}`
     disk.changed()
   }
+
   await closeNode(node)
   return moments
 }
@@ -100,6 +102,7 @@ class Explorer {
     disk.changed = () => moments.push(disk.killed())
     const { node, model } = await this.#reopen(disk, allowed, when)
     await closeNode(node)
+
     const last = moments.length - 1
     for (const [i, moment] of moments.entries()) {
       for (const left of outages(moment, 4, this.#random)) {
@@ -119,6 +122,7 @@ class Explorer {
     await node.log.append(batchOf(added, hard))
     await this.#survives(node, [more], `${when}, appended`)
     if (model.entries.length === 0) return
+
     await takeSnapshot(node.store, more.entries, more.entries.length)
     await this.#survives(node, [more], `${when}, took a snapshot`)
     const base = node.restored.snapshots.at(-1)?.id.index ?? 0
@@ -269,6 +273,7 @@ async function runFailing({ steps, model }: Script, fault: Fault, when: string):
   let allowed: readonly Model[] = [NOTHING]
   let done = 0
   let failed = false
+
   try {
     const node = await openNode(disk)
     for (const { run, after } of steps) {
@@ -281,9 +286,11 @@ async function runFailing({ steps, model }: Script, fault: Fault, when: string):
     failed = (error as NodeJS.ErrnoException).code === 'EIO'
     assert.ok(failed, `${when}: ${(error as Error).stack}`)
   }
+
   const { node, model: found } = await reopen(disk.killed(), allowed, when)
   for (const left of outages(node.disk.killed(), 6, seeded(3)))
     await closeNode((await reopen(left, [found], `${when}, then the power failed`)).node)
+
   const next = failed && found === steps[done]?.after && found !== allowed[0] ? done + 1 : done
   for (const { run } of steps.slice(next)) await run(node)
   for (const left of outages(node.disk.killed(), 6, seeded(4)))

@@ -143,6 +143,7 @@ class Bench {
     const before = this.#disk.readFile(path)
     const after = Buffer.from(before)
     damage.change(after.subarray(start, start + SECTOR))
+
     const frames = framesIn(before)
     const end = frames.at(-1)?.end ?? 4096
     if (after.subarray(0, end).equals(before.subarray(0, end))) {
@@ -152,6 +153,7 @@ class Bench {
       this.counts.harmless += 1
       return
     }
+
     const hitsLast = newest && frames.at(-1)!.start < start + SECTOR && end > start
     assert.ok(damage.zeroes && hitsLast, `${when}: opened with ${describeContent(found)}`)
     const earlier = steps.slice(0, -1).findLast(step => sameContent(found, step.after))
@@ -164,6 +166,7 @@ class Bench {
     const { model } = this.#script
     const found = contentOf(node)
     assert.ok(sameContent(found, model), `${when}: opened with ${describeContent(found)}`)
+
     const newest = pathsIn(this.#disk, SNAPSHOTS, '').at(-1)
     if (changed && path === newest) {
       assert.match(node.damaged.join(), new RegExp(path.replaceAll('.', '\\.')), `${when}: not told`)

@@ -22,6 +22,7 @@ async function deviceCalls(root: string, action: () => unknown): Promise<string[
     const [, flags] = fs.readFileSync(`/proc/self/fdinfo/${descriptor}`, 'utf8').match(/^flags:\s+(\d+)/m)!
     return (Number.parseInt(flags!, 8) & fs.constants.O_DSYNC) !== 0
   }
+
   const mocks = [
     mock.method(fs, 'fsyncSync', (descriptor: number) => {
       calls.push(`sync ${pathOf(descriptor)}`)
@@ -44,11 +45,13 @@ async function deviceCalls(root: string, action: () => unknown): Promise<string[
       return write(...args)
     }),
   ]
+
   try {
     await action()
   } finally {
     for (const one of mocks) one.mock.restore()
   }
+
   return calls
 }
 

@@ -9,6 +9,7 @@ async function staged(config: Record<string, string> = {}) {
   const isrs = new InSyncReplicas(stage)
   const report = (nodeId: number, ...reports: Partial<IsrReport>[]) =>
     reportAt(stage.metadata.image.version, nodeId, ...reports)
+
   const reportAt = (metadataVersion: number, nodeId: number, ...reports: Partial<IsrReport>[]) =>
     isrs.report(
       nodeId,
@@ -22,6 +23,7 @@ async function staged(config: Record<string, string> = {}) {
       })),
       WRITE,
     )
+
   await report(1, {})
   assert.deepEqual(stage.partition('t').isr, [1, 2])
   const epochs = () => {

@@ -162,6 +162,7 @@ async function durabilityCalls(action: () => unknown): Promise<string[]> {
   const files = new Map<number, string>()
   const calls: string[] = []
   const note = (what: string, descriptor: number): void => void calls.push(`${what} ${files.get(descriptor)}`)
+
   const mocks = [
     mock.method(fs, 'openSync', (path: string, flags: string | number, mode?: number) => {
       const descriptor = openSync(path, flags, mode)
@@ -191,11 +192,13 @@ async function durabilityCalls(action: () => unknown): Promise<string[]> {
       },
     ),
   ]
+
   try {
     await action()
   } finally {
     for (const one of mocks) one.mock.restore()
   }
+
   return calls
 }
 

@@ -11,6 +11,7 @@ function stage(partitionCount: number) {
     pauses.push(run)
     return { cancel: () => void pauses.splice(pauses.indexOf(run), 1) }
   }
+
   const replica = { image, onChange: (listener: () => void) => void listeners.push(listener) }
   const rehearsal = new LossRehearsal(replica as never, { timer })
   const setPartitionCount = (count: number): void => {

@@ -16,6 +16,7 @@ async function started() {
   const clock = new FakeClock()
   const nothing = (): void => {}
   const fatal: unknown[] = []
+
   const raft = {
     id: 1,
     uuid: 'disk 1',
@@ -35,6 +36,7 @@ async function started() {
     random: () => 0.5,
     snapshotBytesMin: 300,
   }
+
   const events: MetadataNodeEvents = {
     changed: nothing,
     refused: nothing,
@@ -52,6 +54,7 @@ async function started() {
     lowDisk: nothing,
     enoughDisk: nothing,
   }
+
   const options = { raft, folder: '/data', targets: [], segmentBytes: 64 * 1024, freeBytesMin: 0 }
   const node = await MetadataNode.open(options, { disk, clock, network: NOBODY }, events)
   for (let i = 0; i < 50 && !node.consensus.leadership.ready; i++) {

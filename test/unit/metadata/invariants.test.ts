@@ -407,6 +407,7 @@ function play(seed: number): void {
   const image = new Image()
   const checks = invariants.map(invariant => guarded(invariant, seed))
   let before = new Map<string, State>()
+
   for (let index = 1; index <= COMMANDS; index++) {
     const command = history.next(image)
     const loser = loserOf(image, command)

@@ -22,6 +22,7 @@ function contentOf(image: Image) {
     image.topic(name)!.rows,
     image.topicById(image.topic(name)!.id)?.name,
   ])
+
   const like = image.topicNames.map(name => image.topicLike(name))
   const brokers = image.brokers().map(({ brokerId }) => [brokerId, image.rowsWithReplicaOn(brokerId)])
   const counts = [...image.replicaCounts()].sort(([a], [b]) => a - b)
@@ -124,6 +125,7 @@ function large(): Machine {
         [3, 1, 2],
       ][i % 3]!,
   )
+
   for (const name of ['a', 'b', 'c', 'd']) machine.withTopic(name, assignments)
   for (let i = 0; i < 600; i++) machine.withTopic(`small-${i}`, [[1 + (i % 3)]])
   return machine

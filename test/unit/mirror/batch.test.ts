@@ -12,6 +12,7 @@ function cluster(): Source {
   const source = new Source()
   const apply = (command: object) => source.apply({ time: 1_000, ...command } as Command)
   for (const brokerId of [1, 2, 3]) apply(plainBroker(brokerId))
+
   for (let i = 0; i < COUNT; i++) {
     const what = {
       topicName: `t${i}`,
@@ -24,6 +25,7 @@ function cluster(): Source {
     }
     apply({ type: 'CreateTopicCommand', ...what })
   }
+
   return source
 }
 

@@ -460,6 +460,7 @@ function large(): Source {
       status: 'ONLINE',
       reason: '',
     })
+
   for (let i = 0; i < 300; i++)
     source.apply({
       ...newTopic(
@@ -468,6 +469,7 @@ function large(): Source {
       ),
       time: 2,
     } as never)
+
   return source
 }
 

@@ -35,12 +35,14 @@ async function runWatched(history: readonly Batch[], atOnce = 1): Promise<Moment
   let acknowledged = 0
   let issued = 0
   disk.changed = () => moments.push({ acknowledged, issued, disk: disk.killed() })
+
   const log = await openLog(disk)
   while (issued < history.length) {
     const group = history.slice(issued, issued + atOnce)
     issued += group.length
     await Promise.all(group.map(one => log.append(one).then(() => acknowledged++)))
   }
+
   await log.close()
   disk.changed()
   return moments
@@ -91,6 +93,7 @@ async function explore(history: readonly Batch[], atOnce = 1): Promise<number> {
   const models = modelsOf(history)
   let explored = 0
   let torn = 0
+
   for (const [number, { acknowledged, issued, disk }] of (await runWatched(history, atOnce)).entries()) {
     const allowed = models.slice(acknowledged, issued + 1)
     for (const left of outages(disk, OUTAGES_MAX, random)) {
@@ -107,6 +110,7 @@ async function explore(history: readonly Batch[], atOnce = 1): Promise<number> {
     await goOn(killed, log, when, random)
     await log.close()
   }
+
   return explored
 }
 
@@ -205,9 +209,11 @@ async function runFailing(history: readonly Batch[], fault: Fault, when: string)
   const random = seeded(2)
   const disk = new MemoryDisk()
   disk.fault = fault
+
   const models = modelsOf(history)
   let acknowledged = 0
   let failed = false
+
   try {
     const log = await openLog(disk)
     for (const one of history) {
@@ -219,6 +225,7 @@ async function runFailing(history: readonly Batch[], fault: Fault, when: string)
     failed = (error as NodeJS.ErrnoException).code === 'EIO'
     assert.ok(failed, `${when}: ${error}`)
   }
+
   const next = disk.killed()
   const log = await reopen(next, models.slice(acknowledged, acknowledged + 2), when)
   await goOn(next, log, when, random)
@@ -315,6 +322,7 @@ async function damageSector(
   const damaged = disk.killed()
   const before = damaged.readFile(path)
   damaged.damage(path, bytes => damage.change(bytes.subarray(start, start + 512)))
+
   const when = `${path}, sector at ${start} ${damage.name}`
   const opened = await openLog(damaged).catch(error => refusal(error, path, when))
   const frames = framesIn(before)
@@ -325,6 +333,7 @@ async function damageSector(
     assert.ok(!same, `${when}: refused without damage`)
     return
   }
+
   const lost = damage.zeroes && hitsLast ? touched.length : 0
   const harmless = same || (newest && touched.length === 0 && start >= 4096) || lost > 0
   assert.ok(harmless, `${when}: opened with ${describe(contentOf(opened))}`)

@@ -286,6 +286,7 @@ async function randomHistory(seed: number): Promise<void> {
   let log = await openLog(disk, SMALL)
   const shelf: Shelf = { next: 1, records: new Map(), state: null }
   let dropped = 1
+
   for (let step = 0; step < 60; step++) {
     const one = anyBatch(shelf, Math.max(dropped, log.firstIndex), below)
     const done = log.append(one)
@@ -307,6 +308,7 @@ async function randomHistory(seed: number): Promise<void> {
     }
     assertHolds(log, shelf, `seed ${seed}, step ${step}`)
   }
+
   await log.close()
 }
 

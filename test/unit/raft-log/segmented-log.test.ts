@@ -481,6 +481,7 @@ async function randomHistory(seed: number): Promise<void> {
   let log = await openLog(disk)
   let model = EMPTY
   let pending: Promise<void>[] = []
+
   for (let step = 0; step < 60; step++) {
     const one = randomBatch(model, below)
     pending.push(log.append(one))
@@ -495,6 +496,7 @@ async function randomHistory(seed: number): Promise<void> {
     }
     if (below(4) === 0) assertContent(log, model, `seed ${seed}, step ${step}`)
   }
+
   await Promise.all(pending)
   assertContent(log, model, `seed ${seed}`)
   assertContent(await reopened(disk, log), model, `seed ${seed}, reopened`)

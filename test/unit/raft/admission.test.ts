@@ -103,6 +103,7 @@ function refuses(node: Node, over: Partial<Envelope>, reason: string): void {
     { type: 'voteRequest', transfer: false, term: 9, preVote: false, last },
     { via: 5, ...over },
   )
+
   assert.deepEqual(
     node.refusals.map(refusal => [refusal.from, refusal.reason, refusal.via]),
     [[from, reason, 5]],

@@ -83,10 +83,12 @@ class HalfHeard {
     cluster.healLinks()
     if (chance.happens(0.6)) this.#part(this.#ids.filter(() => chance.happens(0.7)))
     for (const node of this.#leaders()) if (chance.happens(0.5)) cluster.crash(node)
+
     const leader = this.#nextLeader()
     if (leader === null) return
     if (chance.happens(0.4)) cluster.run(chance.between(10, 60))
     if (!this.#leaders().includes(leader)) return
+
     const learners = leader.raft.configuration!.learners.map(({ id }) => id)
     const reachable = this.#ids.filter(id =>
       chance.happens(learners.includes(id) || id > this.#founders ? 0.5 : 0.2),
@@ -127,6 +129,7 @@ class HalfHeard {
     const stranger = this.#ids.find(id => !voters.includes(id) && !learners.includes(id))
     const remove = chance.happens(0.3) ? [chance.pick(voters)] : []
     const act = chance.between(1, 5)
+
     if (act <= 2 && learners.length > 0)
       this.change(leader, { kind: 'voters', add: [chance.pick(learners)], remove })
     else if (act === 3 && learners.length > 0)

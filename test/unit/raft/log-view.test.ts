@@ -143,6 +143,7 @@ function agreesFrom(log: LogView, plain: readonly Entry[], base: number, chance:
   )
   for (let index = 1; index <= plain.length + 1; index++)
     assert.equal(log.termAt(index), index < base ? undefined : plain[index - 1]?.term, `term at ${index}`)
+
   const first = Math.max(log.tailFirst, base + 1)
   if (first <= plain.length) assert.deepEqual(log.slice(first, plain.length, 1e9), plain.slice(first - 1))
   const index = chance.between(base, plain.length)
@@ -157,12 +158,14 @@ function agrees(log: LogView, plain: readonly Entry[], chance: Chance): void {
   assert.deepEqual(log.last, idOf(plain.at(-1)))
   for (let index = 1; index <= plain.length + 1; index++)
     assert.equal(log.termAt(index), plain[index - 1]?.term)
+
   const tail = plain.slice(log.tailFirst - 1)
   assert.equal(
     log.tailBytes,
     tail.reduce((sum, one) => sum + sizeOf(one), 0),
   )
   if (tail.length > 0) assert.deepEqual(log.slice(log.tailFirst, log.lastIndex, 1e9), tail)
+
   const index = chance.between(0, plain.length)
   const term = chance.between(0, log.last.term + 1)
   const expected = plain.slice(0, index).findLast(one => one.term <= term)

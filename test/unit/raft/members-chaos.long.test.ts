@@ -114,6 +114,7 @@ class MembersRun extends ChaosRun {
     for (const node of this.nodes) if (chance.happens(0.05)) this.#attend(node, leader)
     if (leader === null || !(always || chance.happens(0.3))) return
     if (leader.status.configuration!.changing) return this.#loseInBetween(leader)
+
     const change = this.#nextChange(leader)
     if (change === null) return
     // A change that nobody else hears of is gone when the leader is connected again.
@@ -139,12 +140,14 @@ class MembersRun extends ChaosRun {
       const node = this.#nodeFor(absent[0]!, leader)
       return { kind: 'addLearner', learner: { id: node.id, uuid: node.disk.uuid } }
     }
+
     const idle = learners.filter(id => !this.#wanted.includes(id))
     if (idle.length > 0) return { kind: 'removeLearner', id: idle[0]! }
     const add = this.#wanted.filter(id => learners.includes(id))
     const remove = voters.filter(id => !this.#wanted.includes(id))
     if (add.length + remove.length > 0) return { kind: 'voters', add, remove }
     if (!this.#moving) return null
+
     this.#step += 1
     this.#wanted = this.#next(this.#step)
     return null
@@ -159,10 +162,12 @@ class MembersRun extends ChaosRun {
       this.moves.returns += 1
       return known
     }
+
     if (known !== undefined) this.moves.wipes += 1
     this.#incarnation += 1
     const uuid = known === undefined ? diskOf(id) : `${diskOf(id)} anew ${this.#incarnation}`
     const { options } = leader
+
     return cluster.add({
       ...options,
       id,

@@ -127,9 +127,11 @@ class Storm {
       : []
     const envelope = chance.pick(votes.length > 0 ? votes : this.#pool)
     if (envelope === undefined) return
+
     if (chance.happens(0.9)) this.#pool.splice(this.#pool.indexOf(envelope), 1)
     const node = this.nodes.get(envelope.to)!
     if (this.#down.has(node)) return
+
     node.now = this.#now
     if (chance.happens(0.2)) node.feed({ type: 'message', envelope })
     else node.step({ type: 'message', envelope })

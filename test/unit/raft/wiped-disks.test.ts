@@ -81,6 +81,7 @@ function foundUnderWipes(seed: number): boolean {
   const chance = new Chance(seed)
   const size = chance.pick([3, 5])
   const cluster = new Cluster(seed)
+
   // Turns off the checks, which expect a single cluster: a founding that only its founder's disk has may be lost with
   // that disk.
   cluster.observer = null
@@ -94,6 +95,7 @@ function foundUnderWipes(seed: number): boolean {
     delayMs: [0, 40],
     persistMs: [0, 30],
   }
+
   let wipesLeft = Math.floor((size - 1) / 2)
   const clusters = new Set<string | null>()
   for (let i = 0; i < 150; i++) {
@@ -114,6 +116,7 @@ function foundUnderWipes(seed: number): boolean {
     for (const { status } of cluster.nodes.values()) if (status.commit > 0) clusters.add(status.clusterId)
     assert(clusters.size <= 1, `seed ${seed}: entries are committed in ${[...clusters].join(' and ')}`)
   }
+
   return clusters.size > 0
 }
 

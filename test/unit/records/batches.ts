@@ -17,6 +17,7 @@ export function batchOf(content: BatchContent = {}): Buffer {
   const { count = 1, timestamp = 1_000, payload = 'records' } = content
   const records = Buffer.from(payload)
   const batch = Buffer.alloc(BATCH_HEADER_BYTES + records.length)
+
   stamp(batch, 0, -1)
   batch.writeInt32BE(batch.length - 12, 8)
   batch.writeInt8(2, 16)
@@ -28,6 +29,7 @@ export function batchOf(content: BatchContent = {}): Buffer {
   batch.writeInt16BE(content.producerEpoch ?? -1, 51)
   batch.writeInt32BE(content.baseSequence ?? -1, 53)
   batch.writeInt32BE(count, 57)
+
   records.copy(batch, BATCH_HEADER_BYTES)
   batch.writeUInt32BE(checksumOf(batch), 17)
   return batch

@@ -64,6 +64,7 @@ async function check(disk: MemoryDisk, ledger: Ledger, when: string): Promise<Le
   assert.deepEqual(damage, [], when)
   const found: Ledger = new Map()
   for (const log of records.logs) found.set(log.topicId, { batches: await contentOf(log), durable: log.end })
+
   for (const [name, { batches, durable: least }] of ledger) {
     const content = found.get(name)?.batches ?? []
     assert.ok(
@@ -73,6 +74,7 @@ async function check(disk: MemoryDisk, ledger: Ledger, when: string): Promise<Le
     for (const [i, batch] of content.entries())
       assert.ok(Buffer.from(batch).equals(Buffer.from(batches[i]!)), `${when}: batch ${i} of ${name}`)
   }
+
   return found
 }
 
@@ -98,6 +100,7 @@ async function explore(rounds: readonly Round[]): Promise<number> {
   const random = seeded(1)
   const history = new History(new MemoryDisk())
   await history.run(rounds)
+
   let explored = 0
   for (const [number, { disk, ledger }] of history.moments.entries()) {
     await check(disk.killed(), ledger, `moment ${number}, killed`)
@@ -107,6 +110,7 @@ async function explore(rounds: readonly Round[]): Promise<number> {
       else await check(left, ledger, when)
     }
   }
+
   return explored
 }
 
@@ -207,6 +211,7 @@ async function runFailing(fault: Fault, when: string): Promise<boolean> {
   const ledger: Ledger = new Map([['a', { batches: [], durable: 0 }]])
   const known = ledger.get('a')!
   let hasFailed = false
+
   try {
     const { records, failures } = await openRecords(disk)
     const log = records.create('a', 0)
@@ -227,6 +232,7 @@ async function runFailing(fault: Fault, when: string): Promise<boolean> {
     hasFailed = (error as NodeJS.ErrnoException).code === 'EIO'
     assert.ok(hasFailed, `${when}: ${(error as Error).stack}`)
   }
+
   await check(disk.killed(), ledger, when)
   for (const left of outages(disk, 8, seeded(1))) await check(left, ledger, `${when}, and the power too`)
   return hasFailed

@@ -34,6 +34,7 @@ class Follower {
     const { records } = await openRecords(this.disk)
     const log = records.create('topic', 0)
     let epoch = 1
+
     for (const step of steps) {
       if (typeof step === 'number') await this.#take(log, step, epoch)
       else {
@@ -46,6 +47,7 @@ class Follower {
         epoch += 1
       }
     }
+
     assert.deepEqual(await contentOf(log), this.#batches)
     await records.close()
   }

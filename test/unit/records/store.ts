@@ -29,6 +29,7 @@ export async function openRecordsOn(disk: AsyncDisk, options: RecordsOptions): P
   const failures: unknown[] = []
   const waits: unknown[] = []
   let lost: string[] | null = []
+
   const records = await Records.open(options, {
     disk,
     salt: 17,
@@ -50,6 +51,7 @@ export async function openRecordsOn(disk: AsyncDisk, options: RecordsOptions): P
       failed: error => failures.push(error),
     },
   })
+
   return { records, damage, lost, failures, waits }
 }
 

@@ -37,6 +37,7 @@ function readAll(log: readonly Batch[]): Ended[] {
     else if (first !== undefined) found.push({ producerId, first, marker: offset, kind })
     if (kind !== 'write') open.delete(producerId)
   }
+
   const never = Number.POSITIVE_INFINITY
   return [
     ...found,

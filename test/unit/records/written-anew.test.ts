@@ -18,10 +18,12 @@ async function settled(fault: () => string | null = () => null) {
   }
   const before = await openRecordsOn({ ...disk, open }, SMALL)
   const log = before.records.create('topic', 0)
+
   log.beginEpoch(0)
   for (let i = 0; i < 20; i++) log.append(batchOf({ payload: 'x'.repeat(900) }), 0)
   await durable(log)
   await before.records.close()
+
   const { records, failures } = await openRecordsOn({ ...disk, open }, SMALL)
   return { records, failures, log: [...records.logs][0]! }
 }

@@ -42,6 +42,7 @@ function reasons(given: Given): readonly string[] {
     last: { index: 14, term: 7 },
     ...rest,
   } as unknown as Status
+
   const leadership = { role: status.role, term: 7, leader: status.leader, ready: atWork }
   const answer = readiness({
     consensus: { status: () => status, leadership, configuration, diskIsSlow: slow },
@@ -49,6 +50,7 @@ function reasons(given: Given): readonly string[] {
     electionTimeoutMs: 1_000,
     faultOf: id => (id === 3 ? 'getaddrinfo ENOTFOUND host3' : null),
   })
+
   assert.equal(answer.ready, answer.reasons.length === 0)
   return answer.reasons
 }

@@ -57,6 +57,7 @@ function startedNode(
   const clock = new FakeClock()
   const disk = new MemoryDisk()
   disk.makeFolder('/data')
+
   const node = new StorageNode(
     { ...NODE_OPTIONS, ...more },
     {
@@ -68,6 +69,7 @@ function startedNode(
       ...parts,
     },
   )
+
   node.start({ respond: async () => ({ status: 200, body: null }) })
   return { node, clock }
 }

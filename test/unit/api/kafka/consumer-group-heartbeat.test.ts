@@ -13,6 +13,7 @@ async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
       return { epoch: request.epoch, assigned: null }
     },
   }
+
   const context = { groups: { shardOf: async () => shard } } as unknown as KafkaContext
   const same = { instanceId: null, rackId: null, rebalanceTimeoutMs: -1, serverAssignor: null }
   const lists = { subscribedTopicNames: null, subscribedTopicRegex: null, topicPartitions: null }

@@ -56,10 +56,12 @@ function joining(
   writer.i16(1)
   list(text).codec(0, false).write(writer, ['t'])
   writer.i32(-1)
+
   const assigned = struct({ topic: text, partitions: list(i32) })
   list(assigned)
     .codec(0, false)
     .write(writer, owned.length === 0 ? [] : [{ topic: 't', partitions: owned }])
+
   return {
     ...{ memberId, newMemberId: id, asksForId: false, instanceId, protocolType: 'consumer' },
     groupMaxSize: 100,

@@ -79,6 +79,7 @@ class Mixed {
   async act(does: string, id: Id): Promise<void> {
     const client = this.#clients.get(id)!
     const isClassic = client instanceof ClassicClient
+
     if (does === 'step') client.step(this.one)
     if (does === 'crash') this.#start(id, isClassic)
     if (does === 'full or not') this.#isFull = !this.#isFull
@@ -87,6 +88,7 @@ class Mixed {
       this.#watchSpace()
     }
     if (does.startsWith('stop')) client.leave(this.one)
+
     await pass(0, this.one)
     if (does.startsWith('stop') && client.isOut) this.#start(id, !isClassic)
     assertNobodyShares(this.clients)

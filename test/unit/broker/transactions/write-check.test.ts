@@ -28,6 +28,7 @@ async function start(brokers: Brokers, asked: (partitions: readonly number[]) =>
     const answer = { transactionalId: PRODUCER.transactionalId, topics: outcomes }
     return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, topics: [], transactions: [answer] }
   })
+
   const led = (partition: number) => broker.led(broker.place.image.topic('t'), partition) as Led
   return { check: new WriteCheck(broker), led }
 }

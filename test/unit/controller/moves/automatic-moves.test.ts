@@ -281,6 +281,7 @@ describe('while a rebalance is planned', () => {
     const { stage, moves } = await staged([1, 2, 3], lists, { recoveryDelayMs: 0, movesMax: 3 })
     await stage.withTopic('u', lists)
     await moves.rebalance(WRITE)
+
     const { clock } = stage
     const afterPending = clock.afterPending.bind(clock)
     let once = () => meanwhile(stage, moves)
@@ -289,6 +290,7 @@ describe('while a rebalance is planned', () => {
       once = () => {}
       afterPending(callback)
     }
+
     await clock.pass(1_000)
     for (let turns = 0; turns < 20; turns++) await clock.runPending()
     moves.end()

@@ -361,6 +361,7 @@ function bruteForce({ brokers, topics }: Cluster): { readonly unevenness: number
   const lists = Object.values(topics).flat()
   const choices = lists.map(list => choicesFor(list, all))
   let best = { unevenness: Number.POSITIVE_INFINITY, copies: 0 }
+
   const tryFrom = (i: number, copies: number): void => {
     if (i === lists.length) {
       const sum = [...held.values()].reduce((all, count) => all + count ** 2, 0)
@@ -377,6 +378,7 @@ function bruteForce({ brokers, topics }: Cluster): { readonly unevenness: number
       change(-1)
     }
   }
+
   tryFrom(0, 0)
   return best
 }
@@ -392,6 +394,7 @@ function choicesFor(list: readonly number[], brokers: readonly BrokerLoad[]): nu
     list.filter(id => !takers.includes(id)),
     0,
   )
+
   const least = Math.min(...choices.map(choice => crowding(choice, brokers)))
   return choices.filter(choice => crowding(choice, brokers) === least)
 }

@@ -58,11 +58,13 @@ class Push {
     if (this.refuses) throw new Error('connect ECONNREFUSED')
     const update = JSON.parse(body)
     this.received.push({ by, update })
+
     const outcome =
       update.snapshot === undefined
         ? this.copy.applyDelta(update)
         : this.copy.applySnapshot(update.clusterId, update.recoveryEpoch, update.snapshot)
     const { version, stateHash } = this.copy.image
+
     return {
       status: 200,
       headers: {},

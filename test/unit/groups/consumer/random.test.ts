@@ -59,6 +59,7 @@ function act(model: ModelGroup, client: ModelClient, does: string, clients: read
     client.isUnsure = true
   }
   if (does !== 'is silent') return
+
   // The client stops reading when its session ends. The group takes its partitions away at the same time.
   model.pass(50_000, ...clients.filter(each => each !== client))
   client.leave(model.now)

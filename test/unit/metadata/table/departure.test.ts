@@ -115,6 +115,7 @@ function anyImage(chance: Chance): Image {
     machine.accept(plainBroker(brokerId))
     image.putBroker({ ...image.broker(brokerId)!, status: chance.pick(STATUSES) })
   }
+
   for (let t = 0; t < 6; t++) {
     const id = `id ${t}`
     const config: Record<string, string> = {}
@@ -124,6 +125,7 @@ function anyImage(chance: Chance): Image {
     const partitions = Array.from({ length: chance.between(1, 8) }, (_, p) => anyPartition(chance, id, p))
     image.addTopic({ name: `topic ${t}`, id, config, replicationFactor: 3, ...times }, partitions)
   }
+
   return image
 }
 

@@ -42,11 +42,13 @@ class Model {
     for (const brokerId of [0, 1, 2, 3, 10, 11, 99])
       assert.deepEqual(table.scan.rowsWithReplicaOn(brokerId), this.#rowsWith(brokerId), `broker ${brokerId}`)
     assert.deepEqual(table.scan.counts(), this.#counts())
+
     const moving = [...this.rows].filter(([, { reassignment }]) => reassignment !== null)
     assert.deepEqual(
       new Map(table.moves),
       new Map(moving.map(([row, { reassignment }]) => [row, reassignment])),
     )
+
     const led = (row: readonly [number, Partition]): boolean => {
       const { replicas, isr, leader, reassignment } = row[1]
       return (isr & 1) !== 0 && leader !== replicas[0] && replicas[0] !== 10 && reassignment === null

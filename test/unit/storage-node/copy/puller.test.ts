@@ -87,6 +87,7 @@ class Pulled {
       const body = source.changes(since, Number(query.get('recoveryEpoch')))
       return { status: 200, headers: {}, body: JSON.parse(JSON.stringify(body)) }
     }
+
     const stream = (url: string) => this.#stream(url)
     this.puller = new Puller({
       client: { nodes, send, stream } as unknown as MetadataClient,
