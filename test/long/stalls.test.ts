@@ -4,14 +4,12 @@ import { after, before, test } from 'node:test'
 import { Cluster, type NodeProcess } from '../cluster/processes.ts'
 
 /**
- * Longest turn of the event loop that a request may cause, as a part of the yardstick. The node has 200,000 partitions. It must not stall: a
+ * Longest turn of the event loop that a request may cause, in milliseconds of processor time. The node has 200,000 partitions. It must not stall: a
  * controller that misses its heartbeats is deposed, and anybody may send a GET.
- *
- * On a quiet machine nearly every request takes less than 50 ms of processor time, and the yardstick about 75 ms. The yardstick is a fixed piece
- * of work, measured in the same minute. The limit leaves room for other programs that use the caches, and for processes in which a plan takes 100 ms
- * each time: Node has compiled its code less well there. The stalls that this test is for took half a second and more.
  */
-const LIMIT = 3
+const LIMIT_MS = 50
+/** Time of {@link yardstick} on a quiet machine. If it takes longer in the same minute, the limit grows with it. */
+const YARDSTICK_MS = 45
 /** Attempts for each request. One good attempt is enough: a garbage collection, or code that is not compiled yet, is not the request's fault. */
 const TRIES = 12
 
@@ -91,17 +89,21 @@ async function stallOf(work: () => Promise<unknown>): Promise<number> {
 
 const measured: { readonly name: string; readonly ms: number }[] = []
 
+function limitMs(): number {
+  return LIMIT_MS * Math.max(1, yardstick() / YARDSTICK_MS)
+}
+
 async function isQuick(name: string, work: (attempt: number) => Promise<unknown>): Promise<void> {
-  const found: number[] = []
+  const found: string[] = []
   for (let i = 0; i < TRIES; i++) {
     const ms = await stallOf(() => work(i))
     measured.push({ name, ms })
-    found.push(ms / yardstick())
-    if (found[i]! <= LIMIT) return
+
+    const limit = limitMs()
+    if (ms <= limit) return
+    found.push(`${ms.toFixed(0)} ms where ${limit.toFixed(0)} are allowed`)
   }
-  assert.fail(
-    `${name} holds up the node: ${found.map(each => each.toFixed(2))} of the yardstick, ${LIMIT.toFixed(2)} at most`,
-  )
+  assert.fail(`${name} holds up the node: ${found.join(', ')}`)
 }
 
 const tried = new Set<string>()
@@ -183,7 +185,7 @@ function moves(attempt: number): object[] {
 
 test('the documentation of all endpoints is made once, in steps', async () => {
   // There is only one first time, so this limit leaves more room.
-  assert.ok((await stallOf(() => ask('GET', '/openapi.json'))) / yardstick() < LIMIT)
+  assert.ok((await stallOf(() => ask('GET', '/openapi.json'))) < 3 * limitMs())
 })
 
 test('reads', allReads)

@@ -1,7 +1,7 @@
 import { DmqError } from '../../base/errors.ts'
 import { inSteps } from '../../controller/in-steps.ts'
 import type { Intent } from '../../controller/proposer.ts'
-import type { Clock } from '../../io/clock.ts'
+import { type Clock, sleep } from '../../io/clock.ts'
 import type { Rejection } from '../../metadata/decision.ts'
 import type { Image } from '../../metadata/image.ts'
 import type { MetadataState } from '../../metadata-node/metadata-state.ts'
@@ -34,10 +34,15 @@ type Parts = { readonly metadata: MetadataState; readonly clock: Clock }
  */
 export async function planOf(parts: Parts, commands: Commands): Promise<Plan> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    // Timers run between reading the request, deciding and counting: each takes long with 10,000 partitions.
+    await sleep(parts.clock, 0)
     const drafted = new Drafted(parts.metadata.image)
     try {
       const decided = await decideAll(parts, commands, drafted)
-      if (decided !== null) return { ...decided, outcome: await inSteps(outcomeOf(drafted), parts.clock) }
+      if (decided === null) continue
+
+      await sleep(parts.clock, 0)
+      return { ...decided, outcome: await inSteps(outcomeOf(drafted), parts.clock) }
     } finally {
       drafted.release()
     }
@@ -64,13 +69,13 @@ async function decideAll(
   const play = new Play(image, drafted, clock)
   const refused: Rejection[] = []
   for (const intent of commands) {
-    await play.pause()
+    await play.pauseBefore(intent)
     if (!isSame()) return null
     const { results = [] } = play.decide(intent)
     refused.push(...results.filter(result => result !== null))
   }
   for (const intent of play.ends()) {
-    await play.pause()
+    await play.pauseBefore(intent)
     if (!isSame()) return null
     play.decide(intent)
   }

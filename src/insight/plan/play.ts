@@ -1,8 +1,7 @@
 import { DmqError } from '../../base/errors.ts'
 import { inParts } from '../../controller/in-parts.ts'
-import { nextTurn } from '../../controller/in-steps.ts'
 import type { Intent } from '../../controller/proposer.ts'
-import type { Clock } from '../../io/clock.ts'
+import { type Clock, sleep } from '../../io/clock.ts'
 import { type Change, changedCount, changedRowsOf } from '../../metadata/change.ts'
 import type { Command } from '../../metadata/command.ts'
 import type { Plan as Decided } from '../../metadata/decision.ts'
@@ -51,11 +50,12 @@ export class Play {
     return decision
   }
 
-  /** Lets everything else go on, if that is due. */
-  async pause(): Promise<void> {
+  /** Lets everything else go on, if that is due before this command. A topic's partitions count before it is created: they were placed just now. */
+  async pauseBefore(intent: Intent): Promise<void> {
+    if (intent.type === 'CreateTopicCommand') this.#sincePause += intent.assignments.length
     if (this.#sincePause < CHANGES_PER_STEP) return
     this.#sincePause = 0
-    await nextTurn(this.#clock)
+    await sleep(this.#clock, 0)
   }
 
   /** Yields commands that end the moves that were begun. Each must be decided before the next is asked for. */
