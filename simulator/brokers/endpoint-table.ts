@@ -1,4 +1,4 @@
-import { ByteParts, Answer as EndpointAnswer, JsonParts } from '../../src/api/http/answer.ts'
+import { ByteParts, Answer as EndpointAnswer, TextParts } from '../../src/api/http/answer.ts'
 import type { Call, Endpoint } from '../../src/api/http/endpoint.ts'
 import { bodyOf, problemOf } from '../../src/api/http/problem.ts'
 import { validatorFor } from '../../src/api/http/validation.ts'
@@ -69,7 +69,7 @@ export class EndpointTable<Context extends Guard> {
 /** Returns the body as the caller receives it: without what JSON cannot carry, and with nothing shared. Bytes come as a list of chunks. */
 async function received(body: unknown): Promise<unknown> {
   if (body === undefined) return null
-  if (body instanceof JsonParts) return JSON.parse([...body.texts].join('')) as unknown
+  if (body instanceof TextParts) return JSON.parse([...body.texts].join('')) as unknown
   if (body instanceof ByteParts) return Array.fromAsync(body.make())
   return JSON.parse(JSON.stringify(body)) as unknown
 }

@@ -1,7 +1,7 @@
 /** Returned by an endpoint whose answer is more than a JSON body with status 200. */
 export class Answer {
   readonly status: number
-  /** A JSON value, {@link JsonParts} or {@link ByteParts}; undefined: none. */
+  /** A JSON value, {@link TextParts} or {@link ByteParts}; undefined: none. */
   readonly body: unknown
 
   constructor(status: number, body?: unknown) {
@@ -10,12 +10,15 @@ export class Answer {
   }
 }
 
-/** A JSON text that grows with the cluster, made part by part. The sender must run `texts` to the end, or call its `return`. */
-export class JsonParts {
+/** A text that grows with the cluster, made part by part. The sender must run `texts` to the end, or call its `return`. */
+export class TextParts {
   readonly texts: Generator<string>
+  /** Media type. */
+  readonly type: string
 
-  constructor(texts: Generator<string>) {
+  constructor(texts: Generator<string>, type = 'application/json; charset=utf-8') {
     this.texts = texts
+    this.type = type
   }
 }
 

@@ -2,7 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify'
 import { DmqError } from '../../base/errors.ts'
 import { byteStream, endWhenIdle } from '../../io/byte-stream.ts'
 import type { Clock } from '../../io/clock.ts'
-import { Answer, ByteParts, JsonParts } from './answer.ts'
+import { Answer, ByteParts, TextParts } from './answer.ts'
 
 /** Characters that are made in one turn of the event loop: under a millisecond's worth. */
 const PIECE_CHARACTERS = 32 * 1024
@@ -34,14 +34,14 @@ export class Answers {
     const isAnswer = returned instanceof Answer
     const body = isAnswer ? returned.body : returned
     if (isAnswer) void reply.status(returned.status)
-    if (body instanceof JsonParts) return this.#sendJson(request, reply, body.texts)
+    if (body instanceof TextParts) return this.#sendText(request, reply, body)
     if (body instanceof ByteParts) return this.#sendBytes(request, reply, body)
     return reply.send(body)
   }
 
-  #sendJson(request: FastifyRequest, reply: FastifyReply, texts: Generator<string>): FastifyReply {
+  #sendText(request: FastifyRequest, reply: FastifyReply, { texts, type }: TextParts): FastifyReply {
     const { text, isWhole } = next(texts, WHOLE_CHARACTERS)
-    void reply.type('application/json; charset=utf-8')
+    void reply.type(type)
     if (isWhole) return reply.send(text)
 
     if (this.#longAnswers >= LONG_ANSWERS_MAX) {

@@ -12,13 +12,16 @@ export type Tell = (value: number, labels?: Labels) => void
 /** Writes a line of a metric; some have several, with names of their own. */
 type Write = (suffix: string, labels: Labels, value: number, bound?: string) => void
 
+type Sample = Parameters<Write>
+
 /**
  * Metrics of this process, in the text format of Prometheus. The rooms keep plain numbers. Each metric here has a function that reads them,
- * and it is called when somebody scrapes. All numbers of one scrape are read in one turn of the loop.
+ * and it is called when somebody scrapes. All numbers of one scrape are read in one turn of the loop. Their text is made as it is sent.
  */
 export class Exposition {
   readonly contentType = 'text/plain; version=0.0.4; charset=utf-8'
-  readonly #metrics: (() => string)[] = []
+  /** Each reads the numbers of one metric at once, and makes its lines later. */
+  readonly #metrics: (() => Iterable<string>)[] = []
   #scrape = 0
 
   /** A value that goes up and down; null: there is none now. */
@@ -54,15 +57,11 @@ export class Exposition {
     )
   }
 
-  #add({ name, help, labels: names = [] }: Metric, type: string, read: (write: Write) => void): void {
+  #add(metric: Metric, type: string, read: (write: Write) => void): void {
     this.#metrics.push(() => {
-      const lines = [`# HELP ${name} ${escaped(help)}`, `# TYPE ${name} ${type}`]
-      read((suffix, labels, value, bound) => {
-        const pairs = names.map(label => `${label}="${labelText(present(labels[label], label))}"`)
-        if (bound !== undefined) pairs.push(`le="${bound}"`)
-        lines.push(`${name}${suffix}${pairs.length === 0 ? '' : `{${pairs.join()}}`} ${numberText(value)}`)
-      })
-      return `${lines.join('\n')}\n`
+      const samples: Sample[] = []
+      read((...sample) => void samples.push(sample))
+      return linesOf(metric, type, samples)
     })
   }
 
@@ -75,9 +74,23 @@ export class Exposition {
     }
   }
 
-  text(): string {
+  *lines(): Generator<string> {
     this.#scrape += 1
-    return this.#metrics.map(metric => metric()).join('\n')
+    for (const lines of this.#metrics.map(read => read())) yield* lines
+  }
+}
+
+function* linesOf(
+  { name, help, labels: names = [] }: Metric,
+  type: string,
+  samples: readonly Sample[],
+): Generator<string> {
+  yield `# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`
+
+  for (const [suffix, labels, value, bound] of samples) {
+    const pairs = names.map(label => `${label}="${labelText(present(labels[label], label))}"`)
+    if (bound !== undefined) pairs.push(`le="${bound}"`)
+    yield `${name}${suffix}${pairs.length === 0 ? '' : `{${pairs.join()}}`} ${numberText(value)}\n`
   }
 }
 

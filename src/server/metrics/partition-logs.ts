@@ -1,6 +1,6 @@
 import type { Broker } from '../../broker/broker.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
-import type { Exposition } from './exposition.ts'
+import type { Exposition, Labels } from './exposition.ts'
 
 type Watched = Pick<Broker, 'replicas' | 'place' | 'keptLogs' | 'writeFault'>
 
@@ -42,19 +42,19 @@ export function partitionLogMetrics(exposition: Exposition, broker: Watched): vo
   const led = exposition.once(() => ledPartitions(broker))
   for (const { name, help, read } of OF_PARTITIONS)
     exposition.gauges({ name, help, labels: ['topic', 'partition'] }, tell => {
-      for (const { topic, held } of led()) {
+      for (const { labels, held } of led()) {
         const value = read(held)
-        if (value !== null) tell(value, { topic, partition: held.id })
+        if (value !== null) tell(value, labels)
       }
     })
 
   troubleMetrics(exposition, broker)
 }
 
-function ledPartitions({ place: { image }, replicas }: Watched): { topic: string; held: HeldPartition }[] {
+function ledPartitions({ place: { image }, replicas }: Watched): { labels: Labels; held: HeldPartition }[] {
   return [...replicas].flatMap(held => {
     const topic = held.replica.isLeader ? image.topicById(held.topicId)?.name : undefined
-    return topic === undefined ? [] : [{ topic, held }]
+    return topic === undefined ? [] : [{ labels: { topic, partition: held.id }, held }]
   })
 }
 

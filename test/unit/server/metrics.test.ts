@@ -22,7 +22,7 @@ describe('a histogram', () => {
     for (const value of [0.1, 0.2, 2, 2, 5_000]) histogram.observe(value)
     const exposition = new Exposition()
     exposition.latency({ name: 'h_seconds', help: 'h' }, histogram)
-    const [family] = parseExposition(exposition.text()).values()
+    const [family] = parseExposition([...exposition.lines()].join('')).values()
     assert.deepEqual(
       family!.samples.filter(({ labels }) => labels.le).map(({ labels, value }) => [labels.le, value]),
       [
@@ -49,11 +49,11 @@ describe('the exposition', () => {
     })
     let count = 3
     exposition.counter({ name: 'c_total', help: 'c' }, () => count)
-    const first = parseExposition(exposition.text())
+    const first = parseExposition([...exposition.lines()].join(''))
     assert.deepEqual([sampleOf(first, 'g', { of: 'a' }), sampleOf(first, 'c_total')], [1, 3])
     known = new Map([['b', 7]])
     count = 5
-    const second = parseExposition(exposition.text())
+    const second = parseExposition([...exposition.lines()].join(''))
     assert.equal(sampleOf(second, 'g', { of: 'a' }), undefined)
     assert.deepEqual([sampleOf(second, 'g', { of: 'b' }), sampleOf(second, 'c_total')], [7, 5])
   })
@@ -62,11 +62,11 @@ describe('the exposition', () => {
     const exposition = new Exposition()
     let value: number | null = null
     exposition.gauge({ name: 'g', help: 'g' }, () => value)
-    assert.equal(sampleOf(parseExposition(exposition.text()), 'g'), undefined)
+    assert.equal(sampleOf(parseExposition([...exposition.lines()].join('')), 'g'), undefined)
     value = 0
-    assert.equal(sampleOf(parseExposition(exposition.text()), 'g'), 0)
+    assert.equal(sampleOf(parseExposition([...exposition.lines()].join('')), 'g'), 0)
     value = null
-    assert.equal(sampleOf(parseExposition(exposition.text()), 'g'), undefined)
+    assert.equal(sampleOf(parseExposition([...exposition.lines()].join('')), 'g'), undefined)
   })
 
   test('reads what several metrics share once in a scrape, and again in the next', async () => {
@@ -76,7 +76,7 @@ describe('the exposition', () => {
     exposition.gauge({ name: 'a', help: 'a' }, shared)
     exposition.gauge({ name: 'b', help: 'b' }, shared)
     for (const expected of [1, 2]) {
-      const families = parseExposition(exposition.text())
+      const families = parseExposition([...exposition.lines()].join(''))
       assert.deepEqual([sampleOf(families, 'a'), sampleOf(families, 'b')], [expected, expected])
     }
   })
@@ -85,7 +85,7 @@ describe('the exposition', () => {
     const exposition = new Exposition()
     const of = 'a "quoted"\\ line\nbreak'
     exposition.gauges({ name: 'g', help: 'two\nlines', labels: ['of'] }, addSample => addSample(1, { of }))
-    const [family] = parseExposition(exposition.text()).values()
+    const [family] = parseExposition([...exposition.lines()].join('')).values()
     assert.equal(family!.samples[0]!.labels.of, 'a \\"quoted\\"\\\\ line\\nbreak')
   })
 })
@@ -112,7 +112,7 @@ test('a mirror and session links tell what docs/metrics.md says of them', async 
   const exposition = new Exposition()
   mirrorMetrics(exposition, { lag: () => ({ versions: 12, ms: 3_500, connected: false }) })
   sessionLinkMetrics(exposition, { status: () => ({ open: 2, opened: 5, closed: 3 }) })
-  const families = parseExposition(exposition.text())
+  const families = parseExposition([...exposition.lines()].join(''))
   assert.deepEqual(
     [...families.values()].map(({ name, type, help }) => [name, type, help]).sort(),
     [...documented('SQL mirror'), ...documented('Session links')]

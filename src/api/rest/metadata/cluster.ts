@@ -1,5 +1,5 @@
 import { ClusterSchema, ClusterSummarySchema, ReadQuery } from '../../../protocol/rest/schemas.ts'
-import { JsonParts } from '../../http/answer.ts'
+import { TextParts } from '../../http/answer.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { brokerViews } from './broker-view.ts'
 import { topicsText } from './texts.ts'
@@ -15,7 +15,7 @@ export const describeCluster = metadataEndpoint({
   },
   async handle(context, { query }) {
     await awaitFreshness(context, query)
-    return new JsonParts(topicsText(context.metadata.image, headOf(context)))
+    return new TextParts(topicsText(context.metadata.image, headOf(context)))
   },
 })
 

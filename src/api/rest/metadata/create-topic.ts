@@ -2,7 +2,7 @@ import { DmqError } from '../../../base/errors.ts'
 import type { TopicRequest } from '../../../controller/topics.ts'
 import { topicNameFault } from '../../../metadata/topic.ts'
 import { CreateTopicBody, TopicSchema, ValidTopicSchema, WriteQuery } from '../../../protocol/rest/schemas.ts'
-import { Answer, JsonParts } from '../../http/answer.ts'
+import { Answer, TextParts } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
 import { topicText } from './texts.ts'
@@ -33,7 +33,7 @@ export const createTopic = metadataEndpoint({
     // The topic was created, and deleted before this look or before the request was repeated.
     if (image.topic(topic.topicName) === undefined)
       throw new DmqError('UNKNOWN_TOPIC', `topic ${topic.topicName} was created, and has been deleted since`)
-    return new Answer(201, new JsonParts(topicText(image, topic.topicName)))
+    return new Answer(201, new TextParts(topicText(image, topic.topicName)))
   },
 })
 

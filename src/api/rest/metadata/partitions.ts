@@ -12,7 +12,7 @@ import {
   TopicSchema,
   WriteQuery,
 } from '../../../protocol/rest/schemas.ts'
-import { JsonParts } from '../../http/answer.ts'
+import { TextParts } from '../../http/answer.ts'
 import { awaitFreshness, type Context, metadataEndpoint, notModified } from '../context.ts'
 import { writeOf } from '../write.ts'
 import { topicText, unknownTopic } from './texts.ts'
@@ -36,7 +36,7 @@ export const createPartitions = metadataEndpoint({
       { topicName, ...size },
       validateOnly === true ? null : writeOf(context, call),
     )
-    return new JsonParts(topicText(context.metadata.image, topicName))
+    return new TextParts(topicText(context.metadata.image, topicName))
   },
 })
 

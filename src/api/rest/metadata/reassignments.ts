@@ -9,7 +9,7 @@ import {
   ReassignmentsBody,
 } from '../../../protocol/rest/move-schemas.ts'
 import { ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
-import { Answer, JsonParts } from '../../http/answer.ts'
+import { Answer, TextParts } from '../../http/answer.ts'
 import { errorOf } from '../../http/problem.ts'
 import { awaitFreshness, metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
@@ -26,7 +26,7 @@ export const listReassignments = metadataEndpoint({
   },
   async handle(context, { query }) {
     await awaitFreshness(context, query)
-    return new JsonParts(movesText(context.metadata.image))
+    return new TextParts(movesText(context.metadata.image))
   },
 })
 

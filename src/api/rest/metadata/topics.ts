@@ -8,7 +8,7 @@ import {
   TopicParams,
   TopicSchema,
 } from '../../../protocol/rest/schemas.ts'
-import { JsonParts } from '../../http/answer.ts'
+import { TextParts } from '../../http/answer.ts'
 import { awaitFreshness, metadataEndpoint, notModified } from '../context.ts'
 import { topicText, unknownTopic } from './texts.ts'
 
@@ -56,6 +56,6 @@ export const describeTopic = metadataEndpoint({
     const { image } = context.metadata
     const { name } = call.params
     if (image.topic(name) === undefined) throw unknownTopic(name)
-    return notModified(context, call) ?? new JsonParts(topicText(image, name))
+    return notModified(context, call) ?? new TextParts(topicText(image, name))
   },
 })

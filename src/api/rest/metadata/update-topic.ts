@@ -2,7 +2,7 @@ import { DmqError } from '../../../base/errors.ts'
 import { checkConfig } from '../../../metadata/commands/update-topic-config.ts'
 import { FEATURES } from '../../../metadata/features.ts'
 import { TopicParams, TopicSchema, UpdateTopicBody, WriteQuery } from '../../../protocol/rest/schemas.ts'
-import { JsonParts } from '../../http/answer.ts'
+import { TextParts } from '../../http/answer.ts'
 import { configTexts } from '../config-texts.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
@@ -39,7 +39,7 @@ export const updateTopic = metadataEndpoint({
 
     if (config !== undefined) await topics.updateConfig(name, configOf(config), validateOnly ? null : write)
     if (replicationFactor !== undefined) await moves.setReplicationFactor(name, replicationFactor, write)
-    return new JsonParts(topicText(context.metadata.image, name))
+    return new TextParts(topicText(context.metadata.image, name))
   },
 })
 

@@ -1,3 +1,4 @@
+import { TextParts } from '../../http/answer.ts'
 import { operationsEndpoint } from './endpoint.ts'
 
 export const metrics = operationsEndpoint({
@@ -10,8 +11,5 @@ export const metrics = operationsEndpoint({
       200: { description: 'text format 0.0.4', content: { 'text/plain': { schema: { type: 'string' } } } },
     },
   },
-  handle({ scrape }, call) {
-    call.setHeader('content-type', scrape.contentType)
-    return scrape.text()
-  },
+  handle: ({ scrape }) => new TextParts(scrape.lines(), scrape.contentType),
 })

@@ -1,6 +1,6 @@
 import { StorageStatusQuery } from '../../../protocol/rest/schemas.ts'
 import { pageOf, statusText } from '../../../storage-node/storage-status.ts'
-import { JsonParts } from '../../http/answer.ts'
+import { TextParts } from '../../http/answer.ts'
 import { storageEndpoint } from '../storage-context.ts'
 
 export const storageStatus = storageEndpoint({
@@ -20,6 +20,6 @@ export const storageStatus = storageEndpoint({
     const isPaged = query.limit !== undefined || query.after !== undefined
     return isPaged
       ? { ...summary, ...pageOf(image, held, query) }
-      : new JsonParts(statusText(summary, image, held))
+      : new TextParts(statusText(summary, image, held))
   },
 })

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events'
 import { type AddressInfo, connect } from 'node:net'
 import { after, test } from 'node:test'
 import { fastify } from 'fastify'
-import { JsonParts } from '../../../../src/api/http/answer.ts'
+import { TextParts } from '../../../../src/api/http/answer.ts'
 import { Answers } from '../../../../src/api/http/answers.ts'
 import { withList } from '../../../../src/base/json-text.ts'
 import { nodeClock } from '../../../../src/io/node-clock.ts'
@@ -28,7 +28,7 @@ app.get<{ Params: { count: string } }>('/:count', (request, reply) =>
   answers.send(
     request,
     reply,
-    new JsonParts(withList({ head: 1 }, 'items', items(Number(request.params.count)))),
+    new TextParts(withList({ head: 1 }, 'items', items(Number(request.params.count)))),
   ),
 )
 await app.listen({ port: 0, host: '127.0.0.1' })
