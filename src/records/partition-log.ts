@@ -277,7 +277,7 @@ export class PartitionLog {
       return batch === undefined ? offset : Math.max(this.#start, Math.min(offset, baseOffsetOf(batch)))
     } catch (error) {
       if (!(error instanceof DamagedRecords)) throw error
-      // A cut further back would take committed records.
+      // A cut further back would take committed records. If a batch reaches over this one, it is repaired like other damage.
       return offset
     }
   }

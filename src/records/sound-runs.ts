@@ -105,11 +105,14 @@ async function* candidates(file: AsyncFile, after: BatchPlace, end: number): Asy
   }
 }
 
-/** True if the checksum is right, and the log has such an offset in such an epoch. The log has forgotten batches that were cut off. */
+/**
+ * True if the checksum is right, and the log has such an offset in such an epoch. The log has forgotten batches that were cut off. A batch that
+ * reaches over a cut counts as damaged: other records have taken some of its offsets.
+ */
 function isGenuine(parts: RunParts, batch: Buffer): boolean {
   if (!isSound(batch)) return false
   const last = lastOffsetOf(batch)
-  if (isCutOff(parts, last)) return true
+  if (isCutOff(parts, last)) return isCutOff(parts, baseOffsetOf(batch))
 
   const epoch = parts.log.epochAt(last)
   return last < parts.log.end && (epoch === null || epoch === leaderEpochOf(batch))

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
+import { baseOffsetOf } from '../../../src/protocol/kafka/record-batch.ts'
 import { DamagedRecords } from '../../../src/records/segment-file.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
@@ -9,8 +10,8 @@ import { contentOf, durable, openRecordsOn, SMALL } from './store.ts'
 
 const pause = async (): Promise<void> => {}
 
-/** Opens a log whose twenty batches are in segments. `fault` returns the error code for each opening of a file, or null. */
-async function settled(fault: () => string | null = () => null) {
+/** Opens a log whose twenty batches are in segments. `fault` returns the error code for each opening of a file, or null. `count`: records in each batch. */
+async function settled(fault: () => string | null = () => null, count = 1) {
   const disk = asyncDisk(new MemoryDisk())
   const open: AsyncDisk['open'] = (path, mode) => {
     const code = fault()
@@ -20,7 +21,7 @@ async function settled(fault: () => string | null = () => null) {
   const log = before.records.create('topic', 0)
 
   log.beginEpoch(0)
-  for (let i = 0; i < 20; i++) log.append(batchOf({ payload: 'x'.repeat(900) }), 0)
+  for (let i = 0; i < 20; i++) log.append(batchOf({ count, payload: 'x'.repeat(900) }), 0)
   await durable(log)
   await before.records.close()
 
@@ -120,4 +121,19 @@ test('a cut inside a batch takes all of it: a leader may have joined the batches
 
   await records.cut(log, 25)
   assert.deepEqual([log.end, await contentOf(log)], [20, batches])
+})
+
+test('a batch that could not be read at a cut inside it is never served', async () => {
+  let fault: string | null = null
+  const { records, log } = await settled(() => fault, 10)
+  fault = 'EMFILE'
+  await records.cut(log, 195)
+  fault = null
+
+  log.append(batchOf({ count: 8 }), 0)
+  await assert.rejects(async () => log.read(190, 1), DamagedRecords)
+  assert.deepEqual(
+    (await log.read(195, 1)).map(batch => baseOffsetOf(batch)),
+    [195],
+  )
 })
