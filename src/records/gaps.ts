@@ -31,8 +31,8 @@ export class Gaps {
     return this.#all.some(({ to }) => to === offset)
   }
 
-  isIn(range: Gap): boolean {
-    return this.#all.some(gap => isInside(gap, range))
+  inside(range: Gap): Gap[] {
+    return this.#all.filter(gap => isInside(gap, range))
   }
 
   fill(range: Gap): void {

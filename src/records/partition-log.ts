@@ -133,7 +133,7 @@ export class PartitionLog {
   /** Offset ranges of the segments that are damaged or have gaps. */
   get damaged(): readonly Gap[] {
     const { damaged } = this.segments
-    return this.ranges.filter(range => damaged.includes(range.from) || this.gaps.isIn(range))
+    return this.ranges.filter(range => damaged.includes(range.from) || this.gaps.inside(range).length > 0)
   }
 
   get bytes(): number {
@@ -333,7 +333,7 @@ export class PartitionLog {
     const taken = this.#compacted.replacedBy(batches, range.from)
     if (!(await this.segments.repair(range, taken, this.limits.segmentBytes))) return false
     // A gap counts until its transactions are known, so that it is repaired again.
-    if (!this.gaps.isIn(range) || (await readTransactions(this))) this.gaps.fill(range)
+    if (await readTransactions(this, range)) this.gaps.fill(range)
     return true
   }
 

@@ -1,17 +1,25 @@
 import { readMarker } from '../protocol/kafka/end-marker.ts'
-import { headerOf, isControl, isTransactional, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
+import {
+  baseOffsetOf,
+  headerOf,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+} from '../protocol/kafka/record-batch.ts'
+import type { Gap } from './gaps.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { DamagedRecords, SCAN_BYTES } from './segment-file.ts'
 import { Transactions } from './transactions.ts'
 
 /**
- * Reads a whole log to learn its transactions anew. That is needed when a repair has filled a gap: nothing was known of the records and markers in it,
- * and aborted records would be shown as committed. Resolves with false if the log is damaged, or its segments change meanwhile.
+ * Learns the transactions of a log anew, after a repair has filled the gaps of a range. Nothing was known of the records and markers in these, and
+ * aborted records would be shown as committed. Resolves with false if the log is damaged, or its segments change meanwhile.
  */
-export async function readTransactions(log: PartitionLog): Promise<boolean> {
+export async function readTransactions(log: PartitionLog, range: Gap): Promise<boolean> {
   const haveChanged = log.segments.watch()
-  const found = new Transactions()
+  if (!(await mayHaveTransactions(log, log.gaps.inside(range)))) return true
 
+  const found = new Transactions()
   for (let offset = log.start; offset < log.end; ) {
     const batches = await soundBatches(log, offset)
     if (batches.length === 0 || haveChanged()) return false
@@ -23,6 +31,16 @@ export async function readTransactions(log: PartitionLog): Promise<boolean> {
   log.transactions.replaceBy(found)
   log.transactions.committed(log.committed)
   return true
+}
+
+async function mayHaveTransactions(log: PartitionLog, gaps: readonly Gap[]): Promise<boolean> {
+  for (const { from, to } of gaps)
+    for (let offset = from; offset < to; ) {
+      const batches = (await soundBatches(log, offset)).filter(batch => baseOffsetOf(batch) < to)
+      if (batches.length === 0 || batches.some(batch => isTransactional(batch))) return true
+      offset = lastOffsetOf(batches.at(-1)!) + 1
+    }
+  return false
 }
 
 async function soundBatches(log: PartitionLog, offset: number): Promise<Buffer[]> {

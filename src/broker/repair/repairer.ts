@@ -89,6 +89,9 @@ export class Repairer {
         ? mended(held.log, range, lacking => peerRecords.same(brokerId, held, lacking))
         : peerRecords.all(brokerId, held, range)
       if (!(await records.repair(held.log, range, batches))) continue
+
+      // A gap stays while its transactions cannot be read.
+      if (held.log.gaps.inside(range).length > 0) return void this.#unrepaired.add(held)
       return events.repaired({ topicId: held.topicId, partition: held.id, ...range, brokerId })
     }
   }
