@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { isOfSystem } from '../base/errors.ts'
 import type { Disk } from '../io/disk.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
@@ -8,8 +8,8 @@ const NAME = 'kept.json'
 /** Stands for a recovery epoch before all others, so that every log is sorted again. */
 const NO_EPOCH = -1
 
-/** `recoveryEpoch`: of the metadata by which all logs were sorted last. `logs`: the kept ones, by {@link PartitionLog.created}. */
-type Saved = { readonly recoveryEpoch: number; readonly logs: readonly number[] }
+/** `recoveryEpoch`: of the metadata by which all logs were sorted last. `logs`: the kept ones, by the names of their folders. */
+type Saved = { readonly recoveryEpoch: number; readonly logs: readonly string[] }
 
 export type KeptLogsParts = {
   readonly disk: Pick<Disk, 'exists' | 'readFile' | 'replaceFile'>
@@ -28,14 +28,17 @@ export class KeptLogs {
   readonly #parts: KeptLogsParts
   readonly #logs = new Set<PartitionLog>()
   #sortedIn: number
+  #isSaved: boolean
 
   constructor(parts: KeptLogsParts) {
     this.#parts = parts
     const { recoveryEpoch, logs } = this.#load()
     this.#sortedIn = recoveryEpoch
 
-    const numbers = new Set(logs)
-    for (const log of parts.records.logs) if (numbers.has(log.created)) this.#logs.add(log)
+    const names = new Set(logs)
+    for (const log of parts.records.logs) if (names.has(nameOf(log))) this.#logs.add(log)
+    // A log may be gone with a damaged journal. Another one must not be taken for it.
+    this.#isSaved = this.#logs.size === names.size
   }
 
   get all(): ReadonlySet<PartitionLog> {
@@ -66,15 +69,22 @@ export class KeptLogs {
     this.sorted(NO_EPOCH)
   }
 
-  /** Notes that all logs are sorted. If the disk cannot take that now, logs without a place go on being kept. */
   sorted(recoveryEpoch: number): void {
-    const saved: Saved = { recoveryEpoch, logs: Array.from(this.#logs, ({ created }) => created) }
+    this.#sortedIn = recoveryEpoch
+    this.#isSaved = false
+    this.save()
+  }
+
+  /** Writes the list if it has changed. If the disk cannot take it now, the next call tries again. */
+  save(): void {
+    if (this.#isSaved) return
+
+    const saved: Saved = { recoveryEpoch: this.#sortedIn, logs: Array.from(this.#logs, nameOf) }
     try {
       this.#parts.disk.replaceFile(this.#path, Buffer.from(JSON.stringify(saved)))
-      this.#sortedIn = recoveryEpoch
+      this.#isSaved = true
     } catch (error) {
       if (!isOfSystem(error)) throw error
-      this.#sortedIn = NO_EPOCH
     }
   }
 
@@ -94,4 +104,8 @@ export class KeptLogs {
   get #path(): string {
     return join(this.#parts.folder, NAME)
   }
+}
+
+function nameOf({ segments }: PartitionLog): string {
+  return basename(segments.folder)
 }

@@ -50,7 +50,7 @@ export class Replicas {
     const { records, keptLogs } = parts
 
     // A crash can leave two logs of one partition. The newer one is that of the replica.
-    for (const log of [...records.logs].sort((a, b) => b.created - a.created)) {
+    for (const log of newestFirst(records.logs)) {
       if (this.#found.get(log.topicId, log.partition) !== undefined) keptLogs.add(log)
       if (!keptLogs.all.has(log)) this.#found.set(log.topicId, log.partition, log)
     }
@@ -75,6 +75,7 @@ export class Replicas {
     const changed = changedPartitions.take()
     if (changedPartitions.takeGoneBack()) this.#parts.keptLogs.wentBack()
     if (changed === null && this.#isSortingDue) this.#takeBackKeptLogs()
+    this.#parts.keptLogs.save()
 
     if (changed === null || serves !== this.#served) this.#queue = [this.#lookAtAll()]
     else this.#queue.push(this.#lookAt(changed))
@@ -172,7 +173,7 @@ export class Replicas {
 
     const log = this.#release(topicId, id)
     if (log === undefined) return
-    if (this.#isSortingDue) return keptLogs.add(log)
+    if (this.#isSortingDue && log.durableEnd > 0) return keptLogs.add(log)
 
     records.delete(log).catch(error => events.notDeleted({ error }))
     this.#deleted += 1
@@ -204,7 +205,7 @@ export class Replicas {
   /** Has kept logs sorted again: the new metadata may know their partitions. A log stays kept if its partition has another one by now. */
   #takeBackKeptLogs(): void {
     const { keptLogs } = this.#parts
-    for (const log of keptLogs.all) {
+    for (const log of newestFirst(keptLogs.all)) {
       const { topicId, partition } = log
       if (this.#logOf(topicId, partition) !== undefined) continue
 
@@ -219,4 +220,8 @@ export class Replicas {
     keptLogs.sorted(place.recoveryEpoch)
     if (keptLogs.all.size > 0) events.kept({ partitions: keptLogs.all.size })
   }
+}
+
+function newestFirst(logs: Iterable<PartitionLog>): PartitionLog[] {
+  return [...logs].sort((a, b) => b.created - a.created)
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { failOnce } from '../io/memory-disk.ts'
+import { systemError } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
 import { Brokers, until } from './brokers.ts'
@@ -97,14 +97,47 @@ test('a partition that is made anew gets nothing of its kept log, also if the li
   }
 })
 
-test('a disk without room for the list costs no log', async () => {
+for (const [way, goBack] of Object.entries(WAYS_BACK))
+  test(`a disk that has no space for the list for a while costs no log that ${way} has lost`, async () => {
+    await using brokers = await withRecords()
+    brokers.keptLists.fault = ({ path }) => {
+      throw systemError('ENOSPC', path)
+    }
+    goBack(brokers)
+    removeTopic(brokers)
+    brokers.keptLists.fault = () => {}
+    brokers.changed()
+
+    await brokers.start(1)
+    assert.deepEqual(keptEnds(brokers), [5])
+  })
+
+test('of two kept logs of a partition, a recovery brings back the newer one', async () => {
   await using brokers = await withRecords()
-  brokers.keptLists.fault = failOnce('create', 1, 'ENOSPC')
+  brokers.recoveryEpoch += 1
+  removeTopic(brokers)
+  addTopic(brokers)
+  await write(brokers, 2)
   brokers.recoveryEpoch += 1
   removeTopic(brokers)
 
+  brokers.recoveryEpoch += 1
+  addTopic(brokers)
+  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [2, [5]])
+})
+
+test('a log is not taken for a kept one that is gone, and had the same number', async () => {
+  await using brokers = new Brokers(new Machine().withBrokers(1))
+  brokers.keptLists.put(
+    '/1/kept.json',
+    Buffer.from(JSON.stringify({ recoveryEpoch: 0, logs: ['the id-0.1'] })),
+  )
   await brokers.start(1)
-  assert.deepEqual(keptEnds(brokers), [5])
+  addTopic(brokers)
+  await write(brokers, 5)
+
+  await brokers.start(1)
+  assert.deepEqual([brokers.held(1).end, keptEnds(brokers)], [5, []])
 })
 
 test('kept logs that an operator has deleted stay deleted', async () => {
