@@ -337,7 +337,7 @@ export class BrokerRun extends Run {
         ofDamage(event)
       },
       deleted: note('deletes'),
-      notDeleted: wrong,
+      notDeleted: event => (hasStruck(event.error) ? note('deletes not')(event) : wrong(event)),
       kept: wrong,
       givenUp: wrong,
       follows: note('copies'),
