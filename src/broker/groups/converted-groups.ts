@@ -49,7 +49,8 @@ export function toClassicGroup(group: ConsumerGroup, topics: ClusterTopics, sinc
 
   return {
     ...{ generation: group.epoch, protocolType: 'consumer', protocol, since },
-    leader: members[0]?.id ?? null,
+    // Some partitions may have no member. Without a leader, this coordinator and any later one have them shared out anew.
+    leader: null,
     members: members.map(member => {
       const { instanceId, clientId, clientHost, rebalanceTimeoutMs, classic } = member.details
       return {

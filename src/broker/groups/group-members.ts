@@ -160,9 +160,7 @@ export class GroupMembers {
       return false
     }
 
-    const next = Group.from(stored, initialDelayMs, this.#now)
-    next.shareOutAnew(this.#now)
-    kept.group = next
+    kept.group = Group.from(stored, initialDelayMs, this.#now)
     this.settle(kept)
     return log.committed(kept, records, end)
   }

@@ -85,6 +85,7 @@ export class Group {
     }
 
     group.#state = members.length === 0 ? 'Empty' : 'Stable'
+    if (members.length > 0 && stored.leader === null) group.#beginRound(now)
     return group
   }
 
@@ -307,11 +308,6 @@ export class Group {
     if (member === undefined) return 'UNKNOWN_MEMBER_ID'
     this.#remove([member], now)
     return null
-  }
-
-  /** Makes all members join anew. */
-  shareOutAnew(now: number): void {
-    if (this.#members.size > 0) this.#beginRound(now)
   }
 
   // Time.

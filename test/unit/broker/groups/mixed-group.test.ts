@@ -95,10 +95,10 @@ class Mixed {
   }
 
   /** Lets time pass until the sessions of stopped members have ended, and the others have all partitions. */
-  async settle(): Promise<void> {
+  async settle(clients = this.clients): Promise<void> {
     this.#isFull = false
     for (let round = 0; round < 80; round++)
-      for (const client of this.clients) {
+      for (const client of clients) {
         client.step(this.one)
         await pass(500, this.one)
         assertNobodyShares(this.clients)
@@ -120,4 +120,23 @@ test('members of both protocols come and go, and never read the same; in the end
     },
   )
   await fc.assert(property, { numRuns: 40 })
+})
+
+test('the partitions of the last member of KIP-848 go to the others, also if the coordinator changes at that moment', async () => {
+  const mixed = await Mixed.start(false)
+  await mixed.settle()
+  await mixed.act('stop, and start with the other protocol', 'c')
+  await mixed.settle()
+
+  const newer = mixed.clients.find(client => client instanceof NewerClient)!
+  assert.ok(newer.owned.length > 0)
+  newer.leave(mixed.one)
+  await pass(0, mixed.one)
+  await mixed.act('new coordinator', 'c')
+  // Static members that restart now would take the places in a stable group, and no rebalance would ever begin.
+  assert.equal(mixed.one.shard.group('g')!.group.state, 'PreparingRebalance')
+
+  const others = mixed.clients.filter(client => client !== newer)
+  await mixed.settle(others)
+  assert.equal(others.flatMap(({ owned }) => owned).length, PARTITIONS)
 })
