@@ -58,13 +58,15 @@ export class RecordInvariants {
     this.#acting.get(key)?.delete(brokerId)
   }
 
-  /** Removes the records that an unclean election has lost. The log of the first leader after it shows which ones are left. */
+  /** Removes the records that an unclean election has lost. Those that the first leader after it has synced are left. */
   #settle(key: string, log: StoredLog): void {
     const lossy = this.#trust.lossyEpoch(key)
     if (lossy <= (this.#settledEpochs.get(key) ?? -1)) return
     this.#settledEpochs.set(key, lossy)
     const committed = this.#of(key)
-    const kept = committed.findIndex(({ record }, offset) => !same(record, log.records[offset]))
+    const kept = committed.findIndex(
+      ({ record }, offset) => offset >= log.durableEnd || !same(record, log.records[offset]),
+    )
     if (kept < 0) return
     committed.length = kept
     this.#lost()
