@@ -126,7 +126,10 @@ export function elrUnder(
 }
 
 /** Returns the first replica of `mask` that may lead, in replica order. A draining one only if there is no other. */
-export function firstIn(mask: number, { replicas, active, staying }: Electorate): number {
+export function firstIn(
+  mask: number,
+  { replicas, active, staying }: Pick<Electorate, 'replicas' | 'active' | 'staying'>,
+): number {
   const preferred = mask & staying
   const those = preferred === 0 ? mask & active : preferred
   return those === 0 ? NOBODY : replicas[31 - Math.clz32(those & -those)]!

@@ -1,4 +1,13 @@
-import { bitOf, countOf, type Electorate, elrUnder, Leadership, type Loss, NOBODY } from './leadership.ts'
+import {
+  bitOf,
+  countOf,
+  type Electorate,
+  elrUnder,
+  firstIn,
+  Leadership,
+  type Loss,
+  NOBODY,
+} from './leadership.ts'
 import { originalReplicas, withMoveDone } from './reassignment.ts'
 
 export { bitOf, countOf, type Loss }
@@ -58,8 +67,15 @@ export function newReplication(
   rules: Pick<Rules, 'isActive' | 'isDraining'>,
 ): Replication {
   const isr = maskOf(replicas, rules.isActive)
-  const empty = { replicas, reassignment: null, leader: null, isr, elr: 0, lastKnownLeader: null }
-  return elect(empty, { ...rules, minIsr: 1, unclean: false })
+  const first = firstIn(isr, { replicas, active: isr, staying: isr & ~maskOf(replicas, rules.isDraining) })
+  return {
+    replicas,
+    reassignment: null,
+    leader: first === NOBODY ? null : first,
+    isr,
+    elr: 0,
+    lastKnownLeader: null,
+  }
 }
 
 /** Takes a broker out of the ISR. */
