@@ -48,7 +48,7 @@ export async function records(options: RecordsOptions): Promise<Report> {
   return { figures: { seed, acknowledged, faults }, violations }
 }
 
-/** Compares a partition with the numbers that each producer was acknowledged there. Producer i writes those that leave i when divided by `step`. */
+/** Compares a partition with the numbers that each producer was acknowledged there. Producer i writes the numbers n with n % step === i. */
 async function verdicts(
   cluster: Cluster,
   id: number,
@@ -60,7 +60,7 @@ async function verdicts(
     const own = found.filter(number => number % step === i)
     const first = own.findIndex((number, at) => number !== acknowledged[at])
     if (first < 0 && own.length === acknowledged.length) return []
-    return `${TOPIC}-${id}: producer ${i} was acknowledged ${acknowledged.length} records, and ${own.length} are there; the first difference is at ${first}`
+    return `${TOPIC}-${id}: ${acknowledged.length} records of producer ${i} were acknowledged, and ${own.length} are there; the first difference is at ${first}`
   })
 }
 

@@ -53,7 +53,7 @@ export type Led = {
   readonly held: HeldPartition
 }
 
-/** Entry point of this capacity: the replicas on this storage node, the callers that write and read them, and everything that copies them. */
+/** Entry point of this room: the replicas on this storage node, the callers that write and read them, and everything that copies them. */
 export class Broker {
   /** Requests between storage nodes, beside the copying of records. */
   readonly peers: Peers
@@ -192,7 +192,7 @@ export class Broker {
     return this.#served.promise
   }
 
-  /** Resolves when there is space for more records. Null: there is. */
+  /** {@link Records.capacity} */
   capacity(): Promise<void> | null {
     return this.#parts.records.capacity()
   }

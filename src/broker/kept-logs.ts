@@ -5,10 +5,10 @@ import type { PartitionLog } from '../records/partition-log.ts'
 import type { Records } from '../records/records.ts'
 
 const NAME = 'kept.json'
-/** Stands for a recovery epoch before all others, so that every log is sorted again. */
+/** Stands for a recovery epoch before all others, so that every log is checked again. */
 const NO_EPOCH = -1
 
-/** `recoveryEpoch`: of the metadata by which all logs were sorted last. `logs`: the kept ones, by the names of their folders. */
+/** `recoveryEpoch`: of the metadata against which all logs were checked last. `logs`: the kept ones, by the names of their folders. */
 type Saved = { readonly recoveryEpoch: number; readonly logs: readonly string[] }
 
 export type KeptLogsParts = {
@@ -22,22 +22,22 @@ export type KeptLogsParts = {
  * Logs for which the metadata has had no place since it went back in time. Nobody has deleted their topics or moved their partitions, so they may
  * be the only copies. They are not served. They stay until an operator deletes them, or a recovery brings their partitions back.
  *
- * After the metadata has gone back, all logs are *sorted* once: each belongs to a replica, or is kept.
+ * After the metadata has gone back, all logs are *checked* against it once: each belongs to a replica, or is kept.
  */
 export class KeptLogs {
   readonly #parts: KeptLogsParts
   readonly #logs = new Set<PartitionLog>()
-  #sortedIn: number
+  #checkedIn: number
   #isSaved: boolean
 
   constructor(parts: KeptLogsParts) {
     this.#parts = parts
     const { recoveryEpoch, logs } = this.#load()
-    this.#sortedIn = recoveryEpoch
+    this.#checkedIn = recoveryEpoch
 
     const names = new Set(logs)
     for (const log of parts.records.logs) if (names.has(nameOf(log))) this.#logs.add(log)
-    // A log may be gone with a damaged journal. Another one must not be taken for it.
+    // A listed log may be missing after damage to the journal. Then the list is saved again: else a new log of the same name would count as kept.
     this.#isSaved = this.#logs.size === names.size
   }
 
@@ -60,17 +60,17 @@ export class KeptLogs {
     await Promise.all(logs.map(log => this.#parts.records.delete(log)))
   }
 
-  isSortingDue(recoveryEpoch: number): boolean {
-    return recoveryEpoch > this.#sortedIn
+  isCheckDue(recoveryEpoch: number): boolean {
+    return recoveryEpoch > this.#checkedIn
   }
 
   /** Notes that the metadata went back without a recovery. */
   wentBack(): void {
-    this.sorted(NO_EPOCH)
+    this.checked(NO_EPOCH)
   }
 
-  sorted(recoveryEpoch: number): void {
-    this.#sortedIn = recoveryEpoch
+  checked(recoveryEpoch: number): void {
+    this.#checkedIn = recoveryEpoch
     this.#isSaved = false
     this.save()
   }
@@ -79,7 +79,7 @@ export class KeptLogs {
   save(): void {
     if (this.#isSaved) return
 
-    const saved: Saved = { recoveryEpoch: this.#sortedIn, logs: Array.from(this.#logs, nameOf) }
+    const saved: Saved = { recoveryEpoch: this.#checkedIn, logs: Array.from(this.#logs, nameOf) }
     try {
       this.#parts.disk.replaceFile(this.#path, Buffer.from(JSON.stringify(saved)))
       this.#isSaved = true
@@ -88,7 +88,7 @@ export class KeptLogs {
     }
   }
 
-  /** A damaged file costs no log: all are sorted again. */
+  /** A damaged file costs no log: all are checked again. */
   #load(): Saved {
     const { disk } = this.#parts
     if (!disk.exists(this.#path)) return { recoveryEpoch: 0, logs: [] }

@@ -43,7 +43,7 @@ export type FetcherParts = {
   readonly url: () => string | null
   /** This process, as it is registered. */
   readonly hello: () => Hello
-  /** Resolves when the disk has space for more; null: it keeps up. */
+  /** Resolves when this node may copy more records. Null: it may now. */
   readonly capacity: () => Promise<void> | null
 }
 
@@ -322,7 +322,7 @@ function isForLongerLog({ end }: HeldPartition, records: Buffer, gapFrom: number
   return records.length >= BATCH_HEADER_BYTES && baseOffsetOf(records) > end && gapFrom !== end
 }
 
-/** True if the first batch begins before the end of the log, and ends after it. Only a log without any batch can take such a one. */
+/** True if the first batch overlaps the end of the log. Always false for an empty log, which can take such a batch. */
 function isInside(held: HeldPartition, records: Buffer): boolean {
   const { start, end } = held
   const isWhole = records.length >= BATCH_HEADER_BYTES
@@ -331,7 +331,7 @@ function isInside(held: HeldPartition, records: Buffer): boolean {
   )
 }
 
-/** Returns records in a form in which the log can keep them. A large batch needs no copy: it is settled next, and then lets go of the answer. */
+/** Returns bytes that the log may keep. A single large batch is not copied: it soon moves to a segment, which frees the leader's answer. */
 function toKeep(records: Buffer): Buffer {
   return records.length >= PIECE_BYTES && batchBytes(records) === records.length ? records : owned(records)
 }

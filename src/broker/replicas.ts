@@ -74,7 +74,7 @@ export class Replicas {
     const { serves, changedPartitions } = this.#parts.place
     const changed = changedPartitions.take()
     if (changedPartitions.takeGoneBack()) this.#parts.keptLogs.wentBack()
-    if (changed === null && this.#isSortingDue) this.#takeBackKeptLogs()
+    if (changed === null && this.#isCheckDue) this.#takeBackKeptLogs()
     this.#parts.keptLogs.save()
 
     if (changed === null || serves !== this.#served) this.#queue = [this.#lookAtAll()]
@@ -98,7 +98,7 @@ export class Replicas {
     for (const topicId of new Set([...this.#held.topicIds, ...this.#found.topicIds]))
       yield* this.#lookAtTopic(topicId)
     for (const row of image.rowsWithReplicaOn(brokerId)) yield this.#lookAtRow(row)
-    if (this.#isSortingDue && this.#parts.place.serves) this.#sorted()
+    if (this.#isCheckDue && this.#parts.place.serves) this.#checked()
   }
 
   *#lookAt({ rows, topicIds }: Changed): Generator<void> {
@@ -173,7 +173,7 @@ export class Replicas {
 
     const log = this.#release(topicId, id)
     if (log === undefined) return
-    if (this.#isSortingDue && log.durableEnd > 0) return keptLogs.add(log)
+    if (this.#isCheckDue && log.durableEnd > 0) return keptLogs.add(log)
 
     records.delete(log).catch(error => events.notDeleted({ error }))
     this.#deleted += 1
@@ -198,11 +198,11 @@ export class Replicas {
 
   // After the metadata has gone back in time.
 
-  get #isSortingDue(): boolean {
-    return this.#parts.keptLogs.isSortingDue(this.#parts.place.recoveryEpoch)
+  get #isCheckDue(): boolean {
+    return this.#parts.keptLogs.isCheckDue(this.#parts.place.recoveryEpoch)
   }
 
-  /** Has kept logs sorted again: the new metadata may know their partitions. A log stays kept if its partition has another one by now. */
+  /** Takes kept logs back, to check them against the new metadata. A log stays kept if its partition already has another log. */
   #takeBackKeptLogs(): void {
     const { keptLogs } = this.#parts
     for (const log of newestFirst(keptLogs.all)) {
@@ -215,9 +215,9 @@ export class Replicas {
     }
   }
 
-  #sorted(): void {
+  #checked(): void {
     const { place, keptLogs, events } = this.#parts
-    keptLogs.sorted(place.recoveryEpoch)
+    keptLogs.checked(place.recoveryEpoch)
     if (keptLogs.all.size > 0) events.kept({ partitions: keptLogs.all.size })
   }
 }

@@ -5,7 +5,7 @@ import { freeChunk } from './socket-chunk.ts'
 const LENGTH_BYTES = 4
 /** Requests of one connection that may wait for their answers; no more are read while so many do. */
 const PIPELINED_MAX = 10
-/** Size from which an answer counts as long: it takes memory until the system has it. Shorter ones are given to it at once. */
+/** An answer of this size or more is *long*: it counts against the limit of memory until the operating system has taken it. */
 const LONG_ANSWER_BYTES = 64 * 1024
 /** Time after which a half-read request loses its connection and its memory, if nothing more of it comes. */
 const STALLED_MS = 30_000
@@ -50,7 +50,7 @@ type ConnectionParts = {
   readonly closed: () => void
 }
 
-/** `bytes`: the memory of a long answer. `giveBack`: for that of the request. */
+/** `bytes`: the memory of a long answer. `giveBack`: frees the memory of the request. */
 type Slot = { response: Response; isReady: boolean; bytes: number; readonly giveBack: GiveBack }
 
 /** One connection of a request server: it reads requests while there is memory for them, and writes their answers in the same order. */

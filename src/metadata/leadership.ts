@@ -115,7 +115,7 @@ export class Leadership {
 
 /**
  * Returns the ELR under a new ISR (KIP-966). An ISR below its minimum commits nothing, so replicas that leave it still hold every committed record.
- * A larger one commits without the others, and none of them is eligible.
+ * An ISR at or above its minimum commits new records. Replicas outside it may lack these, so the ELR is empty.
  */
 export function elrUnder(
   isr: number,

@@ -17,7 +17,7 @@ export function beginMove(
   return { ...moved, reassignment: { target, adding, cause, startedAt } }
 }
 
-/** Asks for a move that begins when there is space for it. Only a partition that is not being moved can wait. */
+/** Asks for a move that begins when a slot is free. Only a partition that is not being moved can wait. */
 export function queueMove(
   state: Replication,
   target: readonly number[],

@@ -194,7 +194,7 @@ export function isLive(core: Core, progress: Progress | undefined): boolean {
   return progress !== undefined && core.now - progress.contactAt < core.options.electionTimeoutMs
 }
 
-/** Steps down if a quorum no longer answers, to make space for a leader that it does answer (thesis 6.2). */
+/** Steps down if a quorum no longer answers, so that another leader can be elected (thesis 6.2). */
 export function checkQuorum(core: Core, leader: Leader): void {
   leader.quorumCheckAt = core.now + core.options.heartbeatIntervalMs
   const live = hasQuorum(

@@ -277,7 +277,7 @@ export class PartitionLog {
       return batch === undefined ? offset : Math.max(this.#start, Math.min(offset, baseOffsetOf(batch)))
     } catch (error) {
       if (!(error instanceof DamagedRecords)) throw error
-      // A cut further back would take committed records. If a batch reaches over this one, it is repaired like other damage.
+      // An earlier cut could remove committed records. A batch that spans the cut counts as damaged, and is repaired.
       return offset
     }
   }
@@ -332,7 +332,7 @@ export class PartitionLog {
   async repair(range: Gap, batches: AsyncIterable<Buffer>): Promise<boolean> {
     const taken = this.#compacted.replacedBy(batches, range.from)
     if (!(await this.segments.repair(range, taken, this.limits.segmentBytes))) return false
-    // A gap counts until its transactions are known, so that it is repaired again.
+    // A gap stays marked until its transactions are read. If that fails, the repair runs again.
     if (await readTransactions(this, range)) this.gaps.fill(range)
     return true
   }

@@ -12,8 +12,8 @@ import { DamagedRecords, SCAN_BYTES } from './segment-file.ts'
 import { Transactions } from './transactions.ts'
 
 /**
- * Learns the transactions of a log anew, after a repair has filled the gaps of a range. Nothing was known of the records and markers in these, and
- * aborted records would be shown as committed. Resolves with false if the log is damaged, or its segments change meanwhile.
+ * Reads the transactions of a log again, after a repair has filled the gaps of a range. Without this, aborted records in the gaps would look
+ * committed. Resolves with false if the log is damaged, or its segments change meanwhile.
  */
 export async function readTransactions(log: PartitionLog, range: Gap): Promise<boolean> {
   const haveChanged = log.segments.watch()

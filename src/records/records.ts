@@ -27,7 +27,7 @@ const PRODUCERS_MAX = 500_000
 const PART_BYTES_MAX = 1024 * MIB
 
 /**
- * Entry point of this capacity: the partition logs of one disk. New batches go to the journal first, synced together with those of all other logs, and later
+ * Entry point of this room: the partition logs of one disk. New batches go to the journal first, synced together with those of all other logs, and later
  * to a segment of their own log.
  *
  * ```
@@ -249,7 +249,7 @@ export class Records {
     await this.#compacting.done
   }
 
-  /** Resolves when there is space for more: producers may be faster than the disk. Null: there is space now. */
+  /** Resolves when few enough bytes wait to be settled: producers may be faster than the disk. Null: no need to wait. */
   capacity(): Promise<void> | null {
     return this.#settler.capacity()
   }

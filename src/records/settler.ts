@@ -60,7 +60,7 @@ export class Settler {
     this.#bytes += bytes
   }
 
-  /** Resolves when there is space for more; null: there is space now. */
+  /** Resolves when few enough bytes wait to be settled. Null: no need to wait. */
   capacity(): Promise<void> | null {
     if (this.#bytes <= this.#parts.unsettledBytesMax) return null
     this.#capacity ??= deferred()
@@ -180,7 +180,7 @@ export class Settler {
     return null
   }
 
-  /** Returns any log with durable batches, while producers wait for space or everything is to be settled. Otherwise null. */
+  /** Returns any log with durable batches, while producers wait or everything is to be settled. Otherwise null. */
   #nextOfAll(): PartitionLog | null {
     if (this.#capacity === null && !this.#takesAll) return null
     for (const log of this.#unsettled) if (log.oldestPart !== null) return log

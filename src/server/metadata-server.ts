@@ -151,7 +151,7 @@ export async function startMetadataServer(
       // The next controller is at work before this one goes: nobody waits for an election timeout.
       await consensus.handOver(HAND_OVER_TIMEOUT_MS)
 
-      // Requests that are under way get their answers from what stops here. REST waits for them, and so closes afterwards.
+      // Stopping these parts answers the open requests. REST waits for those answers, so it closes after them.
       controller.stop()
       await mirror?.stop()
       links.closeAll('the metadata node is stopping')

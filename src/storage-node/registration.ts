@@ -115,8 +115,8 @@ export class Registration {
   }
 
   /**
-   * Gives up the proof of this disk. The earlier process has served, and the disk knows nothing of that: it is a copy from before. The next attempt is
-   * that of a new incarnation, since a repeated registration takes nobody out of an ISR.
+   * Stops claiming that this disk has all acknowledged records. The disk is an old copy: the earlier process served after it was made. The next
+   * registration has a new incarnation id, so that the broker leaves its ISRs.
    */
   #wentBack(): void {
     this.#last?.lost(null)

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { connectionsMax } from '../../io/descriptors.ts'
 
-/** In place of a number of bytes: space was not looked for since the connection began to wait. */
+/** In place of a number of bytes: the connection was not checked since it began to wait. */
 const NOT_LOOKED_AT = -1
 
 /**
@@ -21,7 +21,7 @@ export class ConnectionBound {
   readonly #full: (connections: number) => void
   /**
    * Connections that wait for their clients: for a request, for the rest of it, or until an answer is read. Longest first.
-   * Each has the number of bytes that it had moved when space was last looked for.
+   * Each has the number of bytes that it had moved at the last check.
    */
   readonly #waiting = new Map<Socket, number>()
   /** Connections of which a request is being answered. Longest first. */

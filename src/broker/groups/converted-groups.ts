@@ -49,7 +49,7 @@ export function toClassicGroup(group: ConsumerGroup, topics: ClusterTopics, sinc
 
   return {
     ...{ generation: group.epoch, protocolType: 'consumer', protocol, since },
-    // Some partitions may have no member. Without a leader, this coordinator and any later one have them shared out anew.
+    // Some partitions may have no member. A group without a leader makes any coordinator begin a rebalance.
     leader: null,
     members: members.map(member => {
       const { instanceId, clientId, clientHost, rebalanceTimeoutMs, classic } = member.details

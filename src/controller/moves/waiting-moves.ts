@@ -27,13 +27,13 @@ export class WaitingMoves {
     this.#parts = parts
   }
 
-  /** Begins moves of partitions that have lost a replica with one of these brokers, as many as there is space for. */
+  /** Begins moves of partitions that have lost a replica with one of these brokers, as many as there are free slots. */
   async beginUrgent(lost: ReadonlySet<number>): Promise<void> {
     if (lost.size > 0)
       await this.#begin('urgent', [...lost].join(), at => at.replicas.some(id => lost.has(id)))
   }
 
-  /** Begins as many moves as there is space for. */
+  /** Begins as many moves as there are free slots. */
   async beginNext(): Promise<void> {
     await this.#begin('any', '', () => true)
   }
@@ -47,7 +47,7 @@ export class WaitingMoves {
     else await proposer.propose(this.#turnOf(changes), BY)
   }
 
-  /** Returns the command that begins these moves. It includes the limit: there may be less space when the command is applied. */
+  /** Returns the command that begins these moves. It includes the limit: fewer slots may be free when the command is applied. */
   #turnOf(changes: readonly ReplicasChange[]): Intent {
     const { configured: movesMax } = this.#parts.throttle
     return { type: 'AlterReplicasCommand', cause: 'MANUAL', changes, movesMax, inTurn: true }

@@ -79,7 +79,7 @@ function leaderQuotas(
 
 /**
  * Returns the fields that the quotas of replicas and of leaders have in common. A broker with a low load, such as a new one,
- * is preferred. But it gets at most twice its share of a topic, as long as others have space: otherwise the one empty broker
+ * is preferred. But it gets at most twice its share of a topic, as long as others can take the rest: otherwise the one empty broker
  * would get all of a topic, and carry all its traffic.
  */
 function claimsOf(brokers: readonly BrokerLoad[], racks: Int32Array, units: number, seed: number) {

@@ -50,7 +50,7 @@ export class Play {
     return decision
   }
 
-  /** Lets everything else go on, if that is due before this command. A topic's partitions count before it is created: they were placed just now. */
+  /** Pauses for other work if enough was done since the last pause. The partitions of a new topic count as work: they were just placed. */
   async pauseBefore(intent: Intent): Promise<void> {
     if (intent.type === 'CreateTopicCommand') this.#sincePause += intent.assignments.length
     if (this.#sincePause < CHANGES_PER_STEP) return

@@ -32,7 +32,7 @@ export type AlterReplicasCommand = {
   readonly changes: readonly ReplicasChange[]
   /**
    * Number of partitions that may be moved at a time, unless an operator has set another (from level 4 of `metadata.version`
-   * on). If there is no space, moves of an operator wait, and moves of the controller are left for later. Absent: all begin.
+   * on). If no slot is free, moves of an operator wait, and moves of the controller are left for later. Absent: all begin.
    */
   readonly movesMax?: number
   /** Set when the moves wait already and it is their turn. */
@@ -80,7 +80,7 @@ export function namedTwice(change: NamedPartition): Rejection {
 
 type Place = (before: Replication, wanted: Replication) => Replication
 
-/** Returns a function that must get the changes in order. It begins a move if there is space. Otherwise the move waits, or is left for later. */
+/** Returns a function that must get the changes in order. It begins a move if a slot is free. Otherwise the move waits, or is left for later. */
 function placing(image: Image, { cause, changes, movesMax, inTurn }: AlterReplicasCommand): Place {
   const begins = changes.some(({ replicas }) => replicas !== null)
   if (movesMax === undefined || !begins || !movesWaitTheirTurn(image)) return (_, wanted) => wanted

@@ -8,7 +8,7 @@ export function movesWaitTheirTurn({ cluster: { features } }: Image): boolean {
   return features['metadata.version']! >= MOVES_WAIT_THEIR_TURN
 }
 
-/** Space for moves: how many more partitions may be moved at this moment. */
+/** Free slots for moves: how many more partitions may be moved at this moment. */
 export class MoveSlots {
   readonly #image: Image
   #isOpen: boolean
@@ -29,18 +29,18 @@ export class MoveSlots {
 
   /**
    * Returns whether a move may begin. It may if nothing has to be copied for it, or if it replaces another. Otherwise there must be
-   * space, and every broker that gets a replica must be there: moves that can go on do not wait for those that cannot. A partition
-   * without a leader has nothing to copy from, so its move takes no space. Such a move may bring back a partition whose replicas are
+   * a free slot, and every broker that gets a replica must be there: moves that can go on do not wait for those that cannot. A partition
+   * without a leader has nothing to copy from, so its move takes no slot. Such a move may bring back a partition whose replicas are
    * all lost.
    */
   admits(before: Replication, begun: Replication): boolean {
     const awaited = awaitedReplicas(begun)
     if (awaited.length === 0 || isMoving(before)) return true
-    const hasSpace = begun.leader === null ? this.#isOpen : this.#free > 0
-    return hasSpace && awaited.every(this.#image.isActive)
+    const hasSlot = begun.leader === null ? this.#isOpen : this.#free > 0
+    return hasSlot && awaited.every(this.#image.isActive)
   }
 
-  /** Returns `after`. From now on there is less space because of it, or more. */
+  /** Takes a slot if the partition begins to copy, and frees one if it stops. Returns `after`. */
   take(before: Replication, after: Replication): Replication {
     this.#free -= Number(isCopying(this.#image, after)) - Number(isCopying(this.#image, before))
     return after
@@ -53,7 +53,7 @@ export class MoveSlots {
   }
 }
 
-/** Counts the moves, of any cause, that copy records now. A move that waits for a leader, or for brokers that are away, takes no space from others. */
+/** Counts the moves, of any cause, that copy records now. A move that waits for a leader, or for brokers that are away, takes no slot. */
 function copyingMoves(image: Image): number {
   let count = 0
   for (const [row] of image.moves.begun) count += Number(isCopying(image, image.partition(row)))

@@ -12,7 +12,7 @@ export const Time = Type.Integer({
   description: 'epoch milliseconds',
 })
 export const Text = (maxLength: number) => Type.String({ minLength: 1, maxLength })
-/** A term is not allowed the whole range: a node that takes up a term must have space for the elections after it. */
+/** Terms end before the largest integer, so that later elections can still count up. */
 export const Term = Type.Integer({ minimum: 0, maximum: 2 ** 52 })
 export const Nullable = <T extends Type.TSchema>(schema: T) => Type.Union([schema, Type.Null()])
 
