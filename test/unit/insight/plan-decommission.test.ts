@@ -4,15 +4,8 @@ import { AutomaticMoves } from '../../../src/controller/moves/automatic-moves.ts
 import { decommissionDraft } from '../../../src/insight/plan/decommission.ts'
 import { planOf } from '../../../src/insight/plan/plan.ts'
 import { renderImage } from '../../../src/protocol/rest/metadata-json.ts'
-import { FakeClock } from '../consensus/fake-clock.ts'
 import { Stage, WRITE } from '../controller/stage.ts'
-
-/** A clock that does not wait for the next turn of the event loop. */
-class ReadyClock extends FakeClock {
-  override afterPending(callback: () => void): void {
-    queueMicrotask(callback)
-  }
-}
+import { ReadyClock } from './ready-clock.ts'
 
 async function staged() {
   const stage = await new Stage().withBrokers(1, 2, 3)

@@ -4,16 +4,9 @@ import fc from 'fast-check'
 import { planOf } from '../../../src/insight/plan/plan.ts'
 import { commandsFor, notesOnMoves } from '../../../src/insight/plan/planned.ts'
 import { renderImage } from '../../../src/protocol/rest/metadata-json.ts'
-import { FakeClock } from '../consensus/fake-clock.ts'
 import { HistoryMachine } from '../controller/history-machine.ts'
 import { plainBroker } from '../metadata/machine.ts'
-
-/** A clock that does not wait for the next turn of the event loop. */
-class ReadyClock extends FakeClock {
-  override afterPending(callback: () => void): void {
-    queueMicrotask(callback)
-  }
-}
+import { ReadyClock } from './ready-clock.ts'
 
 type Change = { readonly topic: string; readonly partition: number; readonly replicas: readonly number[] }
 

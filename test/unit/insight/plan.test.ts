@@ -6,26 +6,16 @@ import { type Plan, planOf } from '../../../src/insight/plan/plan.ts'
 import { commandsFor, notesOn, type Planned } from '../../../src/insight/plan/planned.ts'
 import type { MetadataState } from '../../../src/metadata-node/metadata-state.ts'
 import { renderImage, renderTopic } from '../../../src/protocol/rest/metadata-json.ts'
-import { FakeClock } from '../consensus/fake-clock.ts'
 import { HistoryMachine } from '../controller/history-machine.ts'
 import { newTopic, plainBroker } from '../metadata/machine.ts'
-
-/** A clock that calls `between` before each new turn, so that something else can happen there. */
-class BusyClock extends FakeClock {
-  between = (): void => {}
-
-  override afterPending(callback: () => void): void {
-    this.between()
-    queueMicrotask(callback)
-  }
-}
+import { ReadyClock } from './ready-clock.ts'
 
 const NO_PLACEMENT = (): ControllerIntent => assert.fail('nothing is to be placed')
 
 function planned(
   machine: HistoryMachine,
   what: Planned,
-  clock = new BusyClock(),
+  clock = new ReadyClock(),
   metadata: MetadataState = machine.metadata,
 ): Promise<Plan> {
   return planOf({ metadata, clock }, image => commandsFor(image, what, NO_PLACEMENT))
@@ -143,7 +133,7 @@ test('a new topic is counted with its partitions', async () => {
       [2, 3],
     ]) as ControllerIntent
   const topic = { topicName: 'orders', config: {}, numPartitions: 2, replicationFactor: 2 }
-  const { outcome } = await planOf({ metadata: machine.metadata, clock: new BusyClock() }, image =>
+  const { outcome } = await planOf({ metadata: machine.metadata, clock: new ReadyClock() }, image =>
     commandsFor(image, { action: 'create-topic', topic }, place),
   )
   assert.equal(machine.image.topic('orders'), undefined)
@@ -188,15 +178,16 @@ test('a plan is refused with the error that the operation would get', async () =
 test('a large plan lets others go on; when the metadata changed meanwhile it is made anew, and given up at last', async () => {
   const many = Array<number[]>(9_000).fill([1, 2])
   const machine = racks().withTopic('orders', many)
-  const clock = new BusyClock()
+  const clock = new ReadyClock()
   let turns = 0
   clock.between = () => {
-    if (turns++ === 0) machine.withTopic('meanwhile', [[1, 2]])
+    // The first pause comes before the plan begins.
+    if (++turns === 2) machine.withTopic('meanwhile', [[1, 2]])
   }
   const { version, outcome } = await planned(machine, { action: 'lose-rack', rack: 'a' }, clock)
   assert.equal(version, machine.index)
   assert.equal(outcome.leaderless.count, 9_001)
-  assert(turns > 2)
+  assert(turns > 3)
   clock.between = () => void machine.withTopic(`t${machine.index}`, [[1, 2]])
   await assert.rejects(
     planned(machine, { action: 'lose-rack', rack: 'a' }, clock),
@@ -207,10 +198,11 @@ test('a large plan lets others go on; when the metadata changed meanwhile it is 
 test('what changes while the outcome is counted is no part of it', async () => {
   const machine = racks().withTopic('orders', Array<number[]>(9_000).fill([1, 2]))
   const expected = await planned(machine, { action: 'lose-broker', brokerId: 1 })
-  const clock = new BusyClock()
+  const clock = new ReadyClock()
+  let turns = 0
   clock.between = () => {
-    if (machine.image.topic('orders') !== undefined)
-      machine.accept({ type: 'DeleteTopicCommand', topicName: 'orders' })
+    // The first pause comes before the plan begins, the second one before the counting.
+    if (++turns === 2) machine.accept({ type: 'DeleteTopicCommand', topicName: 'orders' })
   }
   assert.deepEqual(await planned(machine, { action: 'lose-broker', brokerId: 1 }, clock), expected)
   assert.equal(machine.image.topic('orders'), undefined)
