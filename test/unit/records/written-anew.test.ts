@@ -124,11 +124,11 @@ test('a cut inside a batch takes all of it: a leader may have joined the batches
 })
 
 test('a batch that could not be read at a cut inside it is never served', async () => {
-  let fault: string | null = null
-  const { records, log } = await settled(() => fault, 10)
-  fault = 'EMFILE'
+  const faults: string[] = []
+  const { records, log } = await settled(() => faults.pop() ?? null, 10)
+  faults.push('EMFILE')
   await records.cut(log, 195)
-  fault = null
+  assert.equal(log.end, 195, 'the log did not learn where the batch begins')
 
   log.append(batchOf({ count: 8 }), 0)
   await assert.rejects(async () => log.read(190, 1), DamagedRecords)
