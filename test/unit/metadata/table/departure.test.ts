@@ -205,7 +205,9 @@ test('the rules of leadership, said a second time on objects, come to the same f
   for (let seed = 1; seed <= 20 * COPIES; seed++) {
     const image = anyImage(new Chance(seed))
     for (const name of image.topicNames) {
-      for (const partition of image.partitionsOf(image.topic(name)!)) {
+      for (const any of image.partitionsOf(image.topic(name)!)) {
+        // No replica is ever in both the ISR and the ELR: the simulator checks that after each step.
+        const partition = { ...any, elr: any.elr & ~any.isr }
         const rules = rulesFor(image, partition, image)
         const settled = settle(partition, rules)
         assert.deepEqual(settled, oracle.settle(partition, rules))
