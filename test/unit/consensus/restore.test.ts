@@ -198,7 +198,7 @@ const ROWS: Record<string, () => Promise<void>> = {
     for (const at of [0, 60, -1]) {
       const damaged = await disk({ taken: [3, 9], dropBefore: 9 })
       damaged.damage(snapshotPath(damaged, 9), flip(at))
-      await assertRefused(damaged, /the log begins .*no sound snapshot.*0009-0000000000000003\.taken: /)
+      await assertRefused(damaged, /the Raft log begins .*no sound snapshot.*0009-0000000000000003\.taken: /)
     }
   },
 
