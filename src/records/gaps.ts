@@ -31,12 +31,25 @@ export class Gaps {
     return this.#all.some(({ to }) => to === offset)
   }
 
+  /** Returns the gap that holds this offset, or else the first one after it. */
+  next(offset: number): Gap | undefined {
+    return this.#all.find(({ to }) => to > offset)
+  }
+
+  /** Returns the start of the gap that ends at this offset; the offset itself if there is none. */
+  before(offset: number): number {
+    return this.#all.find(({ to }) => to === offset)?.from ?? offset
+  }
+
+  /** Returns the parts of gaps that lie in this range. */
   inside(range: Gap): Gap[] {
-    return this.#all.filter(gap => isInside(gap, range))
+    return this.#all.flatMap(gap => partOf(gap, range))
   }
 
   fill(range: Gap): void {
-    this.#all = this.#all.filter(gap => !isInside(gap, range))
+    const before = { from: 0, to: range.from }
+    const after = { from: range.to, to: Number.POSITIVE_INFINITY }
+    this.#all = [...this.inside(before), ...this.inside(after)]
   }
 
   cut(offset: number): void {
@@ -50,6 +63,13 @@ export class Gaps {
   }
 }
 
-function isInside({ from, to }: Gap, range: Gap): boolean {
-  return from >= range.from && to <= range.to
+export function gapText({ from, to }: Gap): string {
+  return `records from ${from} to ${to} are missing since damage to the journal`
+}
+
+/** Returns the part of a gap that lies in the range; nothing if they do not overlap. */
+function partOf(gap: Gap, range: Gap): Gap[] {
+  const from = Math.max(gap.from, range.from)
+  const to = Math.min(gap.to, range.to)
+  return from < to ? [{ ...gap, from, to }] : []
 }

@@ -14,14 +14,14 @@ import {
 } from '../protocol/kafka/record-batch.ts'
 import { CompactedPart } from './compacted-part.ts'
 import { type CompactionRules, compact } from './compaction.ts'
-import { type Gap, Gaps } from './gaps.ts'
+import { type Gap, Gaps, gapText } from './gaps.ts'
 import type { JournalEntry } from './journal-frame.ts'
 import { type EpochEnd, type EpochStart, LeaderEpochs } from './leader-epochs.ts'
 import type { LogState } from './log-state.ts'
 import { Producers } from './producers.ts'
 import { readTransactions } from './read-transactions.ts'
-import { DamagedRange, DamagedRecords, fitting, joined, type SegmentLimits, spanOf } from './segment-file.ts'
-import { Segments, type SegmentsParts } from './segments.ts'
+import { DamagedRange, DamagedRecords, fitting, joined, type SegmentLimits } from './segment-file.ts'
+import { isAligned, Segments, type SegmentsParts } from './segments.ts'
 import { Tail } from './tail.ts'
 import { batchSince, latestBatch } from './time-search.ts'
 import { Transactions } from './transactions.ts'
@@ -60,7 +60,7 @@ export class PartitionLog {
   limits: SegmentLimits = { segmentBytes: Number.POSITIVE_INFINITY, segmentMs: Number.POSITIVE_INFINITY }
   /** Called after each round that made something of this log durable. */
   onDurable: () => void = () => {}
-  /** Called when another damaged segment is noticed, and after a check if there are gaps. */
+  /** Called when another damaged segment is noticed, when a reader meets a gap, and after a check if there are gaps. */
   onDamaged: (reason: string) => void = () => {}
 
   constructor(state: LogState, parts: LogParts) {
@@ -77,7 +77,8 @@ export class PartitionLog {
 
     this.#start = state.start ?? 0
     this.durableStart = this.#start
-    this.gaps = new Gaps(state.gaps)
+    // Later gaps are found again in the journal, if the batches behind them became durable.
+    this.gaps = new Gaps(state.gaps.filter(({ from }) => from < state.settled))
     this.#settled = state.settled
     this.#compacted = new CompactedPart(state)
     this.#end = state.settled
@@ -120,14 +121,14 @@ export class PartitionLog {
     return this.#tail.batches[0]?.part ?? null
   }
 
-  /** True if a segment is damaged. */
+  /** True if a segment is damaged, or the log has a gap. */
   get isDamaged(): boolean {
-    return this.segments.damaged.length > 0
+    return this.segments.damaged.length > 0 || this.gaps.all.length > 0
   }
 
-  /** Offset ranges of the segments that do not grow any more. */
+  /** Offset ranges of the segments that do not grow any more. A gap before the first segment is a range too. */
   get ranges(): readonly Gap[] {
-    return this.segments.ranges(this.#settled)
+    return this.segments.ranges(this.#settled, this.gaps.all[0]?.from)
   }
 
   /** Offset ranges of the segments that are damaged or have gaps. */
@@ -330,6 +331,7 @@ export class PartitionLog {
 
   /** Replaces all segments in this range by these batches. Resolves with whether it did. */
   async repair(range: Gap, batches: AsyncIterable<Buffer>): Promise<boolean> {
+    if (!isAligned(range, this.ranges)) return false
     const taken = this.#compacted.replacedBy(batches, range.from)
     if (!(await this.segments.repair(range, taken, this.limits.segmentBytes))) return false
     // A gap stays marked until its transactions are read. If that fails, the repair runs again.
@@ -339,14 +341,14 @@ export class PartitionLog {
 
   /**
    * Returns where the log should begin if records older than `since` are deleted, and everything over `bytesMax`. Whole segments are deleted, the
-   * oldest first.
+   * oldest first. A gap stays as long as the records behind it: it may be as young as they are.
    */
   keptFrom(since: number, bytesMax: number): number {
-    const from = this.segments.keptFrom({ since, bytesMax: bytesMax - this.#tail.bytes })
-    if (from !== null) return from
     // Batches that are in no segment yet are deleted one by one.
-    const kept = this.#tail.batches.find(({ bytes }) => spanOf(bytes, this.#parts.now()).latest >= since)
-    return kept === undefined ? this.#end : baseOffsetOf(kept.bytes)
+    const from =
+      this.segments.keptFrom({ since, bytesMax: bytesMax - this.#tail.bytes }) ??
+      this.#tail.firstSince(since, this.#parts.now())
+    return this.gaps.before(from ?? this.#end)
   }
 
   /** The log is compacted up to this offset; 0: it is not. */
@@ -380,6 +382,10 @@ export class PartitionLog {
       throw this.#noted(error, offset)
     })
 
+    // The segments may end with a gap. The next batches are then in memory.
+    const gap = this.gaps.next(offset)
+    if (batches.length === 0 && gap !== undefined && gap.from <= offset) return this.read(gap.to, bytesMax)
+
     const base = batches[0] === undefined ? offset : baseOffsetOf(batches[0])
     if (base <= offset || this.resumesAt(base)) return batches
     throw this.#noted(new DamagedRange(this.segments.folder, offset, base), offset)
@@ -406,8 +412,7 @@ export class PartitionLog {
         if (!(this.#noted(error, base) instanceof DamagedRecords)) throw error
       }
     const [gap] = this.gaps.all
-    if (gap !== undefined)
-      this.onDamaged(`records from ${gap.from} to ${gap.to} are missing since damage to the journal`)
+    if (gap !== undefined) this.onDamaged(gapText(gap))
   }
 
   /** {@link batchSince}. */

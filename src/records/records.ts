@@ -219,6 +219,16 @@ export class Records {
     await this.#writeAnew(log, () => log.compact(rules))
   }
 
+  /** Brings the gaps of a log into segments that do not grow any more: only these can be repaired. False: that takes a moment, ask again. */
+  closeGaps(log: PartitionLog): boolean {
+    const gap = log.gaps.all.at(-1)
+    if (gap === undefined || gap.to <= (log.ranges.at(-1)?.to ?? 0)) return true
+
+    if (gap.to <= log.state.settled) log.segments.close()
+    else this.#settler.settleSoon(log)
+    return gap.to <= (log.ranges.at(-1)?.to ?? 0)
+  }
+
   /** {@link PartitionLog.repair}. Resolves with false, too, if the batches end with an error, or if another rewrite is under way. */
   repair(log: PartitionLog, range: Gap, batches: AsyncIterable<Buffer>): Promise<boolean> {
     return this.#writeAnew(log, () => log.repair(range, batches))

@@ -28,6 +28,8 @@ export class Segments {
   readonly #segments: Segment[]
   /** The segment that is being written to: it cannot be dropped now. */
   #growing: Segment | null = null
+  /** A segment that gets no more batches, though it is the last one and not full. So a repair can replace it. */
+  #closed: Segment | null = null
   /** Offset after the last batch that was written here; null: it was written before this process, or cut. */
   #end: number | null = null
   /** Number of the last compaction or repair. */
@@ -77,10 +79,9 @@ export class Segments {
   async append(batches: Buffer, segmentBytesMax: number, segmentMsMax: number): Promise<void> {
     const last = this.#segments.at(-1)
     const { latest, end } = spanOf(batches, this.#parts.now())
-    this.#end = end
 
     const isFull = last === undefined || last.bytes + batches.length > segmentBytesMax
-    const isOver = last?.cut !== undefined || last?.isDamaged === true
+    const isOver = last?.cut !== undefined || last === this.#closed
     if (isFull || latest - last.first > segmentMsMax || isOver) return this.#roll(batches)
 
     this.#growing = last
@@ -93,6 +94,7 @@ export class Segments {
     if (last.index.end.position === last.bytes) last.index.add(batches)
     last.bytes += batches.length
     last.latest = Math.max(last.latest, latest)
+    this.#end = end
   }
 
   async #roll(batches: Buffer): Promise<void> {
@@ -108,8 +110,9 @@ export class Segments {
 
     const index = new SegmentIndex(base)
     index.add(batches)
-    const { first, latest } = spanOf(batches, this.#parts.now())
+    const { first, latest, end } = spanOf(batches, this.#parts.now())
     this.#segments.push({ base, path, first, latest, bytes: batches.length, index, indexing: null })
+    this.#end = end
   }
 
   /** Returns the first offset of the oldest segment that stays; null: none does. */
@@ -192,26 +195,35 @@ export class Segments {
     const segment = this.#segments.findLast(({ base }) => base <= offset)
     if (segment === undefined || (segment.isDamaged ?? false) === isDamaged) return false
     segment.isDamaged = isDamaged
+    if (segment === this.#segments.at(-1)) this.close()
     // The disk gives back what it did not before, so the index may lack batches.
     if (!isDamaged) segment.index = new SegmentIndex(segment.base)
     return true
   }
 
-  /** Returns the offset ranges of all segments that do not grow any more. `settled`: all records before it are in segments. */
-  ranges(settled: number): readonly Gap[] {
+  /** Lets later batches begin a new segment. */
+  close(): void {
+    this.#closed = this.#segments.at(-1) ?? null
+  }
+
+  /**
+   * Returns the offset ranges of all segments that do not grow any more. `settled`: all records before it are in segments. If `from` lies before
+   * the first segment, the first range begins there, and has no segment.
+   */
+  ranges(settled: number, from = Number.POSITIVE_INFINITY): readonly Gap[] {
     const last = this.#segments.at(-1)
-    const isClosed = last?.isDamaged === true && last !== this.#growing
-    const ends = this.#segments.slice(1).map(({ base }) => base)
-    return (isClosed ? [...ends, this.#end ?? settled] : ends).map((to, i) => ({
-      from: this.#segments[i]!.base,
-      to,
-    }))
+    const bounds = this.#segments.map(({ base }) => base)
+    const isClosed = (last === this.#closed || last?.isDamaged === true) && last !== this.#growing
+    if (last === undefined) bounds.push(settled)
+    else if (isClosed) bounds.push(Math.max(this.#end ?? 0, settled))
+    if (from < bounds[0]!) bounds.unshift(from)
+    return bounds.slice(1).map((to, i) => ({ from: bounds[i]!, to }))
   }
 
   /** Replaces the segments in this range by these batches. False: segments have changed meanwhile, and nothing was replaced. */
   async repair({ from, to }: Gap, batches: AsyncIterable<Buffer>, segmentBytesMax: number): Promise<boolean> {
     const old = this.#segments.filter(({ base }) => base >= from && base < to)
-    return old[0]?.base === from && this.replace(old, batches, segmentBytesMax)
+    return this.replace(old, batches, segmentBytesMax)
   }
 
   /** Reads all of the segment that begins at this offset; `look` is awaited for each batch. Throws {@link DamagedRecords}. */
@@ -325,7 +337,7 @@ export class Segments {
     }
   }
 
-  /** Replaces the segments by these batches. False: segments have changed meanwhile, and nothing was replaced. */
+  /** Replaces the segments by these batches; without `old` they come first. False: segments have changed meanwhile, and nothing was replaced. */
   async replace(
     old: readonly Segment[],
     batches: AsyncIterable<Buffer>,
@@ -336,6 +348,7 @@ export class Segments {
     const fresh: Segment[] = []
 
     try {
+      if (old.length === 0) await this.#parts.disk.makeFolder(this.#parts.folder)
       for await (const batch of batches) {
         if (this.#version !== version) break
         await this.#write(batch, fresh, round, segmentBytesMax)
@@ -345,7 +358,7 @@ export class Segments {
       await this.#parts.disk.syncFolder(this.#parts.folder)
       if (this.#version !== version) return false
 
-      this.#segments.splice(this.#segments.indexOf(old[0]!), old.length, ...fresh)
+      this.#segments.splice(old.length === 0 ? 0 : this.#segments.indexOf(old[0]!), old.length, ...fresh)
       for (const { path } of old) this.#replaced.add(path)
       this.#version += 1
       return true
@@ -427,4 +440,9 @@ function batchesFrom(offset: number, { batches, damagedFrom }: Run, { path }: Se
   const soundFrom = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
   if (damagedFrom !== null && soundFrom > offset) throw new DamagedRange(path, damagedFrom, soundFrom)
   return batches.filter(batch => lastOffsetOf(batch) >= offset)
+}
+
+/** True if a range begins and ends where some of these ranges do. A range that was found before a cut or a compaction may not. */
+export function isAligned(range: Gap, ranges: readonly Gap[]): boolean {
+  return ranges.some(({ from }) => from === range.from) && ranges.some(({ to }) => to === range.to)
 }

@@ -93,6 +93,12 @@ export class Settler {
     this.#start()
   }
 
+  /** Has a piece of this log settled soon, however small it is. */
+  settleSoon(log: PartitionLog): void {
+    this.#large.add(log)
+    this.#start()
+  }
+
   /** Resolves when all of this log is in segments. Nobody may write to it meanwhile. */
   async settle(log: PartitionLog): Promise<void> {
     while (log.unsettledBytes > 0 && !this.#hasFailed) {

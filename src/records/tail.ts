@@ -1,5 +1,6 @@
 import { lowerBound } from '../base/lower-bound.ts'
-import { lastOffsetOf } from '../protocol/kafka/record-batch.ts'
+import { baseOffsetOf, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
+import { spanOf } from './segment-file.ts'
 
 /** `part`: the part of the journal that has the batch; null while it is not durable. */
 export type TailBatch = { readonly bytes: Buffer; readonly last: number; part: number | null }
@@ -49,6 +50,12 @@ export class Tail {
       if (part === null) return
       yield bytes
     }
+  }
+
+  /** Returns the offset of the oldest batch with records since this time; null: there is none. Times are epoch milliseconds. */
+  firstSince(since: number, now: number): number | null {
+    const found = this.#batches.find(({ bytes }) => spanOf(bytes, now).latest >= since)
+    return found === undefined ? null : baseOffsetOf(found.bytes)
   }
 
   bytesFrom(offset: number): number {

@@ -4,6 +4,7 @@ import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../protocol/kafka/fields.ts'
 import { lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../records/partition-log.ts'
+import { readUnbroken } from '../../records/read-unbroken.ts'
 import { DamagedRecords } from '../../records/segment-file.ts'
 import { handler } from './handler.ts'
 import { READ_COMMITTED, readableEnd } from './isolation.ts'
@@ -119,8 +120,6 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
     return { answer: { ...empty, divergingEpoch }, bytes: 0, isUrgent: true, led }
   }
   if (fetchOffset > log.end) return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, state)
-  if (log.gaps.all.some(({ from, to }) => fetchOffset >= from && fetchOffset < to))
-    return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
   const { isFirst } = allowance
   const bytesMax = Math.min(wanted.partitionMaxBytes, allowance.bytesMax)
   const end = readableEnd(led.held, isolationLevel)
@@ -128,7 +127,7 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
     return { answer: empty, bytes: 0, isUrgent: false, led }
 
   try {
-    const batches = await log.read(fetchOffset, Math.max(0, bytesMax))
+    const batches = await readUnbroken(log, fetchOffset, Math.max(0, bytesMax))
     // Older records were deleted meanwhile, and with them the state of their transactions.
     if (fetchOffset < log.start)
       return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: log.start })

@@ -9,6 +9,7 @@ import {
   TRANSACTIONAL,
 } from '../../protocol/kafka/record-batch.ts'
 import { batchWith, type KeyAndValue, recordsIn } from '../../protocol/kafka/records.ts'
+import { readUnbroken } from '../../records/read-unbroken.ts'
 import type { HeldPartition } from '../held-partition.ts'
 
 const READ_BYTES = 1024 * 1024
@@ -63,7 +64,7 @@ export class CoordinatorLog<R> {
     if (!(await this.#isCommitted(end))) throw new Error('another node leads the partition')
 
     for (let offset = held.start; offset < end; ) {
-      const batches = await held.log.read(offset, READ_BYTES)
+      const batches = await readUnbroken(held.log, offset, READ_BYTES)
       if (batches.length === 0) throw new Error(`nothing is read at offset ${offset}`)
       for (const batch of batches) {
         const marker = isControl(batch) ? readMarker(batch) : null

@@ -36,6 +36,8 @@ export class LostRecords {
 
     const lost: Gap[] = []
     try {
+      if (!this.#parts.records.closeGaps(held.log))
+        throw new DamagedRecords('the log is being written. Try again')
       if (await this.#canBeCopiedWhole(held)) return []
       for (const range of held.log.damaged) await drain(this.#salvaged(held, range, lost))
     } catch (error) {

@@ -25,6 +25,12 @@ export async function* mended(log: PartitionLog, { from, to }: Gap, fill: Filler
   }
 }
 
+/** True if the range has a gap whose records are back. A gap stays marked if a crash or a failed read came before its transactions were read. */
+export async function hasFilledGap(log: PartitionLog, range: Gap): Promise<boolean> {
+  const [gap] = log.gaps.inside(range)
+  return gap !== undefined && Array.isArray(await ownAt(log, Math.max(gap.from, log.start)))
+}
+
 async function ownAt(log: PartitionLog, offset: number): Promise<Buffer[] | DamagedRecords> {
   try {
     const batches = await log.read(offset, BYTES_AT_ONCE)

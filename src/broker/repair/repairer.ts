@@ -4,7 +4,7 @@ import type { Records } from '../../records/records.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Place } from '../place.ts'
-import { isAlike, mended, rangesToMend } from './mended.ts'
+import { hasFilledGap, isAlike, mended, rangesToMend } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
 
 /** Time until the other replicas are asked again for records that none of them could give. They may learn a moment later that these are committed. */
@@ -60,6 +60,7 @@ export class Repairer {
       this.#unrepaired.delete(held)
       // The replica may have moved away meanwhile.
       if (this.#isStopped || this.#parts.held(held.topicId, held.id) !== held) continue
+      this.#parts.records.closeGaps(held.log)
       for (const range of rangesToMend(this.#parts.place.image, held)) await this.#repair(held, range)
       if (held.log.isDamaged) this.#unrepaired.add(held)
     }
@@ -83,6 +84,9 @@ export class Repairer {
     const hasSameBatches = isAlike(place.image, held)
     if (!hasSpace() || (!hasSameBatches && range.to > held.highWatermark)) return
 
+    const own = mended(held.log, range, (_, damage) => Promise.reject(damage))
+    if ((await hasFilledGap(held.log, range)) && (await records.repair(held.log, range, own))) return
+
     for (const brokerId of held.replica.partition.replicas) {
       if (brokerId === place.brokerId || !place.image.isActive(brokerId)) continue
       const batches = hasSameBatches
@@ -91,7 +95,7 @@ export class Repairer {
       if (!(await records.repair(held.log, range, batches))) continue
 
       // A gap stays while its transactions cannot be read.
-      if (held.log.gaps.inside(range).length > 0) return void this.#unrepaired.add(held)
+      if (held.log.gaps.inside(range).length > 0) return
       return events.repaired({ topicId: held.topicId, partition: held.id, ...range, brokerId })
     }
   }

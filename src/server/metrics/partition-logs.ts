@@ -64,7 +64,7 @@ function troubleMetrics(exposition: Exposition, broker: Watched): void {
       name: 'dmq_records_damaged_logs',
       help: 'Partition logs with damaged or missing records that are not repaired yet.',
     },
-    () => [...broker.replicas].filter(isDamaged).length,
+    () => [...broker.replicas].filter(held => held.hasLog && held.log.isDamaged).length,
   )
   exposition.gauge(
     {
@@ -77,8 +77,4 @@ function troubleMetrics(exposition: Exposition, broker: Watched): void {
     { name: 'dmq_records_disk_low', help: '1: the disk is nearly full, and records of clients are refused.' },
     () => Number(broker.writeFault !== null),
   )
-}
-
-function isDamaged(held: HeldPartition): boolean {
-  return held.hasLog && (held.log.isDamaged || held.log.gaps.all.length > 0)
 }

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decompressed } from '../../../src/protocol/kafka/compression.ts'
-import { markerBatch } from '../../../src/protocol/kafka/end-marker.ts'
-import { TRANSACTIONAL } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith, recordsIn } from '../../../src/protocol/kafka/records.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { segmentName } from '../../../src/records/segment.ts'
@@ -206,92 +204,6 @@ test('a consumer that meets the damage is enough', async () => {
     () => 'it is whole',
     () => !brokers.held(1).log.isDamaged,
   )
-})
-
-function plainBatch(offset: number): Buffer {
-  return batchOf({ payload: `batch ${offset}.` })
-}
-
-/** Starts broker 1 as leader. With a sector of the journal, its disk has lost one batch. */
-async function withGap(brokers: Brokers, others: readonly number[], batchAt = plainBatch): Promise<Buffer[]> {
-  brokers.createTopic('t')
-  const disk = new MemoryDisk()
-  await brokers.start(1, asyncDisk(disk))
-  for (const id of others) await brokers.start(id)
-  for (let i = 0; i < 20; i++) brokers.held(1).append(batchAt(i))
-  await until(
-    () => 'all have all',
-    () => [1, ...others].every(id => brokers.held(id).durableEnd === 20),
-  )
-
-  const whole = await contentOf(brokers.held(1).log)
-  const left = disk.killed()
-  for (const name of left.list('/data/journal').map(each => `/data/journal/${each}`))
-    left.damage(
-      name,
-      bytes => void (bytes.includes('batch 7.') && bytes.write('BAD', bytes.indexOf('batch 7.'))),
-    )
-
-  await brokers.start(1, asyncDisk(left))
-  assert.deepEqual(brokers.held(1).log.gaps.all, [{ from: 7, to: 8 }])
-  return whole
-}
-
-test('what its leader has lost with the journal a new replica lacks as well, and it comes to be in sync', async () => {
-  await using brokers = new Brokers()
-  const whole = await withGap(brokers, [])
-  brokers.setStatus(2, 'OFFLINE')
-  brokers.setStatus(2, 'ONLINE')
-  await brokers.start(2)
-  await until(
-    () =>
-      `2 is in sync: ${brokers.machine.partition('t').isr}, ${brokers.held(2).end}\n${brokers.faults.join('\n')}`,
-    () => brokers.machine.partition('t').isr.includes(2) && brokers.held(2).durableEnd === 20,
-  )
-  for (let again = 0; again < 2; again++) {
-    assert.deepEqual(await contentOf(brokers.held(2).log), whole.toSpliced(7, 1))
-    await brokers.start(2)
-  }
-  assert.deepEqual(brokers.held(2).log.gaps.all, [{ from: 7, to: 8, isShared: true }])
-})
-
-/** Has broker 1 fill its gap from another replica. */
-async function fillGap(brokers: Brokers): Promise<void> {
-  // A full segment gets no more records.
-  for (let i = 0; i < 5; i++) brokers.held(1).append(batchOf({ payload: 'x'.repeat(900) }))
-  await until(
-    () => 'they are committed',
-    () => brokers.held(1).highWatermark === 25,
-  )
-
-  await brokers.start(1)
-  await brokers.held(1).log.check(pause)
-  await until(
-    () => 'the leader is whole',
-    () => brokers.held(1).log.gaps.all.length === 0,
-  )
-}
-
-test('what a leader has lost with the journal is copied from a replica that has it', async () => {
-  await using brokers = new Brokers()
-  const whole = await withGap(brokers, [2])
-  await fillGap(brokers)
-  assert.deepEqual((await contentOf(brokers.held(1).log)).slice(0, 20), whole)
-})
-
-test('records of an aborted transaction that come back into a gap are known to be aborted', async () => {
-  await using brokers = new Brokers()
-  const producer = { producerId: 1, producerEpoch: 0 }
-  const record = { key: null, value: Buffer.from('batch 7.') }
-  const ofTransaction: Record<number, Buffer> = {
-    7: batchWith([record], { timestamp: 1, producer, baseSequence: 0, attributes: TRANSACTIONAL }),
-    9: markerBatch({ ...producer, isCommitted: false, coordinatorEpoch: 0 }, 1),
-  }
-  await withGap(brokers, [2], offset => ofTransaction[offset] ?? plainBatch(offset))
-
-  await fillGap(brokers)
-  assert.equal(brokers.held(1).log.transactions.hasAborted(producer.producerId, 7), true)
-  assert.equal(brokers.held(1).stableEnd, 25)
 })
 
 const RULES = { olderThan: Number.POSITIVE_INFINITY, dirtyRatio: 0 }

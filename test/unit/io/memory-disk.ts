@@ -90,6 +90,7 @@ export class MemoryDisk implements Disk {
   }
 
   open(path: string, mode: 'create' | 'existing'): DiskFile {
+    if (!this.#folders.has(dirname(path))) throw systemError('ENOENT', path)
     if (mode === 'create') this.#name({ kind: 'create', path }, path, new Inode())
     return new MemoryFile(this, this.#inode(path))
   }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
-import { baseOffsetOf } from '../../../src/protocol/kafka/record-batch.ts'
+import { baseOffsetOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
+import { type LogParts, PartitionLog } from '../../../src/records/partition-log.ts'
 import { DamagedRecords } from '../../../src/records/segment-file.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
@@ -136,4 +137,61 @@ test('a batch that could not be read at a cut inside it is never served', async 
     (await log.read(195, 1)).map(batch => baseOffsetOf(batch)),
     [195],
   )
+})
+
+/** Lets the log notice damage in its last segment. The disk gives the records back afterwards. */
+async function withLastDamaged() {
+  const faults: string[] = []
+  const opened = await settled(() => faults.pop() ?? null)
+  const batches = await contentOf((await settled()).log)
+  faults.push('EIO')
+  await assert.rejects(async () => opened.log.read(19, 1), DamagedRecords)
+  return { ...opened, batches, faults, range: opened.log.damaged[0]! }
+}
+
+test('a repair of the last segment loses nothing that is written meanwhile, even if the damage has passed', async () => {
+  const { records, log, batches, range } = await withLastDamaged()
+  async function* copies() {
+    await log.check(pause)
+    log.append(batchOf({ payload: 'meanwhile' }), 0)
+    await durable(log)
+    await log.settle(Buffer.alloc(4096), SMALL.segmentBytes)
+    yield* batches.slice(range.from, range.to)
+  }
+
+  assert.ok(await records.repair(log, range, copies()))
+  assert.equal((await contentOf(log)).length, 21)
+})
+
+test('a damaged last segment does not seem to have the batches that could not be written to the next one', async () => {
+  const { log, faults, range } = await withLastDamaged()
+  log.append(batchOf({}), 0)
+  await durable(log)
+
+  faults.push('ENOSPC')
+  await assert.rejects(log.settle(Buffer.alloc(4096), SMALL.segmentBytes), { code: 'ENOSPC' })
+  assert.deepEqual(log.damaged, [range])
+})
+
+test('a range that ends inside a segment is not repaired: the rest of the segment would be lost', async () => {
+  const { records, log } = await settled()
+  const batches = await contentOf(log)
+  const { from, to } = log.ranges[0]!
+  async function* copies() {
+    yield* batches.slice(from, to - 1)
+  }
+
+  assert.equal(await records.repair(log, { from, to: to - 1 }, copies()), false)
+  assert.deepEqual(await contentOf(log), batches)
+})
+
+test('a gap before a batch that never became durable is forgotten: new records get its offsets', async () => {
+  const { log } = await settled()
+  const behind = batchOf({})
+  stamp(behind, 22, 0)
+  log.skipTo(22)
+  log.replicate(behind)
+
+  const recovered = new PartitionLog(log.state, { folder: '/data' } as LogParts)
+  assert.deepEqual([recovered.end, recovered.gaps.all], [20, []])
 })
