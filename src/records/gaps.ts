@@ -9,6 +9,7 @@ export type Gap = {
 /** The gaps between the records of a partition log. */
 export class Gaps {
   #all: readonly Gap[]
+  readonly #met = new WeakSet<Gap>()
 
   constructor(all: readonly Gap[]) {
     this.#all = all
@@ -34,6 +35,13 @@ export class Gaps {
   /** Returns the gap that holds this offset, or else the first one after it. */
   next(offset: number): Gap | undefined {
     return this.#all.find(({ to }) => to > offset)
+  }
+
+  /** Notes that a reader has met this gap. Returns whether that is news: readers try again and again. */
+  meet(gap: Gap): boolean {
+    const isNews = !this.#met.has(gap)
+    this.#met.add(gap)
+    return isNews
   }
 
   /** Returns the start of the gap that ends at this offset; the offset itself if there is none. */

@@ -1,10 +1,7 @@
 import { baseOffsetOf } from '../protocol/kafka/record-batch.ts'
-import { type Gap, gapText } from './gaps.ts'
+import { gapText } from './gaps.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { DamagedRecords } from './segment-file.ts'
-
-/** Gaps that a reader has met. Each is reported once, however often readers try again. */
-const reported = new WeakSet<Gap>()
 
 /**
  * Reads like {@link PartitionLog.read}, for readers that must miss no record. The batches end before the next gap. In a gap it throws
@@ -15,7 +12,6 @@ export async function readUnbroken(log: PartitionLog, offset: number, bytesMax: 
   if (gap === undefined) return log.read(offset, bytesMax)
   if (offset < gap.from) return (await log.read(offset, bytesMax)).filter(one => baseOffsetOf(one) < gap.from)
 
-  if (!reported.has(gap)) log.onDamaged(gapText(gap))
-  reported.add(gap)
+  if (log.gaps.meet(gap)) log.onDamaged(gapText(gap))
   throw new DamagedRecords(gapText(gap))
 }
