@@ -96,6 +96,11 @@ export class PartitionLog {
     return this.#end
   }
 
+  /** Records before this offset are in segments. */
+  get settled(): number {
+    return this.#settled
+  }
+
   /** The offset after the last record that is durable. */
   get durableEnd(): number {
     return this.#durableEnd

@@ -224,7 +224,7 @@ export class Records {
     const gap = log.gaps.all.at(-1)
     if (gap === undefined || gap.to <= (log.ranges.at(-1)?.to ?? 0)) return true
 
-    if (gap.to <= log.state.settled) log.segments.close()
+    if (gap.to <= log.settled) log.segments.close()
     else this.#settler.settleSoon(log)
     return gap.to <= (log.ranges.at(-1)?.to ?? 0)
   }
@@ -420,7 +420,7 @@ export class Records {
   /** Reports the logs that may have lost something; null: any log may have. */
   #tellLost(lost: readonly PartitionLog[] | null): void {
     // Their files may have lost data as well: nothing more is written to these.
-    for (const { segments, state } of lost ?? this.#logs.values()) segments.cut(state.settled)
+    for (const { segments, settled } of lost ?? this.#logs.values()) segments.cut(settled)
     if (lost?.length === 0) return
     this.#parts.events.lost(lost?.map(({ topicId, partition }) => ({ topicId, partition })) ?? null)
   }
