@@ -1,17 +1,13 @@
 import { join } from 'node:path'
-import { messageOf } from '../base/errors.ts'
-import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
-import { isShortage } from '../io/descriptors.ts'
-import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from '../protocol/kafka/record-batch.ts'
+import type { AsyncDisk } from '../io/async-disk.ts'
+import { baseOffsetOf } from '../protocol/kafka/record-batch.ts'
 import type { Gap } from './gaps.ts'
 import type { OpenFiles } from './open-files.ts'
 import { pathOf, type Segment, type SegmentState, segmentFrom, stateOf } from './segment.ts'
-import { DamagedRange, DamagedRecords, fitting, SCAN_BYTES, spanOf, withoutSlack } from './segment-file.ts'
-import { type BatchPlace, INTERVAL_BYTES, SegmentIndex } from './segment-index.ts'
-import { type LogFacts, type Run, soundRuns } from './sound-runs.ts'
-
-/** Bytes that are read at a time when every record is looked at. */
-const PIECE_BYTES = 256 * 1024
+import { spanOf } from './segment-file.ts'
+import { SegmentIndex } from './segment-index.ts'
+import { SegmentReader } from './segment-reader.ts'
+import type { LogFacts } from './sound-runs.ts'
 
 export type SegmentsParts = {
   readonly disk: AsyncDisk
@@ -24,7 +20,7 @@ export type SegmentsParts = {
 /** The settled part of a partition log. One writer at a time; readers see what was there when they began. */
 export class Segments {
   readonly #parts: SegmentsParts
-  readonly #log: LogFacts
+  readonly #reader: SegmentReader
   readonly #segments: Segment[]
   /** The segment that is being written to: it cannot be dropped now. */
   #growing: Segment | null = null
@@ -41,7 +37,7 @@ export class Segments {
 
   constructor(parts: SegmentsParts, known: readonly SegmentState[], log: LogFacts) {
     this.#parts = parts
-    this.#log = log
+    this.#reader = new SegmentReader(parts.files, log)
     this.#segments = known.map(state => segmentFrom(parts.folder, state))
     this.#round = known.reduce((latest, { round = 0 }) => Math.max(latest, round), 0)
   }
@@ -148,34 +144,13 @@ export class Segments {
     if (segment === undefined) return []
 
     try {
-      const index = await this.#indexOf(segment)
-      const runs = this.#runs(segment, index.placeOf(offset), Math.max(bytesMax, INTERVAL_BYTES))
-      for await (const run of runs) {
-        const batches = batchesFrom(offset, run, segment)
-        if (batches.length > 0) return withoutSlack(fitting(batches, bytesMax))
-      }
+      const batches = await this.#reader.read(segment, offset, bytesMax)
+      if (batches.length > 0) return batches
     } catch (error) {
       // Compaction may have replaced the segment meanwhile, and removed its file.
       if (this.#segments.includes(segment)) throw error
     }
     return this.#readNext(segment, offset, bytesMax)
-  }
-
-  #runs(segment: Segment, from: BatchPlace, bytesMax: number): AsyncIterable<Run> {
-    return soundRuns(
-      { segment, log: this.#log, reading: work => this.#reading(segment, work) },
-      from,
-      bytesMax,
-    )
-  }
-
-  /** Works with the file of a segment. Errors of the disk count as damage, and concern only readers of this segment. */
-  async #reading<T>({ path }: Segment, work: (file: AsyncFile) => Promise<T>): Promise<T> {
-    try {
-      return await this.#parts.files.use(path, work)
-    } catch (error) {
-      throw new DamagedRecords(`${path}: ${messageOf(error)}`, isShortage(error))
-    }
   }
 
   #readNext(segment: Segment, offset: number, bytesMax: number): Promise<Buffer[]> {
@@ -238,9 +213,9 @@ export class Segments {
     }
   }
 
-  /** Finds the first batch that has a timestamp of `timestamp` or later, and records from this offset on; null: there is none. */
+  /** {@link SegmentReader.firstSince}, over all segments. */
   firstSince(timestamp: number, from: number): Promise<Buffer | null> {
-    return this.#whileTheyStay(() => this.#firstSince(timestamp, from))
+    return this.#whileTheyStay(() => this.#reader.firstSince([...this.#segments], timestamp, from))
   }
 
   /** Runs a search. If segments are removed meanwhile, it begins again with those that are left. */
@@ -255,49 +230,14 @@ export class Segments {
     }
   }
 
-  async #firstSince(timestamp: number, from: number): Promise<Buffer | null> {
-    for (const segment of [...this.#segments]) {
-      const index = await this.#indexOf(segment)
-      if (index.maxTimestamp < timestamp) continue
-      for await (const run of this.#runs(segment, index.placeOfTime(timestamp), SCAN_BYTES)) {
-        const found = batchesFrom(from, run, segment).find(batch => maxTimestampOf(batch) >= timestamp)
-        if (found !== undefined) return found
-      }
-    }
-    return null
-  }
-
   /** The largest timestamp of each segment. */
   maxTimestamps(): Promise<number[]> {
-    const ofOne = async (segment: Segment): Promise<number> => (await this.#indexOf(segment)).maxTimestamp
-    return this.#whileTheyStay(() => Promise.all(this.#segments.map(ofOne)))
+    return this.#whileTheyStay(() => Promise.all(this.#segments.map(one => this.#reader.maxTimestamp(one))))
   }
 
   /** Reads the oldest segment, from the batch with this offset on. */
   oldest(from: number): AsyncIterable<Buffer> {
     return this.batchesIn(this.#segments.slice(0, 1), from)
-  }
-
-  async #indexOf(segment: Segment): Promise<SegmentIndex> {
-    while (segment.index.end.position < segment.bytes) {
-      segment.indexing ??= this.#index(segment).finally(() => {
-        segment.indexing = null
-      })
-      await segment.indexing
-    }
-    return segment.index
-  }
-
-  /** Adds the rest of a segment to its index. A segment that was cut ends at the cut. */
-  async #index(segment: Segment): Promise<void> {
-    const { index, cut } = segment
-    for await (const { position, batches, damagedFrom } of this.#runs(segment, index.end, SCAN_BYTES)) {
-      if (damagedFrom !== null) index.skipTo(position)
-      for (const batch of batches) index.add(batch)
-      // From here on, `append` adds its batches itself.
-      if (index.end.position >= segment.bytes) return
-    }
-    if (cut !== undefined) segment.bytes = index.end.position
   }
 
   /** Cuts off the batches from this offset on. Later batches go to a new file, so that a write that is still under way can do no harm. */
@@ -328,13 +268,9 @@ export class Segments {
     return () => this.#version !== version
   }
 
-  /** Every batch of these segments that has records from this offset on. Throws {@link DamagedRecords}. */
-  async *batchesIn(segments: readonly Segment[], from = 0): AsyncGenerator<Buffer> {
-    for (const segment of segments) {
-      const index = await this.#indexOf(segment)
-      for await (const run of this.#runs(segment, index.placeOf(from), PIECE_BYTES))
-        yield* batchesFrom(from, run, segment)
-    }
+  /** {@link SegmentReader.batchesIn}. */
+  batchesIn(segments: readonly Segment[], from = 0): AsyncIterable<Buffer> {
+    return this.#reader.batchesIn(segments, from)
   }
 
   /** Replaces the segments by these batches; without `old` they come first. False: segments have changed meanwhile, and nothing was replaced. */
@@ -433,13 +369,6 @@ export async function removeLogFolder({ disk, files, folder }: Omit<SegmentsPart
   for (const path of paths) await disk.remove(path)
   await files.close(paths)
   await disk.removeFolder(folder)
-}
-
-/** Returns the batches of a run that have records from this offset on. Throws {@link DamagedRange} if such records before the run are damaged. */
-function batchesFrom(offset: number, { batches, damagedFrom }: Run, { path }: Segment): Buffer[] {
-  const soundFrom = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
-  if (damagedFrom !== null && soundFrom > offset) throw new DamagedRange(path, damagedFrom, soundFrom)
-  return batches.filter(batch => lastOffsetOf(batch) >= offset)
 }
 
 /** True if a range begins and ends where some of these ranges do. A range that was found before a cut or a compaction may not. */
