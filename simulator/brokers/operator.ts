@@ -13,6 +13,7 @@ const TOPICS_MAX = 4
 const COMPACTED = {
   'cleanup.policy': 'compact,delete',
   'delete.retention.ms': '500',
+  'segment.ms': '1000',
   'min.cleanable.dirty.ratio': '0.1',
 }
 const CLEANUPS = [{}, {}, { 'retention.bytes': '6000' }, COMPACTED]

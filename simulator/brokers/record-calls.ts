@@ -10,6 +10,8 @@ const FETCH_VERSION = 13
 const LIST_OFFSETS_VERSION = 7
 const RECORDS_MAX = 3
 const KEYS = 40
+/** After this many values the oldest key is not written any more. Only then can its tombstone stay the newest record, and be removed. */
+const VALUES_PER_KEY = 10
 const FETCH_BYTES = 1_000
 
 /** A request of a producer, for a few records. The first has this value, a third one has none, and all have this time (epoch milliseconds). */
@@ -20,7 +22,7 @@ export function produceRequest(
   timeoutMs: number,
 ): Buffer {
   const records = Array.from({ length: 1 + (value % RECORDS_MAX) }, (_, i) => ({
-    key: Buffer.from(String((value + i) % KEYS)),
+    key: Buffer.from(String(Math.floor(value / VALUES_PER_KEY) + ((value + i) % KEYS))),
     value: i === RECORDS_MAX - 1 ? null : Buffer.from(`${value}${'+'.repeat(i)}`),
   }))
   const topics = [

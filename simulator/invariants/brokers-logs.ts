@@ -89,7 +89,6 @@ export class LogInvariants {
     const { key, value } = committed[offset]?.record ?? {}
     if (committed.findLastIndex(({ record }) => record.key === key) > offset) return
     if (value !== '') wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
-    this.#count('tombstonesRemoved')
   }
 
   /** Checks that a reader of the whole log ends with the same values when these batches have replaced others. So no deleted key comes back. */
@@ -101,6 +100,10 @@ export class LogInvariants {
 
     const [before, after] = [records, compacted].map(all => valuesIn(all.slice(real!.start)))
     if (before !== after) wrong('P13', log, `has the values ${after} after a compaction, and had ${before}`)
+
+    const keys = new Set(compacted.slice(real!.start).map(({ key }) => key))
+    if (records.slice(real!.start).some(({ key }) => key !== '' && !keys.has(key)))
+      this.#count('tombstonesRemoved')
   }
 
   /** Checks that a search by time has passed over no record of that time or later. `end`: the end of the log when the search began. */
