@@ -226,6 +226,23 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'Math.min(leader.endOffset, own.end)',
     'leader.endOffset',
   ),
+  // Needs a cut between two answers that are under way: the simulator has caught it, but not within 300 seeds.
+  open(
+    'test/unit/broker/replicas.test.ts',
+    mutation(
+      'a late answer is taken for a gap of the leader',
+      FETCHER,
+      '    if (isForLongerLog(held, bytes, fetched.gapFrom)) return\n',
+      '',
+      3,
+    ),
+  ),
+  mutation(
+    'a tombstone is removed, and an older record of its key stays',
+    'src/records/rewriter.ts',
+    'of (await countingRecords(batch)) ?? []',
+    'of (await countingRecords(batch))?.filter(({ value }) => value !== null) ?? []',
+  ),
   mutation(
     'L16: a new segment is not in its folder yet when the journal lets go of its records',
     'src/records/segments.ts',
