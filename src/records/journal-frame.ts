@@ -103,13 +103,15 @@ function writeEntry(target: Buffer, entry: JournalEntry, at: number): number {
   return at + ENTRY_BYTES
 }
 
-/** Returns the frame that begins at `at`; null: none does, or its tables are damaged. */
+/** Returns the frame that begins at `at`; null: none does, or its header or its tables are damaged. */
 export function decodeFrame(part: Buffer, at: number, salt: number): FoundFrame | null {
   if (at + HEADER_BYTES > part.length) return null
   const bytes = part.readUInt32LE(at)
   const [entryCount, endCount] = [part.readUInt32LE(at + 16), part.readUInt32LE(at + 20)]
   const tables = HEADER_BYTES + entryCount * ENTRY_BYTES + endCount * END_BYTES
   if (bytes < tables || bytes % FRAME_ALIGNMENT !== 0 || at + bytes > part.length) return null
+  // Only this checksum covers the length. A wrong length would skip the frames behind this one.
+  if (!isHeaderSound(part, at)) return null
   if (part.readUInt32LE(at + 4) !== crc32(part.subarray(at + 8, at + tables), salt)) return null
 
   const entries: JournalEntry[] = []
@@ -150,6 +152,10 @@ function readEnds(part: Buffer, from: number, count: number): LogEnd[] {
   })
 }
 
+function isHeaderSound(part: Buffer, at: number): boolean {
+  return part.readUInt32LE(at + 24) === headerChecksum(part, at)
+}
+
 function headerChecksum(part: Buffer, at: number): number {
   return crc32(part.subarray(at + 8, at + 24), crc32(part.subarray(at, at + 4)))
 }
@@ -161,9 +167,8 @@ function headerChecksum(part: Buffer, at: number): number {
 export function isUnfinished(part: Buffer, at: number): boolean {
   const header = at + HEADER_BYTES
   if (header > part.length) return true
-  const isHeaderSound = part.readUInt32LE(at + 24) === headerChecksum(part, at)
   const sectorEnd = Math.ceil(header / SECTOR_BYTES) * SECTOR_BYTES
-  const end = isHeaderSound ? at + part.readUInt32LE(at) : sectorEnd
+  const end = isHeaderSound(part, at) ? at + part.readUInt32LE(at) : sectorEnd
   return hasZeroSector(part, at, Math.min(end, part.length))
 }
 

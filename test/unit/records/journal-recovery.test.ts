@@ -102,6 +102,32 @@ test('frames behind one with damaged tables are taken, and its log has a gap tha
   assert.deepEqual([a.end, a.gaps.all, b.end], [2, [{ from: 1, to: 2 }], 2])
 })
 
+test('whichever bit of the journal flips, no record is lost without a word', async () => {
+  const disk = new MemoryDisk()
+  const { records } = await openRecords(disk, OPTIONS)
+  const log = records.create('a', 0)
+  log.beginEpoch(1)
+  for (let i = 0; i < 3; i++) {
+    log.append(batchOf({ payload: 'small' }), 1)
+    await durable(log)
+  }
+
+  const left = disk.killed()
+  const read = () => readJournal(asyncDisk(left), '/data/journal', { sequence: 1, frame: 1, salt: 17 })
+  const whole = await read()
+  const last = framesIn(left.readFile(FIRST_PART)).at(-1)!
+  assert.equal(whole.frames.length, 3)
+
+  for (let bit = 0; bit < 8 * (last.at + last.bytes); bit++) {
+    const flip = () =>
+      left.damage(FIRST_PART, bytes => void bytes.writeUInt8(bytes[bit >> 3]! ^ (1 << (bit & 7)), bit >> 3))
+    flip()
+    const { frames, damage } = await read()
+    if (damage.length === 0) assert.deepEqual(frames, whole.frames, `bit ${bit & 7} of byte ${bit >> 3}`)
+    flip()
+  }
+})
+
 test('of many small frames in one bad sector the next frame tells which logs they had', async () => {
   const disk = new MemoryDisk()
   const { records } = await openRecords(disk, OPTIONS)
