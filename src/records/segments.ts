@@ -284,7 +284,8 @@ export class Segments {
     const fresh: Segment[] = []
 
     try {
-      if (old.length === 0) await this.#parts.disk.makeFolder(this.#parts.folder)
+      // The folder may be missing: the log has no segment yet, or the disk has lost it.
+      await this.#parts.disk.makeFolder(this.#parts.folder)
       for await (const batch of batches) {
         if (this.#version !== version) break
         await this.#write(batch, fresh, round, segmentBytesMax)

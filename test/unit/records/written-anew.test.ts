@@ -27,7 +27,7 @@ async function settled(fault: () => string | null = () => null, count = 1) {
   await before.records.close()
 
   const { records, failures } = await openRecordsOn({ ...disk, open }, SMALL)
-  return { records, failures, log: [...records.logs][0]! }
+  return { disk, records, failures, log: [...records.logs][0]! }
 }
 
 test('a file that cannot be opened just now is no damage', async () => {
@@ -77,6 +77,24 @@ test('a log that is deleted is neither looked through nor written anew', async (
   }
   assert.equal(await records.repair(log, range!, copied()), false)
   assert.deepEqual(failures, [])
+})
+
+test('a log whose folder is gone is repaired, and the process goes on', async () => {
+  const { disk, records, log, failures } = await settled()
+  const batches = await contentOf(log)
+  const { folder } = log.segments
+  await log.segments.removeFiles((await disk.list(folder)).map(name => `${folder}/${name}`))
+  await disk.removeFolder(folder)
+  await log.check(pause)
+  assert.equal(log.isDamaged, true)
+
+  for (const range of log.damaged) {
+    const copied = async function* () {
+      yield* batches.slice(range.from, range.to)
+    }
+    assert.equal(await records.repair(log, range, copied()), true)
+  }
+  assert.deepEqual([failures, await contentOf(log)], [[], batches])
 })
 
 test('a log can be deleted while one repair follows the other', async () => {
