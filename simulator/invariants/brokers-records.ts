@@ -3,6 +3,8 @@ import type { Trust } from './brokers-trust.ts'
 import { violated } from './violation.ts'
 
 /** A leader at work. Its committed records below `checked` are known to be right. */
+type BrokerLogs = readonly (readonly [brokerId: number, log: StoredLog])[]
+
 type Acting = { readonly epoch: number; readonly log: StoredLog; checked: number }
 
 /** A record, and the epoch of the leader that was the first to count it as committed. */
@@ -86,19 +88,15 @@ export class RecordInvariants {
   }
 
   /** Checks a leader that has moved its high watermark. `inSync`: the other members of its ISR. */
-  commits(
-    key: string,
-    brokerId: number,
-    epoch: number,
-    log: StoredLog,
-    inSync: readonly (readonly [brokerId: number, log: StoredLog])[],
-  ): void {
+  commits(key: string, brokerId: number, epoch: number, log: StoredLog, inSync: BrokerLogs): void {
     // A leader that an unclean election has replaced may go on for a while. Its records need not be kept.
     if (epoch < this.#trust.lossyEpoch(key)) return
     const committed = this.#of(key)
     const acting = this.#acting.get(key)!.get(brokerId)!
+    const logs = [[brokerId, log] as const, ...inSync]
+    const end = this.#promisedEnd(key, log, logs)
 
-    for (let offset = acting.checked; offset < log.highWatermark; offset++) {
+    for (let offset = acting.checked; offset < end; offset++) {
       const record = log.records[offset]!
       const known = committed[offset]?.record
       if (known !== undefined && !same(record, known))
@@ -116,8 +114,17 @@ export class RecordInvariants {
       if (known === undefined) committed.push({ record, by: epoch })
     }
 
-    acting.checked = log.highWatermark
-    checkSynced(key, log.highWatermark, [[brokerId, log], ...inSync])
+    acting.checked = end
+    checkSynced(key, end, logs)
+  }
+
+  /**
+   * Returns the high watermark, less the records that an unclean election has given up. Its winner may not have synced them yet, while a later
+   * leader still knows them as committed.
+   */
+  #promisedEnd(key: string, { highWatermark, records }: StoredLog, logs: BrokerLogs): number {
+    const isFromBefore = (records[highWatermark - 1]?.epoch ?? -1) < this.#trust.lossyEpoch(key)
+    return isFromBefore ? Math.min(highWatermark, ...logs.map(([, log]) => log.durableEnd)) : highWatermark
   }
 
   #heldByLater(key: string, brokerId: number, epoch: number, offset: number, record: StoredRecord): void {
@@ -155,11 +162,7 @@ export class RecordInvariants {
 }
 
 /** Checks that a leader, and the members of its ISR, have synced all that it commits. */
-function checkSynced(
-  key: string,
-  highWatermark: number,
-  logs: readonly (readonly [number, StoredLog])[],
-): void {
+function checkSynced(key: string, highWatermark: number, logs: BrokerLogs): void {
   for (const [brokerId, { durableEnd }] of logs)
     if (durableEnd < highWatermark)
       violated(
