@@ -36,6 +36,8 @@ export class BrokerMachine {
   isDamaged = false
   /** Set from damage to the journal until the next registration. */
   isJournalDamaged = false
+  /** Set once an old copy of its disk was put back. */
+  wasPutBack = false
   /** Copies of the disk from when its last two processes were registered. */
   #copies: readonly MemoryDisk[] = []
   /** Copy of the disk from when its last process was about to register. */
@@ -97,6 +99,7 @@ export class BrokerMachine {
     const copy = this.chance.pick(copies)
     this.loseDisk()
     this.#use(copy)
+    this.wasPutBack = true
     this.hasServed = true
     return true
   }

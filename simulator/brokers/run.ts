@@ -77,7 +77,11 @@ export class BrokerRun extends Run {
     )
     this.#ends = new EndInvariants(this.recordInvariants)
 
-    const logs = new LogInvariants(this.recordInvariants, counter => coverage.add(counter))
+    const logs = new LogInvariants(
+      this.recordInvariants,
+      counter => coverage.add(counter),
+      () => this.world.machines.some(({ wasPutBack }) => wasPutBack),
+    )
     this.world = new BrokerWorld(this.cluster, this.brokerPlan, chance.fork(), {
       replicas: this.#replicaObserver(),
       checkLog: work => this.#guarded(() => work(logs)),

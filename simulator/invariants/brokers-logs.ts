@@ -18,10 +18,13 @@ export class LogInvariants {
   /** Partitions of which some replica has given out compacted batches. */
   readonly #compacted = new Set<string>()
   readonly #count: (counter: BrokerCounter) => void
+  /** True once an old copy of a disk was put back. Deleted keys may come back with it. */
+  readonly #hasOldDisk: () => boolean
 
-  constructor(records: RecordInvariants, count: (counter: BrokerCounter) => void) {
+  constructor(records: RecordInvariants, count: (counter: BrokerCounter) => void, hasOldDisk: () => boolean) {
     this.#records = records
     this.#count = count
+    this.#hasOldDisk = hasOldDisk
   }
 
   /** Checks a batch that a leader takes. */
@@ -47,11 +50,26 @@ export class LogInvariants {
     const first = storedIn(batch)[0]!
     if (base > records.length) wrong('P6', log, `copies offset ${base} after ${records.length} records`)
     this.#checkWritten('P14', log, batch)
+    for (const [i, record] of storedIn(batch).entries())
+      if (record === DELETED) this.#checkDeleted(log, base + i)
     if (first === DELETED || base <= real!.start) return
 
     const { before } = this.#written.get(idOf(log, base, first))!
     if (!same(before, records[base - 1]))
       wrong('P2', log, `has ${show(records[base - 1])} before offset ${base}, its leader had ${show(before)}`)
+  }
+
+  /** Checks that a follower misses no tombstone while it has an older record of the key. */
+  #checkDeleted(log: NamedLog, offset: number): void {
+    const committed = this.#records.committedOf(log.key)
+    const key = committed?.[offset]?.record.key ?? ''
+    if (key === '' || this.#hasOldDisk()) return
+    if (committed!.findLastIndex(({ record }) => record.key === key) > offset) return
+
+    const { records, real } = log.stored
+    const older = records.slice(real!.start).findLast(record => record.key === key)
+    if (older !== undefined && older.value !== '')
+      wrong('P13', log, `keeps ${show(older)} for key ${key}, and never gets its tombstone at ${offset}`)
   }
 
   /** Checks batches that a log gives to a reader. */
@@ -99,7 +117,8 @@ export class LogInvariants {
       for (const [i, record] of storedIn(batch).entries()) compacted[baseOffsetOf(batch) + i] = record
 
     const [before, after] = [records, compacted].map(all => valuesIn(all.slice(real!.start)))
-    if (before !== after) wrong('P13', log, `has the values ${after} after a compaction, and had ${before}`)
+    if (before !== after && !this.#hasOldDisk())
+      wrong('P13', log, `has the values ${after} after a compaction, and had ${before}`)
 
     const keys = new Set(compacted.slice(real!.start).map(({ key }) => key))
     if (records.slice(real!.start).some(({ key }) => key !== '' && !keys.has(key)))

@@ -243,6 +243,16 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'of (await countingRecords(batch)) ?? []',
     'of (await countingRecords(batch))?.filter(({ value }) => value !== null) ?? []',
   ),
+  // Needs a replica that is away during two compactions: the simulator has caught it, but not within 300 seeds.
+  open(
+    'test/unit/broker/tombstones.test.ts',
+    mutation(
+      'a tombstone is removed while another replica has an older record of its key',
+      'src/records/compaction.ts',
+      'Math.min(outlived, compactedElsewhere)',
+      'outlived',
+    ),
+  ),
   mutation(
     'L16: a new segment is not in its folder yet when the journal lets go of its records',
     'src/records/segments.ts',

@@ -6,6 +6,7 @@ import type { Partition } from '../metadata/table/partition-table.ts'
 import type { Topic } from '../metadata/topic.ts'
 import type { Records } from '../records/records.ts'
 import type { Rewriter } from '../records/rewriter.ts'
+import { CompactedEnds } from './compacted-ends.ts'
 import { Compactor } from './compactor.ts'
 import { CopyLimit } from './copy-limit.ts'
 import type { RecordEvents, ReplicationEvents } from './events.ts'
@@ -97,7 +98,6 @@ export class Broker {
 
     this.#isrs = new IsrKeeper({ place, clock, lagMs, led: () => this.#replicas.all })
     this.#retention = new Retention({ place, clock: ages, held: () => this.#replicas.all })
-    this.#compactor = new Compactor({ ...parts, hasSpace, clock: ages, held: () => this.#replicas.all })
     this.#scrubber = new Scrubber({ clock, held: () => this.#replicas.all })
 
     this.peers = new Peers({
@@ -108,6 +108,10 @@ export class Broker {
     const peerRecords = new PeerRecords(this.peers, this.#replicas.of)
     this.#repairer = new Repairer({ ...parts, hasSpace, peerRecords, held: this.#replicas.of })
     this.lostRecords = new LostRecords({ ...parts, peerRecords })
+
+    const compactedEnds = new CompactedEnds({ place, peers: this.peers, held: this.#replicas.of })
+    const all = () => this.#replicas.all
+    this.#compactor = new Compactor({ ...parts, hasSpace, compactedEnds, clock: ages, held: all })
   }
 
   get place(): Place {

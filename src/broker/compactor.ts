@@ -2,8 +2,10 @@ import { type Clock, sleep, type Timer } from '../io/clock.ts'
 import { INTERNAL_TOPICS } from '../metadata/internal-topics.ts'
 import type { Topic } from '../metadata/topic.ts'
 import { configList, configNumber } from '../metadata/topic-config.ts'
+import { type CompactionRules, dueSegments } from '../records/compaction.ts'
 import type { Records } from '../records/records.ts'
 import type { Rewriter } from '../records/rewriter.ts'
+import type { CompactedEnds } from './compacted-ends.ts'
 import type { HeldPartition } from './held-partition.ts'
 import type { Place } from './place.ts'
 
@@ -18,6 +20,7 @@ export type CompactorParts = {
   readonly place: Place
   readonly clock: Clock
   readonly records: Records
+  readonly compactedEnds: CompactedEnds
   readonly held: () => Iterable<HeldPartition>
   /** True if the disk has space to rewrite segments. */
   readonly hasSpace: () => boolean
@@ -52,7 +55,7 @@ export class Compactor {
   }
 
   async look(): Promise<void> {
-    const { place, held, records } = this.#parts
+    const { place, held } = this.#parts
     this.#workingSince = this.#parts.clock.monotonic()
     for (const one of [...held()]) {
       const topic = place.image.topicById(one.topicId)
@@ -67,10 +70,24 @@ export class Compactor {
         continue
 
       const config = place.image.configOf(topic)
-      if (isCompacted(config)) await records.compact(one.log, this.#rulesFor(one, config))
+      if (isCompacted(config)) await this.#compact(one, config)
     }
 
     this.#parts.rewriter?.end()
+  }
+
+  async #compact(held: HeldPartition, config: Topic['config']): Promise<void> {
+    const { records, compactedEnds, clock } = this.#parts
+    const { log } = held
+    if (dueSegments(log.segments, log.compactedEnd, this.#rulesFor(held, config)).length === 0) return
+
+    const askedAt = clock.monotonic()
+    const compactedElsewhere = await compactedEnds.ofOthers(held)
+    // Waiting for answers is no work.
+    this.#workingSince += clock.monotonic() - askedAt
+
+    // The rules are made again: the log may have been cut meanwhile.
+    if (!this.#isStopped) await records.compact(log, { ...this.#rulesFor(held, config), compactedElsewhere })
   }
 
   readonly #pause = async (): Promise<void> => {
@@ -81,7 +98,7 @@ export class Compactor {
     this.#workingSince = clock.monotonic()
   }
 
-  #rulesFor({ stableEnd }: HeldPartition, config: Topic['config']) {
+  #rulesFor({ stableEnd }: HeldPartition, config: Topic['config']): CompactionRules {
     const { clock, place, rewriter } = this.#parts
     const now = clock.epoch() - place.clockAheadMs
     return {

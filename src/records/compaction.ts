@@ -15,6 +15,8 @@ export type CompactionRules = {
   readonly olderThan: number
   /** Records without a value are deleted if the older records of their key were removed before this time: consumers had time to read them. */
   readonly deletedBefore: number
+  /** Records without a value stay from this offset on: another replica may have older records of their keys. Left out: there is no such replica. */
+  readonly compactedElsewhere?: number
   /** Minimum share of the log, from 0 to 1, that must be new since the last compaction. */
   readonly dirtyRatio: number
   /** Awaited after each piece: clients need the disk, too. */
@@ -39,19 +41,29 @@ type Parts = CompactionRules & {
  * done.
  */
 export async function compact(parts: Parts): Promise<number | null> {
-  const { segments, compacted, before, olderThan, dirtyRatio, segmentBytes, outlived } = parts
-  const closed = segments.closedBefore(before, olderThan)
-  const dirty = bytesOf(closed.filter(({ base }) => base >= compacted))
-  if (dirty === 0 || dirty < dirtyRatio * bytesOf(closed)) return null
+  const { segments, compacted, segmentBytes, outlived, compactedElsewhere = outlived } = parts
+  const closed = dueSegments(segments, compacted, parts)
+  if (closed.length === 0) return null
 
   const { rewriter = new RecordRewriter() } = parts
   const haveGone = segments.watch()
-  await rewriter.begin(outlived)
+  await rewriter.begin(Math.min(outlived, compactedElsewhere))
   if (haveGone()) return null
   const end = await learn(rewriter, closed, parts, haveGone)
   // The newest record of a key may have been cut off: then the one before it stays.
   if (haveGone()) return null
   return (await segments.replace(closed, rewritten(rewriter, closed, parts), segmentBytes)) ? end : null
+}
+
+/** Returns the segments that a compaction would rewrite now; none if too little is new since the offset `compacted`. */
+export function dueSegments(
+  segments: Segments,
+  compacted: number,
+  rules: CompactionRules,
+): readonly Segment[] {
+  const closed = segments.closedBefore(rules.before, rules.olderThan)
+  const dirty = bytesOf(closed.filter(({ base }) => base >= compacted))
+  return dirty === 0 || dirty < rules.dirtyRatio * bytesOf(closed) ? [] : closed
 }
 
 function bytesOf(segments: readonly Segment[]): number {

@@ -7,6 +7,7 @@ import type { Place } from '../../../src/broker/place.ts'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
 import type { DialEvents, Hello, Session } from '../../../src/io/session.ts'
+import type { Records } from '../../../src/records/records.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
@@ -23,6 +24,7 @@ export async function until(what: () => string, isSo: () => boolean): Promise<vo
 export class Brokers {
   readonly machine: Machine
   readonly #brokers = new Map<number, Broker>()
+  readonly #records = new Map<number, Records>()
   readonly #disks = new Map<number, AsyncDisk>()
   /** Errors that occurred while records were copied. */
   readonly faults: string[] = []
@@ -65,6 +67,7 @@ export class Brokers {
     await this.#brokers.get(brokerId)?.stop()
     this.#disks.set(brokerId, disk)
     const { records, failures } = await openRecordsOn(disk, SMALL)
+    this.#records.set(brokerId, records)
     this.failures.push(failures)
 
     const folder = `/${brokerId}`
@@ -149,6 +152,10 @@ export class Brokers {
 
   broker(brokerId: number): Broker {
     return this.#brokers.get(brokerId)!
+  }
+
+  records(brokerId: number): Records {
+    return this.#records.get(brokerId)!
   }
 
   held(brokerId: number, topic = 't', partition = 0): HeldPartition {

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { CompactedEnds } from '../../../src/broker/compacted-ends.ts'
+import { Compactor } from '../../../src/broker/compactor.ts'
+import type { HeldPartition } from '../../../src/broker/held-partition.ts'
+import { nodeClock } from '../../../src/io/node-clock.ts'
+import { raised } from '../metadata/machine.ts'
+import { recordsOf, type Said, said } from '../records/compacted.ts'
+import { Brokers, until } from './brokers.ts'
+
+const CONFIG = {
+  'cleanup.policy': 'compact',
+  'delete.retention.ms': '0',
+  'min.cleanable.dirty.ratio': '0',
+  'min.insync.replicas': '1',
+}
+
+/** Starts two brokers that both have a value for the key `gone`. Broker 1 leads. */
+async function started(): Promise<Brokers> {
+  const brokers = new Brokers()
+  brokers.machine.accept(raised(14))
+  brokers.createTopic('t', 1, CONFIG)
+  for (const id of [1, 2]) await brokers.start(id)
+  await write(brokers, [1, 2], { key: 'gone', value: 'old' })
+  return brokers
+}
+
+/** Writes a record, and so many of another key that it is in a closed segment on these brokers. */
+async function write(brokers: Brokers, ids: readonly number[], record: Said = { key: 'other', value: '' }) {
+  const leader = brokers.held(1)
+  leader.append(said([record]))
+  for (let i = 0; i < 30; i++) leader.append(said([{ key: 'other', value: '.'.repeat(300) }]))
+  await until(
+    () => 'all is committed',
+    () => ids.every(id => brokers.held(id).highWatermark === leader.end),
+  )
+
+  for (const id of ids) await brokers.start(id)
+  await until(
+    () => 'all is committed again',
+    () => ids.every(id => brokers.held(id).highWatermark === brokers.held(id).end),
+  )
+}
+
+function endsOf(brokers: Brokers, brokerId: number): CompactedEnds {
+  const { place, peers } = brokers.broker(brokerId)
+  return new CompactedEnds({ place, peers, held: () => brokers.held(brokerId) })
+}
+
+async function compact(brokers: Brokers, brokerId: number): Promise<void> {
+  const compactor = new Compactor({
+    ...{ place: brokers.broker(brokerId).place, records: brokers.records(brokerId), clock: nodeClock },
+    ...{
+      held: () => [brokers.held(brokerId)],
+      hasSpace: () => true,
+      compactedEnds: endsOf(brokers, brokerId),
+    },
+  })
+  await compactor.look()
+  compactor.stop()
+}
+
+async function valuesOfGone(brokers: Brokers, brokerId: number): Promise<(string | null)[]> {
+  const records = await recordsOf(brokers.held(brokerId).log)
+  return records.filter(({ key }) => `${key}` === 'gone').map(({ value }) => value?.toString() ?? null)
+}
+
+test('a tombstone stays while a replica is away, and until that has compacted its key', async () => {
+  await using brokers = await started()
+  await brokers.stop(2)
+  // Batches of two leader epochs are never joined. So the replica will go on at its end, and keep what it has.
+  for (const status of ['OFFLINE', 'ONLINE'] as const) brokers.setStatus(1, status)
+  await write(brokers, [1], { key: 'gone', value: null })
+  await compact(brokers, 1)
+  await write(brokers, [1])
+  await compact(brokers, 1)
+  assert.deepEqual(await valuesOfGone(brokers, 1), [null], 'the replica is away')
+
+  brokers.setStatus(2, 'ONLINE')
+  await brokers.start(2)
+  await write(brokers, [1, 2])
+  await compact(brokers, 1)
+  assert.deepEqual(await valuesOfGone(brokers, 2), ['old', null])
+  assert.deepEqual(await valuesOfGone(brokers, 1), [null], 'the replica has the old value')
+
+  await compact(brokers, 2)
+  await write(brokers, [1, 2])
+  for (const id of [1, 2]) await compact(brokers, id)
+  for (const id of [1, 2]) assert.deepEqual(await valuesOfGone(brokers, id), [])
+})
+
+test('a replica does not say how far it is compacted to one with older metadata, which may not know all replicas', async () => {
+  await using brokers = await started()
+  await compact(brokers, 2)
+  const held = brokers.held(1)
+  assert.equal(await endsOf(brokers, 1).ofOthers(held), brokers.held(2).log.compactedEnd)
+  assert.ok(brokers.held(2).log.compactedEnd > 0)
+
+  const { partition } = held.replica
+  const replica = { partition: { ...partition, partitionEpoch: partition.partitionEpoch - 1 } }
+  const older = { topicId: held.topicId, id: held.id, replica } as HeldPartition
+  assert.equal(await endsOf(brokers, 1).ofOthers(older), 0)
+})
