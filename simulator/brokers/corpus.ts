@@ -28,4 +28,5 @@ export const BROKER_CORPUS: readonly KeptBrokerSeed[] = [
   { seed: 13, nodes: null, brokers: 4, why: 'logs part over several leader epochs' },
   { seed: 200_173, nodes: null, brokers: 3, why: 'a late answer looks like a gap of the leader' },
   { seed: 200_104, nodes: null, brokers: 3, why: 'damage to records that the other replica has deleted' },
+  { seed: 900_264, nodes: null, brokers: 3, why: 'a registration arrives after that of the next process' },
 ]

@@ -26,6 +26,8 @@ export class Trust {
   /** Incarnations that started with all records of the processes before them. */
   readonly #foundAll = new Set<string>()
   readonly #registeredOnce = new Set<string>()
+  /** Brokers whose epoch was given to a late repeat of a registration. No disk may know that epoch, so the next process cannot prove anything. */
+  readonly #registeredLate = new Set<number>()
   readonly #lossy: (what: string) => void
 
   /** `lossy` is called when a leader is elected that is not known to hold all records, where there are any. */
@@ -72,8 +74,12 @@ export class Trust {
         brokerId,
         damaged.map(({ topicId, partition: id }) => keyOf({ topicId, id })),
       )
-    if (!isAnother || previousBrokerEpoch === before) return
-    if (!again && this.#foundAll.has(incarnationId ?? ''))
+    if (!isAnother) return
+
+    const wasLate = this.#registeredLate.delete(brokerId)
+    if (again) this.#registeredLate.add(brokerId)
+    if (previousBrokerEpoch === before) return
+    if (!again && !wasLate && this.#foundAll.has(incarnationId ?? ''))
       violated('B8', `broker ${brokerId} counts as one that may have lost records, though it stopped cleanly`)
     this.#distrust(brokerId)
   }
