@@ -123,6 +123,7 @@ export class LogInvariants {
     const keys = new Set(compacted.slice(real!.start).map(({ key }) => key))
     if (records.slice(real!.start).some(({ key }) => key !== '' && !keys.has(key)))
       this.#count('tombstonesRemoved')
+    log.stored.records = compacted
   }
 
   /** Checks that a search by time has passed over no record of that time or later. `end`: the end of the log when the search began. */
