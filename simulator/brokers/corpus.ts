@@ -29,4 +29,5 @@ export const BROKER_CORPUS: readonly KeptBrokerSeed[] = [
   { seed: 200_173, nodes: null, brokers: 3, why: 'a late answer looks like a gap of the leader' },
   { seed: 200_104, nodes: null, brokers: 3, why: 'damage to records that the other replica has deleted' },
   { seed: 900_264, nodes: null, brokers: 3, why: 'a registration arrives after that of the next process' },
+  { seed: 960_763, nodes: null, brokers: 4, why: 'the whole oldest part of a journal cannot be read' },
 ]

@@ -75,7 +75,9 @@ export async function readJournal(
   for (const [i, path] of paths.entries()) {
     if (i > 0 && sequences[i] !== sequences[i - 1]! + 1)
       state.damage.push(`${folder}: the parts between ${sequences[i - 1]} and ${sequences[i]} are missing`)
-    readPart(await readReadable(disk, path), path, i === paths.length - 1, state)
+    const part = await readReadable(disk, path)
+    if (i === 0) beginWith(part, path, start, state)
+    readPart(part, path, i === paths.length - 1, state)
   }
   if (state.newest !== null) await makeDurable(disk, state.newest)
 
@@ -86,12 +88,23 @@ export async function readJournal(
   return { frames, isUntold: state.isUntold || frame < begun, isUnfinished, next, paths, damage }
 }
 
+/**
+ * Notes which frame must come first. Only the oldest part can say so: by the header of a later one, no frame would seem to be missing. Frames that
+ * are newer than the checkpoint must be there in any case.
+ */
+function beginWith(part: Buffer, path: string, start: JournalStart, state: State): void {
+  const first = decodeHeader(part)?.firstFrame
+  if (first === undefined) return
+
+  if (first > start.frame) state.damage.push(`${path}: the parts before it are missing`)
+  state.frame = Math.min(first, start.frame)
+}
+
 function readPart(part: Buffer, path: string, isLast: boolean, state: State): void {
   const header = decodeHeader(part)
   if (header === null) state.damage.push(`${path}: its header is damaged`)
   state.begun = header?.firstFrame ?? state.begun
   state.newest = null
-  state.frame ??= header?.firstFrame ?? null
 
   const end = endOfWritten(part)
   let at = PART_HEADER_BYTES

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeClock } from '../../../src/io/node-clock.ts'
-import { Journal } from '../../../src/records/journal.ts'
+import { Journal, type JournalStart } from '../../../src/records/journal.ts'
 import { encodeFrame } from '../../../src/records/journal-frame.ts'
 import { readJournal } from '../../../src/records/journal-recovery.ts'
 import { RecordsMeasures } from '../../../src/records/measures.ts'
@@ -39,6 +39,20 @@ function framesIn(part: Buffer): Frame[] {
   for (let at = HEADER_BYTES; part.readUInt32LE(at) > 0; at += frames.at(-1)!.bytes)
     frames.push({ at, bytes: part.readUInt32LE(at) })
   return frames
+}
+
+function journalOn(disk: MemoryDisk, folder: string, start: JournalStart): Journal {
+  const parts = {
+    disk: asyncDisk(disk),
+    folder,
+    clock: { afterPending: (callback: () => void) => void setImmediate(callback), monotonic: () => 0 },
+    measures: new RecordsMeasures(),
+    patience: new Patience({ clock: nodeClock, waits: () => assert.fail() }),
+    partBytes: () => 1_024,
+    written: () => {},
+    failed: (error: unknown) => assert.fail(error as Error),
+  }
+  return new Journal(parts, start)
 }
 
 async function found(disk: MemoryDisk) {
@@ -171,6 +185,23 @@ test('a last frame that is damaged without a sector of zeros was durable, and it
   assert.deepEqual([a.end, b.end, b.gaps.all], [2, 2, [{ from: 1, to: 2 }]])
 })
 
+for (const fate of ['overwritten', 'removed'] as const)
+  test(`the oldest part is ${fate}, and a newer one follows: the loss is told`, async () => {
+    const { disk } = await written()
+    // The second process adds a part. It ends before the first part is settled.
+    const start = await readJournal(asyncDisk(disk), '/data/journal', { sequence: 1, frame: 1, salt: 17 })
+    const journal = journalOn(disk, '/data/journal', start.next)
+    journal.add({ kind: 'create', log: 3, offset: 0, epoch: 0, bytes: Buffer.from('c') })
+    await journal.idle()
+    await journal.close()
+
+    if (fate === 'removed') disk.remove(FIRST_PART)
+    else disk.damage(FIRST_PART, bytes => void bytes.fill(0xff))
+    const { lost, damage } = await openRecords(disk, OPTIONS)
+    assert.equal(lost, null, 'any log may have lost records')
+    assert.notDeepEqual(damage, [])
+  })
+
 test('a part that is missing, or whose header is damaged, is told, and the others are taken', async () => {
   const damaged = await written()
   damaged.disk.damage(FIRST_PART, bytes => void bytes.fill(0x55, 0, 40))
@@ -180,19 +211,7 @@ test('a part that is missing, or whose header is damaged, is told, and the other
 
   const disk = new MemoryDisk()
   disk.makeFolder('/journal')
-  const journal = new Journal(
-    {
-      disk: asyncDisk(disk),
-      folder: '/journal',
-      clock: { afterPending: callback => void setImmediate(callback), monotonic: () => 0 },
-      measures: new RecordsMeasures(),
-      patience: new Patience({ clock: nodeClock, waits: () => assert.fail() }),
-      partBytes: () => 1_024,
-      written: () => {},
-      failed: error => assert.fail(error as Error),
-    },
-    { sequence: 1, frame: 1, salt: 17 },
-  )
+  const journal = journalOn(disk, '/journal', { sequence: 1, frame: 1, salt: 17 })
   for (let i = 0; i < 3; i++) {
     journal.add({ kind: 'batch', log: 1, offset: i, epoch: 0, bytes: batchOf({ payload: 'x'.repeat(400) }) })
     await journal.idle()
