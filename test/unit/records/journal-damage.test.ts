@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Chance } from '../../../simulator/chance.ts'
+import type { Records } from '../../../src/records/records.ts'
+import { MemoryDisk } from '../io/memory-disk.ts'
+import { batchOf } from './batches.ts'
+import { durable, openRecords } from './store.ts'
+
+const JOURNAL = '/data/journal'
+const TOPICS = ['a', 'b', 'c']
+const SECTOR_BYTES = 512
+const HISTORIES = 12
+
+/** Lets a few processes write, and kills each. So the journal has parts of several processes, and checkpoints of any age. */
+async function history(chance: Chance): Promise<{ disk: MemoryDisk; ends: Map<string, number> }> {
+  let disk = new MemoryDisk()
+  let ends = new Map<string, number>()
+
+  for (let processes = chance.between(1, 3); processes > 0; processes--) {
+    const { records } = await openRecords(disk)
+    for (let batches = chance.between(1, 20); batches > 0; batches--) {
+      const topic = chance.pick(TOPICS)
+      const log = [...records.logs].find(({ topicId }) => topicId === topic) ?? records.create(topic, 0)
+      log.beginEpoch(1)
+      log.append(batchOf({ payload: 'x'.repeat(chance.pick([5, 300])) }), 1)
+      await durable(log)
+    }
+    disk = disk.killed()
+    ends = wholeEnds(records)
+  }
+  return { disk, ends }
+}
+
+/** Returns the offset up to which each log has all its records. */
+function wholeEnds(records: Records): Map<string, number> {
+  return new Map([...records.logs].map(log => [log.topicId, log.gaps.all[0]?.from ?? log.end]))
+}
+
+/** Yields ranges of bytes that a disk may lose together: each sector, each eight of them, and the whole file. */
+function* rangesIn(length: number): Generator<readonly [from: number, to: number]> {
+  for (const size of [SECTOR_BYTES, 8 * SECTOR_BYTES, length])
+    for (let at = 0; at < length; at += size) yield [at, Math.min(length, at + size)]
+}
+
+test('whichever sectors of the journal are lost, each log that lacks records is named', async () => {
+  let losses = 0
+  for (let seed = 1; seed <= HISTORIES; seed++) {
+    const { disk, ends } = await history(new Chance(seed))
+
+    for (const name of disk.list(JOURNAL).filter(name => name.endsWith('.journal')))
+      for (const [from, to] of rangesIn(disk.readFile(`${JOURNAL}/${name}`).length)) {
+        const damaged = disk.killed()
+        damaged.damage(`${JOURNAL}/${name}`, bytes => void bytes.fill(0xff, from, to))
+        const { records, lost } = await openRecords(damaged)
+
+        const found = wholeEnds(records)
+        const lacking = [...ends].filter(([topic, end]) => (found.get(topic) ?? 0) < end)
+        const untold = lacking.filter(([topic]) => lost !== null && !lost.includes(`${topic}-0`))
+        assert.deepEqual(untold, [], `seed ${seed}, bytes ${from} to ${to} of ${name}`)
+        losses += lacking.length
+      }
+  }
+  assert.ok(losses > 100, `${losses} losses`)
+})
