@@ -92,7 +92,8 @@ export class BrokerLifecycle {
     if (before !== undefined && !repeat) await this.#refuseDuplicate(before, registration)
 
     const lacksRecords = before !== undefined && this.#lacksRecords(before, registration)
-    if (lacksRecords && proof.previousBrokerEpoch !== null)
+    // A repeat may be older than the heartbeats of its process, and takes nobody out of an ISR.
+    if (lacksRecords && !repeat && proof.previousBrokerEpoch !== null)
       this.#parts.events.brokerLacksRecords({ brokerId })
 
     // The session begins before the commit, because the command may be applied after this request has timed out. The new
