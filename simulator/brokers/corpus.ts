@@ -30,4 +30,6 @@ export const BROKER_CORPUS: readonly KeptBrokerSeed[] = [
   { seed: 200_104, nodes: null, brokers: 3, why: 'damage to records that the other replica has deleted' },
   { seed: 900_264, nodes: null, brokers: 3, why: 'a registration arrives after that of the next process' },
   { seed: 960_763, nodes: null, brokers: 4, why: 'the whole oldest part of a journal cannot be read' },
+  { seed: 1_020_918, nodes: null, brokers: 5, why: 'a repeated registration arrives after heartbeats' },
+  { seed: 1_021_552, nodes: null, brokers: 5, why: 'the batch behind a damaged one has a wrong offset' },
 ]

@@ -81,10 +81,22 @@ async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace):
   for await (const position of candidates(file, damaged, bytes)) {
     if (position === bytes) break
     const [batch] = await readBatches(file, position, bytes, BATCH_HEADER_BYTES)
-    if (batch !== undefined && baseOffsetOf(batch) > damaged.offset && isGenuine(parts, batch))
+    if (batch === undefined || baseOffsetOf(batch) <= damaged.offset || !isGenuine(parts, batch)) continue
+
+    const after = position + batch.length
+    const [next] = after < bytes ? await readBatches(file, after, bytes, BATCH_HEADER_BYTES) : []
+    if (!contradicts(parts.log, batch, next))
       return { position, batches: [batch], damagedFrom: damaged.offset }
   }
   return { position: bytes, batches: [], damagedFrom: damaged.offset }
+}
+
+/**
+ * True if the next batch does not begin where this one ends. Behind damage, nothing else shows that the offset of a batch is wrong. So it goes
+ * unnoticed in the last batch of a segment.
+ */
+function contradicts(log: LogFacts, batch: Buffer, next: Buffer | undefined): boolean {
+  return next !== undefined && isSound(next) && !follows(log, lastOffsetOf(batch) + 1, next, undefined)
 }
 
 /**

@@ -63,6 +63,19 @@ test('whichever bit of a header flips, no record is given under another offset, 
   }
 })
 
+test('the batch behind a damaged one has a wrong offset: it is not given under that offset', async () => {
+  for (let bit = 0; bit < 8; bit++) {
+    const { log } = await damaged((segment, at) => {
+      segment[at - 500]! ^= 1
+      segment[at + 7]! ^= 1 << bit
+    }, 10)
+
+    for (let offset = 0; offset < 20; offset++)
+      await assert.rejects(offsetAt(log, offset), DamagedRecords, `bit ${bit}, offset ${offset}`)
+    for (const offset of [20, 29]) assert.equal(await offsetAt(log, offset), 20, `bit ${bit}`)
+  }
+})
+
 test('a sector that the disk cannot read costs the batches in it, and no others', async () => {
   const disk = new MemoryDisk()
   const options = { ...SMALL, segmentBytes: 100_000 }
