@@ -89,8 +89,8 @@ export async function readJournal(
 }
 
 /**
- * Notes which frame must come first. Only the oldest part can say so: by the header of a later one, no frame would seem to be missing. Frames that
- * are newer than the checkpoint must be there in any case.
+ * Notes which frame must come first: the first of the oldest part, or the first after the checkpoint if that is earlier. The header of a later part
+ * must not decide this. It would hide the loss of the oldest part.
  */
 function beginWith(part: Buffer, path: string, start: JournalStart, state: State): void {
   const first = decodeHeader(part)?.firstFrame

@@ -92,8 +92,8 @@ async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace):
 }
 
 /**
- * True if the next batch does not begin where this one ends. Behind damage, nothing else shows that the offset of a batch is wrong. So it goes
- * unnoticed in the last batch of a segment.
+ * True if the next batch does not begin where this one ends. No checksum covers the offset of a batch, so behind damage only the next batch can show
+ * that it is wrong. A wrong offset goes unnoticed if no sound batch follows in the segment.
  */
 function contradicts(log: LogFacts, batch: Buffer, next: Buffer | undefined): boolean {
   return next !== undefined && isSound(next) && !follows(log, lastOffsetOf(batch) + 1, next, undefined)

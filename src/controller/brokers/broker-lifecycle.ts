@@ -92,7 +92,7 @@ export class BrokerLifecycle {
     if (before !== undefined && !repeat) await this.#refuseDuplicate(before, registration)
 
     const lacksRecords = before !== undefined && this.#lacksRecords(before, registration)
-    // A repeat may be older than the heartbeats of its process, and takes nobody out of an ISR.
+    // A late repeat names fewer frames than the heartbeats since. That is no loss: the broker stays in its ISRs.
     if (lacksRecords && !repeat && proof.previousBrokerEpoch !== null)
       this.#parts.events.brokerLacksRecords({ brokerId })
 
