@@ -6,7 +6,7 @@ import type { OpenFiles } from './open-files.ts'
 import type { Segment } from './segment.ts'
 import { DamagedRange, DamagedRecords, fitting, SCAN_BYTES, withoutSlack } from './segment-file.ts'
 import { type BatchPlace, INTERVAL_BYTES, type SegmentIndex } from './segment-index.ts'
-import { type LogFacts, type Run, soundRuns } from './sound-runs.ts'
+import { type LogFacts, type Run, type RunParts, soundRuns } from './sound-runs.ts'
 
 /** Bytes that are read at a time when every record is looked at. */
 const PIECE_BYTES = 256 * 1024
@@ -15,10 +15,13 @@ const PIECE_BYTES = 256 * 1024
 export class SegmentReader {
   readonly #files: OpenFiles
   readonly #log: LogFacts
+  readonly #offsetAfter: (segment: Segment) => number
 
-  constructor(files: OpenFiles, log: LogFacts) {
+  /** `offsetAfter` returns the offset at which the log goes on after a segment. */
+  constructor(files: OpenFiles, log: LogFacts, offsetAfter: (segment: Segment) => number) {
     this.#files = files
     this.#log = log
+    this.#offsetAfter = offsetAfter
   }
 
   /** Reads whole batches from the one with `offset` on: at least one, then as many as fit. Empty: the segment has none. */
@@ -80,11 +83,13 @@ export class SegmentReader {
   }
 
   #runs(segment: Segment, from: BatchPlace, bytesMax: number): AsyncIterable<Run> {
-    return soundRuns(
-      { segment, log: this.#log, reading: work => this.#reading(segment, work) },
-      from,
-      bytesMax,
-    )
+    const parts: RunParts = {
+      segment,
+      log: this.#log,
+      nextOffset: () => this.#offsetAfter(segment),
+      reading: work => this.#reading(segment, work),
+    }
+    return soundRuns(parts, from, bytesMax)
   }
 
   /** Works with the file of a segment. Errors of the disk count as damage, and concern only readers of this segment. */

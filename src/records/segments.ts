@@ -35,9 +35,13 @@ export class Segments {
   /** Files that compaction has replaced. The checkpoint still names them, so a restart may need them. */
   readonly #replaced = new Set<string>()
 
-  constructor(parts: SegmentsParts, known: readonly SegmentState[], log: LogFacts) {
+  constructor(
+    parts: SegmentsParts,
+    known: readonly SegmentState[],
+    log: LogFacts & { readonly settled: number },
+  ) {
     this.#parts = parts
-    this.#reader = new SegmentReader(parts.files, log)
+    this.#reader = new SegmentReader(parts.files, log, segment => this.#offsetAfter(segment, log.settled))
     this.#segments = known.map(state => segmentFrom(parts.folder, state))
     this.#round = known.reduce((latest, { round = 0 }) => Math.max(latest, round), 0)
   }
@@ -158,6 +162,11 @@ export class Segments {
     if (at < 0) return this.read(offset, bytesMax)
     const next = this.#segments[at + 1]
     return next === undefined ? Promise.resolve([]) : this.read(next.base, bytesMax)
+  }
+
+  /** Returns the offset at which the log goes on after this segment. `settled`: all records before it are in segments. */
+  #offsetAfter(segment: Segment, settled: number): number {
+    return this.#segments.find(({ base }) => base > segment.base)?.base ?? Math.max(this.#end ?? 0, settled)
   }
 
   /** First offsets of the segments that are damaged, as far as that is known. */

@@ -9,6 +9,7 @@ import {
   leaderEpochOf,
   mayBeBatch,
 } from '../protocol/kafka/record-batch.ts'
+import type { Gaps } from './gaps.ts'
 import { readAroundErrors } from './read-readable.ts'
 import type { Segment } from './segment.ts'
 import { bytesOf, readBatches, SCAN_BYTES } from './segment-file.ts'
@@ -22,6 +23,7 @@ export type LogFacts = {
   epochAt(offset: number): number | null
   /** True if records before this offset are known to be missing. */
   resumesAt(offset: number): boolean
+  readonly gaps: Pick<Gaps, 'before'>
 }
 
 /** Sound batches that follow each other in a segment. There are none if the segment ends with damage. */
@@ -36,6 +38,8 @@ export type Run = {
 export type RunParts = {
   readonly segment: Pick<Segment, 'bytes' | 'cut'>
   readonly log: LogFacts
+  /** Returns the offset at which the log goes on after the segment, as the segment is now. */
+  readonly nextOffset: () => number
   /** Works with the file of the segment. */
   readonly reading: <T>(work: (file: AsyncFile) => Promise<T>) => Promise<T>
 }
@@ -61,21 +65,31 @@ async function runAt(parts: RunParts, file: AsyncFile, from: BatchPlace, bytesMa
   const found = await readBatches(file, position, parts.segment.bytes, bytesMax)
   const firstBad = found.findIndex((batch, i) => {
     const expected = i === 0 ? offset : lastOffsetOf(found[i - 1]!) + 1
-    return !isGenuine(parts, batch) || !follows(parts.log, expected, batch, found[i + 1])
+    return !isGenuine(parts, batch) || baseOffsetOf(batch) !== expected
   })
 
   const batches = firstBad < 0 ? found : found.slice(0, firstBad)
-  return batches.length > 0 ? { position, batches, damagedFrom: null } : runBehind(parts, file, from)
+  if (batches.length > 0) return { position, batches, damagedFrom: null }
+
+  const [first] = found
+  if (first !== undefined && (await resumes(parts, file, from, first)))
+    return { position, batches: [first], damagedFrom: null }
+  return runBehind(parts, file, from)
 }
 
-/** True if the batch begins at the offset that is expected. It may begin later if the log lacks records there, and the next batch agrees. */
-function follows(log: LogFacts, expected: number, batch: Buffer, next: Buffer | undefined): boolean {
+/** True if the batch begins later than expected because the log lacks records there. It must not overlap what comes next: its offset may be wrong. */
+async function resumes(parts: RunParts, file: AsyncFile, at: BatchPlace, batch: Buffer): Promise<boolean> {
   const base = baseOffsetOf(batch)
-  if (base <= expected) return base === expected
-  return log.resumesAt(base) && (next === undefined || baseOffsetOf(next) > lastOffsetOf(batch))
+  if (!isGenuine(parts, batch) || base <= at.offset || !parts.log.resumesAt(base)) return false
+  return (
+    isCutOff(parts, base) || lastOffsetOf(batch) < (await offsetAt(parts, file, at.position + batch.length))
+  )
 }
 
-/** Finds the first sound batch behind a damaged one. */
+/**
+ * Finds the first sound batch behind a damaged one. No checksum covers the offset of a batch, and the batch before cannot confirm it. So it must end
+ * where the next one begins. If it does not, it counts as damaged too.
+ */
 async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace): Promise<Run> {
   const { bytes } = parts.segment
   for await (const position of candidates(file, damaged, bytes)) {
@@ -83,20 +97,20 @@ async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace):
     const [batch] = await readBatches(file, position, bytes, BATCH_HEADER_BYTES)
     if (batch === undefined || baseOffsetOf(batch) <= damaged.offset || !isGenuine(parts, batch)) continue
 
-    const after = position + batch.length
-    const [next] = after < bytes ? await readBatches(file, after, bytes, BATCH_HEADER_BYTES) : []
-    if (!contradicts(parts.log, batch, next))
+    const next = await offsetAt(parts, file, position + batch.length)
+    if (lastOffsetOf(batch) + 1 === parts.log.gaps.before(next))
       return { position, batches: [batch], damagedFrom: damaged.offset }
   }
   return { position: bytes, batches: [], damagedFrom: damaged.offset }
 }
 
-/**
- * True if the next batch does not begin where this one ends. No checksum covers the offset of a batch, so behind damage only the next batch can show
- * that it is wrong. A wrong offset goes unnoticed if no sound batch follows in the segment.
- */
-function contradicts(log: LogFacts, batch: Buffer, next: Buffer | undefined): boolean {
-  return next !== undefined && isSound(next) && !follows(log, lastOffsetOf(batch) + 1, next, undefined)
+/** Returns the offset at which the log goes on at this position. The batch there may be damaged, or be in the next segment. */
+async function offsetAt(parts: RunParts, file: AsyncFile, position: number): Promise<number> {
+  if (position >= parts.segment.bytes) return parts.nextOffset()
+
+  const head = Buffer.alloc(BATCH_LENGTH_END)
+  await readAroundErrors(file, head, position)
+  return baseOffsetOf(head)
 }
 
 /**

@@ -76,6 +76,58 @@ test('the batch behind a damaged one has a wrong offset: it is not given under t
   }
 })
 
+test('whichever batches are damaged, and whichever of them has a wrong offset, no record is given under another offset', async () => {
+  for (let broken = 0; broken < 8; broken++)
+    for (let moved = 0; moved < 3; moved++)
+      for (let bit = 0; bit < 7; bit++) {
+        const { log } = await damaged(segment => {
+          for (let i = 0; i < 3; i++) segment[i * BATCH_BYTES + 500]! ^= (broken >> i) & 1
+          segment[moved * BATCH_BYTES + 7]! ^= 1 << bit
+        }, 10)
+
+        const what = `damaged ${broken.toString(2)}, batch ${moved}, bit ${bit}`
+        for (let offset = 0; offset < 40; offset++) await assertRightOrTold(log, offset, what)
+      }
+})
+
+test('a wrong offset does not pass for the place where the log goes on after deleted records', async () => {
+  for (let moved = 0; moved < 3; moved++)
+    for (let bit = 0; bit < 4; bit++) {
+      const { log } = await damaged(segment => {
+        segment[moved * BATCH_BYTES + 7]! ^= 1 << bit
+      }, 10)
+      const start = 10 * moved + 9
+      log.startAt(start)
+
+      for (let offset = start; offset < 40; offset++)
+        await assertRightOrTold(log, offset, `batch ${moved}, bit ${bit}`)
+    }
+})
+
+/** Checks a log of {@link damaged} with ten records in a batch. */
+async function assertRightOrTold(log: PartitionLog, offset: number, what: string): Promise<void> {
+  try {
+    const [batch] = await log.read(offset, 1)
+    const number = Math.floor(offset / 10)
+    assert.deepEqual(
+      [baseOffsetOf(batch!), batch!.at(-1)],
+      [10 * number, number],
+      `${what}, offset ${offset}`,
+    )
+  } catch (error) {
+    if (!(error instanceof DamagedRecords)) throw error
+  }
+}
+
+test('a sound batch between two with damaged records is served', async () => {
+  const { log } = await damaged((segment, at) => {
+    segment[at - 500]! ^= 1
+    segment[at + 1_500]! ^= 1
+  })
+
+  assert.equal(await offsetAt(log, 1), 1)
+})
+
 test('a sector that the disk cannot read costs the batches in it, and no others', async () => {
   const disk = new MemoryDisk()
   const options = { ...SMALL, segmentBytes: 100_000 }
