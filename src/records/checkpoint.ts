@@ -12,6 +12,8 @@ export type Checkpoint = {
   readonly format: 1
   /** The place where the journal goes on if none of its parts is left. */
   readonly journal: JournalStart
+  /** Sequence of the oldest part of the journal that may have records that are in no segment. Left out: there is no such part. */
+  readonly oldestPart?: number
   /** The number of the next log. */
   readonly nextLog: number
   readonly logs: readonly LogState[]

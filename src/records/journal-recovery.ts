@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { AsyncDisk } from '../io/async-disk.ts'
 import type { JournalStart } from './journal.ts'
 import { decodeFrame, type FoundFrame, FRAME_ALIGNMENT, isUnfinished, isZero } from './journal-frame.ts'
-import { decodeHeader, PART_HEADER_BYTES, sequenceOf } from './journal-part.ts'
+import { decodeHeader, PART_HEADER_BYTES, partName, sequenceOf } from './journal-part.ts'
 import { readReadable } from './read-readable.ts'
 
 /**
@@ -20,6 +20,7 @@ import { readReadable } from './read-readable.ts'
  * | a damaged batch, in a frame that is followed by another | the rest of the frame is taken |
  * | the last frame is damaged, without a sector of zeros | its sound batches are taken, and the damage is reported |
  * | a part is missing, or has a damaged header | frames are taken by their own numbers, and the damage is reported |
+ * | the oldest part that the checkpoint needs is gone | the others are taken, and the damage is reported: any log may have lost records |
  * | a sector that the disk cannot read | treated as if something else had been written there |
  */
 export type FoundJournal = {
@@ -57,11 +58,12 @@ type State = {
   isUnfinished: boolean
 }
 
-/** Reads all parts of a journal. If there are none, writing goes on at `start`. */
+/** Reads all parts of a journal. If there are none, writing goes on at `start`. `oldestPart`: the sequence of a part that must be there. */
 export async function readJournal(
   disk: AsyncDisk,
   folder: string,
   start: JournalStart,
+  oldestPart?: number,
 ): Promise<FoundJournal> {
   const names = await disk.list(folder)
   const sequences = names.flatMap(name => sequenceOf(name) ?? [])
@@ -70,6 +72,11 @@ export async function readJournal(
   const state: State = {
     ...{ salt: start.salt, frames: [], damage: [] },
     ...{ frame: null, begun: 0, newest: null, isUntold: false, isUnfinished: false },
+  }
+
+  if (oldestPart !== undefined && !sequences.includes(oldestPart)) {
+    state.damage.push(`${join(folder, partName(oldestPart))}: this file is missing`)
+    state.isUntold = true
   }
 
   for (const [i, path] of paths.entries()) {

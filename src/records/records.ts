@@ -5,7 +5,7 @@ import type { CompactionRules } from './compaction.ts'
 import type { Gap } from './gaps.ts'
 import { Journal, type JournalStart } from './journal.ts'
 import type { JournalEntry } from './journal-frame.ts'
-import { partName } from './journal-part.ts'
+import { partName, sequenceOf } from './journal-part.ts'
 import { type FoundJournal, readJournal } from './journal-recovery.ts'
 import { JournalReplay } from './journal-replay.ts'
 import { emptyLog, type LogState } from './log-state.ts'
@@ -69,7 +69,8 @@ export class Records {
     const journal = join(options.folder, 'journal')
     for (const folder of [journal, join(options.folder, 'logs')]) await disk.makeFolder(folder)
     const checkpoint = await readCheckpoint(disk, options.folder)
-    const found = await readJournal(disk, journal, checkpoint?.journal ?? { sequence: 1, frame: 1, salt })
+    const start = checkpoint?.journal ?? { sequence: 1, frame: 1, salt }
+    const found = await readJournal(disk, journal, start, checkpoint?.oldestPart)
     if (checkpoint === null && found.paths.length > 0) throw new DamagedCheckpoint(options.folder, 'missing')
     for (const text of found.damage) events.damaged(text)
 
@@ -347,6 +348,21 @@ export class Records {
 
   /** Writes a checkpoint, and deletes the parts of the journal before this one: everything that they hold is in segments. */
   async #dropBefore(part: number): Promise<void> {
+    const { disk } = this.#parts
+    const sequences = (await disk.list(this.#journalFolder)).flatMap(name => sequenceOf(name) ?? [])
+
+    // A part that is just being begun may not be durable yet.
+    await this.#checkpoint(sequences.find(one => one >= part && one < this.#journal.next.sequence))
+
+    // Each part is deleted durably before the next one, so that a crash leaves no gap between them.
+    for (const sequence of sequences.filter(one => one < part)) {
+      await disk.remove(join(this.#journalFolder, partName(sequence)))
+      await disk.syncFolder(this.#journalFolder)
+    }
+  }
+
+  /** Writes a checkpoint, and deletes the segments that only the one before it named. See {@link Checkpoint.oldestPart}. */
+  async #checkpoint(oldestPart: number | undefined): Promise<void> {
     const { disk, clock } = this.#parts
     this.#forgetProducers()
     const pause = (): Promise<void> => new Promise(resolve => clock.afterPending(resolve))
@@ -360,19 +376,13 @@ export class Records {
       {
         format: 1,
         journal: this.#journal.next,
+        ...(oldestPart === undefined ? {} : { oldestPart }),
         nextLog: this.#nextLog,
         logs: Array.from(this.#logs.values(), log => log.state),
       },
     )
 
     for (const { segments, paths } of replaced) if (paths.length > 0) await segments.removeReplaced(paths)
-
-    // Each part is deleted durably before the next one, so that a crash leaves no gap between them.
-    for (const name of await disk.list(this.#journalFolder)) {
-      if (name >= partName(part)) return
-      await disk.remove(join(this.#journalFolder, name))
-      await disk.syncFolder(this.#journalFolder)
-    }
   }
 
   /** Forgets producers that have written nothing for a day. If there are still too many, it forgets more, the ones that wrote longest ago first. */
@@ -405,9 +415,10 @@ export class Records {
 
     for (const log of this.#logs.values()) log.forgetLost()
     await this.#removeLeftovers(replay.inJournal)
-    if (found.paths.length === 0 && checkpoint !== null) return
-    this.#settler.wrote(replay.inJournal, 1)
+
     const { paths, damage, isUnfinished, next } = found
+    if (paths.length === 0 && damage.length === 0 && checkpoint !== null) return
+    this.#settler.wrote(replay.inJournal, 1)
     // A new part begins, so everything in older ones must be settled.
     if (paths.length > 0 && damage.length === 0 && !isUnfinished)
       return this.#settler.wrote([], next.sequence)

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BATCH_HEADER_BYTES, baseOffsetOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
+import { readCheckpoint } from '../../../src/records/checkpoint.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { DamagedRecords } from '../../../src/records/segment-file.ts'
+import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk, systemError } from '../io/memory-disk.ts'
 import { batchOf } from './batches.ts'
 import { durable, logOf, openRecords, SMALL } from './store.ts'
@@ -252,10 +254,11 @@ test('records were committed, and a disk lost them with the end of the journal: 
   const left = disk.killed()
   for (const name of left.list('/data/journal'))
     left.damage(`/data/journal/${name}`, bytes => void bytes.fill(0, 100))
+  const checkpoint = await readCheckpoint(asyncDisk(left), '/data')
   const again = await openRecords(left)
   const found = logOf(again.records, 'topic')
   const { end } = found
-  assert.ok(end < 15, 'the checkpoint knows of more')
+  assert.ok(end < checkpoint!.logs[0]!.committed!, 'the checkpoint knows of more')
   for (let i = 0; i < 20; i++) found.append(batchOf(), 1)
   await again.records.close()
   assert.equal(logOf((await openRecords(left)).records, 'topic').committed, end)

@@ -4,7 +4,7 @@ import { Chance } from '../../../simulator/chance.ts'
 import type { Records } from '../../../src/records/records.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { batchOf } from './batches.ts'
-import { durable, openRecords } from './store.ts'
+import { durable, type Opened, openRecords } from './store.ts'
 
 const JOURNAL = '/data/journal'
 const TOPICS = ['a', 'b', 'c']
@@ -36,6 +36,16 @@ function wholeEnds(records: Records): Map<string, number> {
   return new Map([...records.logs].map(log => [log.topicId, log.gaps.all[0]?.from ?? log.end]))
 }
 
+/** Returns the topics whose logs lack records before these ends. */
+function lackingIn(records: Records, ends: Map<string, number>): string[] {
+  const found = wholeEnds(records)
+  return [...ends].filter(([topic, end]) => (found.get(topic) ?? 0) < end).map(([topic]) => topic)
+}
+
+function untold(lacking: readonly string[], lost: Opened['lost']): string[] {
+  return lacking.filter(topic => lost !== null && !lost.includes(`${topic}-0`))
+}
+
 /** Yields ranges of bytes that a disk may lose together: each sector, each eight of them, and the whole file. */
 function* rangesIn(length: number): Generator<readonly [from: number, to: number]> {
   for (const size of [SECTOR_BYTES, 8 * SECTOR_BYTES, length])
@@ -53,12 +63,32 @@ test('whichever sectors of the journal are lost, each log that lacks records is 
         damaged.damage(`${JOURNAL}/${name}`, bytes => void bytes.fill(0xff, from, to))
         const { records, lost } = await openRecords(damaged)
 
-        const found = wholeEnds(records)
-        const lacking = [...ends].filter(([topic, end]) => (found.get(topic) ?? 0) < end)
-        const untold = lacking.filter(([topic]) => lost !== null && !lost.includes(`${topic}-0`))
-        assert.deepEqual(untold, [], `seed ${seed}, bytes ${from} to ${to} of ${name}`)
+        const lacking = lackingIn(records, ends)
+        assert.deepEqual(untold(lacking, lost), [], `seed ${seed}, bytes ${from} to ${to} of ${name}`)
         losses += lacking.length
       }
   }
   assert.ok(losses > 100, `${losses} losses`)
+})
+
+// The newest files may be younger than the checkpoint. Then only the controller can tell, by the number of the next frame.
+test('whichever files of the journal are removed, the loss is told, or the number of the next frame goes back', async () => {
+  let losses = 0
+  for (let seed = 1; seed <= 10 * HISTORIES; seed++) {
+    const { disk, ends } = await history(new Chance(seed))
+    const { nextFrame: before } = (await openRecords(disk.killed())).records
+    const names = disk.list(JOURNAL).filter(name => name.endsWith('.journal'))
+
+    for (const removed of [...names.map(name => [name]), names]) {
+      const damaged = disk.killed()
+      for (const name of removed) damaged.remove(`${JOURNAL}/${name}`)
+      const { records, lost } = await openRecords(damaged)
+      if (records.nextFrame < before) continue
+
+      const lacking = lackingIn(records, ends)
+      assert.deepEqual(untold(lacking, lost), [], `seed ${seed}, without ${removed}`)
+      losses += lacking.length
+    }
+  }
+  assert.ok(losses > 10, `${losses} losses`)
 })

@@ -202,6 +202,27 @@ for (const fate of ['overwritten', 'removed'] as const)
     assert.notDeepEqual(damage, [])
   })
 
+test('the oldest part that the checkpoint needs is gone: the loss is told, once', async () => {
+  const running = new MemoryDisk()
+  const { records } = await openRecords(running, OPTIONS)
+  const log = records.create('a', 0)
+  log.beginEpoch(1)
+  do {
+    log.append(batchOf({ payload: 'x'.repeat(800) }), 1)
+    await durable(log)
+  } while (running.list('/data/journal').includes('0000000001.journal'))
+  const disk = running.killed()
+  disk.remove('/data/journal/0000000002.journal')
+
+  const first = await openRecords(disk, OPTIONS)
+  assert.deepEqual(
+    [first.damage, first.lost],
+    [['/data/journal/0000000002.journal: this file is missing'], null],
+  )
+  const second = await openRecords(disk.killed(), OPTIONS)
+  assert.deepEqual([second.damage, second.lost], [[], []])
+})
+
 test('a part that is missing, or whose header is damaged, is told, and the others are taken', async () => {
   const damaged = await written()
   damaged.disk.damage(FIRST_PART, bytes => void bytes.fill(0x55, 0, 40))
