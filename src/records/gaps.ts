@@ -28,8 +28,14 @@ export class Gaps {
     this.#all = [...this.#all, gap]
   }
 
-  endsAt(offset: number): boolean {
-    return this.#all.some(({ to }) => to === offset)
+  has(offset: number): boolean {
+    return this.#all.some(({ from, to }) => from <= offset && offset < to)
+  }
+
+  /** True if all offsets from `from` up to `to` are in gaps. One gap may begin where another ends. */
+  cover(from: number, to: number): boolean {
+    const missing = this.inside({ from, to }).reduce((sum, gap) => sum + gap.to - gap.from, 0)
+    return missing >= to - from
   }
 
   /** Returns the gap that holds this offset, or else the first one after it. */

@@ -392,13 +392,13 @@ export class PartitionLog {
     if (batches.length === 0 && gap !== undefined && gap.from <= offset) return this.read(gap.to, bytesMax)
 
     const base = batches[0] === undefined ? offset : baseOffsetOf(batches[0])
-    if (base <= offset || this.resumesAt(base)) return batches
+    if (base <= offset || this.lacks(offset, base)) return batches
     throw this.#noted(new DamagedRange(this.segments.folder, offset, base), offset)
   }
 
-  /** True if records before this offset are known to be missing: they were deleted, or lost with the journal. */
-  resumesAt(offset: number): boolean {
-    return offset <= this.#start || this.gaps.endsAt(offset)
+  /** True if all records from the offset `from` up to `to` are known to be missing: they were deleted, or lost with the journal. */
+  lacks(from: number, to: number): boolean {
+    return this.gaps.cover(Math.max(from, this.#start), to)
   }
 
   #noted(error: unknown, offset: number): unknown {

@@ -21,9 +21,9 @@ export type LogFacts = {
   readonly end: number
   /** The leader epoch of the record with this offset; null: it is not known. */
   epochAt(offset: number): number | null
-  /** True if records before this offset are known to be missing. */
-  resumesAt(offset: number): boolean
-  readonly gaps: Pick<Gaps, 'before'>
+  /** True if all records from the offset `from` up to `to` are known to be missing. */
+  lacks(from: number, to: number): boolean
+  readonly gaps: Pick<Gaps, 'has'>
 }
 
 /** Sound batches that follow each other in a segment. There are none if the segment ends with damage. */
@@ -36,9 +36,9 @@ export type Run = {
 }
 
 export type RunParts = {
-  readonly segment: Pick<Segment, 'bytes' | 'cut'>
+  readonly segment: Pick<Segment, 'bytes' | 'cut' | 'round'>
   readonly log: LogFacts
-  /** Returns the offset at which the log goes on after the segment, as the segment is now. */
+  /** Returns the offset at which the log goes on after the segment. It changes while the segment grows. */
   readonly nextOffset: () => number
   /** Works with the file of the segment. */
   readonly reading: <T>(work: (file: AsyncFile) => Promise<T>) => Promise<T>
@@ -63,33 +63,41 @@ export async function* soundRuns(parts: RunParts, from: BatchPlace, bytesMax: nu
 async function runAt(parts: RunParts, file: AsyncFile, from: BatchPlace, bytesMax: number): Promise<Run> {
   const { position, offset } = from
   const found = await readBatches(file, position, parts.segment.bytes, bytesMax)
-  const firstBad = found.findIndex((batch, i) => {
+  const firstDoubtful = found.findIndex((batch, i) => {
     const expected = i === 0 ? offset : lastOffsetOf(found[i - 1]!) + 1
-    return !isGenuine(parts, batch) || baseOffsetOf(batch) !== expected
+    return !isGenuine(parts, batch) || !isInLine(parts.log, expected, batch, found[i + 1])
   })
 
-  const batches = firstBad < 0 ? found : found.slice(0, firstBad)
+  const batches = firstDoubtful < 0 ? found : found.slice(0, firstDoubtful)
   if (batches.length > 0) return { position, batches, damagedFrom: null }
 
   const [first] = found
-  if (first !== undefined && (await resumes(parts, file, from, first)))
-    return { position, batches: [first], damagedFrom: null }
-  return runBehind(parts, file, from)
+  if (first === undefined || !mayResume(parts, offset, first)) return runBehind(parts, file, from)
+  if (await fitsNext(parts, file, position, first)) return { position, batches: [first], damagedFrom: null }
+
+  // This batch and the next one disagree. Either may be wrong, so both count as damaged.
+  return runBehind(parts, file, { position: position + first.length, offset })
 }
 
-/** True if the batch begins later than expected because the log lacks records there. It must not overlap what comes next: its offset may be wrong. */
-async function resumes(parts: RunParts, file: AsyncFile, at: BatchPlace, batch: Buffer): Promise<boolean> {
-  const base = baseOffsetOf(batch)
-  if (!isGenuine(parts, batch) || base <= at.offset || !parts.log.resumesAt(base)) return false
+/** True if the batch begins where it is expected. If the log lacks that offset, a later batch may have slipped there: then the next one must agree. */
+function isInLine(log: LogFacts, expected: number, batch: Buffer, next: Buffer | undefined): boolean {
+  if (baseOffsetOf(batch) !== expected) return false
   return (
-    isCutOff(parts, base) || lastOffsetOf(batch) < (await offsetAt(parts, file, at.position + batch.length))
+    !log.lacks(expected, expected + 1) ||
+    (next !== undefined && baseOffsetOf(next) === lastOffsetOf(batch) + 1)
   )
 }
 
-/**
- * Finds the first sound batch behind a damaged one. No checksum covers the offset of a batch, and the batch before cannot confirm it. So it must end
- * where the next one begins. If it does not, it counts as damaged too.
- */
+/** True if the log may go on with this batch where it is known to lack records. */
+function mayResume(parts: RunParts, expected: number, batch: Buffer): boolean {
+  if (!isGenuine(parts, batch)) return false
+  const base = baseOffsetOf(batch)
+  // A repair fills a gap before the log forgets the gap.
+  const isRepaired = base === expected && parts.segment.round !== undefined
+  return isRepaired || (leadsTo(parts, expected, base) && !isInGap(parts, batch))
+}
+
+/** Finds the first sound batch behind a damaged one. */
 async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace): Promise<Run> {
   const { bytes } = parts.segment
   for await (const position of candidates(file, damaged, bytes)) {
@@ -97,20 +105,40 @@ async function runBehind(parts: RunParts, file: AsyncFile, damaged: BatchPlace):
     const [batch] = await readBatches(file, position, bytes, BATCH_HEADER_BYTES)
     if (batch === undefined || baseOffsetOf(batch) <= damaged.offset || !isGenuine(parts, batch)) continue
 
-    const next = await offsetAt(parts, file, position + batch.length)
-    if (lastOffsetOf(batch) + 1 === parts.log.gaps.before(next))
+    if (!isInGap(parts, batch) && (await fitsNext(parts, file, position, batch)))
       return { position, batches: [batch], damagedFrom: damaged.offset }
   }
   return { position: bytes, batches: [], damagedFrom: damaged.offset }
 }
 
-/** Returns the offset at which the log goes on at this position. The batch there may be damaged, or be in the next segment. */
-async function offsetAt(parts: RunParts, file: AsyncFile, position: number): Promise<number> {
+/**
+ * True if what comes next does not contradict the offset of this batch. No checksum covers that offset. Usually the batch before confirms it, but not
+ * across damage or missing records. A batch that was cut off is not checked: nobody is given it.
+ */
+async function fitsNext(parts: RunParts, file: AsyncFile, position: number, batch: Buffer): Promise<boolean> {
+  if (isCutOff(parts, baseOffsetOf(batch))) return true
+
+  const next = await offsetAt(parts, file, position + batch.length)
+  return next === null || leadsTo(parts, lastOffsetOf(batch) + 1, next)
+}
+
+/** Returns the offset that the header at this position names; null: the header is destroyed. At the end of the file, it is the offset after the segment. */
+async function offsetAt(parts: RunParts, file: AsyncFile, position: number): Promise<number | null> {
   if (position >= parts.segment.bytes) return parts.nextOffset()
 
-  const head = Buffer.alloc(BATCH_LENGTH_END)
-  await readAroundErrors(file, head, position)
-  return baseOffsetOf(head)
+  const header = Buffer.alloc(BATCH_HEADER_BYTES)
+  await readAroundErrors(file, header, position)
+  return mayBeBatch(header, 0) ? baseOffsetOf(header) : null
+}
+
+/** True if the segment can go on at `next` after records that end at `end`: any records between them are known to be missing. */
+function leadsTo({ log, segment }: RunParts, end: number, next: number): boolean {
+  return end <= next && log.lacks(end, Math.min(next, segment.cut ?? next))
+}
+
+function isInGap(parts: RunParts, batch: Buffer): boolean {
+  const last = lastOffsetOf(batch)
+  return !isCutOff(parts, last) && parts.log.gaps.has(last)
 }
 
 /**
