@@ -32,4 +32,5 @@ export const BROKER_CORPUS: readonly KeptBrokerSeed[] = [
   { seed: 960_763, nodes: null, brokers: 4, why: 'the whole oldest part of a journal cannot be read' },
   { seed: 1_020_918, nodes: null, brokers: 5, why: 'a repeated registration arrives after heartbeats' },
   { seed: 1_021_552, nodes: null, brokers: 5, why: 'the batch behind a damaged one has a wrong offset' },
+  { seed: 1_103_918, nodes: null, brokers: 5, why: 'a move is replaced, and has added the only sound copy' },
 ]

@@ -106,7 +106,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   mutation(
     'a move can be cancelled when only those that were added hold all records',
     'src/metadata/commands/alter-replicas.ts',
-    '  if (keepsData(before, kept)) return null\n',
+    '  if (reason === null) return null\n',
     '  if (kept.length > 0) return null\n',
   ),
   mutation(

@@ -19,9 +19,10 @@
  * | 12 | a broker that has lost records of some partitions leaves only the ISRs of these |
  * | 13 | configs can be set for all brokers; the length of a broker's journal is kept when it goes; a broker that comes back with an empty disk does not lead because it led last; unclean elections take the longest log |
  * | 14 | after `dmq recover`, partitions have no leader until all their replicas have told how far their logs go; consumer groups have a largest size |
+ * | 15 | an operator cannot cancel or replace a move if that takes the ISR below its minimum |
  */
 export const FEATURES = {
-  'metadata.version': { min: 1, max: 14 },
+  'metadata.version': { min: 1, max: 15 },
 } as const satisfies Record<string, FeatureRange>
 
 export type FeatureRange = { readonly min: number; readonly max: number }
@@ -47,6 +48,7 @@ export const LOST_LEADERS_ARE_FORGOTTEN = 13
 export const ELECTIONS_NAME_LEADERS = 13
 export const RECOVERY_ASKS_REPLICAS = 14
 export const GROUPS_HAVE_A_SIZE = 14
+export const MOVES_KEEP_COPIES = 15
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

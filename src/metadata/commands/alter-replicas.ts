@@ -1,10 +1,12 @@
 import { remedied } from '../../base/errors.ts'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
-import { MOVES_ARE_REDIRECTED } from '../features.ts'
+import { MOVES_ARE_REDIRECTED, MOVES_KEEP_COPIES } from '../features.ts'
 import type { Image } from '../image.ts'
 import { beginMove, cancelMove, isWaiting, keepsData, originalReplicas, queueMove } from '../reassignment.ts'
 import {
+  membersOf,
+  minIsrOf,
   REPLICATION_FACTOR_MAX,
   type Reassignment,
   type ReassignmentCause,
@@ -126,7 +128,7 @@ function faultOf(
     if (moving === null)
       return reject('NO_REASSIGNMENT_IN_PROGRESS', `partition ${nameOf(change)} is not being moved`)
     if (cause !== 'MANUAL' && moving.cause === 'MANUAL' && !moving.waiting) return movingFault(moving, change)
-    return dataFault(image, before, change, 'the move cannot be cancelled')
+    return giveUpFault(image, before, change, cause)
   }
 
   const fault = replicasFault(image, replicas, replicas.length, change.partition)
@@ -138,8 +140,7 @@ function faultOf(
     )
 
   if (moving === null || moving.target.join() === replicas.join()) return null
-  if (isRedirected(image, moving, cause))
-    return dataFault(image, before, change, 'the move under way cannot be given up')
+  if (isRedirected(image, moving, cause)) return giveUpFault(image, before, change, cause)
   return movingFault(moving, change)
 }
 
@@ -170,18 +171,44 @@ function movingFault(moving: Reassignment, change: ReplicasChange): Rejection {
   )
 }
 
-/** Refuses to go back while only replicas that were added hold all records. */
-function dataFault(image: Image, before: Partition, change: ReplicasChange, what: string): Rejection | null {
+/** Checks that the move under way can be cancelled or replaced. The replicas that it has added go at once, unless the new target names them. */
+function giveUpFault(
+  image: Image,
+  before: Partition,
+  change: ReplicasChange,
+  cause: ReassignmentCause,
+): Rejection | null {
   const kept = [...new Set([...originalReplicas(before), ...(change.replicas ?? [])])]
+  const reason =
+    lossOfRecords(image, before, kept) ?? (cause === 'MANUAL' ? lossOfCopies(image, before, kept) : null)
+  if (reason === null) return null
+
+  const what =
+    change.replicas === null ? 'the move cannot be cancelled' : 'the move under way cannot be given up'
+  return reject('INELIGIBLE_REPLICA', `partition ${nameOf(change)}: ${what}: ${reason}`)
+}
+
+/** Returns reason and remedy if none of the replicas `kept` holds all records; else null. */
+function lossOfRecords(image: Image, before: Partition, kept: readonly number[]): string | null {
   if (keepsData(before, kept)) return null
   const holders = before.replicas.filter(id => keepsData(before, [id])).join(', ')
   const remedy = movesAreRedirected(image)
     ? `Move it to brokers that run, with one of those that hold them`
     : `From level ${MOVES_ARE_REDIRECTED} of metadata.version on it can be moved to other brokers`
-  return reject(
-    'INELIGIBLE_REPLICA',
-    `partition ${nameOf(change)}: ${what}: all records are on ${holders}, and on none of ${kept.join(', ')}. ${remedy}; or start those that are away.`,
-  )
+  return `all records are on ${holders}, and on none of ${kept.join(', ')}. ${remedy}; or start those that are away.`
+}
+
+/** Returns reason and remedy if replicas in sync would go, and leave fewer than `min.insync.replicas`; else null. Producers were promised that many copies. */
+function lossOfCopies(image: Image, before: Partition, kept: readonly number[]): string | null {
+  if (image.cluster.features['metadata.version']! < MOVES_KEEP_COPIES) return null
+
+  const isr = membersOf(before.replicas, before.isr)
+  const going = isr.filter(id => !kept.includes(id))
+  const minIsr = minIsrOf(before, rulesFor(image, before, image))
+  if (going.length === 0 || isr.length - going.length >= minIsr) return null
+
+  const names = going.join(', ')
+  return `without ${names}, fewer than ${minIsr} replicas would be in sync (min.insync.replicas). Move it to brokers that include ${names}; or start those that are away.`
 }
 
 function nameOf({ topic, partition }: NamedPartition): string {

@@ -461,6 +461,63 @@ describe('a move in place of another', () => {
       })
 })
 
+describe('from level 15 of metadata.version on an operator leaves enough copies', () => {
+  /** Broker 2 is away, and broker 3 holds the second copy. */
+  function halfMoved(level: number): Machine {
+    const machine = cluster({ 'min.insync.replicas': '2' })
+    machine.accept(raised(level))
+    machine.setStatus(2, 'OFFLINE')
+    machine.accept(moved('t', [3, 4]))
+    machine.accept(machine.inSync('t', [1, 3]))
+    return machine
+  }
+
+  for (const [what, target] of [
+    ['cancel', null],
+    ['replace', [1, 5]],
+  ] as const) {
+    test(`to ${what} a move is refused if the ISR would fall below its minimum`, () => {
+      assert.match(
+        refused(halfMoved(15), moved('t', target), 'INELIGIBLE_REPLICA'),
+        /without 3, fewer than 2 replicas would be in sync .* brokers that include 3/,
+      )
+    })
+
+    test(`to ${what} a move is allowed when the replicas of before are in sync again`, () => {
+      const machine = halfMoved(15)
+      machine.setStatus(2, 'ONLINE')
+      machine.accept(machine.inSync('t', [1, 2, 3]))
+      machine.accept(moved('t', target))
+      assert.deepEqual(machine.led('t').isr, [1, 2])
+    })
+
+    test(`to ${what} a move is allowed at level 14, as older releases decide`, () => {
+      const machine = halfMoved(14)
+      machine.accept(moved('t', target))
+      assert.deepEqual(machine.led('t').isr, [1])
+    })
+  }
+
+  test('a target that names the copy is taken', () => {
+    const machine = halfMoved(15)
+    machine.accept(moved('t', [3, 5]))
+    assert.deepEqual(
+      [moveOf(machine).target, machine.led('t').isr],
+      [
+        [3, 5],
+        [1, 3],
+      ],
+    )
+  })
+
+  test('a move that has added no copy yet can be cancelled, though the ISR is below its minimum', () => {
+    const machine = halfMoved(15)
+    machine.setStatus(3, 'OFFLINE')
+    machine.accept(moved('t', null))
+    done(machine, [1, 2])
+  })
+})
+
 describe('from level 5 of metadata.version on a move under way is given other brokers', () => {
   /** Stages a move that cannot end. Only the new broker 3 holds all records. Broker 4, the other target, is OFFLINE like brokers 1 and 2. */
   function stuck(level = 5): Machine {
