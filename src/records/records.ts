@@ -361,7 +361,7 @@ export class Records {
     }
   }
 
-  /** Writes a checkpoint, and deletes the segments that only the one before it named. See {@link Checkpoint.oldestPart}. */
+  /** Writes a checkpoint, and deletes the files of segments that were replaced. See {@link Checkpoint.oldestPart}. */
   async #checkpoint(oldestPart: number | undefined): Promise<void> {
     const { disk, clock } = this.#parts
     this.#forgetProducers()

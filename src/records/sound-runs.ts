@@ -79,7 +79,10 @@ async function runAt(parts: RunParts, file: AsyncFile, from: BatchPlace, bytesMa
   return runBehind(parts, file, { position: position + first.length, offset })
 }
 
-/** True if the batch begins where it is expected. If the log lacks that offset, a later batch may have slipped there: then the next one must agree. */
+/**
+ * True if the batch begins at the expected offset. If the log lacks records there, that proves nothing: a flipped bit may have given a later batch
+ * this offset. Then the next batch must follow it, too.
+ */
 function isInLine(log: LogFacts, expected: number, batch: Buffer, next: Buffer | undefined): boolean {
   if (baseOffsetOf(batch) !== expected) return false
   return (
@@ -92,7 +95,7 @@ function isInLine(log: LogFacts, expected: number, batch: Buffer, next: Buffer |
 function mayResume(parts: RunParts, expected: number, batch: Buffer): boolean {
   if (!isGenuine(parts, batch)) return false
   const base = baseOffsetOf(batch)
-  // A repair fills a gap before the log forgets the gap.
+  // A repaired segment may have records in a gap: the gap stays marked until the repair is done.
   const isRepaired = base === expected && parts.segment.round !== undefined
   return isRepaired || (leadsTo(parts, expected, base) && !isInGap(parts, batch))
 }
