@@ -114,6 +114,7 @@ test('a damaged record costs its batch and no other, next to gaps, cuts or delet
   for (let seed = 1; seed <= HISTORIES; seed++) {
     const past = await history(new Chance(seed))
     const all = await served(past.disk.killed(), past, `seed ${seed}`)
+    assert.ok(all.has(STEPS - 1), `seed ${seed}: the undamaged log serves its newest batch`)
 
     for (const [path, at] of placesOn(past.disk)) {
       const what = `seed ${seed}, ${path} at ${at}`
