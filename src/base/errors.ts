@@ -40,7 +40,12 @@ export const ERRORS = {
   STALE_BROKER_EPOCH: row(409, 77, false, 'The broker has registered again since.'),
   FENCED_LEADER_EPOCH: row(409, 74, false, 'The partition has a newer leader epoch.'),
   INVALID_UPDATE_VERSION: row(409, 95, true, 'The partition was changed in between.'),
-  INELIGIBLE_REPLICA: row(409, 107, true, 'A proposed ISR member is not ONLINE with that epoch.'),
+  INELIGIBLE_REPLICA: row(
+    409,
+    107,
+    true,
+    'A proposed ISR member is not ONLINE with that epoch. Or a move cannot be given up: its new replicas are needed.',
+  ),
   REASSIGNMENT_IN_PROGRESS: row(409, 60, true, 'The replicas of the partition are being moved.'),
   NO_REASSIGNMENT_IN_PROGRESS: row(409, 85, false, 'The replicas of the partition are not being moved.'),
   PREFERRED_LEADER_NOT_AVAILABLE: row(409, 80, true, 'The preferred leader cannot lead now.'),
