@@ -1,5 +1,6 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { randomInt } from 'node:crypto'
+import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
@@ -385,13 +386,16 @@ export async function dmq(urls: readonly string[], ...args: string[]): Promise<s
   return stdout
 }
 
-/** Returns ports that were free a moment ago. */
+/** Returns ports that were free a moment ago. No other test gets them while this process lives. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers: Server[] = []
   while (servers.length < count) {
     // The system hands out ports above this range to any process that asks, so one could be taken before we use it. `fetch` refuses to
     // call some lower ports: the highest of those is 10080.
-    const server = createServer().listen(randomInt(10_081, 32_000), 'localhost')
+    const port = randomInt(10_081, 32_000)
+    if (!(await claim(port))) continue
+
+    const server = createServer().listen(port, 'localhost')
     const isFree = await once(server, 'listening').then(
       () => true,
       () => false,
@@ -402,4 +406,20 @@ export async function freePorts(count: number): Promise<number[]> {
   const ports = servers.map(server => (server.address() as { port: number }).port)
   await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))))
   return ports
+}
+
+/**
+ * Claims a port among the tests that run at the same time; false: another test has it. The claim is the UDP port of the same number. It also holds
+ * while a node is not started yet, or is down, and the system ends it with this process.
+ */
+async function claim(port: number): Promise<boolean> {
+  const socket = createSocket('udp4').bind(port, '127.0.0.1').unref()
+  try {
+    await once(socket, 'listening')
+    return true
+  } catch (error) {
+    socket.close()
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false
+    throw error
+  }
 }
