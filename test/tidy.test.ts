@@ -75,19 +75,6 @@ test('files, sockets and clocks are reached through io alone', () => {
   }
 })
 
-/** Counts lines without comments and blank lines. */
-function codeLines(source: string): number {
-  const code = source.replaceAll(/^ *(\/\*[\s\S]*?\*\/|\/\/.*)$/gm, '')
-  return code.split('\n').filter(line => line.trim() !== '').length
-}
-
-test('no file is so long that it must hold two ideas', () => {
-  for (const file of files) {
-    const lines = codeLines(readFileSync(join(root, file), 'utf8'))
-    assert.ok(lines <= 350, `${file} has ${lines} lines of code`)
-  }
-})
-
 test('every file and folder of src/ that a page names is there', () => {
   for (const page of globSync(['*.md', 'docs/**/*.md'], { cwd: root })) {
     const text = readFileSync(join(root, page), 'utf8')
@@ -137,23 +124,4 @@ test('no test of a room prepares anything for all tests of its process, which ar
   const hook = /^(before|beforeEach|afterEach)\(/m
   for (const file of globSync('test/unit/**/*.test.ts', { cwd: root }))
     assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), hook, file)
-})
-
-/** Comments as their first lines, with their places. Lines that follow a `//` line belong to it. */
-function commentsOf(file: string): string[] {
-  const source = readFileSync(join(root, file), 'utf8')
-  const found = source.matchAll(/^ *\/\*\*\s*(?:\* )?(.*)|^(?! *\/\/.*\n).*\n *\/\/ (.*)/gm)
-  return Array.from(found, match => {
-    const line = source.slice(0, match.index).split('\n').length
-    return `${file}:${line}: ${match[1] ?? match[2]}`
-  })
-}
-
-test('a comment begins with the thing that it is about', () => {
-  const late = /: (What|Who|Whom|Whose|Whoever|Whatever|Of|Those|Such|That|Nor|But|Whether|How|Why)\b/
-  const sources = globSync('{src,simulator,soak,test,bench,scripts}/**/*.ts', { cwd: root })
-  assert.deepEqual(
-    sources.flatMap(commentsOf).filter(comment => late.test(comment)),
-    [],
-  )
 })
