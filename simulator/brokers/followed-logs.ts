@@ -1,7 +1,7 @@
 import type { PartitionLog } from '../../src/records/partition-log.ts'
 import type { Records } from '../../src/records/records.ts'
 import type { LogOwner } from '../../src/records/records-parts.ts'
-import { DamagedRecords } from '../../src/records/segment-file.ts'
+import { DamagedRecords } from '../../src/records/segments/segment-file.ts'
 import type { LogInvariants, NamedLog } from '../invariants/brokers-logs.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { DELETED, LOST, StoredLog, storedLog } from './stored-log.ts'

@@ -239,7 +239,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a tombstone is removed, and an older record of its key stays',
-    'src/records/rewriter.ts',
+    'src/records/compaction/rewriter.ts',
     'of (await countingRecords(batch)) ?? []',
     'of (await countingRecords(batch))?.filter(({ value }) => value !== null) ?? []',
   ),
@@ -248,20 +248,20 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'test/unit/broker/tombstones.test.ts',
     mutation(
       'a tombstone is removed while another replica has an older record of its key',
-      'src/records/compaction.ts',
+      'src/records/compaction/compaction.ts',
       'Math.min(outlived, compactedElsewhere)',
       'outlived',
     ),
   ),
   mutation(
     'L16: a new segment is not in its folder yet when the journal lets go of its records',
-    'src/records/segments.ts',
+    'src/records/segments/segments.ts',
     '    await disk.syncFolder(folder)\n',
     '',
   ),
   mutation(
     'L27: a failed write counts as done',
-    'src/records/journal.ts',
+    'src/records/journal/journal.ts',
     'await part.file.writeDurably(bytes, this.#end)',
     'await part.file.writeDurably(bytes, this.#end).catch(() => {})',
   ),
@@ -270,7 +270,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'test/unit/records/journal-recovery.test.ts',
     mutation(
       'what the process before this one has failed to sync counts as durable',
-      'src/records/journal-recovery.ts',
+      'src/records/journal/journal-recovery.ts',
       '  if (state.newest !== null) await makeDurable(disk, state.newest)\n',
       '',
     ),

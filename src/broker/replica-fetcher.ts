@@ -15,7 +15,7 @@ import {
 } from '../protocol/kafka/record-batch.ts'
 import { WireReader } from '../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../protocol/kafka/wire-writer.ts'
-import { PIECE_BYTES } from '../records/settler.ts'
+import { PIECE_BYTES } from '../records/segments/settler.ts'
 import { ByPartition } from './by-partition.ts'
 import type { CopyLimit } from './copy-limit.ts'
 import type { ReplicationEvents } from './events.ts'

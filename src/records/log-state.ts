@@ -1,8 +1,8 @@
-import type { CompactedState } from './compacted-part.ts'
+import type { CompactedState } from './compaction/compacted-part.ts'
 import type { Gap } from './gaps.ts'
 import type { EpochStart } from './leader-epochs.ts'
 import type { Producer } from './producers.ts'
-import type { SegmentState } from './segment.ts'
+import type { SegmentState } from './segments/segment.ts'
 import type { TransactionsState } from './transactions.ts'
 
 /** State of a log in a checkpoint. */

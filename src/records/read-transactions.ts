@@ -8,7 +8,7 @@ import {
 } from '../protocol/kafka/record-batch.ts'
 import type { Gap } from './gaps.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { DamagedRecords, SCAN_BYTES } from './segment-file.ts'
+import { DamagedRecords, SCAN_BYTES } from './segments/segment-file.ts'
 import { Transactions } from './transactions.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { baseOffsetOf } from '../protocol/kafka/record-batch.ts'
 import { gapText } from './gaps.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { DamagedRecords } from './segment-file.ts'
+import { DamagedRecords } from './segments/segment-file.ts'
 
 /**
  * Reads like {@link PartitionLog.read}, for readers that must miss no record. The batches end before the next gap. In a gap it throws

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
-import { readCheckpoint } from './checkpoint.ts'
-import type { JournalEntry } from './journal-frame.ts'
-import { readJournal } from './journal-recovery.ts'
+import { readCheckpoint } from './journal/checkpoint.ts'
+import type { JournalEntry } from './journal/journal-frame.ts'
+import { readJournal } from './journal/journal-recovery.ts'
 import type { LogOwner } from './records-parts.ts'
-import { readBatches } from './segment-file.ts'
+import { readBatches } from './segments/segment-file.ts'
 
 const READ_BYTES = 1024 * 1024
 

@@ -1,6 +1,6 @@
 import { lowerBound } from '../base/lower-bound.ts'
 import { baseOffsetOf, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
-import { spanOf } from './segment-file.ts'
+import { spanOf } from './segments/segment-file.ts'
 
 /** `part`: the part of the journal that has the batch; null while it is not durable. */
 export type TailBatch = { readonly bytes: Buffer; readonly last: number; part: number | null }

@@ -1,5 +1,5 @@
 import { lastOffsetOf, maxTimestampOf } from '../protocol/kafka/record-batch.ts'
-import type { Segments } from './segments.ts'
+import type { Segments } from './segments/segments.ts'
 import type { Tail } from './tail.ts'
 
 /** The batches of a log. Records before `start` are deleted, though their batches may still be here. */

@@ -1,5 +1,5 @@
 import { Thread } from '../io/thread.ts'
-import type { OldBatch, Rewriter } from '../records/rewriter.ts'
+import type { OldBatch, Rewriter } from '../records/compaction/rewriter.ts'
 
 /** Rewrites the batches of compacted topics without the records that are not needed any more. Does it in a thread of its own. */
 export class ThreadedRewriter implements Rewriter {

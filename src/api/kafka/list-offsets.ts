@@ -10,7 +10,7 @@ import {
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { headerOf, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import { recordSince } from '../../protocol/kafka/record-since.ts'
-import { DamagedRecords } from '../../records/segment-file.ts'
+import { DamagedRecords } from '../../records/segments/segment-file.ts'
 import { handler } from './handler.ts'
 import { readableEnd } from './isolation.ts'
 import { codeOf } from './refusal.ts'

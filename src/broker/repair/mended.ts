@@ -3,7 +3,7 @@ import { configList } from '../../metadata/topic-config.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
 import type { PartitionLog } from '../../records/partition-log.ts'
-import { DamagedRange, DamagedRecords } from '../../records/segment-file.ts'
+import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
 import type { HeldPartition } from '../held-partition.ts'
 
 const BYTES_AT_ONCE = 1024 * 1024

@@ -13,7 +13,7 @@ import {
 import { recordsIn } from '../../protocol/kafka/records.ts'
 import { coveredBy, rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
-import { DamagedRange, DamagedRecords } from '../../records/segment-file.ts'
+import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import { PeerRequest } from '../peer-request.ts'
 import type { Peers } from '../peers.ts'

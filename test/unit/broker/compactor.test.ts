@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Compactor, type CompactorParts } from '../../../src/broker/compactor.ts'
-import type { CompactionRules } from '../../../src/records/compaction.ts'
+import type { CompactionRules } from '../../../src/records/compaction/compaction.ts'
 
 test('compaction rests as long as it has worked, and not for every batch', async () => {
   let now = 1_000

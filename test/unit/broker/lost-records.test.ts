@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchWith, recordsIn } from '../../../src/protocol/kafka/records.ts'
-import { segmentName } from '../../../src/records/segment.ts'
+import { segmentName } from '../../../src/records/segments/segment.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk, systemError } from '../io/memory-disk.ts'
 import { contentOf } from '../records/store.ts'

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DamagedCheckpoint, readCheckpoint, writeCheckpoint } from '../../../src/records/checkpoint.ts'
+import {
+  DamagedCheckpoint,
+  readCheckpoint,
+  writeCheckpoint,
+} from '../../../src/records/journal/checkpoint.ts'
 import type { LogState } from '../../../src/records/log-state.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'

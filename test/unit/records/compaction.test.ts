@@ -10,7 +10,7 @@ import {
   TRANSACTIONAL,
 } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith, sealedBatch } from '../../../src/protocol/kafka/records.ts'
-import type { CompactionRules } from '../../../src/records/compaction.ts'
+import type { CompactionRules } from '../../../src/records/compaction/compaction.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { MemoryDisk, outages } from '../io/memory-disk.ts'
 import { append, compressedBy, fill, newest, RULES, recordsOf, type Said, said } from './compacted.ts'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeClock } from '../../../src/io/node-clock.ts'
-import { Journal, type JournalStart } from '../../../src/records/journal.ts'
-import { encodeFrame } from '../../../src/records/journal-frame.ts'
-import { readJournal } from '../../../src/records/journal-recovery.ts'
+import { Journal, type JournalStart } from '../../../src/records/journal/journal.ts'
+import { encodeFrame } from '../../../src/records/journal/journal-frame.ts'
+import { readJournal } from '../../../src/records/journal/journal-recovery.ts'
 import { RecordsMeasures } from '../../../src/records/measures.ts'
 import { Patience } from '../../../src/records/patience.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
@@ -11,7 +11,7 @@ import { failOnce, MemoryDisk } from '../io/memory-disk.ts'
 import { batchOf } from './batches.ts'
 import { contentOf, durable, logOf, openRecords, type SMALL } from './store.ts'
 
-/** One test for each row of the table in `src/records/journal-recovery.ts`. */
+/** One test for each row of the table in `src/records/journal/journal-recovery.ts`. */
 
 const FIRST_PART = '/data/journal/0000000001.journal'
 const HEADER_BYTES = 512

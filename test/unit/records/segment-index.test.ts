@@ -7,7 +7,7 @@ import {
   maxTimestampOf,
   stamp,
 } from '../../../src/protocol/kafka/record-batch.ts'
-import { INTERVAL_BYTES, SegmentIndex } from '../../../src/records/segment-index.ts'
+import { INTERVAL_BYTES, SegmentIndex } from '../../../src/records/segments/segment-index.ts'
 import { batchOf } from './batches.ts'
 
 test('an index leads to a place close before the batch, for each offset and each time', () => {

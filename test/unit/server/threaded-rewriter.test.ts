@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { stamp } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
-import { RecordRewriter, type Rewriter } from '../../../src/records/rewriter.ts'
+import { RecordRewriter, type Rewriter } from '../../../src/records/compaction/rewriter.ts'
 import { ThreadedRewriter } from '../../../src/server/threaded-rewriter.ts'
 
 const batches = ['a', 'b', 'a', 'c'].map((key, offset) => {

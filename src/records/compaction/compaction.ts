@@ -1,8 +1,8 @@
-import { headerOf, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
+import { headerOf, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
+import type { Segment } from '../segments/segment.ts'
+import type { Segments } from '../segments/segments.ts'
+import type { Transactions } from '../transactions.ts'
 import { type OldBatch, RecordRewriter, type Rewriter } from './rewriter.ts'
-import type { Segment } from './segment.ts'
-import type { Segments } from './segments.ts'
-import type { Transactions } from './transactions.ts'
 
 /** Bytes that the rewriter is given at a time. */
 const PIECE_BYTES = 256 * 1024

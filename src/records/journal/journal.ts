@@ -1,9 +1,9 @@
-import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
-import type { Clock } from '../io/clock.ts'
+import type { AsyncDisk, AsyncFile } from '../../io/async-disk.ts'
+import type { Clock } from '../../io/clock.ts'
+import type { RecordsMeasures } from '../measures.ts'
+import type { Patience } from '../patience.ts'
 import { encodeFrame, frameBytes, type JournalEntry } from './journal-frame.ts'
 import { beginPart, PART_HEADER_BYTES, preparePart } from './journal-part.ts'
-import type { RecordsMeasures } from './measures.ts'
-import type { Patience } from './patience.ts'
 import { RecentEnds } from './recent-ends.ts'
 
 /** A round takes about this many bytes. Further entries wait for the next round, so that one burst does not delay everybody. */

@@ -1,12 +1,12 @@
-import type { AsyncFile } from '../io/async-disk.ts'
+import type { AsyncFile } from '../../io/async-disk.ts'
 import {
   BATCH_HEADER_BYTES,
   BATCH_LENGTH_END,
   batchBytes,
   lastOffsetOf,
   timeOf,
-} from '../protocol/kafka/record-batch.ts'
-import { readAroundErrors } from './read-readable.ts'
+} from '../../protocol/kafka/record-batch.ts'
+import { readAroundErrors } from '../read-readable.ts'
 
 /** Bytes that are read at a time in a long search. */
 export const SCAN_BYTES = 1024 * 1024

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import type { AsyncDisk } from '../io/async-disk.ts'
+import type { AsyncDisk } from '../../io/async-disk.ts'
+import type { LogState } from '../log-state.ts'
 import type { JournalStart } from './journal.ts'
-import type { LogState } from './log-state.ts'
 
 /**
  * State of all partition logs, so that older parts of the journal can be deleted. The file is text: a checksum of everything after it, then one line

@@ -1,6 +1,6 @@
-import { type Deferred, deferred } from '../base/deferred.ts'
-import type { PartitionLog } from './partition-log.ts'
-import type { Patience } from './patience.ts'
+import { type Deferred, deferred } from '../../base/deferred.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { Patience } from '../patience.ts'
 
 /** Bytes that are written to a segment at a time. Smaller pieces cost more than they are worth, larger ones hold up the journal. */
 export const PIECE_BYTES = 256 * 1024

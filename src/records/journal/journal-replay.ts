@@ -1,9 +1,9 @@
+import type { LogState } from '../log-state.ts'
+import { emptyLog } from '../log-state.ts'
+import type { PartitionLog } from '../partition-log.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { JournalEntry, LogEnd } from './journal-frame.ts'
 import type { FoundJournal } from './journal-recovery.ts'
-import type { LogState } from './log-state.ts'
-import { emptyLog } from './log-state.ts'
-import type { PartitionLog } from './partition-log.ts'
 
 export type JournalReplayParts = {
   /** All logs, by their numbers. At first these are the logs of the checkpoint. */

@@ -1,5 +1,5 @@
-import { lowerBound } from '../base/lower-bound.ts'
-import { baseOffsetOf, batchBytes, lastOffsetOf, maxTimestampOf } from '../protocol/kafka/record-batch.ts'
+import { lowerBound } from '../../base/lower-bound.ts'
+import { baseOffsetOf, batchBytes, lastOffsetOf, maxTimestampOf } from '../../protocol/kafka/record-batch.ts'
 
 /** Bytes of a segment for one entry of its index, about. The index stays in memory, and a reader takes more than this from the disk anyway. */
 export const INTERVAL_BYTES = 64 * 1024

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { readU64, writeU64 } from '../base/bytes.ts'
-import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
+import { readU64, writeU64 } from '../../base/bytes.ts'
+import type { AsyncDisk, AsyncFile } from '../../io/async-disk.ts'
 
 /**
  * The journal is a row of files, its *parts*. A part is filled with zeros before use. So nothing is allocated while producers wait, and bytes that

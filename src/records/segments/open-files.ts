@@ -1,4 +1,4 @@
-import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
+import type { AsyncDisk, AsyncFile } from '../../io/async-disk.ts'
 
 /** `isOver`: the last user closes the file. */
 type Opened = { readonly file: Promise<AsyncFile>; users: number; isOver: boolean }

@@ -1,4 +1,4 @@
-import type { AsyncFile } from '../io/async-disk.ts'
+import type { AsyncFile } from '../../io/async-disk.ts'
 import {
   BATCH_HEADER_BYTES,
   BATCH_LENGTH_END,
@@ -8,9 +8,9 @@ import {
   lastOffsetOf,
   leaderEpochOf,
   mayBeBatch,
-} from '../protocol/kafka/record-batch.ts'
-import type { Gaps } from './gaps.ts'
-import { readAroundErrors } from './read-readable.ts'
+} from '../../protocol/kafka/record-batch.ts'
+import type { Gaps } from '../gaps.ts'
+import { readAroundErrors } from '../read-readable.ts'
 import type { Segment } from './segment.ts'
 import { bytesOf, readBatches, SCAN_BYTES } from './segment-file.ts'
 import type { BatchPlace } from './segment-index.ts'

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
-import { readU64, writeU64 } from '../base/bytes.ts'
-import { BATCH_HEADER_BYTES, baseOffsetOf, isSound, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
+import { readU64, writeU64 } from '../../base/bytes.ts'
+import { BATCH_HEADER_BYTES, baseOffsetOf, isSound, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
 
 /** One event of a partition log. Each log has its own number, which is never used again. */
 export type JournalEntry = {

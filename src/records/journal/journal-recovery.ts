@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import type { AsyncDisk } from '../io/async-disk.ts'
+import type { AsyncDisk } from '../../io/async-disk.ts'
+import { readReadable } from '../read-readable.ts'
 import type { JournalStart } from './journal.ts'
 import { decodeFrame, type FoundFrame, FRAME_ALIGNMENT, isUnfinished, isZero } from './journal-frame.ts'
 import { decodeHeader, PART_HEADER_BYTES, partName, sequenceOf } from './journal-part.ts'
-import { readReadable } from './read-readable.ts'
 
 /**
  * Every state in which a journal may be found, and what is done about it. One row, one test (`journal-recovery.test.ts`).

@@ -1,8 +1,8 @@
-import { decompressed } from '../protocol/kafka/compression.ts'
-import { readMarker } from '../protocol/kafka/end-marker.ts'
-import { headerOf, isControl } from '../protocol/kafka/record-batch.ts'
-import { contentBytes, type ReadRecord, recordsIn } from '../protocol/kafka/records.ts'
-import { type Covered, coveredBy, rewrittenBatch } from '../protocol/kafka/rewritten-batch.ts'
+import { decompressed } from '../../protocol/kafka/compression.ts'
+import { readMarker } from '../../protocol/kafka/end-marker.ts'
+import { headerOf, isControl } from '../../protocol/kafka/record-batch.ts'
+import { contentBytes, type ReadRecord, recordsIn } from '../../protocol/kafka/records.ts'
+import { type Covered, coveredBy, rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
 
 /** Maximum memory for keys, in bytes. Records whose keys do not fit are compacted the next time. */
 const KEY_BYTES_MAX = 64 * 1024 * 1024
