@@ -6,7 +6,7 @@ const UPDATE_ISR = 'src/metadata/commands/update-isr.ts'
 const LIFECYCLE = 'src/controller/brokers/broker-lifecycle.ts'
 const REPLICA = 'src/partition/replica.ts'
 const RECORDS = 'src/records/records.ts'
-const FETCHER = 'src/broker/replica-fetcher.ts'
+const FETCHER = 'src/broker/replication/replica-fetcher.ts'
 
 function mutation(id: string, file: string, find: string, replace: string, brokers = 4): Mutation {
   return { id, bugClass: 'SYS', edits: [{ file, find, replace }], brokers }
@@ -216,7 +216,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   },
   mutation(
     'L37: a fetch counts as progress though the log parts from the leader',
-    'src/broker/replica-session.ts',
+    'src/broker/replication/replica-session.ts',
     'if (wanted.fetchOffset < held.start || divergence(held, wanted) !== null) return',
     'if (wanted.fetchOffset < held.start) return',
   ),

@@ -1,7 +1,7 @@
 import { type Mutation, open } from './mutation.ts'
 
-const GROUP_SHARD = 'src/broker/groups/group-shard.ts'
-const TRANSACTION_SHARD = 'src/broker/transactions/transaction-shard.ts'
+const GROUP_SHARD = 'src/coordinators/groups/group-shard.ts'
+const TRANSACTION_SHARD = 'src/coordinators/transactions/transaction-shard.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
   return { id, bugClass: 'CLI', edits: [{ file, find, replace }], brokers: 4, clients: true }
@@ -12,19 +12,19 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   // Groups.
   mutation(
     'offsets are answered before they are committed',
-    'src/broker/groups/group-log.ts',
+    'src/coordinators/groups/group-log.ts',
     'return end !== null && this.committed(group, records, end)',
     'return end !== null && (void this.committed(group, records, end), true)',
   ),
   mutation(
     'members hear what they get before that is committed',
-    'src/broker/groups/group-members.ts',
+    'src/coordinators/groups/group-members.ts',
     'const isKept = await log.write(kept, [groupRecord(kept.id, stored)])',
     'const isKept = (void log.write(kept, [groupRecord(kept.id, stored)]), true)',
   ),
   mutation(
     'a new coordinator reads only what it knows to be committed',
-    'src/broker/coordination/coordinator-log.ts',
+    'src/coordinators/runtime/coordinator-log.ts',
     `    const { end } = held
     if (!(await this.#isCommitted(end)))`,
     `    const end = held.highWatermark
@@ -80,7 +80,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a marker counts before it is committed',
-    'src/broker/transactions/marker-writer.ts',
+    'src/coordinators/transactions/marker-writer.ts',
     'return new Promise(resolve => held.whenCommitted(offset + 1, resolve))',
     'return Promise.resolve(offset >= 0)',
   ),
@@ -95,7 +95,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'test/kafka/transactions.test.ts',
     mutation(
       'a write that comes late begins a transaction that nobody ends',
-      'src/broker/transactions/write-check.ts',
+      'src/coordinators/transactions/write-check.ts',
       'if (open?.epoch === writer.producerEpoch) return null',
       'if (open === undefined || open.epoch === writer.producerEpoch) return null',
     ),

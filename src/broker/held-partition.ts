@@ -9,7 +9,7 @@ import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
 import type { SegmentLimits } from '../records/segments/segment-file.ts'
 import type { Place } from './place.ts'
-import type { ReplicaFetcher } from './replica-fetcher.ts'
+import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { Waiters } from './waiters.ts'
 
 /** A follower that is told once when the log of its leader has grown. */

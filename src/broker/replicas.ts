@@ -4,11 +4,11 @@ import type { PartitionLog } from '../records/partition-log.ts'
 import type { Records } from '../records/records.ts'
 import type { Changed } from '../storage-node/copy/changed-partitions.ts'
 import { ByPartition } from './by-partition.ts'
+import type { KeptLogs } from './cleanup/kept-logs.ts'
 import type { RecordEvents } from './events.ts'
 import { HeldPartition, type HeldPartitionParts } from './held-partition.ts'
-import type { KeptLogs } from './kept-logs.ts'
 import type { Place } from './place.ts'
-import type { ReplicaFetcher } from './replica-fetcher.ts'
+import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
 
 /** Maximum number of replicas that are looked at in one turn of the event loop. */
 const SLICE = 500

@@ -1,5 +1,5 @@
-import type { GroupView } from '../broker/groups/group-view.ts'
-import type { KeptGroup } from '../broker/groups/kept-group.ts'
+import type { GroupView } from '../coordinators/groups/group-view.ts'
+import type { KeptGroup } from '../coordinators/groups/kept-group.ts'
 import type { TopicPartition } from '../groups/offsets.ts'
 import { INTERNAL_TOPICS } from '../metadata/internal-topics.ts'
 import { membersOf } from '../metadata/replication.ts'

@@ -1,4 +1,4 @@
-import { partitionsOf } from '../../broker/transactions/transaction-coordinator.ts'
+import { partitionsOf } from '../../coordinators/transactions/transaction-coordinator.ts'
 import { addPartitionsToTxn } from '../../protocol/kafka/apis/add-partitions-to-txn.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { handler } from './handler.ts'

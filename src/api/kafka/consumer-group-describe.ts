@@ -1,5 +1,5 @@
-import type { GroupCoordinator } from '../../broker/groups/group-coordinator.ts'
-import { wireListOf } from '../../broker/groups/stored-consumer-groups.ts'
+import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
+import { wireListOf } from '../../coordinators/groups/stored-consumer-groups.ts'
 import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'
 import type { ConsumerMember } from '../../groups/consumer/consumer-member.ts'
 import type { Partitions } from '../../groups/consumer/partitions.ts'

@@ -1,5 +1,5 @@
-import { readList, wireListOf } from '../../broker/groups/stored-consumer-groups.ts'
-import { compiledPattern } from '../../broker/groups/topic-pattern.ts'
+import { readList, wireListOf } from '../../coordinators/groups/stored-consumer-groups.ts'
+import { compiledPattern } from '../../coordinators/groups/topic-pattern.ts'
 import type { ConsumerHeartbeat } from '../../groups/consumer/messages.ts'
 import type { RequestOf } from '../../protocol/kafka/apis/api.ts'
 import { consumerGroupHeartbeat } from '../../protocol/kafka/apis/consumer-group-heartbeat.ts'

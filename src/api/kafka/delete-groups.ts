@@ -1,4 +1,4 @@
-import type { GroupCoordinator } from '../../broker/groups/group-coordinator.ts'
+import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import { deleteGroups } from '../../protocol/kafka/apis/delete-groups.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { groupCodeOf } from './group-refusal.ts'

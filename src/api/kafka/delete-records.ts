@@ -1,5 +1,5 @@
 import type { Broker } from '../../broker/broker.ts'
-import { isDeleting } from '../../broker/retention.ts'
+import { isDeleting } from '../../broker/cleanup/retention.ts'
 import { within } from '../../io/clock.ts'
 import { deleteRecords } from '../../protocol/kafka/apis/delete-records.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'

@@ -1,4 +1,4 @@
-import type { TransactionShard } from '../../broker/transactions/transaction-shard.ts'
+import type { TransactionShard } from '../../coordinators/transactions/transaction-shard.ts'
 import type { RequestOf } from '../../protocol/kafka/apis/api.ts'
 import { endTxn } from '../../protocol/kafka/apis/end-txn.ts'
 import { handler } from './handler.ts'

@@ -1,4 +1,4 @@
-import type { CoordinatorError } from '../../broker/groups/group-coordinator.ts'
+import type { CoordinatorError } from '../../coordinators/groups/group-coordinator.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 
 /** Null: no error. */

@@ -1,5 +1,5 @@
-import type { ShardError } from '../../broker/coordination/shards.ts'
-import type { TransactionFault } from '../../broker/transactions/transaction-shard.ts'
+import type { ShardError } from '../../coordinators/runtime/shards.ts'
+import type { TransactionFault } from '../../coordinators/transactions/transaction-shard.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 
 /** Null: no error. `knowsFencing`: the client's version of the API has an error for a producer that another one has replaced. */

@@ -1,4 +1,4 @@
-import type { GroupCoordinator } from '../../broker/groups/group-coordinator.ts'
+import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { Exposition } from './exposition.ts'
 
 /** Metrics of consumer groups, each at the node that coordinates it. */

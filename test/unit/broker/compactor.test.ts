@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Compactor, type CompactorParts } from '../../../src/broker/compactor.ts'
+import { Compactor, type CompactorParts } from '../../../src/broker/cleanup/compactor.ts'
 import type { CompactionRules } from '../../../src/records/compaction/compaction.ts'
 
 test('compaction rests as long as it has worked, and not for every batch', async () => {

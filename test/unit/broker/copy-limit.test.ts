@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CopyLimit } from '../../../src/broker/copy-limit.ts'
+import { CopyLimit } from '../../../src/broker/replication/copy-limit.ts'
 import { FEATURES } from '../../../src/metadata/features.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
 import { Machine } from '../metadata/machine.ts'

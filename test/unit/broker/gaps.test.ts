@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CoordinatorLog } from '../../../src/broker/coordination/coordinator-log.ts'
+import { CoordinatorLog } from '../../../src/coordinators/runtime/coordinator-log.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
 import { markerBatch } from '../../../src/protocol/kafka/end-marker.ts'
 import { KAFKA_ERRORS } from '../../../src/protocol/kafka/error-codes.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Retention } from '../../../src/broker/retention.ts'
+import { Retention } from '../../../src/broker/cleanup/retention.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
 import { batchOf } from '../records/batches.ts'
 import { Brokers, until } from './brokers.ts'

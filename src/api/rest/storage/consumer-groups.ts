@@ -1,7 +1,7 @@
 import { DmqError, type ErrorCode } from '../../../base/errors.ts'
-import type { CoordinatorError, GroupCoordinator } from '../../../broker/groups/group-coordinator.ts'
-import type { GroupShard } from '../../../broker/groups/group-shard.ts'
-import type { KeptGroup } from '../../../broker/groups/kept-group.ts'
+import type { CoordinatorError, GroupCoordinator } from '../../../coordinators/groups/group-coordinator.ts'
+import type { GroupShard } from '../../../coordinators/groups/group-shard.ts'
+import type { KeptGroup } from '../../../coordinators/groups/kept-group.ts'
 import {
   CommitBody,
   GroupAnswer,

@@ -1,6 +1,6 @@
 import { DmqError } from '../../../base/errors.ts'
-import type { TransactionCoordinator } from '../../../broker/transactions/transaction-coordinator.ts'
-import type { TransactionShard } from '../../../broker/transactions/transaction-shard.ts'
+import type { TransactionCoordinator } from '../../../coordinators/transactions/transaction-coordinator.ts'
+import type { TransactionShard } from '../../../coordinators/transactions/transaction-shard.ts'
 import {
   TransactionList,
   TransactionParams,

@@ -1,0 +1,278 @@
+import { Group } from '../../groups/classic/group.ts'
+import type {
+  Caller,
+  GroupError,
+  JoinAnswer,
+  JoinRequest,
+  SyncAnswer,
+  SyncRequest,
+} from '../../groups/classic/messages.ts'
+import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'
+import type { ConsumerHeartbeat, HeartbeatAnswer } from '../../groups/consumer/messages.ts'
+import type { CommittedOffset, TopicPartition } from '../../groups/offsets.ts'
+import type { Clock } from '../../io/clock.ts'
+import type { EndMarker } from '../../protocol/kafka/end-marker.ts'
+import type { GroupRecord } from '../../protocol/kafka/group-records.ts'
+import type { InTransaction } from '../../protocol/kafka/record-batch.ts'
+import type { CoordinatorLog } from '../runtime/coordinator-log.ts'
+import type { Shard, ShardError } from '../runtime/shards.ts'
+import type { ClusterTopics } from './cluster-topics.ts'
+import { expiryOf, lastChangeOf } from './expired-offsets.ts'
+import { GroupLog } from './group-log.ts'
+import { GroupMembers } from './group-members.ts'
+import type { Kept, KeptGroup } from './kept-group.ts'
+import { PendingOffsets } from './pending-offsets.ts'
+import { consumerTombstones } from './stored-consumer-groups.ts'
+import {
+  applyRecord,
+  copyOf,
+  groupRecord,
+  isNothing,
+  nothingWritten,
+  offsetRecord,
+  readGroups,
+  type WrittenGroup,
+} from './stored-groups.ts'
+
+export type GroupShardParts = {
+  readonly log: CoordinatorLog<GroupRecord>
+  readonly clock: Clock
+  readonly initialDelayMs: number
+  readonly topics: ClusterTopics
+  /** True if the topic is still the one that was read. */
+  readonly isCurrent: (offset: TopicPartition & CommittedOffset) => boolean
+  /** Kafka's `offsets.retention.minutes`, in milliseconds. Offsets that nobody needed for this long are forgotten. */
+  readonly retentionMs: () => number
+}
+
+/**
+ * The groups that one partition of `__consumer_offsets` keeps, at the node that leads it. Changes are committed there before clients get an answer. So
+ * the next leader knows everything that clients were told.
+ */
+export class GroupShard implements Shard {
+  readonly log: CoordinatorLog<GroupRecord>
+  readonly #parts: GroupShardParts
+  readonly #groups = new Map<string, Kept>()
+  readonly #pending = new PendingOffsets()
+  readonly #logged: GroupLog
+  readonly #members: GroupMembers
+  /** Resolves when the groups are known. */
+  readonly loading: Promise<void>
+  #isLoaded = false
+
+  constructor(parts: GroupShardParts) {
+    this.#parts = parts
+    this.log = parts.log
+    this.#logged = new GroupLog(parts.log, this.#pending, () => this.#groups.values())
+    this.#members = new GroupMembers({
+      ...{ ...parts, log: this.#logged },
+      changed: kept => this.#forgetIfNothing(kept),
+    })
+    this.loading = this.#load()
+  }
+
+  get isLoaded(): boolean {
+    return this.#isLoaded && !this.#logged.isOver
+  }
+
+  get groups(): Iterable<KeptGroup> {
+    return this.#groups.values()
+  }
+
+  group(id: string): KeptGroup | undefined {
+    return this.#groups.get(id)
+  }
+
+  async #load(): Promise<void> {
+    const { log, clock } = this.#parts
+    const groups = await readGroups(log.read(), this.#pending)
+    // Sessions begin anew now, however long this coordinator has read.
+    const now = clock.monotonic()
+    for (const [id, written] of groups)
+      this.#members.settle(this.#keep(id, this.#groupOf(written, now), written))
+    this.#isLoaded = true
+  }
+
+  #groupOf({ stored, consumer }: WrittenGroup, now: number): Group | ConsumerGroup {
+    const { initialDelayMs, topics } = this.#parts
+    if (consumer !== null) return ConsumerGroup.from(consumer, topics, now)
+    return stored === null ? new Group(initialDelayMs) : Group.from(stored, initialDelayMs, now)
+  }
+
+  #keep(id: string, group: Group | ConsumerGroup, committed: WrittenGroup): Kept {
+    const written = copyOf(committed)
+    const kept = { id, group, committed, written, timer: null, timerAt: Number.POSITIVE_INFINITY }
+    this.#groups.set(id, kept)
+    return kept
+  }
+
+  #of(id: string): Kept {
+    return this.#groups.get(id) ?? this.#keep(id, new Group(this.#parts.initialDelayMs), nothingWritten())
+  }
+
+  /** Forgets a group that exists only because a request named it. */
+  #forgetIfNothing(kept: Kept): void {
+    if (kept.group instanceof Group && kept.group.isNew && isNothing(kept.written)) this.#remove(kept)
+  }
+
+  #remove(kept: Kept): void {
+    kept.timer?.cancel()
+    // Another group may have this name by now.
+    if (this.#groups.get(kept.id) === kept) this.#groups.delete(kept.id)
+  }
+
+  /** Called when another node coordinates these groups. Clients that wait are told. */
+  resign(): void {
+    this.#logged.resign()
+    for (const { timer } of this.#groups.values()) timer?.cancel()
+    this.#members.resign()
+  }
+
+  // Members.
+
+  /** Null: this node is not the coordinator any more. */
+  join(id: string, request: JoinRequest): Promise<JoinAnswer | null> {
+    return this.#members.join(this.#of(id), request)
+  }
+
+  sync(id: string, request: SyncRequest): Promise<SyncAnswer | null> {
+    return this.#members.sync(this.#of(id), request)
+  }
+
+  heartbeat(id: string, caller: Caller): GroupError | null {
+    const kept = this.#groups.get(id)
+    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.heartbeat(kept, caller)
+  }
+
+  leave(id: string, caller: Omit<Caller, 'generation'>): GroupError | null {
+    const kept = this.#groups.get(id)
+    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.leave(kept, caller)
+  }
+
+  /** Takes a heartbeat of a member whose partitions are assigned here: it joins, lives or leaves (KIP-848). */
+  consumerHeartbeat(
+    id: string,
+    request: ConsumerHeartbeat,
+  ): Promise<GroupError | ShardError | HeartbeatAnswer> {
+    return this.#members.consumerHeartbeat(this.#of(id), request)
+  }
+
+  // Offsets.
+
+  /** Commits offsets. Resolves with null when that is done. `caller` has no generation if it is not a member. */
+  async commit(
+    id: string,
+    caller: Caller,
+    offsets: readonly (TopicPartition & CommittedOffset)[],
+  ): Promise<GroupError | null> {
+    if (!this.#groups.has(id) && caller.generation >= 0) return 'ILLEGAL_GENERATION'
+    const kept = this.#of(id)
+    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic())
+    const records = error === null ? offsets.map(each => offsetRecord(id, each, each)) : []
+    const isKept = await this.#logged.write(kept, records)
+    this.#forgetIfNothing(kept)
+    return error ?? (isKept ? null : this.#logged.whyNot)
+  }
+
+  /** Returns why a member may not ask for the group's offsets; null: it may. Partitions of an older epoch may belong to another member now. */
+  fetchFault(id: string, caller: Caller): GroupError | null {
+    const group = this.#groups.get(id)?.group
+    if (caller.generation < 0 || !(group instanceof ConsumerGroup)) return null
+    return group.commitFault(caller, this.#parts.clock.monotonic())
+  }
+
+  /** Commits offsets that count once the transaction is committed. */
+  async commitInTransaction(
+    id: string,
+    caller: Caller,
+    transaction: InTransaction,
+    offsets: readonly (TopicPartition & CommittedOffset)[],
+  ): Promise<GroupError | null> {
+    const error = this.#faultInTransaction(id, caller)
+    if (error !== null) return error
+    if (offsets.length === 0) return null
+    const records = offsets.map(each => offsetRecord(id, each, each))
+    const end = this.#logged.isOver ? null : this.log.append({ records, transaction })
+    if (end === null) return this.#logged.whyNot
+    this.#pending.add(transaction, records)
+    return (await this.log.committed(end)) ? null : this.#logged.whyNot
+  }
+
+  #faultInTransaction(id: string, caller: Caller): GroupError | null {
+    // Clients from before KIP-447 do not say which member they are.
+    if (caller.generation < 0 && caller.memberId === '' && caller.instanceId === null) return null
+    const kept = this.#groups.get(id)
+    if (kept === undefined) return 'ILLEGAL_GENERATION'
+    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic())
+    // Producers do not know STALE_MEMBER_EPOCH, and would end. After ILLEGAL_GENERATION they abort the transaction, and go on.
+    if (error === 'STALE_MEMBER_EPOCH') return 'ILLEGAL_GENERATION'
+    // The commit is allowed during a rebalance: the next owner of the partitions is told to wait until the transaction has ended.
+    return error === 'REBALANCE_IN_PROGRESS' ? null : error
+  }
+
+  /** Ends a transaction in this partition. Resolves with whether that is committed by now. */
+  async endTransaction(marker: EndMarker): Promise<boolean> {
+    const end = this.#logged.isOver ? null : this.log.appendMarker(marker)
+    if (end === null) return false
+    const records = this.#pending.end(marker)
+    for (const record of records) applyRecord(record, this.#of(record.key.group).written)
+    this.#logged.rewriteIfLarge()
+    return this.log.committed(end, () => {
+      for (const record of records) applyRecord(record, this.#of(record.key.group).committed)
+      this.#pending.settled(records)
+    })
+  }
+
+  /** True if a transaction may still change how far the group has read there. */
+  isPending(id: string, partition: TopicPartition): boolean {
+    return this.#pending.has(id, partition)
+  }
+
+  /** Forgets the group's offsets in these partitions. */
+  async forget(id: string, partitions: readonly TopicPartition[]): Promise<GroupError | null> {
+    const kept = this.#of(id)
+    const known = partitions.filter(each => kept.written.offsets.get(each) !== undefined)
+    const isKept = await this.#logged.write(
+      kept,
+      known.map(each => offsetRecord(id, each, null)),
+    )
+    this.#forgetIfNothing(kept)
+    return isKept ? null : this.#logged.whyNot
+  }
+
+  /** Deletes a group without members. A later group with the same name is another one. */
+  async delete(id: string): Promise<GroupError | null> {
+    const kept = this.#of(id)
+    const offsets = Array.from(kept.written.offsets, each => offsetRecord(id, each, null))
+    const records = [...offsets, ...consumerTombstones(id, kept.written.consumer), groupRecord(id, null)]
+    const end = this.#logged.append(kept, records)
+    if (end === null) return this.#logged.whyNot
+    this.#remove(kept)
+    return (await this.#logged.committed(kept, records, end)) ? null : this.#logged.whyNot
+  }
+
+  sweep(now: number): void {
+    const { clock, retentionMs } = this.#parts
+    for (const kept of this.#groups.values()) {
+      const { group, written } = kept
+      // The last member left while nothing could be written. The group counts as idle from now on, and not since its members joined.
+      const hadMembers = written.stored !== null && written.stored.members.length > 0
+      if (group instanceof ConsumerGroup) this.#members.settle(kept)
+      else if (group.state === 'Empty' && hadMembers)
+        void this.#members.store(kept, group, group.storedForm(clock.epoch()))
+      this.#expire(kept, now, now - retentionMs())
+    }
+  }
+
+  /** Forgets old offsets, and the group itself when it is as old and nothing is left of it. */
+  #expire(kept: KeptGroup, now: number, before: number): void {
+    const { id, group, written } = kept
+    const { isCurrent, topics } = this.#parts
+    const isExpired = expiryOf(kept, topics, { now, before })
+    const all = [...written.offsets]
+    const gone = all.filter(each => isExpired(each) || !isCurrent(each))
+    const isOver = group.state === 'Empty' && gone.length === all.length && lastChangeOf(written) < before
+    if (isOver && !isNothing(written)) void this.delete(id)
+    else if (gone.length > 0) void this.forget(id, gone)
+  }
+}

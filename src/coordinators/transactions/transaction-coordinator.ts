@@ -1,0 +1,105 @@
+import type { Broker } from '../../broker/broker.ts'
+import type { HeldPartition } from '../../broker/held-partition.ts'
+import { PeerRequest } from '../../broker/peer-request.ts'
+import type { Clock } from '../../io/clock.ts'
+import { TRANSACTIONS_TOPIC } from '../../metadata/internal-topics.ts'
+import { addPartitionsToTxn, VERIFY_VERSION } from '../../protocol/kafka/apis/add-partitions-to-txn.ts'
+import type { RequestOf } from '../../protocol/kafka/apis/api.ts'
+import { listTransactions } from '../../protocol/kafka/apis/transactions.ts'
+import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
+import { type Partitions, TRANSACTION_STATES, type Transaction } from '../../transactions/transaction.ts'
+import type { ProducerIds } from '../producer-ids.ts'
+import { CoordinatorLog } from '../runtime/coordinator-log.ts'
+import { Shards } from '../runtime/shards.ts'
+import { MarkerSender } from './marker-sender.ts'
+import { TRANSACTION_CODEC } from './stored-transactions.ts'
+import { TransactionShard } from './transaction-shard.ts'
+
+/** Request of a partition's leader: it asks whether a producer may write there, or says that it is going to. */
+export const VERIFY = new PeerRequest('verify', addPartitionsToTxn, VERIFY_VERSION)
+
+/** Request for the transactions that a storage node coordinates. */
+export const LIST = new PeerRequest('transactions', listTransactions, 1)
+
+export type TransactionCoordinatorParts = {
+  readonly broker: Broker
+  readonly clock: Clock
+  readonly producerIds: ProducerIds
+  /** Creates the topic, if there is none. Resolves when that was tried. */
+  readonly createTopic: () => Promise<void>
+  /** Logs are rewritten from this size on; left out: 1 MiB. */
+  readonly logBytesMin?: number
+}
+
+const STATES: ReadonlySet<string> = new Set(TRANSACTION_STATES)
+
+type Asked = RequestOf<typeof addPartitionsToTxn>['transactions'][number]
+
+/** The transactions that this node coordinates: those whose partitions of `__transaction_state` it leads. */
+export class TransactionCoordinator extends Shards<TransactionShard> {
+  readonly #clock: Clock
+
+  constructor({ broker, clock, producerIds, createTopic, logBytesMin }: TransactionCoordinatorParts) {
+    const markers = new MarkerSender(broker, clock)
+    const make = (held: HeldPartition): TransactionShard => {
+      const log = new CoordinatorLog(held, TRANSACTION_CODEC, clock, logBytesMin)
+      return new TransactionShard({ log, clock, producerIds, markers })
+    }
+    super({ broker, clock, topic: TRANSACTIONS_TOPIC, make, createTopic })
+    this.#clock = clock
+
+    VERIFY.serve(broker.peers, async ({ transactions }) => ({
+      ...{ throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, topics: [] },
+      transactions: await Promise.all(transactions.map(asked => this.#answer(asked))),
+    }))
+    LIST.serve(broker.peers, request => this.list(request))
+  }
+
+  /** Lists the transactions that this node coordinates, as Kafka's clients ask for them. */
+  async list({ stateFilters, producerIdFilters, durationFilter }: RequestOf<typeof listTransactions>) {
+    const shards = await this.shards()
+    const openSince = this.#clock.epoch() - durationFilter
+    const isWanted = ({ state, producerId, startedAt }: Transaction): boolean =>
+      (stateFilters.length === 0 || stateFilters.includes(state)) &&
+      (producerIdFilters.length === 0 || producerIdFilters.includes(producerId)) &&
+      (durationFilter < 0 || (state === 'Ongoing' && startedAt < openSince))
+
+    return {
+      throttleTimeMs: 0,
+      errorCode: shards === null ? KAFKA_ERRORS.COORDINATOR_LOAD_IN_PROGRESS : KAFKA_ERRORS.NONE,
+      unknownStateFilters: stateFilters.filter(state => !STATES.has(state)),
+      transactionStates: (shards ?? [])
+        .flatMap(shard => [...shard.transactions()])
+        .filter(([, transaction]) => isWanted(transaction))
+        .map(([transactionalId, { producerId, state }]) => ({
+          ...{ transactionalId, producerId, transactionState: state },
+        })),
+    }
+  }
+
+  async #answer(asked: Asked) {
+    const { transactionalId, topics } = asked
+    const error = await this.#faultOf(asked)
+    const errorCode = error === null ? KAFKA_ERRORS.NONE : KAFKA_ERRORS[error]
+    return {
+      transactionalId,
+      topics: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(partitionIndex => ({ partitionIndex, errorCode })),
+      })),
+    }
+  }
+
+  async #faultOf({ transactionalId: id, verifyOnly, topics, ...owner }: Asked) {
+    const shard = await this.shardOf(id)
+    if (typeof shard === 'string') return shard
+    const partitions = partitionsOf(topics)
+    return verifyOnly ? shard.writeFault(id, owner, partitions) : shard.extend(id, owner, partitions)
+  }
+}
+
+export function partitionsOf(
+  topics: readonly { readonly name: string; readonly partitions: readonly number[] }[],
+): Partitions {
+  return new Map(topics.map(({ name, partitions }) => [name, new Set(partitions)]))
+}
