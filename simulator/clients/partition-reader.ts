@@ -1,4 +1,4 @@
-import { READ_COMMITTED } from '../../src/api/kafka/isolation.ts'
+import { READ_COMMITTED } from '../../src/api/kafka/records/isolation.ts'
 import { PartitionCursor, type TopicRecord } from '../../src/api/records/partition-cursor.ts'
 import { fetch, plainFetch } from '../../src/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'

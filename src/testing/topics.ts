@@ -1,5 +1,5 @@
 import { validatorFor } from '../api/http/validation.ts'
-import { batchFault, limitsOf } from '../api/kafka/batch-faults.ts'
+import { batchFault, limitsOf } from '../api/kafka/records/batch-faults.ts'
 import { topicRequest } from '../api/rest/metadata/create-topic.ts'
 import { type DmqError, ERRORS } from '../base/errors.ts'
 import type { HeldPartition } from '../broker/held-partition.ts'

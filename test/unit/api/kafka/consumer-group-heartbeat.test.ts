@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { heartbeatOfConsumer } from '../../../../src/api/kafka/consumer-group-heartbeat.ts'
+import { heartbeatOfConsumer } from '../../../../src/api/kafka/groups/consumer-group-heartbeat.ts'
 import type { KafkaCall, KafkaContext } from '../../../../src/api/kafka/handler.ts'
 import type { ConsumerHeartbeat } from '../../../../src/groups/consumer/messages.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { featuresOf } from '../../../../src/api/kafka/update-features.ts'
+import { featuresOf } from '../../../../src/api/kafka/admin/update-features.ts'
 import { TRANSACTIONS_HAVE_EPOCHS } from '../../../../src/metadata/features.ts'
 import { Machine } from '../../metadata/machine.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KafkaContext } from '../../../../src/api/kafka/handler.ts'
-import { findOffsets } from '../../../../src/api/kafka/list-offsets.ts'
+import { findOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
 import { Brokers } from '../../broker/brokers.ts'
 import { asyncDisk } from '../../io/async-memory-disk.ts'
 import { MemoryDisk } from '../../io/memory-disk.ts'

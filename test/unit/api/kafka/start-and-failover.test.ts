@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { change, DONE } from '../../../../src/api/kafka/controller-change.ts'
+import { change, DONE } from '../../../../src/api/kafka/admin/controller-change.ts'
 import type { KafkaContext } from '../../../../src/api/kafka/handler.ts'
 import { KafkaApi } from '../../../../src/api/kafka/kafka-api.ts'
 import { KAFKA_LISTENER } from '../../../../src/broker/listener.ts'

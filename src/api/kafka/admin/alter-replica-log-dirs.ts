@@ -1,0 +1,24 @@
+import { alterReplicaLogDirs } from '../../../protocol/kafka/apis/alter-replica-log-dirs.ts'
+import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import { handler, type KafkaContext } from '../handler.ts'
+
+/** A broker has one folder. A replica that is to move there is there already, and no other folder is known. */
+export const moveBetweenDisks = handler(alterReplicaLogDirs, (context, { dirs }) => ({
+  throttleTimeMs: 0,
+  results: dirs.flatMap(({ path, topics }) =>
+    topics.map(({ name: topicName, partitions }) => ({
+      topicName,
+      partitions: partitions.map(partitionIndex => ({
+        partitionIndex,
+        errorCode: errorCodeOf(context, path, topicName, partitionIndex),
+      })),
+    })),
+  ),
+}))
+
+function errorCodeOf({ broker, disk }: KafkaContext, path: string, topic: string, partition: number): number {
+  if (path !== disk.folder) return KAFKA_ERRORS.LOG_DIR_NOT_FOUND
+  const topicId = broker.place.image.topic(topic)?.id
+  const held = topicId === undefined ? undefined : broker.held(topicId, partition)
+  return held === undefined ? KAFKA_ERRORS.REPLICA_NOT_AVAILABLE : KAFKA_ERRORS.NONE
+}

@@ -1,0 +1,72 @@
+import { brokerNameOf } from '../../../metadata/cluster-config.ts'
+
+/** Purpose of each config, in a sentence: consoles show it beside the value. */
+const OF_TOPICS: Readonly<Record<string, string>> = {
+  'cleanup.policy':
+    'delete: old records are deleted. compact: the newest record of each key is kept. Both may be given.',
+  'compression.gzip.level': 'No effect: batches stay as their producers have compressed them.',
+  'compression.lz4.level': 'No effect: batches stay as their producers have compressed them.',
+  'compression.type': 'No effect: batches stay as their producers have compressed them.',
+  'compression.zstd.level': 'No effect: batches stay as their producers have compressed them.',
+  'delete.retention.ms': 'How long compaction keeps a record without a value, which deletes its key.',
+  'file.delete.delay.ms': 'No effect: files are deleted when nobody reads them any more.',
+  'flush.messages': 'No effect: every record is synced before it is acknowledged.',
+  'flush.ms': 'No effect: every record is synced before it is acknowledged.',
+  'index.interval.bytes': 'No effect: indexes are in memory.',
+  'max.compaction.lag.ms': 'No effect: compaction goes by the share of new records alone.',
+  'max.message.bytes': 'The largest batch of records that is taken, in bytes, as compressed by its producer.',
+  'message.timestamp.after.max.ms':
+    "Records are refused if their time is further ahead of the broker's clock.",
+  'message.timestamp.before.max.ms':
+    "Records are refused if their time is further behind the broker's clock.",
+  'message.timestamp.type': 'Records have the time that their producers give them.',
+  'min.cleanable.dirty.ratio': 'A log is compacted when this share of it is new since the last compaction.',
+  'min.compaction.lag.ms': 'The age at which records may first be compacted.',
+  'min.insync.replicas': 'Writes with acks=all are refused while fewer replicas are in sync.',
+  preallocate: 'No effect: the journal is always made in advance.',
+  'retention.bytes': 'The oldest records of a partition are deleted when it has more bytes; -1: no limit.',
+  'retention.ms': 'Records are deleted when they are older; -1: no limit.',
+  'segment.bytes': 'A new segment begins at about this size. Old records are deleted by whole segments.',
+  'segment.index.bytes': 'No effect: indexes are in memory.',
+  'segment.jitter.ms': 'No effect: segments begin with the records that fill them.',
+  'segment.ms': 'The longest time that the records of one segment span.',
+  'unclean.leader.election.enable': 'A replica that lacks records may lead when no other is left.',
+}
+
+const OF_BROKERS: Readonly<Record<string, string>> = {
+  'advertised.listeners': 'Where clients are told to find this broker.',
+  'auto.create.topics.enable': 'Whether a topic is created when a client first names it.',
+  'broker.id': 'The number of this broker.',
+  'broker.rack': 'Replicas of a partition are spread over racks.',
+  'default.replication.factor':
+    'Replicas of each partition of a topic that is created without a number: fewer if fewer brokers run.',
+  'follower.replication.throttled.rate':
+    'Bytes per second that a broker may receive for partitions that move to it.',
+  'group.max.session.timeout.ms':
+    'The longest session timeout that a member of a consumer group may ask for.',
+  'group.max.size': 'The largest number of members that a group of the classic protocol may have.',
+  'group.min.session.timeout.ms':
+    'The shortest session timeout that a member of a consumer group may ask for.',
+  'inter.broker.protocol.version': 'The release of Apache Kafka whose APIs are served.',
+  'leader.replication.throttled.rate':
+    'Bytes per second that a broker may send for partitions that move away.',
+  'log.dirs': 'The folder of the records.',
+  'node.id': 'The number of this broker.',
+  'num.partitions': 'Partitions of a topic that is created without a number.',
+  'offset.metadata.max.bytes': 'The longest text that a consumer may commit with an offset.',
+  'offsets.retention.minutes':
+    'How long the offsets of a group are kept after its last member left and its last commit.',
+  'offsets.topic.num.partitions': 'Partitions of the topic in which groups are kept.',
+  'transaction.max.timeout.ms': 'The longest transaction timeout that a producer may ask for.',
+  'transaction.state.log.num.partitions': 'Partitions of the topic in which transactions are kept.',
+}
+
+const ALL: ReadonlyMap<string, string> = new Map([
+  ...Object.entries(OF_TOPICS),
+  ...Object.entries(OF_TOPICS).map(([name, purpose]) => [brokerNameOf(name), purpose] as const),
+  ...Object.entries(OF_BROKERS),
+])
+
+export function purposeOf(config: string): string {
+  return ALL.get(config) ?? ''
+}

@@ -1,0 +1,22 @@
+import { createPartitions } from '../../../protocol/kafka/apis/create-partitions.ts'
+import { handler } from '../handler.ts'
+import { change, isRepeated, REPEATED } from './controller-change.ts'
+
+export const createMorePartitions = handler(createPartitions, async (context, { topics, validateOnly }) => {
+  const isTwice = isRepeated(topics, ({ name }) => name)
+  // A controller of an older release refuses fields that it does not know.
+  const dryRun = validateOnly ? { validateOnly } : {}
+
+  const results = topics.map(async topic => {
+    const { name, count: numPartitions, assignments } = topic
+    if (isTwice(topic)) return { name, ...REPEATED }
+    const where = assignments === null ? {} : { assignments: assignments.map(({ brokerIds }) => brokerIds) }
+    const path = `/topics/${encodeURIComponent(name)}/partitions`
+    return {
+      name,
+      ...(await change(context, { method: 'POST', path, body: { numPartitions, ...where, ...dryRun } })),
+    }
+  })
+
+  return { throttleTimeMs: 0, results: await Promise.all(results) }
+})

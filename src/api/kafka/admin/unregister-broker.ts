@@ -1,0 +1,8 @@
+import { unregisterBroker } from '../../../protocol/kafka/apis/unregister-broker.ts'
+import { handler } from '../handler.ts'
+import { change } from './controller-change.ts'
+
+export const removeBroker = handler(unregisterBroker, async (context, { brokerId }) => ({
+  throttleTimeMs: 0,
+  ...(await change(context, { method: 'DELETE', path: `/brokers/${brokerId}` })),
+}))

@@ -1,0 +1,40 @@
+import type { Broker } from '../../../broker/broker.ts'
+import { describeProducers } from '../../../protocol/kafka/apis/describe-producers.ts'
+import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import type { PartitionLog } from '../../../records/partition-log.ts'
+import { handler } from '../handler.ts'
+import { refuseRepeatedPartitions } from '../repeats.ts'
+
+export const describeActiveProducers = handler(describeProducers, ({ broker }, { topics }) => {
+  refuseRepeatedPartitions(topics, each => each.partitionIndexes)
+
+  return {
+    throttleTimeMs: 0,
+    topics: topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map(each => producersOf(broker, name, each)),
+    })),
+  }
+})
+
+/** Returns the producers of a partition. Any replica knows them, not only the leader. */
+function producersOf(broker: Broker, topic: string, partitionIndex: number) {
+  const topicId = broker.place.image.topic(topic)?.id
+  const held = topicId === undefined ? undefined : broker.held(topicId, partitionIndex)
+  const missing =
+    topicId === undefined ? KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
+  return {
+    partitionIndex,
+    errorCode: held === undefined ? missing : KAFKA_ERRORS.NONE,
+    errorMessage: null,
+    activeProducers: held?.hasLog === true ? activeIn(held.log) : [],
+  }
+}
+
+function activeIn({ producers, transactions }: PartitionLog) {
+  return Array.from(producers.all, ({ id, epoch, time, batches, coordinatorEpoch = -1 }) => ({
+    ...{ producerId: id, producerEpoch: epoch, lastTimestamp: time, coordinatorEpoch },
+    lastSequence: batches.at(-1)?.lastSequence ?? -1,
+    currentTxnStartOffset: transactions.openOf(id)?.first ?? -1,
+  }))
+}

@@ -1,0 +1,194 @@
+import { owned } from '../../../base/bytes.ts'
+import type { Led } from '../../../broker/broker.ts'
+import type { HeldPartition } from '../../../broker/held-partition.ts'
+import type { Clock } from '../../../io/clock.ts'
+import type { Image } from '../../../metadata/image.ts'
+import { INTERNAL_TOPICS } from '../../../metadata/internal-topics.ts'
+import {
+  PRODUCE_ADDS_PARTITIONS_FROM,
+  PRODUCE_SERVED_FROM,
+  produce,
+  produced,
+} from '../../../protocol/kafka/apis/produce.ts'
+import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import {
+  fillMaxTimestamp,
+  headerOf,
+  isTransactional,
+  NO_PRODUCER,
+} from '../../../protocol/kafka/record-batch.ts'
+import { CLOSE, handler, type KafkaContext, NO_RESPONSE } from '../handler.ts'
+import { codeOf } from '../refusal.ts'
+import { writeFaultOf } from '../transactions/transaction-refusal.ts'
+import { batchFault, limitsOf } from './batch-faults.ts'
+
+const ALL = -1
+const ACKS = [ALL, 0, 1]
+
+type Request = {
+  readonly acks: number
+  readonly transactionalId: string | null
+  readonly version: number
+}
+type Wanted = { readonly index: number; readonly records: Buffer | null }
+type Produced = typeof produced
+/** `behind`: the offset after the batch. `errorCode`: null until the outcome is known. */
+type Appended = { readonly held: HeldPartition; readonly behind: number; errorCode: number | null }
+type Taken = { readonly answer: Produced; readonly appended: Appended | null }
+
+export const produceRecords = handler(produce, async (context, request, { version }) => {
+  const { broker } = context
+  const { acks, topics, transactionalId } = request
+  if (version < PRODUCE_SERVED_FROM) return CLOSE
+  const capacity = broker.capacity()
+  if (capacity !== null) await capacity
+
+  const taking = topics.map(({ name, partitions }) => {
+    const fault = requestFault(acks, name)
+    return partitions.map(wanted =>
+      fault === null
+        ? append(context, name, wanted, { acks, transactionalId, version })
+        : refusedWith(wanted, fault),
+    )
+  })
+  const taken =
+    transactionalId === null
+      ? (taking as Taken[][])
+      : await Promise.all(taking.map(some => Promise.all(some)))
+  if (acks === 0) {
+    const hasFailed = taken.flat().some(({ answer }) => answer.errorCode !== KAFKA_ERRORS.NONE)
+    return hasFailed ? CLOSE : NO_RESPONSE
+  }
+  await outcomes(
+    taken.flatMap(some => some.flatMap(({ appended }) => appended ?? [])),
+    { isCommitted: acks === ALL, clock: broker.clock, timeoutMs: request.timeoutMs },
+  )
+  return {
+    topics: topics.map(({ name }, i) => ({ name, partitions: taken[i]!.map(answerOf) })),
+    throttleTimeMs: 0,
+  }
+})
+
+function requestFault(acks: number, topic: string): number | null {
+  if (!ACKS.includes(acks)) return KAFKA_ERRORS.INVALID_REQUIRED_ACKS
+  return INTERNAL_TOPICS.has(topic) ? KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION : null
+}
+
+/** Returns a promise only if a transaction begins in the partition: its coordinator is asked first. */
+function append(
+  { broker, writeCheck, recordsFromLevel }: KafkaContext,
+  name: string,
+  wanted: Wanted,
+  request: Request,
+): Taken | Promise<Taken> {
+  const led = broker.led(broker.place.image.topic(name), wanted.index)
+  if ('refused' in led) return refusedWith(wanted, codeOf(led))
+  const tooEarly = levelFault(broker.place.image, recordsFromLevel)
+  if (tooEarly !== null) return refusedWith(wanted, KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, tooEarly)
+  if (broker.writeFault !== null)
+    return refusedWith(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
+  const { version, transactionalId } = request
+  const fault = batchFault(wanted.records, {
+    ...{ version, now: broker.ages.epoch(), isInTransaction: transactionalId !== null },
+    ...limitsOf(broker.place.image.configOf(led.topic)),
+  })
+  if (fault !== null) return refusedWith(wanted, fault.errorCode, fault.message)
+  fillMaxTimestamp(wanted.records!, broker.ages.epoch())
+
+  const asking = isTransactional(wanted.records!)
+    ? beginTransaction(writeCheck, led, wanted.records!, request)
+    : null
+  if (asking === null) return write(led, wanted, request)
+  return asking.then(errorCode => {
+    if (errorCode !== KAFKA_ERRORS.NONE) return refusedWith(wanted, writeFaultOf(errorCode, version))
+    const still = broker.led(broker.place.image.topic(name), wanted.index)
+    return 'refused' in still ? refusedWith(wanted, codeOf(still)) : write(still, wanted, request)
+  })
+}
+
+/**
+ * Returns why records are refused at the level in force; null: they are accepted. Below `least`, a storage node may run a release without records.
+ * If it became leader, the other replicas would cut their logs to its empty one.
+ */
+function levelFault({ cluster }: Image, least = 1): string | null {
+  const level = cluster.features['metadata.version']!
+  if (level >= least) return null
+  return `records need metadata.version ${least}, and ${level} is in force: upgrade all nodes, then run dmq features upgrade`
+}
+
+/** Null: the batch may be written at once. Else resolves with an error code. */
+function beginTransaction(
+  writeCheck: KafkaContext['writeCheck'],
+  led: Led,
+  batch: Buffer,
+  { transactionalId, version }: Request,
+): Promise<number> | null {
+  const header = headerOf(batch)
+  // A batch that is here already is answered as before, though its transaction may have ended.
+  if (led.held.log.producers.judge(header).kind === 'duplicate') return null
+  const addsPartition = version >= PRODUCE_ADDS_PARTITIONS_FROM
+  const writer = { ...header, transactionalId: transactionalId!, addsPartition }
+  return writeCheck.begin(led, writer, header.baseSequence)
+}
+
+function write({ held }: Led, wanted: Wanted, { acks }: Request): Taken {
+  if (acks === ALL && !held.replica.isCommitting)
+    return refusedWith(wanted, KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, 'fewer than min.insync.replicas are in sync')
+
+  const batch = wanted.records!
+  const { log } = held
+  const header = headerOf(batch)
+  const verdict = header.producerId === NO_PRODUCER ? null : log.producers.judge(header)
+  if (verdict?.kind === 'fenced') return refusedWith(wanted, KAFKA_ERRORS.INVALID_PRODUCER_EPOCH)
+  if (verdict?.kind === 'outOfOrder') return refusedWith(wanted, KAFKA_ERRORS.OUT_OF_ORDER_SEQUENCE_NUMBER)
+  if (!isTransactional(batch) && log.transactions.openOf(header.producerId) !== undefined)
+    return refusedWith(wanted, KAFKA_ERRORS.INVALID_TXN_STATE, 'the producer has a transaction open here')
+  const baseOffset = verdict?.kind === 'duplicate' ? verdict.baseOffset : held.append(owned(batch))
+  const answer = { ...produced, index: wanted.index, baseOffset, logStartOffset: log.start }
+  // A repeat is answered on the same condition as the first one.
+  return { answer, appended: { held, behind: baseOffset + header.count, errorCode: null } }
+}
+
+function refusedWith({ index }: Wanted, errorCode: number, errorMessage: string | null = null): Taken {
+  return { answer: { ...produced, index, errorCode, errorMessage }, appended: null }
+}
+
+/**
+ * Reports a timeout for a batch that was not synced or committed in time. That may still happen: the client sends it
+ * again, and idempotent producers are recognised.
+ */
+function answerOf({ answer, appended }: Taken): Produced {
+  const errorCode =
+    appended === null ? KAFKA_ERRORS.NONE : (appended.errorCode ?? KAFKA_ERRORS.REQUEST_TIMED_OUT)
+  return errorCode === KAFKA_ERRORS.NONE ? answer : { ...produced, index: answer.index, errorCode }
+}
+
+type Condition = {
+  /** True: the condition is that every member of the ISR has the batch. False: the leader has synced it. */
+  readonly isCommitted: boolean
+  readonly clock: Clock
+  readonly timeoutMs: number
+}
+
+/** Resolves when the outcome of every batch is known, or the time is over. */
+function outcomes(all: readonly Appended[], { isCommitted, clock, timeoutMs }: Condition): Promise<void> {
+  return new Promise(resolve => {
+    const timer = clock.timer(timeoutMs, resolve)
+    let left = all.length
+    const end = (): void => {
+      timer.cancel()
+      resolve()
+    }
+
+    for (const one of all) {
+      const done = (isReached: boolean): void => {
+        one.errorCode = isReached ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
+        left -= 1
+        if (left === 0) end()
+      }
+      if (isCommitted) one.held.whenCommitted(one.behind, done)
+      else one.held.whenSynced(one.behind, done)
+    }
+    if (all.length === 0) end()
+  })
+}

@@ -1,8 +1,0 @@
-import { unregisterBroker } from '../../protocol/kafka/apis/unregister-broker.ts'
-import { change } from './controller-change.ts'
-import { handler } from './handler.ts'
-
-export const removeBroker = handler(unregisterBroker, async (context, { brokerId }) => ({
-  throttleTimeMs: 0,
-  ...(await change(context, { method: 'DELETE', path: `/brokers/${brokerId}` })),
-}))
