@@ -50,7 +50,7 @@ export async function bundleProgram(): Promise<void> {
       'heap-flags': source('server/heap-flags'),
       // Threads of their own. The files that start them look for them in their own folder.
       'sqlite-worker': source('io/sqlite-worker'),
-      'rewriter-thread': source('server/rewriter-thread'),
+      'rewriter-thread': source('server/storage/rewriter-thread'),
     },
   })
 }

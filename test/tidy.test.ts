@@ -3,7 +3,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { test } from 'node:test'
 import { ERRORS } from '../src/base/errors.ts'
-import { OPTIONS, type OptionSpec } from '../src/server/options.ts'
+import { OPTIONS, type OptionSpec } from '../src/server/options/options.ts'
 
 const root = dirname(import.meta.dirname)
 const files = globSync('src/**/*.ts', { cwd: root }).sort()

@@ -14,7 +14,7 @@ import type { ClusterKey } from '../../src/io/cluster-key.ts'
 import type { Image } from '../../src/metadata/image.ts'
 import type { PartitionLog } from '../../src/records/partition-log.ts'
 import { Records } from '../../src/records/records.ts'
-import { RecordsSpace } from '../../src/server/records-space.ts'
+import { RecordsSpace } from '../../src/server/storage/records-space.ts'
 import type { BrokerEvents } from '../../src/storage-node/events.ts'
 import { LastRegistration } from '../../src/storage-node/last-registration.ts'
 import { MetadataClient } from '../../src/storage-node/metadata-client.ts'
@@ -78,7 +78,7 @@ const HASTE = 100
 /** Compaction leaves the records of the last five minutes alone, so producers date theirs back. */
 const AGE_MS = 3_600_000
 
-/** One run of a storage node, assembled as `server/storage-server.ts` does it, on the virtual clock, disk and wire. */
+/** One run of a storage node, assembled as `server/storage/storage-server.ts` does it, on the virtual clock, disk and wire. */
 export class BrokerProcess implements Site {
   readonly machine: BrokerMachine
   readonly life: ProcessLife

@@ -5,7 +5,7 @@ import { BrokerLinks } from '../../src/controller/brokers/broker-links.ts'
 import { Controller } from '../../src/controller/controller.ts'
 import type { ControllerEvents } from '../../src/controller/events.ts'
 import type { ClusterKey } from '../../src/io/cluster-key.ts'
-import { BrokerSessions } from '../../src/server/broker-sessions.ts'
+import { BrokerSessions } from '../../src/server/metadata/broker-sessions.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import type { ProcessLife } from '../world/process-life.ts'
 import { metadataUrl } from './addresses.ts'
@@ -30,7 +30,7 @@ export type DeskParts = {
 
 /**
  * The real controller, sessions and endpoints of a metadata node, on the virtual clock and wire.
- * `server/metadata-server.ts` adds the same to a real node.
+ * `server/metadata/metadata-server.ts` adds the same to a real node.
  */
 export class ControllerDesk implements Site {
   readonly process: MetadataProcess

@@ -3,10 +3,10 @@ import { wholeNumber } from '../cli/session.ts'
 import { nodeDisk } from '../io/node-disk.ts'
 import { nodeWorld } from '../io/node-world.ts'
 import { collectBuffersRarely, keepHeapTight } from './heap-flags.ts'
-import { OPTIONS, type OptionSpec, type Options } from './options.ts'
+import { OPTIONS, type OptionSpec, type Options } from './options/options.ts'
+import { readOptions } from './options/read-options.ts'
 import { die, type Server, stopOnSignals } from './process.ts'
-import { readOptions } from './read-options.ts'
-import { up } from './up.ts'
+import { up } from './up/up.ts'
 
 /** Commands that run until they are stopped, and write a log. */
 export const NODE_COMMANDS: readonly string[] = ['metadata', 'storage']
@@ -16,7 +16,7 @@ export function addServerCommands(program: Command): void {
   up(program)
 
   node(program, 'metadata', 'run one metadata node', async options => {
-    const { startMetadataServer } = await import('./metadata-server.ts')
+    const { startMetadataServer } = await import('./metadata/metadata-server.ts')
     const { setUpNode } = await import('./node-setup.ts')
     keepHeapTight()
     return startMetadataServer(options, setUpNode('metadata', options, nodeWorld), {
@@ -26,11 +26,11 @@ export function addServerCommands(program: Command): void {
   })
 
   node(program, 'storage', 'run one storage node', async options => {
-    const { startStorageServer } = await import('./storage-server.ts')
+    const { startStorageServer } = await import('./storage/storage-server.ts')
     const { setUpNode } = await import('./node-setup.ts')
     keepHeapTight()
     collectBuffersRarely()
-    const { ThreadedRewriter } = await import('./threaded-rewriter.ts')
+    const { ThreadedRewriter } = await import('./storage/threaded-rewriter.ts')
     const setup = setUpNode('storage', options, nodeWorld)
     return startStorageServer(options, setup, { ...nodeWorld, fatal: die, rewriter: new ThreadedRewriter() })
   })
@@ -57,13 +57,13 @@ type DumpFlags = { readonly logStore: string; readonly partition?: string; reado
 
 async function dump(folder: string, flags: DumpFlags): Promise<void> {
   const { logStore, partition, records } = flags
-  const { identityIn } = await import('./stopped-node.ts')
+  const { identityIn } = await import('./offline/stopped-node.ts')
   const tell = (line: object): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
   if (identityIn(nodeDisk, folder).kind === 'metadata') {
-    const { dumpLog } = await import('./log-dump.ts')
+    const { dumpLog } = await import('./offline/log-dump.ts')
     return dumpLog(nodeDisk, { folder, logStore }, tell)
   }
-  const { dumpRecords } = await import('./records-dump.ts')
+  const { dumpRecords } = await import('./offline/records-dump.ts')
   const { nodeAsyncDisk } = await import('../io/node-async-disk.ts')
   const what = { folder, partition: partition ?? null, withRecords: records === true }
   await dumpRecords({ disk: nodeDisk, asyncDisk: nodeAsyncDisk }, what, tell)
@@ -100,9 +100,9 @@ function recovery(program: Command): void {
       '\nExample:\n  dmq recover .dmq/metadata-1\n  dmq recover .dmq/metadata-1 --copy .dmq/storage-101/metadata-copy --copy .dmq/storage-102/metadata-copy --yes',
     )
     .action(async (folder: string, flags: RecoveryFlags) => {
-      const { recover } = await import('./recover.ts')
-      const { recoveryText } = await import('./recovery-text.ts')
-      const { giveToOwner } = await import('./folder-owner.ts')
+      const { recover } = await import('./offline/recover.ts')
+      const { recoveryText } = await import('./offline/recovery-text.ts')
+      const { giveToOwner } = await import('./offline/folder-owner.ts')
 
       const { logStore, copy: copies, withoutCopies = false, nodeId = null, yes, json } = flags
       const place = { folder, logStore }

@@ -2,8 +2,8 @@ import type { AppOptions } from '../api/http/app.ts'
 import { OwnHosts } from '../api/http/own-hosts.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Services } from '../io/services.ts'
-import type { Log } from './logger.ts'
-import type { Options } from './options.ts'
+import type { Log } from './log/logger.ts'
+import type { Options } from './options/options.ts'
 import { VERSION } from './version.ts'
 
 /** Returns the options that the HTTP servers of both kinds of node have in common. */

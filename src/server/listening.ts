@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { isLoopback } from '../io/ip-address.ts'
 import type { Service, Services } from '../io/services.ts'
-import type { Log } from './logger.ts'
+import type { Log } from './log/logger.ts'
 
 /** Returns the addresses on which the server really listens. A host name can stand for an unexpected address. */
 export function listeningAt(app: FastifyInstance): string {

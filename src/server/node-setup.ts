@@ -6,10 +6,10 @@ import { LockFile } from '../io/lock-file.ts'
 import { closeToOthers } from '../io/node-disk.ts'
 import { readServices, type Service, type Services } from '../io/services.ts'
 import type { World } from '../io/world.ts'
-import { requireClusterKey } from './cluster-key.ts'
 import { type Identity, openIdentity } from './identity.ts'
-import { createLogger, type Log } from './logger.ts'
-import type { Options } from './options.ts'
+import { createLogger, type Log } from './log/logger.ts'
+import { requireClusterKey } from './options/cluster-key.ts'
+import type { Options } from './options/options.ts'
 
 /** Parts that every node has before it does anything: its identity, its cluster, and a data directory of its own. */
 export type NodeSetup = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { OPTIONS, type OptionSpec } from '../../../src/server/options.ts'
+import { OPTIONS, type OptionSpec } from '../../../src/server/options/options.ts'
 import { Cluster } from './cluster.ts'
 import type { Node } from './node.ts'
 

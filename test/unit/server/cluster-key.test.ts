@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { ClusterKey } from '../../../src/io/cluster-key.ts'
-import { readClusterKey, reloadClusterKey } from '../../../src/server/cluster-key.ts'
+import { readClusterKey, reloadClusterKey } from '../../../src/server/options/cluster-key.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-key-'))
 after(() => rmSync(home, { recursive: true }))

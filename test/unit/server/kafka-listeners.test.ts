@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { kafkaListeners } from '../../../src/server/kafka-listeners.ts'
-import { readOptions } from '../../../src/server/read-options.ts'
+import { readOptions } from '../../../src/server/options/read-options.ts'
+import { kafkaListeners } from '../../../src/server/storage/kafka-listeners.ts'
 
 const SELF = { id: 101, host: 'broker1', port: 8081, url: 'http://broker1:8081', rack: null, pairedId: null }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Leadership } from '../../../src/consensus/consensus.ts'
-import { leadershipLogger } from '../../../src/server/metadata-events.ts'
+import { leadershipLogger } from '../../../src/server/metadata/metadata-events.ts'
 
 /** Returns the log lines for these changes, with their levels. */
 function logLinesOf(...changes: Leadership[]): string[] {

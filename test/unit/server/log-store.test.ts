@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { logStore } from '../../../src/server/log-store.ts'
+import { logStore } from '../../../src/server/metadata/log-store.ts'
 
 test('a log store with a mistyped scheme is refused, and its password is not told', () => {
   assert.throws(

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { FatalError } from '../../../src/base/errors.ts'
-import { OPTIONS, type OptionName, type OptionSpec } from '../../../src/server/options.ts'
-import { readOptions } from '../../../src/server/read-options.ts'
+import { OPTIONS, type OptionName, type OptionSpec } from '../../../src/server/options/options.ts'
+import { readOptions } from '../../../src/server/options/read-options.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-options-'))
 after(() => rmSync(home, { recursive: true }))

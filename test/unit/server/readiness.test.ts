@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import type { QuorumHealth } from '../../../src/raft/quorum-health.ts'
 import type { Status } from '../../../src/raft/status.ts'
 import type { Configuration } from '../../../src/raft/voters.ts'
-import { removalLogger } from '../../../src/server/metadata-events.ts'
-import { readiness } from '../../../src/server/readiness.ts'
+import { removalLogger } from '../../../src/server/metadata/metadata-events.ts'
+import { readiness } from '../../../src/server/metadata/readiness.ts'
 
 const NOWHERE: QuorumHealth = {
   leaderHeardAgeMs: null,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { nodeAsyncDisk } from '../../../src/io/node-async-disk.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
-import { recoverRecords } from '../../../src/server/storage-records.ts'
+import { recoverRecords } from '../../../src/server/storage/storage-records.ts'
 import { batchOf } from '../records/batches.ts'
 import { durable } from '../records/store.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { stamp } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
 import { RecordRewriter, type Rewriter } from '../../../src/records/compaction/rewriter.ts'
-import { ThreadedRewriter } from '../../../src/server/threaded-rewriter.ts'
+import { ThreadedRewriter } from '../../../src/server/storage/threaded-rewriter.ts'
 
 const batches = ['a', 'b', 'a', 'c'].map((key, offset) => {
   const bytes = batchWith([{ key: Buffer.from(key), value: Buffer.from(`${offset}`) }], { timestamp: 1 })

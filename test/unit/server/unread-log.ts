@@ -1,5 +1,5 @@
 // Writes more to its log than anybody reads, and says so. Writes one more line when the reader has caught up.
-import { createLogger } from '../../../src/server/logger.ts'
+import { createLogger } from '../../../src/server/log/logger.ts'
 
 const log = createLogger({ node: 'metadata-1', level: 'info', format: process.argv[2]! })
 const bytes = 'x'.repeat(10_000)

@@ -1,0 +1,35 @@
+import { resolve } from 'node:path'
+import { FatalError } from '../../base/errors.ts'
+import { rowCodec } from '../../consensus/entry-codec.ts'
+import { nodeClock } from '../../io/node-clock.ts'
+import type { Log } from '../../raft-log/raft-log.ts'
+import { SqlLog } from '../../raft-log/sql/sql-log.ts'
+
+/**
+ * Returns a function that opens the log in a database; null: the log is in segments. `store`: the option `log.store`. A path in it begins at the data
+ * directory. The driver of a database is loaded only when it is used.
+ */
+export function logStore(store: string, folder: string, nodeUuid: string): (() => Promise<Log>) | null {
+  if (store === 'segments') return null
+
+  const [scheme, ...rest] = store.split(':')
+  const open = { codec: rowCodec, time: nodeClock.epoch }
+  switch (scheme) {
+    case 'sqlite':
+      return async () => {
+        const { SqliteTable } = await import('../../raft-log/sql/sqlite-table.ts')
+        return SqlLog.open({ ...open, table: new SqliteTable(resolve(folder, rest.join(':')), nodeUuid) })
+      }
+    case 'postgres':
+    case 'postgresql':
+      return async () => {
+        const { PostgresTable } = await import('../../raft-log/sql/postgres-table.ts')
+        return SqlLog.open({ ...open, table: await PostgresTable.open(store, nodeUuid) })
+      }
+    default:
+      throw new FatalError(
+        // Only the scheme is shown: the rest may hold a password.
+        `log.store is "segments", "sqlite:PATH" or "postgres://…"; something that begins with ${JSON.stringify(scheme)} was given`,
+      )
+  }
+}

@@ -1,0 +1,34 @@
+import { httpUrl } from '../../base/node-address.ts'
+import type { Service } from '../../io/services.ts'
+import type { MetadataNode } from '../../metadata-node/metadata-node.ts'
+import { membersOf } from '../../raft/voters.ts'
+
+/** REST addresses of the metadata nodes: from the configuration file, from the nodes themselves, or from the log. */
+export class MetadataAddresses {
+  readonly #node: MetadataNode
+  readonly #configured: ReadonlyMap<number, string>
+  readonly #announced = new Map<number, string>()
+
+  constructor(services: readonly Service[], node: MetadataNode) {
+    this.#node = node
+    this.#configured = new Map(services.map(({ id, url }) => [id, url]))
+  }
+
+  announced(nodeId: number, url: string): void {
+    this.#announced.set(nodeId, url)
+  }
+
+  of(nodeId: number): string | undefined {
+    // A node that is not connected may have moved. The address that it has announced then comes before the configured one.
+    const moved = this.#node.isConnected(nodeId) ? undefined : this.#announced.get(nodeId)
+    return moved ?? this.#configured.get(nodeId) ?? this.#recorded(nodeId)
+  }
+
+  /** A node that joined later need not be in the configuration file. */
+  #recorded(nodeId: number): string | undefined {
+    const member = membersOf(this.#node.consensus.configuration).find(({ id }) => id === nodeId)
+    return member?.host === undefined || member.port === undefined
+      ? undefined
+      : httpUrl(member.host, member.port)
+  }
+}

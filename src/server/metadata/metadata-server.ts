@@ -1,0 +1,253 @@
+import type { Socket } from 'node:net'
+import type { FastifyInstance } from 'fastify'
+import { listen } from '../../api/http/app.ts'
+import { RequestMeasures } from '../../api/http/request-measures.ts'
+import type { Context } from '../../api/rest/context.ts'
+import { RecoveredPartitions } from '../../api/rest/metadata/recovered-partitions.ts'
+import { metadataApi, metadataSessionApi } from '../../api/rest/metadata-api.ts'
+import type { Readiness } from '../../api/rest/operations/endpoint.ts'
+import { counted } from '../../base/counted.ts'
+import { FatalError } from '../../base/errors.ts'
+import type { Leadership } from '../../consensus/consensus.ts'
+import { PROTOCOL } from '../../consensus/message-codec.ts'
+import { BrokerLinks } from '../../controller/brokers/broker-links.ts'
+import { Controller, type ControllerOptions } from '../../controller/controller.ts'
+import type { Network } from '../../io/network.ts'
+import { STREAM_PATH } from '../../io/node-network.ts'
+import type { Service } from '../../io/services.ts'
+import { CONTROLLER_SESSION } from '../../io/session.ts'
+import type { World } from '../../io/world.ts'
+import { MetadataHeartbeats } from '../../metadata-node/heartbeats.ts'
+import { MetadataNode } from '../../metadata-node/metadata-node.ts'
+import { front } from '../front.ts'
+import { listeningAt, tellIfAlone } from '../listening.ts'
+import { LeadershipWatch } from '../metrics/leadership-watch.ts'
+import { metadataMetrics } from '../metrics/metadata-metrics.ts'
+import { mirrorMetrics } from '../metrics/mirror.ts'
+import { sessionLinkMetrics } from '../metrics/session-links.ts'
+import type { NodeSetup } from '../node-setup.ts'
+import { keysText, reloadClusterKey } from '../options/cluster-key.ts'
+import type { Options } from '../options/options.ts'
+import type { Server } from '../process.ts'
+import { VERSION } from '../version.ts'
+import { BrokerSessions } from './broker-sessions.ts'
+import { FoundingWatch } from './founding.ts'
+import { logStore } from './log-store.ts'
+import { MetadataAddresses } from './metadata-addresses.ts'
+import {
+  controllerLogger,
+  leadershipLogger,
+  peerLogger,
+  refusalLogger,
+  removalLogger,
+} from './metadata-events.ts'
+import { type MirrorDuty, prepareMirror } from './mirror.ts'
+import { OwnAddressWatch } from './own-address.ts'
+import { raftOptions } from './raft-options.ts'
+import { RaftStreams } from './raft-streams.ts'
+import { foundingFault, readiness } from './readiness.ts'
+import { unfitDisk } from './unfit-disk.ts'
+
+const WRITE_TIMEOUT_MS = 10_000
+const HAND_OVER_TIMEOUT_MS = 1_000
+
+type LeadershipListener = (leadership: Leadership) => void
+
+export type MetadataParts = World & {
+  /** Called when the node cannot go on. */
+  readonly fatal: (error: unknown) => void
+}
+
+/** Parts of a metadata node that others in this process may use. */
+export type MetadataServer = Server & Pick<Context, 'nodeId' | 'consensus' | 'metadata' | 'controller'>
+
+/** Builds a metadata node from its options and starts it. */
+export async function startMetadataServer(
+  options: Options,
+  setup: NodeSetup,
+  { fatal, ...world }: MetadataParts,
+): Promise<MetadataServer> {
+  const { clock, random, sockets } = world
+  const { services, self, key, log, folder, lock } = setup
+  checkClusterSize(setup, options)
+  const buildMirror = await prepareMirror(options, log)
+
+  // Log, Raft and state: every metadata node has them.
+  const network = sockets.streams(self.id, self.url, key, PROTOCOL)
+  const leaderships = new LeadershipWatch(clock)
+  const listeners: LeadershipListener[] = [leadershipLogger(log), now => leaderships.changed(now)]
+  const node = await openNode(options, setup, { ...world, network }, { listeners, fatal })
+  const { consensus, metadata } = node
+
+  // Duties of the controller.
+  const http = sockets.http()
+  const links = new BrokerLinks()
+  const parts = { consensus, metadata, clock, random, key, http, links }
+  const controller = new Controller(controllerOptions(options, self), {
+    ...parts,
+    events: controllerLogger(log),
+  })
+  const mirror = buildMirror?.(parts)
+
+  // Endpoints that others reach.
+  const addresses = new MetadataAddresses(services.metadata, node)
+  const context: Context = {
+    ...parts,
+    nodeId: self.id,
+    controller,
+    urlOf: id => addresses.of(id),
+    timeoutMs: WRITE_TIMEOUT_MS,
+    oldestProtocol: () => node.oldestProtocol,
+  }
+  const common = front(options, services, log)
+  const api = metadataSessionApi(context, (error, name) =>
+    common.onBug(error, { method: 'SESSION', url: name }),
+  )
+  const sessions = new BrokerSessions({
+    ...parts,
+    api,
+    log,
+    network: sockets.sessions(key, CONTROLLER_SESSION),
+  })
+  const streams = new RaftStreams(network, node, addresses)
+
+  // The order matters: a session belongs to the controller of one term, and must end before the controller begins its next term.
+  listeners.push(now => sessions.leadershipChanged(now))
+  listeners.push(now => controller.leadershipChanged(now))
+  if (mirror !== undefined) listeners.push(now => mirror.leadershipChanged(now))
+
+  const app = await apiOf(context, common, { node, leaderships, mirror })
+  app.server.on('upgrade', (request, socket, head) => {
+    if (request.url === CONTROLLER_SESSION.path) sessions.accept(request, socket as Socket, head)
+    else if (request.url === STREAM_PATH) streams.accept(request, socket as Socket, head)
+    else socket.end('HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
+  })
+  await listen(app, options.host ?? self.host, options.port ?? self.port)
+  const started = { url: self.url, folder, version: VERSION }
+  log(
+    'info',
+    'started',
+    `serves REST and Raft at ${self.url} (${listeningAt(app)}); data in ${folder}; ${keysText(key)}`,
+    started,
+  )
+  void tellIfAlone(app, self, services, log)
+
+  const recovered = new RecoveredPartitions(context)
+  const heartbeats = new MetadataHeartbeats({ ...context, leadership: () => consensus.leadership })
+  heartbeats.start()
+  const fault = (): string | null => foundingFault(consensus.status(), id => node.faultOf(id))
+  const founding = new FoundingWatch({ clock, log, fault })
+  const ownAddress = new OwnAddressWatch({ clock, log, url: self.url, oneWay: () => node.oneWay() })
+
+  return {
+    ...{ nodeId: self.id, consensus, metadata, controller },
+    reload: () => reloadClusterKey(key, options, log),
+    async stop() {
+      founding.stop()
+      ownAddress.stop()
+      heartbeats.stop()
+      recovered.stop()
+
+      // The next controller is at work before this one goes: nobody waits for an election timeout.
+      await consensus.handOver(HAND_OVER_TIMEOUT_MS)
+
+      // Stopping these parts answers the open requests. REST waits for those answers, so it closes after them.
+      controller.stop()
+      await mirror?.stop()
+      links.closeAll('the metadata node is stopping')
+      node.stop()
+      streams.close()
+      await app.close()
+      http.close()
+
+      await node.close()
+      lock.release()
+      log('info', 'stopped', 'stopped')
+    },
+  }
+}
+
+type OpenParts = {
+  readonly listeners: readonly LeadershipListener[]
+  readonly fatal: (error: unknown) => void
+}
+
+/** `listeners` may grow until the node hears of its first leadership. */
+function openNode(
+  options: Options,
+  setup: NodeSetup,
+  world: World & { readonly network: Network },
+  { listeners, fatal }: OpenParts,
+): Promise<MetadataNode> {
+  const { services, self, log, folder, identity } = setup
+  const others = services.metadata.filter(({ id }) => id !== self.id)
+  const openLog = logStore(options.logStore!, folder, identity.directoryUuid)
+  const tellRefusal = refusalLogger(log)
+
+  return MetadataNode.open(
+    {
+      raft: raftOptions(options, setup, world.random),
+      folder,
+      targets: others.map(({ id, host, port }) => ({ nodeId: id, host, port })),
+      freeBytesMin: options.freeBytesMin!,
+      changeRingBytes: options.changeRingBytes!,
+      ...(openLog === null ? {} : { openLog }),
+    },
+    world,
+    {
+      ...peerLogger(log),
+      members: removalLogger(log, { id: self.id, uuid: identity.directoryUuid }),
+      changed: leadership => {
+        for (const listener of listeners) listener(leadership)
+      },
+      refused: refusal => {
+        tellRefusal(refusal)
+        const unfit = unfitDisk(folder, refusal)
+        if (unfit !== null) fatal(unfit)
+      },
+      fatal,
+    },
+  )
+}
+
+function controllerOptions(options: Options, { id, url }: Service): ControllerOptions {
+  return {
+    nodeId: id,
+    url,
+    sessionTimeoutMs: options.sessionTimeoutMs!,
+    leaderBalanceDelayMs: options.leaderBalanceDelayMs!,
+    foundingLevels: { 'metadata.version': options.firstMetadataVersion! },
+    moves: { recoveryDelayMs: options.recoveryDelayMs! },
+    movesMax: options.movesMax!,
+  }
+}
+
+type ApiParts = {
+  readonly node: MetadataNode
+  readonly leaderships: LeadershipWatch
+  readonly mirror: MirrorDuty | undefined
+}
+
+/** Builds the REST API, with the metrics of the process. */
+function apiOf(
+  context: Context,
+  common: ReturnType<typeof front>,
+  { node, leaderships, mirror }: ApiParts,
+): Promise<FastifyInstance> {
+  const { nodeId: id, controller, links } = context
+  const requests = new RequestMeasures()
+  const { consensus, freeSpace, electionTimeoutMs } = node
+  const facts = { consensus, freeSpace, electionTimeoutMs, faultOf: (peer: number) => node.faultOf(peer) }
+  const isReady = (): Readiness => readiness(facts)
+  const scrape = metadataMetrics({ id, node, controller, leaderships, requests, readiness: isReady })
+  sessionLinkMetrics(scrape, links)
+  if (mirror !== undefined) mirrorMetrics(scrape, mirror)
+  return metadataApi(context, { ...common, requests, readiness: isReady, scrape })
+}
+
+function checkClusterSize({ services: { metadata } }: NodeSetup, { clusterSize }: Options): void {
+  if (clusterSize === null || clusterSize === metadata.length) return
+  throw new FatalError(
+    `kraft.cluster-size is ${clusterSize}, but services.json has ${counted(metadata.length, 'metadata node')}`,
+  )
+}

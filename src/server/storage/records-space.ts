@@ -1,0 +1,57 @@
+import type { Broker } from '../../broker/broker.ts'
+import type { Clock } from '../../io/clock.ts'
+import type { Disk } from '../../io/disk.ts'
+import { FreeSpaceWatch } from '../../io/free-space-watch.ts'
+import type { Log } from '../log/logger.ts'
+
+export type SpaceParts = { readonly disk: Disk; readonly clock: Clock; readonly log: Log }
+
+/** Watches the space for records. A full disk would end the node, and with it all others that have the same records. */
+export class RecordsSpace {
+  readonly #forClients: FreeSpaceWatch
+  readonly #forCopies: FreeSpaceWatch
+
+  /** Clients are refused while less than twice the minimum is free. Below the minimum nothing is copied from other nodes, either. */
+  constructor(
+    options: { folder: string; freeBytesMin: number },
+    { log, ...parts }: SpaceParts,
+    broker: Broker,
+  ) {
+    const { folder, freeBytesMin } = options
+    this.#forClients = new FreeSpaceWatch({ folder, freeBytesMin: 2 * freeBytesMin }, parts, {
+      lowDisk(free, least) {
+        broker.writeFault = `the disk of broker ${broker.place.brokerId} has ${free} bytes left, of which ${least} are its reserve`
+        const what = `the disk is nearly full: ${free} bytes are left, of which ${least} are the reserve. No client writes records until there is room`
+        log('error', 'disk.low', what, { free, least })
+      },
+      enoughDisk() {
+        broker.writeFault = null
+        log('info', 'disk.room', 'there is room on the disk again: records are taken')
+      },
+    })
+
+    this.#forCopies = new FreeSpaceWatch({ folder, freeBytesMin }, parts, {
+      lowDisk(free) {
+        broker.mayCopy(false)
+        log(
+          'error',
+          'disk.full',
+          `the disk is full: ${free} bytes are left. Nothing is copied from other brokers`,
+          { free },
+        )
+      },
+      enoughDisk: () => broker.mayCopy(true),
+    })
+  }
+
+  /** Reason why clients are refused. Null: there is space. */
+  get fault(): string | null {
+    const { isLow, freeBytes } = this.#forClients
+    return isLow ? `the disk is nearly full: ${freeBytes} bytes are left; make room` : null
+  }
+
+  stop(): void {
+    this.#forClients.stop()
+    this.#forCopies.stop()
+  }
+}

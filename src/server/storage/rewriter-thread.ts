@@ -1,0 +1,4 @@
+import { answerCalls } from '../../io/thread.ts'
+import { RecordRewriter } from '../../records/compaction/rewriter.ts'
+
+answerCalls(new RecordRewriter())
