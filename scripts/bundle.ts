@@ -42,7 +42,10 @@ const REQUIRED_BUILTINS: Plugin = {
 export async function bundleProgram(): Promise<void> {
   await build({
     ...COMMON,
-    ...{ format: 'esm', splitting: true, target: 'node24', banner: { js: REQUIRE } },
+    format: 'esm',
+    splitting: true,
+    target: 'node24',
+    banner: { js: REQUIRE },
     plugins: [REQUIRED_BUILTINS],
     outdir: join(root, 'dist', 'node'),
     entryPoints: {

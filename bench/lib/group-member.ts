@@ -55,15 +55,20 @@ export class GroupMember {
 
   get #caller() {
     return {
-      ...{ groupId: this.#groupId, generationId: this.generation, memberId: this.#memberId },
+      groupId: this.#groupId,
+      generationId: this.generation,
+      memberId: this.#memberId,
       groupInstanceId: null,
     }
   }
 
   async #getShare(): Promise<void> {
     const { errorCode, memberId, generationId, leader, members } = await this.#client.ask(joinGroup, 5, {
-      ...{ ...this.#caller, sessionTimeoutMs: SESSION_MS, rebalanceTimeoutMs: 60_000 },
-      ...{ protocolType: 'consumer', reason: null },
+      ...this.#caller,
+      sessionTimeoutMs: SESSION_MS,
+      rebalanceTimeoutMs: 60_000,
+      protocolType: 'consumer',
+      reason: null,
       protocols: [{ name: 'range', metadata: Buffer.from([0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff]) }],
     })
     this.#memberId = errorCode === NONE || errorCode === MEMBER_ID_REQUIRED ? memberId : ''

@@ -52,8 +52,14 @@ export class SharedGroupMember {
   #heartbeat(memberEpoch: number) {
     const isNew = memberEpoch === 0
     return this.#client.ask(consumerGroupHeartbeat, 1, {
-      ...{ groupId: this.#groupId, memberId: this.#memberId, memberEpoch, instanceId: null, rackId: null },
-      ...{ subscribedTopicRegex: null, serverAssignor: null, rebalanceTimeoutMs: isNew ? 60_000 : -1 },
+      groupId: this.#groupId,
+      memberId: this.#memberId,
+      memberEpoch,
+      instanceId: null,
+      rackId: null,
+      subscribedTopicRegex: null,
+      serverAssignor: null,
+      rebalanceTimeoutMs: isNew ? 60_000 : -1,
       subscribedTopicNames: isNew ? [this.#topic] : null,
       topicPartitions: this.#owned,
     })

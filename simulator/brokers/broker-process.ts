@@ -145,7 +145,12 @@ export class BrokerProcess implements Site {
     started({ incarnationId: node.incarnationId, foundAll: this.foundAll })
 
     const broker = new Broker({
-      ...{ place: node, records, clock, ages: hasty(clock), lagMs: plan.lagMs, events },
+      place: node,
+      records,
+      clock,
+      ages: hasty(clock),
+      lagMs: plan.lagMs,
+      events,
       keptLogs: new KeptLogs({ disk: this.machine.disk, folder: RECORDS_FOLDER, records }),
       dialer: new VirtualDialer(wire, this, plan.stuckMs),
       observer: held => this.#watched.changed(held),
@@ -156,8 +161,15 @@ export class BrokerProcess implements Site {
     new RecordsSpace(reserve, { disk: this.machine.disk, clock, log: () => {} }, broker)
 
     const context: StorageContext = {
-      ...{ broker: node, key, clock, lostRecords: () => broker.lostRecords, keptLogs: () => broker.keptLogs },
-      ...{ logOf: () => null, groups: () => null, transactions: () => null, records: () => null },
+      broker: node,
+      key,
+      clock,
+      lostRecords: () => broker.lostRecords,
+      keptLogs: () => broker.keptLogs,
+      logOf: () => null,
+      groups: () => null,
+      transactions: () => null,
+      records: () => null,
     }
     this.#endpoints = new EndpointTable('/api/v1/storage', STORAGE, context, onBug)
     const sessionApi = storageSessionApi(context, onBug)
@@ -225,14 +237,20 @@ export class BrokerProcess implements Site {
     const memory = { reserve: async () => () => {} }
     const producerIds = new ProducerIds(() => controller.allocateProducerIds())
     const groups = new GroupCoordinator({
-      ...{ broker, clock: this.clock, initialDelayMs: 0, logBytesMin: LOG_BYTES_MIN },
+      broker,
+      clock: this.clock,
+      initialDelayMs: 0,
+      logBytesMin: LOG_BYTES_MIN,
       heartbeatMs: 5_000,
       createTopic: async () => {},
       uuid: () => this.machine.chance.uuid(),
     })
 
     const transactions = new TransactionCoordinator({
-      ...{ broker, clock: this.clock, producerIds, logBytesMin: LOG_BYTES_MIN },
+      broker,
+      clock: this.clock,
+      producerIds,
+      logBytesMin: LOG_BYTES_MIN,
       createTopic: async () => {},
     })
     new MarkerWriter(broker, groups).serve()

@@ -41,7 +41,9 @@ export function fetchRequest(topicId: string, partition: number, fetchOffset: nu
   const partitions = [{ partition, fetchOffset, partitionMaxBytes: FETCH_BYTES, ...epochs }]
   return requestBytes(fetch, FETCH_VERSION, {
     ...plainFetch,
-    ...{ maxWaitMs: 100, minBytes: 1, maxBytes: FETCH_BYTES },
+    maxWaitMs: 100,
+    minBytes: 1,
+    maxBytes: FETCH_BYTES,
     topics: [{ name: '', topicId, partitions }],
   })
 }

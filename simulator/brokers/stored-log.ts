@@ -79,7 +79,10 @@ export function storedIn(batch: Buffer): StoredRecord[] {
   const stored = new Array<StoredRecord>(lastOffset - baseOffset + 1).fill(DELETED)
   for (const { offset, key, value, timestamp: time } of recordsIn(batch))
     stored[offset - baseOffset] = {
-      ...{ epoch, time, key: key?.toString('latin1') ?? '', value: value?.toString('latin1') ?? '' },
+      epoch,
+      time,
+      key: key?.toString('latin1') ?? '',
+      value: value?.toString('latin1') ?? '',
       ...(isNumbered ? { numbered: { producer, sequence: baseSequence + offset - baseOffset } } : {}),
     }
   return stored

@@ -34,7 +34,11 @@ export class Committer implements Sink {
 
     const commits = reads.map(read => offsets.begins(read.found, client.now))
     const answer = await client.ask(coordinatorOf(GROUPS_TOPIC, group), offsetCommit, 9, {
-      ...{ groupId: group, generationId: generation, memberId, groupInstanceId, retentionTimeMs: -1 },
+      groupId: group,
+      generationId: generation,
+      memberId,
+      groupInstanceId,
+      retentionTimeMs: -1,
       topics: [{ name: topic, partitions: partitionsOf(reads, commits) }],
     })
 

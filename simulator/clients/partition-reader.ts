@@ -41,7 +41,10 @@ export class PartitionReader {
     const epochs = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 }
     const answer = await this.#client.ask(this.place, fetch, 11, {
       ...plainFetch,
-      ...{ isolationLevel: READ_COMMITTED, maxWaitMs: WAIT_MS, minBytes: 1, maxBytes: BYTES },
+      isolationLevel: READ_COMMITTED,
+      maxWaitMs: WAIT_MS,
+      minBytes: 1,
+      maxBytes: BYTES,
       topics: [{ name: topic, topicId: NO_UUID, partitions: [{ ...wanted, ...epochs }] }],
     })
 

@@ -128,7 +128,10 @@ export class Pipeline implements Sink {
     const baseSequence = this.#sequences.get(partition) ?? 0
     this.#sequences.set(partition, baseSequence + records.length)
     const batch = batchWith(records, {
-      ...{ timestamp: client.epoch, producer: this.#producer, baseSequence, attributes: TRANSACTIONAL },
+      timestamp: client.epoch,
+      producer: this.#producer,
+      baseSequence,
+      attributes: TRANSACTIONAL,
     })
     const topics = [{ name: output, partitions: [{ index: partition, records: batch }] }]
     const request = { transactionalId, acks: ALL, timeoutMs: TIMEOUT_MS, topics }

@@ -29,7 +29,11 @@ export class ClientsRun extends BrokerRun {
     const chance = this.chance.fork()
     this.clientPlan = drawClientPlan(chance.fork())
     this.clients = new ClientWorkload({
-      ...{ world, coverage, trace, plan: this.clientPlan, chance },
+      world,
+      coverage,
+      trace,
+      plan: this.clientPlan,
+      chance,
       failed: error => witness.fail(error),
     })
   }

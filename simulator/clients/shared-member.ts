@@ -59,7 +59,10 @@ export class SharedMember implements Membership {
     const sendsAllFields = this.#isUnsure || this.#epoch === 0
     const self = { groupId: group, memberId: this.#memberId, memberEpoch: this.#epoch, instanceId }
     return {
-      ...{ ...self, rackId: null, subscribedTopicRegex: null, serverAssignor: null },
+      ...self,
+      rackId: null,
+      subscribedTopicRegex: null,
+      serverAssignor: null,
       rebalanceTimeoutMs: sendsAllFields ? REBALANCE_MS : -1,
       subscribedTopicNames: sendsAllFields ? [topic] : null,
       topicPartitions: this.#assigned,

@@ -94,15 +94,21 @@ export class ClientWorkload {
   #newWriter(): Writer {
     const { chance, plan } = this.#parts
     return new Writer({
-      ...{ client: this.newClient(), chance: chance.fork(), topic: INPUT },
-      ...{ partitions: plan.inputs, thinkMs: plan.thinkMs, value: () => ++this.#values },
+      client: this.newClient(),
+      chance: chance.fork(),
+      topic: INPUT,
+      partitions: plan.inputs,
+      thinkMs: plan.thinkMs,
+      value: () => ++this.#values,
     })
   }
 
   #newSeat(place: PlaceInGroup, sinkOf: SinkOf): Seat {
     const { world, chance, plan } = this.#parts
     return new Seat({
-      ...{ timeline: world.cluster.timeline, chance: chance.fork(), absentMs: plan.absentMs },
+      timeline: world.cluster.timeline,
+      chance: chance.fork(),
+      absentMs: plan.absentMs,
       newClient: () => this.newClient(),
       work: client => this.#startMember(client, place, sinkOf),
     })
@@ -119,8 +125,14 @@ export class ClientWorkload {
     const member = isClassic ? new ClassicMember(parts, chance) : new SharedMember(parts, chance.uuid())
 
     const consumer = new Consumer({
-      ...{ client, chance, member, group, topic: INPUT, sink: sinkOf(client, chance) },
-      ...{ offsets: this.#offsets, thinkMs: plan.thinkMs },
+      client,
+      chance,
+      member,
+      group,
+      topic: INPUT,
+      sink: sinkOf(client, chance),
+      offsets: this.#offsets,
+      thinkMs: plan.thinkMs,
     })
     this.#guard(consumer.run())
     return member
@@ -136,9 +148,18 @@ export class ClientWorkload {
   #pipeline(client: KafkaClient, chance: Chance, transactionalId: string): Pipeline {
     const { transactionMs: timeoutMs, hasEpochs, thinkMs, outputs } = this.#parts.plan
     return new Pipeline({
-      ...{ client, chance, transactionalId, timeoutMs, hasEpochs, thinkMs, group: PIPELINES },
-      ...{ input: INPUT, output: OUTPUT, outputPartitions: outputs },
-      ...{ offsets: this.#offsets, outputs: this.outputs },
+      client,
+      chance,
+      transactionalId,
+      timeoutMs,
+      hasEpochs,
+      thinkMs,
+      group: PIPELINES,
+      input: INPUT,
+      output: OUTPUT,
+      outputPartitions: outputs,
+      offsets: this.#offsets,
+      outputs: this.outputs,
     })
   }
 

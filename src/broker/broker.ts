@@ -242,7 +242,10 @@ export class Broker {
     const known = this.#fetchers.get(leaderId)
     if (known !== undefined) return known
     const fetcher = new ReplicaFetcher(leaderId, {
-      ...{ dialer, clock, events, limit: this.#limits.taken },
+      dialer,
+      clock,
+      events,
+      limit: this.#limits.taken,
       capacity: () => this.#copying?.promise ?? this.capacity(),
       url: () => this.#urlOf(leaderId),
       hello: () => this.#hello(),

@@ -97,7 +97,9 @@ export class RequestServer {
     if (!this.#hasPlace()) return void socket.destroy()
     const { requestBytesMax, memoryBytesMax } = this.#options
     const connection: Connection = new Connection(socket, {
-      ...{ listener, clock: this.#clock, requestBytesMax },
+      listener,
+      clock: this.#clock,
+      requestBytesMax,
       handle: this.#handle,
       // Every connection may always use this share: short requests are read also while long ones wait.
       hasSpace: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasSpace(),

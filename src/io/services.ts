@@ -85,7 +85,12 @@ function service(value: unknown, pairKey: string, at: string): Service {
   const listeners = listenerKeys.filter(key => item[key] !== undefined)
 
   return {
-    ...{ id, host, port, url: httpUrl(host, port), rack, pairedId },
+    id,
+    host,
+    port,
+    url: httpUrl(host, port),
+    rack,
+    pairedId,
     ...Object.fromEntries(listeners.map(key => [key, text(item[key], `${at}.${key}`)])),
   }
 }

@@ -43,7 +43,10 @@ export const DECIDED_BY_TOPICS: readonly string[] = ['min.insync.replicas', 'unc
 const DEFAULTS_OF_TOPICS = Object.keys(TOPIC_CONFIG).filter(name => !DECIDED_BY_TOPICS.includes(name))
 
 const integer = (min: number, max: number, usual: number): IntegerRule => ({
-  ...{ type: 'integer', min, max, default: `${usual}` },
+  type: 'integer',
+  min,
+  max,
+  default: `${usual}`,
 })
 
 /** Configs that can be set for all brokers while they run. */

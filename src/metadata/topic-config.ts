@@ -10,7 +10,11 @@ import { FEATURES, TOPICS_TAKE_ALL_CONFIGS } from './features.ts'
 
 const since = TOPICS_TAKE_ALL_CONFIGS
 const integer = (min: number, max: number | bigint, usual: number | bigint): IntegerRule => ({
-  ...{ type: 'integer', min, max, default: `${usual}`, since },
+  type: 'integer',
+  min,
+  max,
+  default: `${usual}`,
+  since,
 })
 
 /**

@@ -281,7 +281,9 @@ export class Records {
     const { disk, clock } = this.#parts
     const folder = join(this.#logsFolder, folderName(state))
     const log = new PartitionLog(state, {
-      ...{ disk, files: this.#files, folder },
+      disk,
+      files: this.#files,
+      folder,
       journal: entry => {
         assert(!this.#isClosed, 'nothing is written to records that are closed')
         this.#settler.admitted(entry.bytes.length)

@@ -66,8 +66,12 @@ export class ClusterNode<S extends Server> {
     const life = new Life(name, network)
     const { options } = readOptions({ flags, env: {}, file: null })
     const parts: Parts = {
-      ...{ disk: this.#disk, asyncDisk: asyncDisk(this.#disk), random: nodeRandom, sockets: nodeSockets },
-      ...{ clock: life.bound(nodeClock), ages: life.bound(ages) },
+      disk: this.#disk,
+      asyncDisk: asyncDisk(this.#disk),
+      random: nodeRandom,
+      sockets: nodeSockets,
+      clock: life.bound(nodeClock),
+      ages: life.bound(ages),
       fatal: error => {
         if (!life.isOver) log(name, `has ended: ${error}`)
       },

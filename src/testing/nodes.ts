@@ -79,7 +79,9 @@ export class Nodes {
     const storage = storagePorts.map((port, i) => service(FIRST_BROKER + i, port))
     const common: Common = {
       services: { metadata, storage, electionTimeoutMs: null },
-      ...{ key: new ClusterKey(nodeRandom.uuid()), network: this.#network, ages: this.ages },
+      key: new ClusterKey(nodeRandom.uuid()),
+      network: this.#network,
+      ages: this.ages,
       log: (node, text) => {
         this.#lastLogLines.push(`${node}: ${text}`)
         if (this.#lastLogLines.length > LOG_LINES_MAX)

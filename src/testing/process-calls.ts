@@ -139,7 +139,9 @@ export class ProcessCalls {
 
   async produce(topic: string, records: readonly NewRecord[]): Promise<Position[]> {
     const lines = records.map(({ key, value, headers = {}, ...where }) => ({
-      ...{ ...where, key: lineOf(key), value: lineOf(value) },
+      ...where,
+      key: lineOf(key),
+      value: lineOf(value),
       headers: Object.entries(headers).map(([name, content]) => ({ name, value: lineOf(content) })),
     }))
     const body = lines.map(line => JSON.stringify(line)).join('\n')
@@ -324,9 +326,14 @@ function textOf(content: ContentLine): string | null {
 
 function storedRecord({ partition, offset, timestamp, key, value, headers }: RecordLine): StoredRecord {
   return {
-    ...{ partition, offset, timestamp, key: textOf(key), value: textOf(value) },
+    partition,
+    offset,
+    timestamp,
+    key: textOf(key),
+    value: textOf(value),
     headers: Object.fromEntries(headers.map(header => [header.name, textOf(header.value) ?? ''])),
-    ...{ keyBytes: bytesOf(key), valueBytes: bytesOf(value) },
+    keyBytes: bytesOf(key),
+    valueBytes: bytesOf(value),
   }
 }
 

@@ -43,9 +43,20 @@ type Refusal = (request: Request, errorCode: number) => object
 
 /** An error for the whole request. Each API writes those of these fields that it has. */
 const whole: Refusal = (_, errorCode) => ({
-  ...{ throttleTimeMs: 0, errorCode, errorMessage: null, allowReplicationFactorChange: true },
-  ...{ topics: [], nodes: [], entries: [], results: [], responses: [], resources: [] },
-  ...{ transactionStates: [], unknownStateFilters: [], producerId: -1, producerEpoch: -1 },
+  throttleTimeMs: 0,
+  errorCode,
+  errorMessage: null,
+  allowReplicationFactorChange: true,
+  topics: [],
+  nodes: [],
+  entries: [],
+  results: [],
+  responses: [],
+  resources: [],
+  transactionStates: [],
+  unknownStateFilters: [],
+  producerId: -1,
+  producerEpoch: -1,
 })
 
 /** Returns a refusal with the same error for each entry of a list. `asked` and `answered`: names of the list in the request, and in the answer. */
@@ -53,7 +64,10 @@ function perEntry(asked: keyof Request, answered: string, entry: object = {}): R
   return (request, errorCode) => ({
     throttleTimeMs: 0,
     [answered]: ((request[asked] ?? []) as readonly object[]).map(one => ({
-      ...{ ...one, ...entry, errorCode, errorMessage: null },
+      ...one,
+      ...entry,
+      errorCode,
+      errorMessage: null,
     })),
   })
 }
@@ -61,7 +75,9 @@ function perEntry(asked: keyof Request, answered: string, entry: object = {}): R
 /** Returns a refusal with the same error for each partition of the request. `numberName`: the field for the partition's number in the answer. */
 function perPartition(numberName: string, partition: object = {}): Refusal {
   return ({ topics }, errorCode) => ({
-    ...{ throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, sessionId: 0 },
+    throttleTimeMs: 0,
+    errorCode: KAFKA_ERRORS.NONE,
+    sessionId: 0,
     topics: (topics ?? []).map(({ partitions, partitionIndexes = [], ...topic }) => ({
       ...topic,
       partitions: (partitions ?? partitionIndexes).map(one => ({
@@ -103,11 +119,22 @@ export const REFUSALS = {
     }
   },
   JoinGroup: ({ memberId = '' }, errorCode) => ({
-    ...{ throttleTimeMs: 0, errorCode, generationId: -1, protocolType: null, protocolName: '', leader: '' },
-    ...{ skipAssignment: false, memberId, members: [] },
+    throttleTimeMs: 0,
+    errorCode,
+    generationId: -1,
+    protocolType: null,
+    protocolName: '',
+    leader: '',
+    skipAssignment: false,
+    memberId,
+    members: [],
   }),
   SyncGroup: (_, errorCode) => ({
-    ...{ throttleTimeMs: 0, errorCode, protocolType: null, protocolName: null, assignment: Buffer.alloc(0) },
+    throttleTimeMs: 0,
+    errorCode,
+    protocolType: null,
+    protocolName: null,
+    assignment: Buffer.alloc(0),
   }),
   LeaveGroup: (_, errorCode) => ({ throttleTimeMs: 0, errorCode, members: [] }),
   OffsetFetch: (request, errorCode) => ({
@@ -129,23 +156,39 @@ export const REFUSALS = {
     results: groupsNames.map(groupId => ({ groupId, errorCode })),
   }),
   ConsumerGroupHeartbeat: ({ memberId = '' }, errorCode) => ({
-    ...{ throttleTimeMs: 0, errorCode, errorMessage: null, memberId, memberEpoch: 0, heartbeatIntervalMs: 0 },
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage: null,
+    memberId,
+    memberEpoch: 0,
+    heartbeatIntervalMs: 0,
     assignment: null,
   }),
   ConsumerGroupDescribe: ({ groupIds = [] }, errorCode) => ({
     throttleTimeMs: 0,
     groups: groupIds.map(groupId => ({
-      ...{ groupId, errorCode, errorMessage: null, groupEpoch: 0, assignmentEpoch: 0, assignorName: '' },
+      groupId,
+      errorCode,
+      errorMessage: null,
+      groupEpoch: 0,
+      assignmentEpoch: 0,
+      assignorName: '',
       ...NO_GROUP,
     })),
   }),
   CreateTopics: perEntry('topics', 'topics', {
-    ...{ topicId: NO_UUID, topicConfigErrorCode: 0, numPartitions: -1, replicationFactor: -1, configs: [] },
+    topicId: NO_UUID,
+    topicConfigErrorCode: 0,
+    numPartitions: -1,
+    replicationFactor: -1,
+    configs: [],
   }),
   DeleteTopics: ({ topics, topicNames = [] }, errorCode) => ({
     throttleTimeMs: 0,
     responses: [...(topics ?? []), ...topicNames.map(name => ({ name, topicId: NO_UUID }))].map(topic => ({
-      ...{ ...topic, errorCode, errorMessage: null },
+      ...topic,
+      errorCode,
+      errorMessage: null,
     })),
   }),
   CreatePartitions: perEntry('topics', 'results'),
@@ -153,8 +196,14 @@ export const REFUSALS = {
   AlterConfigs: perEntry('resources', 'responses'),
   IncrementalAlterConfigs: perEntry('resources', 'responses'),
   DescribeCluster: (_, errorCode) => ({
-    ...{ throttleTimeMs: 0, errorCode, errorMessage: null, endpointType: 1, clusterId: '', controllerId: -1 },
-    ...{ brokers: [], clusterAuthorizedOperations: 0 },
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage: null,
+    endpointType: 1,
+    clusterId: '',
+    controllerId: -1,
+    brokers: [],
+    clusterAuthorizedOperations: 0,
   }),
   DescribeProducers: perPartition('partitionIndex', { errorMessage: null, activeProducers: [] }),
   AlterClientQuotas: perEntry('entries', 'entries'),

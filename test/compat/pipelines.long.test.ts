@@ -103,12 +103,11 @@ describe('pipelines of Apache Kafka, as they are', unlessInstalled(APACHE_KAFKA)
     start('org.apache.kafka.connect.cli.ConnectDistributed', {
       'group.id': 'connect',
       listeners: `http://127.0.0.1:${port}`,
-      ...{
-        'offset.storage.topic': 'offsets',
-        'config.storage.topic': 'configs',
-        'status.storage.topic': 'status',
-      },
-      ...{ 'key.converter': STRINGS, 'value.converter': STRINGS },
+      'offset.storage.topic': 'offsets',
+      'config.storage.topic': 'configs',
+      'status.storage.topic': 'status',
+      'key.converter': STRINGS,
+      'value.converter': STRINGS,
       'offset.flush.interval.ms': 1_000,
     })
     const connect = (method: string, path: string, body?: object) =>

@@ -198,8 +198,11 @@ describe('topics and configs, by clients', () => {
     const own = (await configs('2')).configs
     const values = Object.fromEntries(own.map(({ name, value }) => [name, value]))
     assert.partialDeepStrictEqual(values, {
-      ...{ 'broker.id': '2', 'auto.create.topics.enable': 'true', 'log.retention.ms': '604800000' },
-      ...{ 'message.max.bytes': '1048588', 'num.partitions': '1' },
+      'broker.id': '2',
+      'auto.create.topics.enable': 'true',
+      'log.retention.ms': '604800000',
+      'message.max.bytes': '1048588',
+      'num.partitions': '1',
     })
     assert.match(values['advertised.listeners']!, /^KAFKA:\/\/.+:\d+$/)
     assert.ok(own.every(({ readOnly }) => readOnly))
@@ -220,7 +223,8 @@ describe('topics and configs, by clients', () => {
     }
     assert.equal((await change('', 0, '5000')).errorCode, KAFKA_ERRORS.NONE)
     assert.deepEqual(await configOf('plain', 'retention.ms', 'retention.bytes'), {
-      ...{ 'retention.ms': '5000', 'retention.bytes': '70' },
+      'retention.ms': '5000',
+      'retention.bytes': '70',
     })
     const configurationKeys = ['log.retention.bytes', 'log.retention.ms']
     const wanted = { resources: [{ ...all, configurationKeys }], includeSynonyms: true }

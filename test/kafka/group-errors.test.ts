@@ -43,8 +43,13 @@ describe('what a coordinator of groups refuses', () => {
 
   function join(request: Partial<RequestOf<typeof joinGroup>> = {}) {
     return client.ask(joinGroup, 5, {
-      ...{ groupId: 'readers', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000, memberId: '' },
-      ...{ groupInstanceId: INSTANCE, protocolType: 'consumer', reason: null },
+      groupId: 'readers',
+      sessionTimeoutMs: 10_000,
+      rebalanceTimeoutMs: 60_000,
+      memberId: '',
+      groupInstanceId: INSTANCE,
+      protocolType: 'consumer',
+      reason: null,
       protocols: [{ name: 'range', metadata: SUBSCRIPTION }],
       ...request,
     })
@@ -66,7 +71,11 @@ describe('what a coordinator of groups refuses', () => {
   async function commit(request: Partial<RequestOf<typeof offsetCommit>>, metadata = '', topic = 'orders') {
     const committed = { committedOffset: 1, committedLeaderEpoch: -1, committedMetadata: metadata }
     const answer = await client.ask(offsetCommit, 8, {
-      ...{ groupId: 'readers', generationId: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 },
+      groupId: 'readers',
+      generationId: -1,
+      memberId: '',
+      groupInstanceId: null,
+      retentionTimeMs: -1,
       topics: [{ name: topic, partitions: [{ partitionIndex: 0, ...committed }] }],
       ...request,
     })
@@ -124,7 +133,9 @@ describe('what a coordinator of groups refuses', () => {
   test('an administrator removes a member by its instance id', async () => {
     const member = await stable()
     const members = [INSTANCE, 'nobody'].map(groupInstanceId => ({
-      ...{ memberId: '', groupInstanceId, reason: null },
+      memberId: '',
+      groupInstanceId,
+      reason: null,
     }))
     const left = await client.ask(leaveGroup, 5, { groupId: 'readers', memberId: '', members })
     assert.deepEqual(left.members.map(nameOf), ['NONE', 'UNKNOWN_MEMBER_ID'])

@@ -26,8 +26,13 @@ describe('the rules of groups', () => {
 
   function join(version: number, memberId = ''): void {
     client.send(joinGroup, version, {
-      ...{ groupId: 'mixed', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000, memberId },
-      ...{ groupInstanceId: null, protocolType: 'consumer', reason: null },
+      groupId: 'mixed',
+      sessionTimeoutMs: 10_000,
+      rebalanceTimeoutMs: 60_000,
+      memberId,
+      groupInstanceId: null,
+      protocolType: 'consumer',
+      reason: null,
       protocols: [{ name: 'range', metadata: Buffer.from('topics') }],
     })
   }
@@ -56,7 +61,10 @@ describe('the rules of groups', () => {
       { name: 'nowhere', partitionIndexes: [0] },
     ]
     const groups = ['readers', 'nobody'].map(groupId => ({
-      ...{ groupId, memberId: null, memberEpoch: -1, topics: wanted },
+      groupId,
+      memberId: null,
+      memberEpoch: -1,
+      topics: wanted,
     }))
     const request = { groupId: '', topics: null, groups, requireStable: true }
     const answer = await client.ask(offsetFetch, 8, request)

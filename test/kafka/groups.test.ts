@@ -173,7 +173,9 @@ describe('consumer groups', () => {
     const topic = await newTopic()
     await writeNumbers(kafka, topic, 0, 30)
     const consumer = new Consumer({
-      ...{ groupId: 'platformatic', clientId: 'test', bootstrapBrokers: brokers },
+      groupId: 'platformatic',
+      clientId: 'test',
+      bootstrapBrokers: brokers,
       deserializers: stringDeserializers,
     })
     const stream = await consumer.consume({

@@ -44,8 +44,13 @@ async function coordinator(nodes: readonly RawClient[]): Promise<number | null> 
 
 function join(client: RawClient, groupInstanceId: string): void {
   client.send(joinGroup, 5, {
-    ...{ groupId: GROUP_ID, sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 300_000, memberId: '' },
-    ...{ groupInstanceId, protocolType: 'consumer', reason: null },
+    groupId: GROUP_ID,
+    sessionTimeoutMs: 60_000,
+    rebalanceTimeoutMs: 300_000,
+    memberId: '',
+    groupInstanceId,
+    protocolType: 'consumer',
+    reason: null,
     protocols: [{ name: 'range', metadata: Buffer.from('topics') }],
   })
 }
@@ -67,7 +72,8 @@ test('a coordinator sends all who wait to the next one, which all nodes name and
   const caller = { groupId: GROUP_ID, memberId, generationId, groupInstanceId: 'one' }
   const plain = { protocolType: null, protocolName: null }
   const synced = await member.ask(syncGroup, 3, {
-    ...{ ...caller, ...plain },
+    ...caller,
+    ...plain,
     assignments: [{ memberId, assignment: Buffer.from('all') }],
   })
   assert.equal(synced.errorCode, NONE)

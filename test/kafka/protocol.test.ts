@@ -71,7 +71,13 @@ describe("what Kafka's clients rely on, byte for byte", () => {
     const answer = await by.ask(fetch, version, {
       replicaId: -1,
       replicaState: { replicaId: -1, replicaEpoch: -1 },
-      ...{ maxWaitMs, minBytes, maxBytes, isolationLevel: 0, sessionId: 0, sessionEpoch: -1, rackId: '' },
+      maxWaitMs,
+      minBytes,
+      maxBytes,
+      isolationLevel: 0,
+      sessionId: 0,
+      sessionEpoch: -1,
+      rackId: '',
       forgottenTopics: [],
       topics: topics.map(name => ({
         name,
@@ -157,8 +163,10 @@ describe("what Kafka's clients rely on, byte for byte", () => {
   test('a topic that is named is made, if the client allows it, and can be used at once', async () => {
     const describe = async (name: string, allowAutoTopicCreation: boolean) => {
       const { topics } = await client.ask(metadata, 9, {
-        ...{ topics: [{ name, topicId: NO_UUID }], allowAutoTopicCreation },
-        ...{ includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false },
+        topics: [{ name, topicId: NO_UUID }],
+        allowAutoTopicCreation,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
       })
       const [{ errorCode, partitions }] = topics as [(typeof topics)[number]]
       return [

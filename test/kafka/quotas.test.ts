@@ -70,8 +70,10 @@ test('quotas are set, found by client id, and refused for entities and limits th
 test('a client that has used more than its quota is told for how long it is held', async () => {
   const ask = () =>
     client.ask(metadata, 9, {
-      ...{ topics: [], allowAutoTopicCreation: false },
-      ...{ includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false },
+      topics: [],
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
     })
   assert.equal((await ask()).throttleTimeMs, 0)
   // The connection that sets the quota is throttled for a second, so the operator has one of its own.

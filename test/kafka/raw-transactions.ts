@@ -117,8 +117,12 @@ export class RawTransactions {
   async commitOffset(owner: Owner, name: string): Promise<number> {
     const committed = { committedOffset: 1, committedLeaderEpoch: -1, committedMetadata: null }
     const request = {
-      ...{ ...owner, transactionalId: TRANSACTIONAL_ID, groupId: GROUP_ID },
-      ...{ generationId: -1, memberId: '', groupInstanceId: null },
+      ...owner,
+      transactionalId: TRANSACTIONAL_ID,
+      groupId: GROUP_ID,
+      generationId: -1,
+      memberId: '',
+      groupInstanceId: null,
       topics: [{ name, partitions: [{ partitionIndex: 0, ...committed }] }],
     }
 

@@ -31,9 +31,16 @@ export async function batchesAt(
   const epochs = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 }
   const wanted = { partition, fetchOffset, ...epochs, partitionMaxBytes: 1_000_000 }
   const { topics } = await client.ask(fetch, 11, {
-    ...{ replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 }, rackId: '' },
-    ...{ maxWaitMs: 0, minBytes: 0, maxBytes: 1_000_000, isolationLevel: 0 },
-    ...{ sessionId: 0, sessionEpoch: -1, forgottenTopics: [] },
+    replicaId: -1,
+    replicaState: { replicaId: -1, replicaEpoch: -1 },
+    rackId: '',
+    maxWaitMs: 0,
+    minBytes: 0,
+    maxBytes: 1_000_000,
+    isolationLevel: 0,
+    sessionId: 0,
+    sessionEpoch: -1,
+    forgottenTopics: [],
     topics: [{ name: topic, topicId: NO_UUID, partitions: [wanted] }],
   })
 

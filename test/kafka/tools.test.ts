@@ -52,7 +52,9 @@ describe('what consoles and tools ask for', () => {
         topics: [{ name: 'moved', partitions: [{ partitionIndex, replicas: [to] }] }],
       })
     assert.deepEqual((await move(0)).responses[0]!.partitions[0], {
-      ...{ partitionIndex: 0, errorCode: NONE, errorMessage: null },
+      partitionIndex: 0,
+      errorCode: NONE,
+      errorMessage: null,
     })
     assert.equal(
       (await move(7)).responses[0]!.partitions[0]!.errorCode,
@@ -111,7 +113,9 @@ describe('what consoles and tools ask for', () => {
     do {
       const topics = ['c', 'a', 'missing', 'b'].map(name => ({ name }))
       const answer: ResponseOf<typeof describeTopicPartitions> = await ask(describeTopicPartitions, {
-        ...{ topics, cursor, responsePartitionLimit: 2 },
+        topics,
+        cursor,
+        responsePartitionLimit: 2,
       })
       for (const { name, errorCode, partitions } of answer.topics)
         found.push(

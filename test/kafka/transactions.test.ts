@@ -227,15 +227,15 @@ describe('the rules of transactions', () => {
     const wanted = { partition: 0, currentLeaderEpoch: -1, fetchOffset: 0, lastFetchedEpoch: -1 }
     const partitions = [{ ...wanted, logStartOffset: -1, partitionMaxBytes: 1_000_000 }]
     const request = {
-      ...{ replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 }, rackId: '' },
-      ...{
-        maxWaitMs: 0,
-        minBytes: 1,
-        maxBytes: 1_000_000,
-        sessionId: 0,
-        sessionEpoch: -1,
-        forgottenTopics: [],
-      },
+      replicaId: -1,
+      replicaState: { replicaId: -1, replicaEpoch: -1 },
+      rackId: '',
+      maxWaitMs: 0,
+      minBytes: 1,
+      maxBytes: 1_000_000,
+      sessionId: 0,
+      sessionEpoch: -1,
+      forgottenTopics: [],
       topics: [{ name: 't', topicId: NO_UUID, partitions }],
     }
     const read = async (isolationLevel: number) =>

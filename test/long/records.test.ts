@@ -7,7 +7,11 @@ test('storage nodes lose power, are cut off and wiped, and so on: acknowledged r
   const tell = (line: string): void => t.diagnostic(line)
   // Each fault occurs once.
   const { figures, violations } = await records({
-    ...{ faultsMax: FAULTS.length, seed: 1, clients: 3, losesPower: true, tell },
+    faultsMax: FAULTS.length,
+    seed: 1,
+    clients: 3,
+    losesPower: true,
+    tell,
   })
   assert.deepEqual(violations, [])
   assert.equal(Object.keys(figures.faults as object).length, FAULTS.length)

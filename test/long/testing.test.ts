@@ -69,9 +69,16 @@ test('time leaps a hundred times: all that is too old goes at once, and who is t
   const admin = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING }).admin()
   await admin.connect()
   const member = (memberId: string) => ({
-    ...{ groupId: 'billing', memberId, memberEpoch: 0, instanceId: null, rackId: null },
-    ...{ rebalanceTimeoutMs: 60_000, subscribedTopicNames: ['orders'], subscribedTopicRegex: null },
-    ...{ serverAssignor: null, topicPartitions: [] },
+    groupId: 'billing',
+    memberId,
+    memberEpoch: 0,
+    instanceId: null,
+    rackId: null,
+    rebalanceTimeoutMs: 60_000,
+    subscribedTopicNames: ['orders'],
+    subscribedTopicRegex: null,
+    serverAssignor: null,
+    topicPartitions: [],
   })
   const state = async () => {
     const wanted = { groupIds: ['billing'], includeAuthorizedOperations: false }

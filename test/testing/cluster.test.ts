@@ -203,9 +203,17 @@ test('after a reset, who reads on from before gets an error', async () => {
     const wanted = { partition: 0, currentLeaderEpoch: -1, fetchOffset: 1, lastFetchedEpoch: -1 }
     const partitions = [{ ...wanted, logStartOffset: -1, partitionMaxBytes: 1_000 }]
     const { topics } = await client.ask(fetch, 11, {
-      ...{ replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 }, rackId: '' },
-      ...{ maxWaitMs: 0, minBytes: 0, maxBytes: 1_000, isolationLevel: 0, sessionId: 0, sessionEpoch: -1 },
-      ...{ forgottenTopics: [], topics: [{ name: 'orders', topicId: NO_UUID, partitions }] },
+      replicaId: -1,
+      replicaState: { replicaId: -1, replicaEpoch: -1 },
+      rackId: '',
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: 1_000,
+      isolationLevel: 0,
+      sessionId: 0,
+      sessionEpoch: -1,
+      forgottenTopics: [],
+      topics: [{ name: 'orders', topicId: NO_UUID, partitions }],
     })
     return topics[0]!.partitions[0]!.errorCode
   }
@@ -229,8 +237,11 @@ test('a test that holds up its thread disturbs nobody in the cluster', async () 
 test('the leader is killed: writes go on, nothing that was acknowledged is lost, and it comes back', async () => {
   await using cluster = await startCluster({ brokers: 3, topics: { orders: 1 } })
   const producer = new Producer({
-    ...{ clientId: 'shop', bootstrapBrokers: cluster.brokers, serializers: stringSerializers },
-    ...{ retries: 100, retryDelay: 20 },
+    clientId: 'shop',
+    bootstrapBrokers: cluster.brokers,
+    serializers: stringSerializers,
+    retries: 100,
+    retryDelay: 20,
   })
   const send = (value: string) => producer.send({ messages: [{ topic: 'orders', value }] })
   await send('before')
@@ -304,7 +315,9 @@ test('clients that are still connected when a cluster stops are named', async ()
 test("configs have Kafka's names, and are there again after a reset", async () => {
   await using cluster = await startCluster({
     config: {
-      ...{ 'message.max.bytes': '1000', 'num.partitions': '4', 'auto.create.topics.enable': 'true' },
+      'message.max.bytes': '1000',
+      'num.partitions': '4',
+      'auto.create.topics.enable': 'true',
       'group.initial.rebalance.delay.ms': '1',
     },
   })

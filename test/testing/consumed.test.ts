@@ -88,9 +88,16 @@ describe('waiting for a group', () => {
     await admin.disconnect()
     const client = await RawClient.connect(Number(cluster.brokers[0]!.split(':')[1]))
     const { errorCode } = await client.ask(consumerGroupHeartbeat, 1, {
-      ...{ groupId: 'billing', memberId: 'one', memberEpoch: 0, instanceId: null, rackId: null },
-      ...{ rebalanceTimeoutMs: 60_000, subscribedTopicNames: ['order'], subscribedTopicRegex: null },
-      ...{ serverAssignor: null, topicPartitions: [] },
+      groupId: 'billing',
+      memberId: 'one',
+      memberEpoch: 0,
+      instanceId: null,
+      rackId: null,
+      rebalanceTimeoutMs: 60_000,
+      subscribedTopicNames: ['order'],
+      subscribedTopicRegex: null,
+      serverAssignor: null,
+      topicPartitions: [],
     })
     assert.equal(errorCode, 0)
     await assert.rejects(

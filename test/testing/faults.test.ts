@@ -120,7 +120,9 @@ describe('one broker', () => {
   test('an error twice: the client tries again, and other requests do not use it up', async () => {
     await cluster.createTopic('other')
     const fault = await cluster.fail('Produce', {
-      ...{ topic: 'orders', error: 'NOT_LEADER_OR_FOLLOWER', times: 2 },
+      topic: 'orders',
+      error: 'NOT_LEADER_OR_FOLLOWER',
+      times: 2,
     })
     await send(cluster, 'x', 'other')
     assert.equal(await fault.hits(), 0)
@@ -142,7 +144,9 @@ describe('one broker', () => {
   test('every API that can fail does, in a way that clients can read', async () => {
     const admin = clientOf(cluster).admin()
     const consumer = clientOf(cluster).consumer({
-      ...{ groupId: 'billing', maxWaitTimeInMs: 50, heartbeatInterval: 10 },
+      groupId: 'billing',
+      maxWaitTimeInMs: 50,
+      heartbeatInterval: 10,
     })
     const errors = {
       FindCoordinator: 'COORDINATOR_NOT_AVAILABLE',

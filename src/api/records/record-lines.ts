@@ -8,7 +8,9 @@ export function recordLine(record: TopicRecord): RecordLine {
   const { partition, offset, timestamp, key, value, headers, unreadable } = record
   return {
     ...(unreadable === undefined ? {} : { unreadable }),
-    ...{ partition, offset, timestamp },
+    partition,
+    offset,
+    timestamp,
     key: contentOf(key),
     value: contentOf(value),
     headers: headers.map(({ name, value }) => ({ name, value: contentOf(value) })),

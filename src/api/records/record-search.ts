@@ -101,7 +101,8 @@ export class RecordSearch {
     if (next === undefined) return { state, read: this.#read }
     for (const { partition, offset } of rest.toReversed()) next.set(partition, offset)
     return {
-      ...{ state, read: this.#read },
+      state,
+      read: this.#read,
       next: Array.from(next, ([partition, offset]) => `${partition}:${offset}`).join(','),
     }
   }

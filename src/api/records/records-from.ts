@@ -88,7 +88,9 @@ async function offsetsOf(
       const leader = leaderOf(some[0]!)
       const wanted = some.map(partitionIndex => ({ partitionIndex, currentLeaderEpoch: -1, timestamp }))
       const request = {
-        ...{ replicaId: -1, isolationLevel: READ_COMMITTED, timeoutMs: 0 },
+        replicaId: -1,
+        isolationLevel: READ_COMMITTED,
+        timeoutMs: 0,
         topics: [{ name: topic, partitions: wanted }],
       }
       const answer = leader === null ? null : await client.ask(leader, listOffsets, 6, request)

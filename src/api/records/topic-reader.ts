@@ -164,13 +164,20 @@ export class TopicReader {
   async #fetch(leader: number, cursors: readonly PartitionCursor[], waitMs: number): Promise<boolean> {
     const share = Math.max(PARTITION_BYTES_MIN, Math.floor(HELD_BYTES / this.#cursors.length))
     const partitions = cursors.map(({ partition, next: fetchOffset, wasEmpty }) => ({
-      ...{ partition, fetchOffset, partitionMaxBytes: wasEmpty ? Math.max(share, BATCH_BYTES) : share },
-      ...{ currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 },
+      partition,
+      fetchOffset,
+      partitionMaxBytes: wasEmpty ? Math.max(share, BATCH_BYTES) : share,
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
+      logStartOffset: -1,
     }))
 
     const answer = await this.#client.ask(leader, fetch, 11, {
       ...plainFetch,
-      ...{ isolationLevel: READ_COMMITTED, maxWaitMs: waitMs, minBytes: 1, maxBytes: HELD_BYTES },
+      isolationLevel: READ_COMMITTED,
+      maxWaitMs: waitMs,
+      minBytes: 1,
+      maxBytes: HELD_BYTES,
       topics: [{ name: this.#topic, topicId: NO_UUID, partitions }],
     })
 

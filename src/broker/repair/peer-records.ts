@@ -94,7 +94,9 @@ export class PeerRecords {
     const partition = { ...wanted, partition: id, fetchOffset: offset, partitionMaxBytes: BYTES_AT_ONCE }
     const answer = await READ.ask(this.#peers, brokerId, {
       ...plainFetch,
-      ...{ maxWaitMs: 0, minBytes: 0, maxBytes: BYTES_AT_ONCE },
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: BYTES_AT_ONCE,
       topics: [{ name: '', topicId, partitions: [partition] }],
     })
     const found = answer?.topics[0]?.partitions[0]

@@ -366,7 +366,10 @@ function requestOf(named: readonly Followed[]): Buffer {
   const writer = new WireWriter()
   fetch.request(FETCH_VERSION).write(writer, {
     ...plainFetch,
-    ...{ sessionEpoch: 0, maxWaitMs: WAIT_MS, minBytes: 1, maxBytes: ANSWER_BYTES },
+    sessionEpoch: 0,
+    maxWaitMs: WAIT_MS,
+    minBytes: 1,
+    maxBytes: ANSWER_BYTES,
     topics: Array.from(topics, ([topicId, partitions]) => ({
       name: '',
       topicId,

@@ -75,11 +75,10 @@ function reset(group: Command): void {
       if (to === undefined && shift === undefined) command.error('error: --to or --shift says where to go on')
 
       const body: ResetBody = {
-        ...{ dryRun: yes !== true, ...(to === undefined ? {} : { to }) },
-        ...{
-          ...(shift === undefined ? {} : { shift }),
-          ...(topic === undefined ? {} : { topics: [...topic] }),
-        },
+        dryRun: yes !== true,
+        ...(to === undefined ? {} : { to }),
+        ...(shift === undefined ? {} : { shift }),
+        ...(topic === undefined ? {} : { topics: [...topic] }),
       }
 
       await inSession(command, async ({ client, print }) => {

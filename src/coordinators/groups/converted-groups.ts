@@ -48,13 +48,20 @@ export function toClassicGroup(group: ConsumerGroup, topics: ClusterTopics, sinc
   const protocol = members.length === 0 ? null : electProtocol(members.map(protocolsOf))
 
   return {
-    ...{ generation: group.epoch, protocolType: 'consumer', protocol, since },
+    generation: group.epoch,
+    protocolType: 'consumer',
+    protocol,
+    since,
     // Some partitions may have no member. A group without a leader makes any coordinator begin a rebalance.
     leader: null,
     members: members.map(member => {
       const { instanceId, clientId, clientHost, rebalanceTimeoutMs, classic } = member.details
       return {
-        ...{ id: member.id, instanceId, clientId, clientHost, rebalanceTimeoutMs },
+        id: member.id,
+        instanceId,
+        clientId,
+        clientHost,
+        rebalanceTimeoutMs,
         sessionTimeoutMs: classic!.sessionTimeoutMs,
         subscription: protocolOf(protocolsOf(member), protocol),
         assignment: writeAssignment(byName(member.holding.assigned, topics)),

@@ -60,7 +60,10 @@ export class GroupCoordinator extends Shards<GroupShard> {
     const topics = new ClusterTopics(() => broker.place.image, clock)
     const make = (held: HeldPartition): GroupShard =>
       new GroupShard({
-        ...{ log: new CoordinatorLog(held, GROUP_CODEC, clock, logBytesMin), clock, initialDelayMs, topics },
+        log: new CoordinatorLog(held, GROUP_CODEC, clock, logBytesMin),
+        clock,
+        initialDelayMs,
+        topics,
         isCurrent: offset => isCurrent(broker.place.image, offset),
         retentionMs: () =>
           MINUTE_MS * clusterNumber(broker.place.image.cluster.config, 'offsets.retention.minutes'),

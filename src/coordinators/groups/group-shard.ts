@@ -65,7 +65,8 @@ export class GroupShard implements Shard {
     this.log = parts.log
     this.#logged = new GroupLog(parts.log, this.#pending, () => this.#groups.values())
     this.#members = new GroupMembers({
-      ...{ ...parts, log: this.#logged },
+      ...parts,
+      log: this.#logged,
       changed: kept => this.#forgetIfNothing(kept),
     })
     this.loading = this.#load()

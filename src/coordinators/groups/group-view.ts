@@ -41,7 +41,12 @@ function classicView(group: Group): GroupView {
   const members = Array.from(group.members, member => {
     const { instanceId, clientId, clientHost, protocols } = member.details
     return {
-      ...{ id: member.id, instanceId, clientId, clientHost, generation, isAwaited: group.awaits(member) },
+      id: member.id,
+      instanceId,
+      clientId,
+      clientHost,
+      generation,
+      isAwaited: group.awaits(member),
       topics: isConsumer ? subscribedTopics(protocolOf(protocols, protocol)) : [],
       assignment: isConsumer ? assignedPartitions(member.assignment) : [],
     }
@@ -54,8 +59,12 @@ function consumerView(group: ConsumerGroup, topics: ClusterTopics): GroupView {
   const members = Array.from(group.members, ({ id, details, holding }) => {
     const { instanceId, clientId, clientHost, topicNames, pattern } = details
     return {
-      ...{ id, instanceId, clientId, clientHost },
-      ...{ generation: holding.epoch, isAwaited: holding.revoking.size > 0 },
+      id,
+      instanceId,
+      clientId,
+      clientHost,
+      generation: holding.epoch,
+      isAwaited: holding.revoking.size > 0,
       topics: [...topicNames, ...(pattern === null ? [] : topics.matching(pattern))],
       assignment: byName(holding.assigned, topics),
     }

@@ -121,7 +121,11 @@ function committedOffsetOf({ commitTimestamp: time, topicId, ...value }: OffsetV
   const { offset, leaderEpoch, metadata } = value
   const expiresAt = Math.max(value.expiresAt, value.expireTimestamp)
   return {
-    ...{ offset, leaderEpoch, metadata, time, topicId: topicId === NO_UUID ? null : topicId },
+    offset,
+    leaderEpoch,
+    metadata,
+    time,
+    topicId: topicId === NO_UUID ? null : topicId,
     ...(expiresAt < 0 ? {} : { expiresAt }),
   }
 }

@@ -54,7 +54,10 @@ export class CoordinatorRequests {
       partitions: some.map(({ partition }) => partition),
     }))
     const answer = await VERIFY.ask(this.#broker.peers, coordinator, {
-      ...{ transactionalId: '', producerId: -1, producerEpoch: -1, topics: [] },
+      transactionalId: '',
+      producerId: -1,
+      producerEpoch: -1,
+      topics: [],
       transactions: [{ ...producer, verifyOnly, topics }],
     })
 

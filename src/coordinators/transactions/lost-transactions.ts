@@ -64,7 +64,11 @@ export class LostTransactions {
       const topic = place.image.topicById(held.topicId)?.name
       if (topic === undefined || !held.replica.isLeader || !held.hasLog) return []
       return held.log.transactions.state.open.map(([producerId, { first, epoch: producerEpoch }]) => ({
-        ...{ topic, partition: held.id, producerId, producerEpoch, first },
+        topic,
+        partition: held.id,
+        producerId,
+        producerEpoch,
+        first,
       }))
     })
   }

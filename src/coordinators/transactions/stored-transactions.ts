@@ -39,7 +39,9 @@ function recordedValueOf(transaction: Transaction): TransactionValue {
   const { state, partitions, startedAt, changedAt, producerId, producerEpoch, timeoutMs } = transaction
   const previous = HAS_ENDED.has(state) ? transaction.previous : null
   return {
-    ...{ producerId, producerEpoch, timeoutMs },
+    producerId,
+    producerEpoch,
+    timeoutMs,
     previousProducerId: previous?.producerId ?? -1,
     nextProducerId: transaction.nextId ?? -1,
     clientTransactionVersion: previous === null ? 0 : ENDS_WITH_EPOCH,
@@ -53,7 +55,9 @@ function recordedValueOf(transaction: Transaction): TransactionValue {
 export function transactionOf(value: TransactionValue): Transaction {
   const { status, partitions, producerId, producerEpoch, timeoutMs, nextProducerId } = value
   return {
-    ...{ producerId, producerEpoch, timeoutMs },
+    producerId,
+    producerEpoch,
+    timeoutMs,
     // Kafka has one more state, for ids that are about to be forgotten.
     state: TRANSACTION_STATES[status] ?? 'Empty',
     partitions: new Map((partitions ?? []).map(({ topic, partitionIds }) => [topic, new Set(partitionIds)])),

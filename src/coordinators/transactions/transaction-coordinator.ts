@@ -49,7 +49,9 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
     this.#clock = clock
 
     VERIFY.serve(broker.peers, async ({ transactions }) => ({
-      ...{ throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, topics: [] },
+      throttleTimeMs: 0,
+      errorCode: KAFKA_ERRORS.NONE,
+      topics: [],
       transactions: await Promise.all(transactions.map(asked => this.#answer(asked))),
     }))
     LIST.serve(broker.peers, request => this.list(request))
@@ -72,7 +74,9 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
         .flatMap(shard => [...shard.transactions()])
         .filter(([, transaction]) => isWanted(transaction))
         .map(([transactionalId, { producerId, state }]) => ({
-          ...{ transactionalId, producerId, transactionState: state },
+          transactionalId,
+          producerId,
+          transactionState: state,
         })),
     }
   }

@@ -247,7 +247,9 @@ export class TransactionShard implements Shard {
     const { markers, clock } = this.#parts
     const { producerId, producerEpoch, state, partitions } = kept.transaction!
     const marker = {
-      ...{ producerId, producerEpoch, coordinatorEpoch: this.log.epoch },
+      producerId,
+      producerEpoch,
+      coordinatorEpoch: this.log.epoch,
       isCommitted: state === 'PrepareCommit',
     }
     await markers.send(marker, partitions, () => this.#isOver)

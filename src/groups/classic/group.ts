@@ -435,8 +435,14 @@ export class Group {
       metadata: protocolOf(details.protocols, this.#protocol),
     }))
     return {
-      ...{ error: null, memberId: member.id, generation: this.#generation, members, skipsAssignment },
-      ...{ protocolType: this.#protocolType, protocol: this.#protocol, leader: this.#leader! },
+      error: null,
+      memberId: member.id,
+      generation: this.#generation,
+      members,
+      skipsAssignment,
+      protocolType: this.#protocolType,
+      protocol: this.#protocol,
+      leader: this.#leader!,
     }
   }
 

@@ -54,8 +54,15 @@ export const NEW_HOLDING: Holding = {
 
 /** The details of a member that has told none. */
 export const NO_DETAILS: ConsumerDetails = {
-  ...{ instanceId: null, rackId: null, clientId: '', clientHost: '', rebalanceTimeoutMs: 0 },
-  ...{ topicNames: [], pattern: null, assignor: null, classic: null },
+  instanceId: null,
+  rackId: null,
+  clientId: '',
+  clientHost: '',
+  rebalanceTimeoutMs: 0,
+  topicNames: [],
+  pattern: null,
+  assignor: null,
+  classic: null,
 }
 
 export function newConsumerMember(id: string): ConsumerMember {

@@ -122,8 +122,13 @@ export function batchWith(
   const first = times[0] ?? timestamp
   const written = records.map((record, i) => recordBytes(record, i, times[i]! - first))
   return sealedBatch(Buffer.concat(written), {
-    ...{ first, latest: times.reduce((latest, time) => Math.max(latest, time), first) },
-    ...{ lastDelta: records.length - 1, count: records.length, producer, baseSequence, attributes },
+    first,
+    latest: times.reduce((latest, time) => Math.max(latest, time), first),
+    lastDelta: records.length - 1,
+    count: records.length,
+    producer,
+    baseSequence,
+    attributes,
   })
 }
 

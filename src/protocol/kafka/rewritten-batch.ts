@@ -27,7 +27,10 @@ export async function rewrittenBatch(
   const written = records.map(record => recordBytes(record, record.offset - base, record.timestamp - first))
   const content = codec === 0 || records.length === 0 ? null : await compressed(Buffer.concat(written), codec)
   const batch = sealedBatch(content?.bytes ?? Buffer.concat(written), {
-    ...{ first, latest: Math.max(first, latest), lastDelta: last - base, count: records.length },
+    first,
+    latest: Math.max(first, latest),
+    lastDelta: last - base,
+    count: records.length,
     attributes: content?.codec ?? 0,
   })
   stamp(batch, base, leaderEpoch)

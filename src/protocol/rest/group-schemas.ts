@@ -134,7 +134,8 @@ export const ResetBody = Type.Object(
     ),
     shift: Type.Optional(
       Type.Integer({
-        ...{ minimum: -Number.MAX_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER },
+        minimum: -Number.MAX_SAFE_INTEGER,
+        maximum: Number.MAX_SAFE_INTEGER,
         description: 'records to go on from there; negative: back',
       }),
     ),

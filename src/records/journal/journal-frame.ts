@@ -129,10 +129,7 @@ export function decodeFrame(part: Buffer, at: number, salt: number): FoundFrame 
   }
   const ends = readEnds(part, at + HEADER_BYTES + entryCount * ENTRY_BYTES, endCount)
   const retold = part.readUInt32LE(at + 28)
-  return {
-    ...{ number: readU64(part, at + 8), entries, ends, bytes, lost },
-    retold: retold === FILL ? 1 : retold,
-  }
+  return { number: readU64(part, at + 8), entries, ends, bytes, lost, retold: retold === FILL ? 1 : retold }
 }
 
 function readEntry(part: Buffer, row: number, payload: number): JournalEntry {

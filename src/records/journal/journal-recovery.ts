@@ -70,8 +70,14 @@ export async function readJournal(
   const paths = names.filter(name => sequenceOf(name) !== null).map(name => join(folder, name))
 
   const state: State = {
-    ...{ salt: start.salt, frames: [], damage: [] },
-    ...{ frame: null, begun: 0, newest: null, isUntold: false, isUnfinished: false },
+    salt: start.salt,
+    frames: [],
+    damage: [],
+    frame: null,
+    begun: 0,
+    newest: null,
+    isUntold: false,
+    isUnfinished: false,
   }
 
   if (oldestPart !== undefined && !sequences.includes(oldestPart)) {

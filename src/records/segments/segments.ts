@@ -325,8 +325,14 @@ export class Segments {
     const base = baseOffsetOf(batch)
     const segment: Segment = isFull
       ? {
-          ...{ base, path: pathOf(folder, base, round), round, first, latest, bytes: 0 },
-          ...{ index: new SegmentIndex(base), indexing: null },
+          base,
+          path: pathOf(folder, base, round),
+          round,
+          first,
+          latest,
+          bytes: 0,
+          index: new SegmentIndex(base),
+          indexing: null,
         }
       : last
 

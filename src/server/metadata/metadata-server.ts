@@ -140,7 +140,10 @@ export async function startMetadataServer(
   const ownAddress = new OwnAddressWatch({ clock, log, url: self.url, oneWay: () => node.oneWay() })
 
   return {
-    ...{ nodeId: self.id, consensus, metadata, controller },
+    nodeId: self.id,
+    consensus,
+    metadata,
+    controller,
     reload: () => reloadClusterKey(key, options, log),
     async stop() {
       founding.stop()

@@ -61,15 +61,21 @@ async function batchLine({ path, position, batch }: StoredBatch, withRecords: bo
     return { ...place, damaged: 'no batch begins here, and the rest of this file cannot be read' }
   if (!isSound(batch)) return { ...place, damaged: 'the checksum of this batch is wrong' }
   const line = {
-    ...{ ...place, ...headerOf(batch), codec: CODECS[codecOf(batch)] },
-    ...{ isTransactional: isTransactional(batch), isControl: isControl(batch) },
+    ...place,
+    ...headerOf(batch),
+    codec: CODECS[codecOf(batch)],
+    isTransactional: isTransactional(batch),
+    isControl: isControl(batch),
   }
   return withRecords ? { ...line, records: await contentOf(batch) } : line
 }
 
 async function contentOf(batch: Buffer): Promise<object[]> {
   return recordsIn(await decompressed(batch)).map(({ offset, timestamp, key, value, headers }) => ({
-    ...{ offset, timestamp, key: textOf(key), value: textOf(value) },
+    offset,
+    timestamp,
+    key: textOf(key),
+    value: textOf(value),
     headers: headers.map(header => [header.name, textOf(header.value)]),
   }))
 }

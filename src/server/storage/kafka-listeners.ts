@@ -39,7 +39,9 @@ export function kafkaListeners(options: Options, self: Service): readonly KafkaL
   const stray = [...told.keys()].find(name => !all.has(name))
   if (stray !== undefined) throw new FatalError(`listener ${stray} is advertised, and nobody listens for it`)
   return Array.from(all, ([name, { host, port }]) => ({
-    ...{ name, host: host || own, port },
+    name,
+    host: host || own,
+    port,
     advertised: advertisedAt(name, told.get(name), host || own, plainHost(self.host)),
   }))
 }

@@ -90,32 +90,42 @@ export async function startKafkaServer(
 
   const producerIds = new ProducerIds(() => node.controller.allocateProducerIds())
   const groups = new GroupCoordinator({
-    ...{
-      broker,
-      clock: ages,
-      initialDelayMs: groupDelayMs,
-      heartbeatMs: groupHeartbeatMs,
-      uuid: nodeRandom.uuid,
-    },
+    broker,
+    clock: ages,
+    initialDelayMs: groupDelayMs,
+    heartbeatMs: groupHeartbeatMs,
+    uuid: nodeRandom.uuid,
     createTopic: () => createInternalTopic(GROUPS_TOPIC, node, storageNodes),
   })
 
   const transactions = new TransactionCoordinator({
-    ...{ broker, clock: ages, producerIds },
+    broker,
+    clock: ages,
+    producerIds,
     createTopic: () => createInternalTopic(TRANSACTIONS_TOPIC, node, storageNodes),
   })
   const markers = new MarkerWriter(broker, groups)
   markers.serve()
   const lost = new LostTransactions({
-    ...{ broker, clock: ages, markers },
+    broker,
+    clock: ages,
+    markers,
     aborted: event => log('warn', 'transaction.lost', lostText(event), event),
   })
   const writeCheck = new WriteCheck(broker)
 
   const api = new KafkaApi(
     {
-      ...{ broker, producerIds, groups, transactions, writeCheck },
-      ...{ controller: node.controller, createsTopics, memory: server, disk, quorum },
+      broker,
+      producerIds,
+      groups,
+      transactions,
+      writeCheck,
+      controller: node.controller,
+      createsTopics,
+      memory: server,
+      disk,
+      quorum,
       recordsFromLevel: RECORDS_ARE_HELD,
     },
     onBug,

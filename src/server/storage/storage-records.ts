@@ -54,7 +54,9 @@ export async function recoverRecords(
     return await Records.open(
       { folder },
       {
-        ...{ disk, events, salt: randomInt(2 ** 32) },
+        disk,
+        events,
+        salt: randomInt(2 ** 32),
         clock: { monotonic, afterPending, timer, epoch: ages.epoch },
       },
     )

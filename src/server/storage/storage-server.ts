@@ -72,7 +72,12 @@ export async function startStorageServer(
 
   const replication = sockets.sessions(key, REPLICATION_SESSION)
   const broker = new Broker({
-    ...{ place: node, records, clock, ages, dialer: replication, events: recordsLogger(log) },
+    place: node,
+    records,
+    clock,
+    ages,
+    dialer: replication,
+    events: recordsLogger(log),
     keptLogs: new KeptLogs({ disk, folder: recordsIn, records }),
     ...(rewriter === undefined ? {} : { rewriter }),
   })
@@ -85,7 +90,15 @@ export async function startStorageServer(
   partitionLogMetrics(scrape, broker)
 
   const kafkaParts = {
-    ...{ sockets, clock, ages, node, broker, gate, onBug, log, scrape },
+    sockets,
+    clock,
+    ages,
+    node,
+    broker,
+    gate,
+    onBug,
+    log,
+    scrape,
     storageNodes: services.storage.length,
     disk: { folder: recordsIn, space: diskSpace },
     quorum: () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata }),

@@ -38,8 +38,12 @@ test('elections and moves say of each partition what was done, that nothing had 
 
 test('moves wait for their turn where an operator says so, and begin when there is room again', async () => {
   const state = {
-    ...{ movesMax: 50, setBy: 'CONFIGURATION', moving: 0, waiting: 0 },
-    ...{ operatorsWait: true, moveBytesPerSecond: null },
+    movesMax: 50,
+    setBy: 'CONFIGURATION',
+    moving: 0,
+    waiting: 0,
+    operatorsWait: true,
+    moveBytesPerSecond: null,
   }
   assert.deepEqual((await at(controller, 'GET', '/reassignments/throttle')).body, state)
   const { topicName: topic } = (await write('POST', '/topics', { topicName: fresh(), assignments: [[101]] }))

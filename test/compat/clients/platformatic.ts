@@ -45,7 +45,9 @@ await serve({
   async write({ topic, values, codec, acks, idempotent }: Write) {
     const producer = new Producer({ ...servers, serializers: stringSerializers })
     await producer.send({
-      ...{ idempotent, compression: codec, acks: acks === 'all' ? -1 : Number(acks) },
+      idempotent,
+      compression: codec,
+      acks: acks === 'all' ? -1 : Number(acks),
       messages: values.map(value => ({ topic, value, partition: 0 })),
     })
     await producer.close()
@@ -99,7 +101,10 @@ await serve({
 
     while (!isOver) {
       stream = await consumer.consume({
-        ...{ topics: [topic], mode: 'committed', fallbackMode: 'earliest', autocommit: false },
+        topics: [topic],
+        mode: 'committed',
+        fallbackMode: 'earliest',
+        autocommit: false,
       })
       await readAll(consumer, stream).catch(error => printEvent({ refused: String(error) }))
     }

@@ -49,7 +49,10 @@ export function lyingBatch(chance: Chance, producer: InTransaction | null): Buff
   const content = contentOf(chance)
   const count = chance.pick([1, 1, 1, 2, 5_000, 2 ** 31 - 1])
   const batch = batchOf(content, {
-    ...{ count, lastDelta: count - 1, producer, baseSequence: chance.pick([0, 0, 1]) },
+    count,
+    lastDelta: count - 1,
+    producer,
+    baseSequence: chance.pick([0, 0, 1]),
     attributes: content[0] | (producer !== null && chance.happens(0.5) ? TRANSACTIONAL : 0),
     latest: chance.pick([-1, 1, Date.now()]),
   })

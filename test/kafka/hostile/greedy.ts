@@ -22,7 +22,8 @@ export const GREEDY: Readonly<Record<string, Attack>> = {
   },
   'the configs of a topic, again and again': atFirst('DescribeConfigs', 4, {
     resources: Array(MANY).fill({ resourceType: 2, resourceName: BAIT, configurationKeys: null }),
-    ...{ includeSynonyms: true, includeDocumentation: true },
+    includeSynonyms: true,
+    includeDocumentation: true,
   }),
   'a long name in the error of every feature': atFirst('UpdateFeatures', 1, {
     featureUpdates: [LONG, ...names()].map(feature => ({ feature })),

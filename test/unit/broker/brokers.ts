@@ -87,9 +87,13 @@ export class Brokers {
         damaged: ignored,
         givenUp: ignored,
         repaired: ({ brokerId }) => this.repaired.push(brokerId),
-        ...{ deleted: ignored, kept: ignored, notDeleted: ({ error }) => this.failures.push(error) },
-        ...{ follows: ignored, leaderLost: ({ reason }) => this.faults.push(reason) },
-        ...{ cut: ignored, notCopied: ({ reason }) => this.faults.push(reason) },
+        deleted: ignored,
+        kept: ignored,
+        notDeleted: ({ error }) => this.failures.push(error),
+        follows: ignored,
+        leaderLost: ({ reason }) => this.faults.push(reason),
+        cut: ignored,
+        notCopied: ({ reason }) => this.faults.push(reason),
       },
     })
 
@@ -110,7 +114,9 @@ export class Brokers {
     const recoveryEpoch = (): number => this.recoveryEpoch
 
     return {
-      ...{ brokerId, incarnationId: `process of ${brokerId}`, clusterId: 'cluster' },
+      brokerId,
+      incarnationId: `process of ${brokerId}`,
+      clusterId: 'cluster',
       changedPartitions: {
         take: () => null,
         takeGoneBack: () => this.goesBack,

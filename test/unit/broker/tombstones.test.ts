@@ -49,12 +49,12 @@ function endsOf(brokers: Brokers, brokerId: number): CompactedEnds {
 
 async function compact(brokers: Brokers, brokerId: number): Promise<void> {
   const compactor = new Compactor({
-    ...{ place: brokers.broker(brokerId).place, records: brokers.records(brokerId), clock: nodeClock },
-    ...{
-      held: () => [brokers.held(brokerId)],
-      hasSpace: () => true,
-      compactedEnds: endsOf(brokers, brokerId),
-    },
+    place: brokers.broker(brokerId).place,
+    records: brokers.records(brokerId),
+    clock: nodeClock,
+    held: () => [brokers.held(brokerId)],
+    hasSpace: () => true,
+    compactedEnds: endsOf(brokers, brokerId),
   })
   await compactor.look()
   compactor.stop()

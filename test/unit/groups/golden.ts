@@ -113,8 +113,13 @@ class Stage {
     const { instance = null, wants = 't', knows = 'range', type = 'consumer', max = '100' } = options
     const isKnown = [...this.#group.members].some(member => member.id === id)
     const request = {
-      ...{ memberId: options.as ?? (isKnown ? id : ''), newMemberId: id, asksForId },
-      ...{ instanceId: instance, clientId: 'client', clientHost: 'host', protocolType: type },
+      memberId: options.as ?? (isKnown ? id : ''),
+      newMemberId: id,
+      asksForId,
+      instanceId: instance,
+      clientId: 'client',
+      clientHost: 'host',
+      protocolType: type,
       groupMaxSize: Number(max),
       sessionTimeoutMs: msOf(options.session ?? `${SESSION_S}s`),
       rebalanceTimeoutMs: msOf(options.rebalance ?? `${REBALANCE_S}s`),
@@ -131,7 +136,8 @@ class Stage {
     const { instance: _, generation: __, ...assignments } = options
     const request = {
       ...this.#caller(id, options),
-      ...{ protocolType: type ?? null, protocol: protocol ?? null },
+      protocolType: type ?? null,
+      protocol: protocol ?? null,
       assignments: Object.entries(assignments).map(([memberId, partitions]) => ({
         memberId,
         assignment: Buffer.from(partitions!),

@@ -15,7 +15,9 @@ function contentOf({ version, time, stateHash, brokers, topics, partition }: Con
     partitions: topic.rows.map(row => ({ ...renderPartition(known, partition(row)), offlineReplicas: null })),
   }))
   return {
-    ...{ version, time, stateHash },
+    version,
+    time,
+    stateHash,
     brokers: brokers.toSorted((a, b) => a.brokerId - b.brokerId),
     topics: views.toSorted((a, b) => (a.topicName < b.topicName ? -1 : 1)),
   }
@@ -32,7 +34,10 @@ const imageContent = (image: Image) => {
   const { version, time, stateHash } = image
   const topics = image.topicNames.map(name => image.topic(name)!)
   return contentOf({
-    ...{ version, time, stateHash, topics },
+    version,
+    time,
+    stateHash,
+    topics,
     brokers: image.brokers(),
     partition: row => image.partition(row),
   })

@@ -80,8 +80,14 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
       }
       await watched.stop()
       const rows = source.accepted.map(({ version, type, command, topics, brokers }) => ({
-        ...{ recovery_epoch: 0, version, time: command.time, type },
-        ...{ topics, topic_count: topics.length, brokers, data: JSON.parse(encodeCommand(command)) },
+        recovery_epoch: 0,
+        version,
+        time: command.time,
+        type,
+        topics,
+        topic_count: topics.length,
+        brokers,
+        data: JSON.parse(encodeCommand(command)),
       }))
       assert.deepEqual(await historyOf(place), rows)
     })

@@ -191,8 +191,14 @@ test('a follower knows what the leader says is committed as far as it has synced
 function registrationOf(brokerId: number) {
   return {
     type: 'RegisterBrokerCommand',
-    ...{ brokerId, host: 'localhost', port: 9_000, rack: null, resources: {}, listeners: [] },
-    ...{ pairedMetadataServiceId: null, previousBrokerEpoch: null },
+    brokerId,
+    host: 'localhost',
+    port: 9_000,
+    rack: null,
+    resources: {},
+    listeners: [],
+    pairedMetadataServiceId: null,
+    previousBrokerEpoch: null,
   } as const
 }
 

@@ -21,8 +21,15 @@ test('a checkpoint of very many producers is written in turns with everything el
   const logs = Array.from(
     { length: 20 },
     (_, log): LogState => ({
-      ...{ log, topicId: 'topic – with two bytes', partition: log, segments: [], settled: 1, end: 1 },
-      ...{ epochs: [], producers, gaps: [] },
+      log,
+      topicId: 'topic – with two bytes',
+      partition: log,
+      segments: [],
+      settled: 1,
+      end: 1,
+      epochs: [],
+      producers,
+      gaps: [],
     }),
   )
   const checkpoint = { format: 1, journal: { sequence: 1, frame: 1, salt: 1 }, nextLog: 21, logs } as const

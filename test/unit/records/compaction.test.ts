@@ -103,7 +103,9 @@ test('compaction keeps records without a key', async () => {
 test('of aborted transactions the marker alone stays, and what was committed counts for everybody', async () => {
   const write = (producerId: number, key: string) =>
     batchWith([{ key: Buffer.from(key), value: Buffer.from('x') }], {
-      ...{ timestamp: 1, producer: { producerId, producerEpoch: 0 }, attributes: TRANSACTIONAL },
+      timestamp: 1,
+      producer: { producerId, producerEpoch: 0 },
+      attributes: TRANSACTIONAL,
     })
   const end = (producerId: number, isCommitted: boolean) =>
     markerBatch({ producerId, producerEpoch: 0, isCommitted, coordinatorEpoch: 0 }, 1)
@@ -125,7 +127,9 @@ test('of aborted transactions the marker alone stays, and what was committed cou
 test('a transaction that was aborted after part of it was compacted never counts', async () => {
   const write = (key: string) =>
     batchWith([{ key: Buffer.from(key), value: Buffer.alloc(700, 'x') }], {
-      ...{ timestamp: 1, producer: { producerId: 1, producerEpoch: 0 }, attributes: TRANSACTIONAL },
+      timestamp: 1,
+      producer: { producerId: 1, producerEpoch: 0 },
+      attributes: TRANSACTIONAL,
     })
   const abort = markerBatch({ producerId: 1, producerEpoch: 0, isCommitted: false, coordinatorEpoch: 0 }, 1)
   const disk = new MemoryDisk()

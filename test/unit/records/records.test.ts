@@ -124,7 +124,10 @@ test('each of the last five batches of a producer is known by its offset, after 
   const { records } = await openRecords(disk)
   const [log, copy] = [records.create('topic', 0), records.create('copy', 0)]
   const contents = Array.from({ length: 7 }, (_, i) => ({
-    ...{ producerId: 7, producerEpoch: 0, baseSequence: 2 * i, count: 2 },
+    producerId: 7,
+    producerEpoch: 0,
+    baseSequence: 2 * i,
+    count: 2,
   }))
   const written = append(log, contents)
   for (const batch of written) copy.replicate(Buffer.from(batch))

@@ -16,13 +16,11 @@ test('damage is told while the journal still shows it: the process may end befor
   const seen: [string[], readonly object[] | null][] = []
   const open = () =>
     recoverRecords(folder, {
-      ...{
-        disk: nodeAsyncDisk,
-        clock: nodeClock,
-        ages: nodeClock,
-        log: () => {},
-        lost: logs => void seen.push([parts(), logs]),
-      },
+      disk: nodeAsyncDisk,
+      clock: nodeClock,
+      ages: nodeClock,
+      log: () => {},
+      lost: logs => void seen.push([parts(), logs]),
       fatal: error => assert.fail(String(error)),
     })
   const log = (await open()).create('topic', 0)

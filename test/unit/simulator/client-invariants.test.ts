@@ -57,8 +57,12 @@ test('a member that commits after its partition has gone to another one is notic
 test('a record that is there twice, or of an aborted transaction, is noticed', () => {
   const outputs = new OutputInvariants({ add() {} })
   const record = (attempt: number, value: string, offset: number) => ({
-    ...{ partition: 0, offset, timestamp: 0, headers: [] },
-    ...{ key: Buffer.from(String(attempt)), value: Buffer.from(value) },
+    partition: 0,
+    offset,
+    timestamp: 0,
+    headers: [],
+    key: Buffer.from(String(attempt)),
+    value: Buffer.from(value),
   })
   const [committed, aborted] = [outputs.begins(), outputs.begins()]
   outputs.aborted(aborted)

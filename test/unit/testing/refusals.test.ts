@@ -18,7 +18,11 @@ for (const file of globSync(join(src, 'protocol', 'kafka', 'apis', '*.ts')))
 const REQUEST = {
   topics: [{ name: 't', topicId: '00000000-0000-0000-0000-000000000001', partitions: [{ partition: 0 }] }],
   topicNames: ['t'],
-  ...{ key: 'g', coordinatorKeys: ['g'], memberId: 'm', groupIds: ['g'], groupsNames: ['g'] },
+  key: 'g',
+  coordinatorKeys: ['g'],
+  memberId: 'm',
+  groupIds: ['g'],
+  groupsNames: ['g'],
   resources: [{ resourceType: 2, resourceName: 't' }],
   entries: [{ entity: [{ entityType: 'client-id', entityName: 'slow' }] }],
 }

@@ -25,7 +25,9 @@ export const createNewTopics = handler(createTopics, async (context, { topics, v
     topics: topics.map(({ name }, i) => {
       const topic = done[i]!.errorCode === 0 ? image.topic(name) : undefined
       return {
-        ...{ name, ...done[i]!, topicConfigErrorCode: 0 },
+        name,
+        ...done[i]!,
+        topicConfigErrorCode: 0,
         configs: topic === undefined ? [] : configsOf(image, topic.config),
         topicId: topic?.id ?? NO_UUID,
         numPartitions: topic?.rows.length ?? -1,

@@ -33,7 +33,10 @@ export const describeAllConfigs = handler(describeConfigs, (context, { resources
       const { resourceType, resourceName, configurationKeys } = wanted
       const asked = configs.filter(({ name }) => configurationKeys?.includes(name) ?? true)
       return {
-        ...{ errorCode, errorMessage, resourceType, resourceName },
+        errorCode,
+        errorMessage,
+        resourceType,
+        resourceName,
         configs: asked.map(config => ({
           ...config,
           synonyms: wishes.includeSynonyms ? config.synonyms : [],
@@ -71,8 +74,12 @@ function failed(errorCode: number, errorMessage: string): Found {
 function configsOfAll(image: Image): DescribedConfig[] {
   const { config = {} } = image.cluster
   const others = Object.entries(config).map(([name, value]) => ({
-    ...{ ...describedConfig.initial, name, value, configSource: SOURCE.cluster },
-    ...{ configType: typeOf(CLUSTER_CONFIG[name]!), synonyms: [{ name, value, source: SOURCE.cluster }] },
+    ...describedConfig.initial,
+    name,
+    value,
+    configSource: SOURCE.cluster,
+    configType: typeOf(CLUSTER_CONFIG[name]!),
+    synonyms: [{ name, value, source: SOURCE.cluster }],
   }))
   return [...moveRateConfigs(image, SOURCE.cluster), ...others]
 }
@@ -89,8 +96,12 @@ export function configsOf({ cluster }: Image, config: Readonly<Record<string, st
 
     const { value, source } = values[0]!
     return {
-      ...{ ...describedConfig.initial, name, value, configSource: source },
-      ...{ configType: typeOf(rule), synonyms: values },
+      ...describedConfig.initial,
+      name,
+      value,
+      configSource: source,
+      configType: typeOf(rule),
+      synonyms: values,
     }
   })
 }

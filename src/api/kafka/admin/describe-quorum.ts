@@ -12,12 +12,16 @@ export const describeControllers = handler(describeQuorum, async ({ quorum, brok
   if (view === null)
     return {
       errorCode: KAFKA_ERRORS.LEADER_NOT_AVAILABLE,
-      ...{ errorMessage: 'no controller answers now', topics: [], nodes: [] },
+      errorMessage: 'no controller answers now',
+      topics: [],
+      nodes: [],
     }
 
   const now = broker.clock.epoch()
   const partition = {
-    ...{ partitionIndex: 0, errorCode: KAFKA_ERRORS.NONE, errorMessage: null },
+    partitionIndex: 0,
+    errorCode: KAFKA_ERRORS.NONE,
+    errorMessage: null,
     leaderId: view.leaderId ?? -1,
     leaderEpoch: view.term,
     highWatermark: view.commitIndex,
@@ -30,7 +34,9 @@ export const describeControllers = handler(describeQuorum, async ({ quorum, brok
   }))
 
   return {
-    ...{ errorCode: KAFKA_ERRORS.NONE, errorMessage: null, nodes },
+    errorCode: KAFKA_ERRORS.NONE,
+    errorMessage: null,
+    nodes,
     topics: [{ topicName: TOPIC, partitions: [partition] }],
   }
 })

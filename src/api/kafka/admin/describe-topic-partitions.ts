@@ -58,7 +58,11 @@ function described(view: View, topic: Topic, from: number, count: number) {
 
 function unknown(name: string) {
   return {
-    ...{ errorCode: KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION, name, topicId: NO_UUID, isInternal: false },
-    ...{ partitions: [], topicAuthorizedOperations: NO_OPERATIONS },
+    errorCode: KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION,
+    name,
+    topicId: NO_UUID,
+    isInternal: false,
+    partitions: [],
+    topicAuthorizedOperations: NO_OPERATIONS,
   }
 }

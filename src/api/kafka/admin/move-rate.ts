@@ -41,8 +41,12 @@ export function moveRateConfigs(
   if (moveBytesPerSecond === undefined) return []
   const value = `${moveBytesPerSecond}`
   return RATES.map(name => ({
-    ...{ ...describedConfig.initial, name, value, configSource: source },
-    ...{ configType: CONFIG_TYPE.long, synonyms: [{ name, value, source }] },
+    ...describedConfig.initial,
+    name,
+    value,
+    configSource: source,
+    configType: CONFIG_TYPE.long,
+    synonyms: [{ name, value, source }],
   }))
 }
 

@@ -76,7 +76,9 @@ export const listMoves = handler(listPartitionReassignments, ({ broker }, { topi
     .filter(({ topic, partition }) => wanted === null || wanted.get(topic.name)?.includes(partition.id))
 
   return {
-    ...{ throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, errorMessage: null },
+    throttleTimeMs: 0,
+    errorCode: KAFKA_ERRORS.NONE,
+    errorMessage: null,
     topics: Array.from(
       Map.groupBy(moves, ({ topic }) => topic.name),
       ([name, some]) => ({

@@ -34,8 +34,14 @@ export async function commitTopics(
     partitions
       .filter((_, j) => faults[i]![j] === KAFKA_ERRORS.NONE)
       .map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
-        ...{ topic, partition: partitionIndex, offset: committedOffset, leaderEpoch: committedLeaderEpoch },
-        ...{ metadata: committedMetadata ?? '', time, topicId: image.topic(topic)!.id, ...expiry },
+        topic,
+        partition: partitionIndex,
+        offset: committedOffset,
+        leaderEpoch: committedLeaderEpoch,
+        metadata: committedMetadata ?? '',
+        time,
+        topicId: image.topic(topic)!.id,
+        ...expiry,
       })),
   )
   const outcome = await commit(sound)

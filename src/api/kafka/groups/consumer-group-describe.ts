@@ -35,7 +35,10 @@ function described(groupId: string, group: ConsumerGroup, groups: GroupCoordinat
   const { state: groupState, epoch, assignor: assignorName } = group
   return {
     ...nothing(groupId, KAFKA_ERRORS.NONE),
-    ...{ groupState, groupEpoch: epoch, assignmentEpoch: epoch, assignorName },
+    groupState,
+    groupEpoch: epoch,
+    assignmentEpoch: epoch,
+    assignorName,
     members: Array.from(group.members, member => memberOf(member, groups)),
   }
 }
@@ -49,7 +52,11 @@ function memberOf(
 ) {
   const { instanceId, rackId, clientId, clientHost, topicNames, pattern, classic } = details
   return {
-    ...{ memberId, instanceId, rackId, clientId, clientHost: `/${clientHost}` },
+    memberId,
+    instanceId,
+    rackId,
+    clientId,
+    clientHost: `/${clientHost}`,
     memberEpoch: holding.epoch,
     subscribedTopicNames: topicNames,
     subscribedTopicRegex: pattern,

@@ -23,8 +23,12 @@ export const heartbeatOfConsumer = handler(consumerGroupHeartbeat, async ({ grou
   if (typeof answer === 'string') return refused(groupCodeOf(answer))
   const { epoch: memberEpoch, assigned } = answer
   return {
-    ...{ throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, errorMessage: null },
-    ...{ memberId, memberEpoch, heartbeatIntervalMs: groups.heartbeatMs },
+    throttleTimeMs: 0,
+    errorCode: KAFKA_ERRORS.NONE,
+    errorMessage: null,
+    memberId,
+    memberEpoch,
+    heartbeatIntervalMs: groups.heartbeatMs,
     assignment: assigned && { topicPartitions: wireListOf(assigned) },
   }
 })
@@ -57,8 +61,11 @@ function faultOf(request: Request): readonly [code: number, message: string] | n
 function heartbeatOf(request: Request, { clientId, client }: KafkaCall): ConsumerHeartbeat {
   const { memberId, memberEpoch: epoch, instanceId, topicPartitions, rebalanceTimeoutMs } = request
   const said = {
-    ...{ instanceId, rackId: request.rackId, topicNames: request.subscribedTopicNames },
-    ...{ assignor: request.serverAssignor, pattern: request.subscribedTopicRegex },
+    instanceId,
+    rackId: request.rackId,
+    topicNames: request.subscribedTopicNames,
+    assignor: request.serverAssignor,
+    pattern: request.subscribedTopicRegex,
     rebalanceTimeoutMs: rebalanceTimeoutMs < 0 ? null : rebalanceTimeoutMs,
   }
   const details = Object.fromEntries(Object.entries(said).filter(([, value]) => value !== null))
@@ -66,7 +73,9 @@ function heartbeatOf(request: Request, { clientId, client }: KafkaCall): Consume
 
   const saysTopics = said.topicNames !== null || said.pattern !== null
   return {
-    ...{ memberId, epoch, instanceId },
+    memberId,
+    epoch,
+    instanceId,
     details: { ...details, clientId: clientId ?? '', clientHost: client.host, classic: null },
     owned: topicPartitions && readList(topicPartitions),
     asksForAll: topicPartitions !== null && saysTopics && said.rebalanceTimeoutMs !== null,

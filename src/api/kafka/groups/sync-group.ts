@@ -10,7 +10,9 @@ export const syncMember = handler(syncGroup, async ({ groups }, request) => {
   if (typeof shard === 'string') return refused(groupCodeOf(shard))
 
   const answer = await shard.sync(groupId, {
-    ...{ memberId, instanceId, generation },
+    memberId,
+    instanceId,
+    generation,
     protocolType: request.protocolType,
     protocol: request.protocolName,
     assignments: request.assignments.map(({ memberId, assignment }) => ({

@@ -33,7 +33,10 @@ function producersOf(broker: Broker, topic: string, partitionIndex: number) {
 
 function activeIn({ producers, transactions }: PartitionLog) {
   return Array.from(producers.all, ({ id, epoch, time, batches, coordinatorEpoch = -1 }) => ({
-    ...{ producerId: id, producerEpoch: epoch, lastTimestamp: time, coordinatorEpoch },
+    producerId: id,
+    producerEpoch: epoch,
+    lastTimestamp: time,
+    coordinatorEpoch,
     lastSequence: batches.at(-1)?.lastSequence ?? -1,
     currentTxnStartOffset: transactions.openOf(id)?.first ?? -1,
   }))

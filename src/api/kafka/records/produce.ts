@@ -89,7 +89,9 @@ function append(
     return refusedWith(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
   const { version, transactionalId } = request
   const fault = batchFault(wanted.records, {
-    ...{ version, now: broker.ages.epoch(), isInTransaction: transactionalId !== null },
+    version,
+    now: broker.ages.epoch(),
+    isInTransaction: transactionalId !== null,
     ...limitsOf(broker.place.image.configOf(led.topic)),
   })
   if (fault !== null) return refusedWith(wanted, fault.errorCode, fault.message)

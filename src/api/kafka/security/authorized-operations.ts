@@ -2,8 +2,16 @@ import { NO_OPERATIONS } from '../../../protocol/kafka/apis/metadata.ts'
 
 /** Kafka's numbers of the operations. An answer has one bit for each. */
 const OPERATIONS = {
-  ...{ read: 3, write: 4, create: 5, delete: 6, alter: 7, describe: 8 },
-  ...{ clusterAction: 9, describeConfigs: 10, alterConfigs: 11, idempotentWrite: 12 },
+  read: 3,
+  write: 4,
+  create: 5,
+  delete: 6,
+  alter: 7,
+  describe: 8,
+  clusterAction: 9,
+  describeConfigs: 10,
+  alterConfigs: 11,
+  idempotentWrite: 12,
 }
 
 /** Operations that every client may do: all of them, since nobody can log in yet. Consoles hide what is missing here. */

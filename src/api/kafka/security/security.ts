@@ -32,7 +32,9 @@ export const deleteNoAcls = handler(deleteAcls, (_, { filters }) => ({
 export const describeNoUsers = handler(describeUserScramCredentials, (_, { users }) => ({
   ...NOTHING,
   results: (users ?? []).map(({ name: user }) => ({
-    ...{ user, errorCode: KAFKA_ERRORS.RESOURCE_NOT_FOUND, errorMessage: `there is no user ${user}` },
+    user,
+    errorCode: KAFKA_ERRORS.RESOURCE_NOT_FOUND,
+    errorMessage: `there is no user ${user}`,
     credentialInfos: [],
   })),
 }))

@@ -118,15 +118,25 @@ function unavailable(message: string): DmqError {
 function described(kept: KeptGroup, groups: GroupCoordinator, coordinator: number): GroupAnswer {
   const { type: _, members, ...group } = groups.view(kept)
   return {
-    ...{ ...group, groupId: kept.id, coordinator },
+    ...group,
+    groupId: kept.id,
+    coordinator,
     members: members.map(
       ({ id: memberId, clientHost: host, topics: _, generation: __, assignment, ...member }) => ({
-        ...{ ...member, memberId, host },
+        ...member,
+        memberId,
+        host,
         assignment: assignment.map(each => ({ ...each, partitions: [...each.partitions] })),
       }),
     ),
-    offsets: groups.offsetsOf(kept).map(({ topic, partition, offset, metadata, time }) => ({
-      ...{ topic, partition, offset, metadata, committedAt: time },
-    })),
+    offsets: groups
+      .offsetsOf(kept)
+      .map(({ topic, partition, offset, metadata, time }) => ({
+        topic,
+        partition,
+        offset,
+        metadata,
+        committedAt: time,
+      })),
   }
 }

@@ -79,7 +79,12 @@ function viewOf(
 ): TransactionView {
   const { state, producerId, producerEpoch, startedAt, timeoutMs, partitions } = transaction
   return {
-    ...{ transactionalId, state, producerId, producerEpoch, timeoutMs, coordinator: broker.brokerId },
+    transactionalId,
+    state,
+    producerId,
+    producerEpoch,
+    timeoutMs,
+    coordinator: broker.brokerId,
     startedAt: state === 'Ongoing' ? startedAt : null,
     topics: Array.from(partitions, ([topic, some]) => ({ topic, partitions: [...some] })),
   }

@@ -32,8 +32,13 @@ export const fetched = partition.initial
 
 /** Default fields of a request: the client is no follower, has no session, and also wants records of open transactions. */
 export const plainFetch = {
-  ...{ replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 }, rackId: '' },
-  ...{ sessionId: 0, sessionEpoch: -1, forgottenTopics: [], isolationLevel: 0 },
+  replicaId: -1,
+  replicaState: { replicaId: -1, replicaEpoch: -1 },
+  rackId: '',
+  sessionId: 0,
+  sessionEpoch: -1,
+  forgottenTopics: [],
+  isolationLevel: 0,
 }
 
 /** Reads records from given offsets on. Topics have names up to version 12, and ids from 13 on. */

@@ -12,7 +12,10 @@ const ANSWER_BYTES = 512 * 1024
 const REQUESTS = 100
 
 const app = await createApp({
-  ...{ title: 'test', version: '1', requests: new RequestMeasures(), ownHosts: new OwnHosts([]) },
+  title: 'test',
+  version: '1',
+  requests: new RequestMeasures(),
+  ownHosts: new OwnHosts([]),
   metadataVersion: () => 1,
   onCrowd: () => {},
   onBug: error => assert.fail(error as Error),

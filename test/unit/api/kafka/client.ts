@@ -44,7 +44,9 @@ export class Client {
   async fetch(positions: readonly Position[], how: Partial<RequestOf<typeof fetch>> = {}) {
     const plain = { partition: 0, fetchOffset: 0, lastFetchedEpoch: -1, currentLeaderEpoch: -1 }
     const partitions = positions.map(position => ({
-      ...{ ...plain, logStartOffset: -1, partitionMaxBytes: 1_000_000 },
+      ...plain,
+      logStartOffset: -1,
+      partitionMaxBytes: 1_000_000,
       ...position,
     }))
     const topics = [{ name: 't', topicId: NO_UUID, partitions }]

@@ -37,7 +37,9 @@ function read(brokers: Brokers, id: number, fetchOffset: number): Promise<typeof
   const topics = [{ name: 't', topicId: NO_UUID, partitions: [wanted(fetchOffset)] }]
   return ask(brokers, id, fetchRecords, {
     ...plainFetch,
-    ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000 },
+    maxWaitMs: 0,
+    minBytes: 1,
+    maxBytes: 1_000_000,
     topics,
   })
 }

@@ -25,8 +25,11 @@ function smallBatch(first: number): Buffer {
 /** Returns a client for a leader that has one batch in each partition. */
 function clientOf(batches: readonly Buffer[]): LeaderClient {
   const answerFor = ({ partition }: { partition: number }) => ({
-    ...{ partitionIndex: partition, errorCode: KAFKA_ERRORS.NONE },
-    ...{ records: [batches[partition]], abortedTransactions: [], logStartOffset: 0 },
+    partitionIndex: partition,
+    errorCode: KAFKA_ERRORS.NONE,
+    records: [batches[partition]],
+    abortedTransactions: [],
+    logStartOffset: 0,
   })
   const client = {
     broker: { clock: nodeClock, place: { image: { topic: () => ({ id: 'x' }) } } },

@@ -63,9 +63,16 @@ function joining(
     .write(writer, owned.length === 0 ? [] : [{ topic: 't', partitions: owned }])
 
   return {
-    ...{ memberId, newMemberId: id, asksForId: false, instanceId, protocolType: 'consumer' },
+    memberId,
+    newMemberId: id,
+    asksForId: false,
+    instanceId,
+    protocolType: 'consumer',
     groupMaxSize: 100,
-    ...{ clientId: 'client', clientHost: 'host', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000 },
+    clientId: 'client',
+    clientHost: 'host',
+    sessionTimeoutMs: 10_000,
+    rebalanceTimeoutMs: 60_000,
     protocols: [{ name: 'range', metadata: Buffer.concat(writer.finish()) }],
   }
 }

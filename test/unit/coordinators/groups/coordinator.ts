@@ -106,9 +106,16 @@ export function committed(offset: number, partition = 0): TopicPartition & Commi
 
 function joining(request: Partial<JoinRequest>): JoinRequest {
   return {
-    ...{ memberId: '', newMemberId: 'a', asksForId: false, instanceId: null, protocolType: 'consumer' },
+    memberId: '',
+    newMemberId: 'a',
+    asksForId: false,
+    instanceId: null,
+    protocolType: 'consumer',
     groupMaxSize: 100,
-    ...{ clientId: 'client', clientHost: 'host', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000 },
+    clientId: 'client',
+    clientHost: 'host',
+    sessionTimeoutMs: 10_000,
+    rebalanceTimeoutMs: 60_000,
     protocols: [{ name: 'range', metadata: Buffer.from('topics') }],
     ...request,
   }

@@ -164,11 +164,16 @@ export class ClassicClient implements Client {
     list(assigned).codec(0, false).write(writer, owned)
 
     return {
-      ...{ memberId: this.#memberId, newMemberId: `${this.id}/${++this.#joins}` },
-      ...{ asksForId: false, instanceId: this.#instanceId },
+      memberId: this.#memberId,
+      newMemberId: `${this.id}/${++this.#joins}`,
+      asksForId: false,
+      instanceId: this.#instanceId,
       groupMaxSize: 100,
-      ...{ protocolType: 'consumer', clientId: this.id, clientHost: 'host' },
-      ...{ sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000 },
+      protocolType: 'consumer',
+      clientId: this.id,
+      clientHost: 'host',
+      sessionTimeoutMs: 10_000,
+      rebalanceTimeoutMs: 60_000,
       protocols: [{ name: 'assignor', metadata: Buffer.concat(writer.finish()) }],
     }
   }

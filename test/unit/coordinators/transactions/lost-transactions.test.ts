@@ -42,7 +42,9 @@ test('a transaction that no coordinator knows is aborted, and one that is known 
   const markers = new MarkerWriter(broker, {} as GroupCoordinator)
   const abortedIds: number[] = []
   const lost = new LostTransactions({
-    ...{ broker, clock, markers },
+    broker,
+    clock,
+    markers,
     aborted: ({ producerId }) => abortedIds.push(producerId),
   })
   await lost.look()

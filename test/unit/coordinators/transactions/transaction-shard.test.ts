@@ -68,8 +68,15 @@ class Coordinators {
 }
 
 const open: Transaction = {
-  ...{ producerId: 7, producerEpoch: 3, state: 'Ongoing', timeoutMs: 60_000, partitions: PARTITIONS },
-  ...{ startedAt: 0, changedAt: 0, previous: null, nextId: null },
+  producerId: 7,
+  producerEpoch: 3,
+  state: 'Ongoing',
+  timeoutMs: 60_000,
+  partitions: PARTITIONS,
+  startedAt: 0,
+  changedAt: 0,
+  previous: null,
+  nextId: null,
 }
 
 for (const [what, producerEpoch, next] of [

@@ -82,8 +82,12 @@ export class ModelClient {
   #request(): ConsumerHeartbeat {
     const { isUnsure, epoch, owned } = this
     return {
-      ...{ memberId: this.id, epoch, instanceId: this.details.instanceId ?? null, owned },
-      ...{ details: isUnsure || epoch === 0 ? this.details : {}, asksForAll: isUnsure },
+      memberId: this.id,
+      epoch,
+      instanceId: this.details.instanceId ?? null,
+      owned,
+      details: isUnsure || epoch === 0 ? this.details : {},
+      asksForAll: isUnsure,
     }
   }
 

@@ -19,7 +19,8 @@ test('after a recovery no leader epoch is given out twice, and all else stays', 
   assert.deepEqual(
     { ...after, modifiedAt: 0 },
     {
-      ...{ ...before, modifiedAt: 0 },
+      ...before,
+      modifiedAt: 0,
       leaderEpoch: before.leaderEpoch + 1_000,
       partitionEpoch: before.partitionEpoch + 1_000,
     },

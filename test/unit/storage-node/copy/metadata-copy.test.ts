@@ -327,7 +327,10 @@ test('an image that does not follow from the copy is told once, and a recovery b
   const copy = source.copy()
   const other = new Source().accept(plainBroker(1)).accept(plainBroker(2)).accept(plainBroker(3))
   const headOf = ({ version, stateHash }: Source, recoveryEpoch = 0) => ({
-    ...{ clusterId: CLUSTER, recoveryEpoch, version, stateHash },
+    clusterId: CLUSTER,
+    recoveryEpoch,
+    version,
+    stateHash,
   })
 
   assert.equal(copy.install(headOf(other), other.copy().image, true), 'applied')
