@@ -14,7 +14,6 @@ import { type Configuration, membersOf } from '../raft/voters.ts'
 import type { Log } from '../raft-log/raft-log.ts'
 import { SegmentedLog } from '../raft-log/segmented-log.ts'
 import { SnapshotStore } from '../raft-log/snapshot-store.ts'
-import { LossRehearsal } from './loss-rehearsal.ts'
 import { MetadataState } from './metadata-state.ts'
 
 /** Disk, clock and network of a metadata node. The simulator brings its own. */
@@ -57,7 +56,6 @@ export class MetadataNode {
   readonly consensus: Consensus
   readonly metadata: MetadataState
   readonly #log: Log
-  readonly #rehearsal: LossRehearsal
   readonly #peers: Peers
   readonly #events: MetadataNodeEvents
   readonly freeSpace: FreeSpaceWatch
@@ -106,7 +104,6 @@ export class MetadataNode {
     this.#log = log
     this.#events = events
     this.metadata = metadata
-    this.#rehearsal = new LossRehearsal(metadata, clock)
 
     const membersChanged = (members: Configuration): void => {
       this.#peers.setTargets(targetsOf(members, options))
@@ -180,7 +177,6 @@ export class MetadataNode {
   /** Stops all communication. The log is still open. */
   stop(): void {
     this.freeSpace.stop()
-    this.#rehearsal.stop()
     this.consensus.stop()
     this.#peers.close()
   }

@@ -263,13 +263,11 @@ function readRequest(body: Buffer) {
 
 function answerOf(found: readonly Found[]): readonly Buffer[] {
   const writer = new WireWriter()
-  fetch
-    .response(FETCH_VERSION)
-    .write(writer, {
-      throttleTimeMs: 0,
-      errorCode: KAFKA_ERRORS.NONE,
-      sessionId: 0,
-      topics: found.map(({ topicId, partition }) => ({ name: '', topicId, partitions: [partition] })),
-    })
+  fetch.response(FETCH_VERSION).write(writer, {
+    throttleTimeMs: 0,
+    errorCode: KAFKA_ERRORS.NONE,
+    sessionId: 0,
+    topics: found.map(({ topicId, partition }) => ({ name: '', topicId, partitions: [partition] })),
+  })
   return writer.finish()
 }

@@ -129,14 +129,12 @@ function described(kept: KeptGroup, groups: GroupCoordinator, coordinator: numbe
         assignment: assignment.map(each => ({ ...each, partitions: [...each.partitions] })),
       }),
     ),
-    offsets: groups
-      .offsetsOf(kept)
-      .map(({ topic, partition, offset, metadata, time }) => ({
-        topic,
-        partition,
-        offset,
-        metadata,
-        committedAt: time,
-      })),
+    offsets: groups.offsetsOf(kept).map(({ topic, partition, offset, metadata, time }) => ({
+      topic,
+      partition,
+      offset,
+      metadata,
+      committedAt: time,
+    })),
   }
 }
