@@ -6,35 +6,38 @@ import { BoundedReader } from '../../protocol/kafka/bounded-reader.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { MalformedMessage, type WireReader } from '../../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../protocol/kafka/wire-writer.ts'
-import { changeConfigs, replaceConfigs } from './admin/alter-configs.ts'
-import { moveBetweenDisks } from './admin/alter-replica-log-dirs.ts'
-import { alterQuotas, describeQuotas } from './admin/client-quotas.ts'
-import { createMorePartitions } from './admin/create-partitions.ts'
-import { createNewTopics } from './admin/create-topics.ts'
-import { deleteNamedTopics } from './admin/delete-topics.ts'
-import { describeWholeCluster } from './admin/describe-cluster.ts'
-import { describeAllConfigs } from './admin/describe-configs.ts'
-import { describeDisk } from './admin/describe-log-dirs.ts'
-import { describeControllers } from './admin/describe-quorum.ts'
-import { describeSomePartitions } from './admin/describe-topic-partitions.ts'
-import { electNewLeaders } from './admin/elect-leaders.ts'
-import { describeMetadata } from './admin/metadata.ts'
-import { listMoves, moveReplicas } from './admin/partition-reassignments.ts'
-import { removeBroker } from './admin/unregister-broker.ts'
-import { featuresOf, raiseFeatures } from './admin/update-features.ts'
-import { describeConsumerGroups } from './groups/consumer-group-describe.ts'
-import { heartbeatOfConsumer } from './groups/consumer-group-heartbeat.ts'
-import { deleteEmptyGroups } from './groups/delete-groups.ts'
-import { describeAllGroups } from './groups/describe-groups.ts'
-import { findCoordinators } from './groups/find-coordinator.ts'
-import { heartbeatOfMember } from './groups/group-heartbeat.ts'
-import { joinMember } from './groups/join-group.ts'
-import { leaveMembers } from './groups/leave-group.ts'
-import { listAllGroups } from './groups/list-groups.ts'
-import { commitOffsets } from './groups/offset-commit.ts'
-import { deleteOffsets } from './groups/offset-delete.ts'
-import { fetchOffsets } from './groups/offset-fetch.ts'
-import { syncMember } from './groups/sync-group.ts'
+import { handleAlterConfigs, handleIncrementalAlterConfigs } from './admin/alter-configs.ts'
+import { handleAlterReplicaLogDirs } from './admin/alter-replica-log-dirs.ts'
+import { handleAlterClientQuotas, handleDescribeClientQuotas } from './admin/client-quotas.ts'
+import { handleCreatePartitions } from './admin/create-partitions.ts'
+import { handleCreateTopics } from './admin/create-topics.ts'
+import { handleDeleteTopics } from './admin/delete-topics.ts'
+import { handleDescribeCluster } from './admin/describe-cluster.ts'
+import { handleDescribeConfigs } from './admin/describe-configs.ts'
+import { handleDescribeLogDirs } from './admin/describe-log-dirs.ts'
+import { handleDescribeQuorum } from './admin/describe-quorum.ts'
+import { handleDescribeTopicPartitions } from './admin/describe-topic-partitions.ts'
+import { handleElectLeaders } from './admin/elect-leaders.ts'
+import { handleMetadata } from './admin/metadata.ts'
+import {
+  handleAlterPartitionReassignments,
+  handleListPartitionReassignments,
+} from './admin/partition-reassignments.ts'
+import { handleUnregisterBroker } from './admin/unregister-broker.ts'
+import { featuresOf, handleUpdateFeatures } from './admin/update-features.ts'
+import { handleConsumerGroupDescribe } from './groups/consumer-group-describe.ts'
+import { handleConsumerGroupHeartbeat } from './groups/consumer-group-heartbeat.ts'
+import { handleDeleteGroups } from './groups/delete-groups.ts'
+import { handleDescribeGroups } from './groups/describe-groups.ts'
+import { handleFindCoordinator } from './groups/find-coordinator.ts'
+import { handleHeartbeat } from './groups/heartbeat.ts'
+import { handleJoinGroup } from './groups/join-group.ts'
+import { handleLeaveGroup } from './groups/leave-group.ts'
+import { handleListGroups } from './groups/list-groups.ts'
+import { handleOffsetCommit } from './groups/offset-commit.ts'
+import { handleOffsetDelete } from './groups/offset-delete.ts'
+import { handleOffsetFetch } from './groups/offset-fetch.ts'
+import { handleSyncGroup } from './groups/sync-group.ts'
 import {
   type Answer,
   CLOSE,
@@ -44,31 +47,28 @@ import {
   type KafkaHandler,
   NO_RESPONSE,
 } from './handler.ts'
-import { deleteOldRecords } from './records/delete-records.ts'
-import { describeActiveProducers } from './records/describe-producers.ts'
-import { fetchRecords } from './records/fetch.ts'
-import { findOffsets } from './records/list-offsets.ts'
-import { endOfEpochs } from './records/offset-for-leader-epoch.ts'
-import { produceRecords } from './records/produce.ts'
+import { handleDeleteRecords } from './records/delete-records.ts'
+import { handleDescribeProducers } from './records/describe-producers.ts'
+import { handleFetch } from './records/fetch.ts'
+import { handleListOffsets } from './records/list-offsets.ts'
+import { handleOffsetForLeaderEpoch } from './records/offset-for-leader-epoch.ts'
+import { handleProduce } from './records/produce.ts'
 import {
-  alterNoUsers,
-  createNoAcls,
-  deleteNoAcls,
-  describeNoAcls,
-  describeNoUsers,
+  handleAlterUserScramCredentials,
+  handleCreateAcls,
+  handleDeleteAcls,
+  handleDescribeAcls,
+  handleDescribeUserScramCredentials,
 } from './security/security.ts'
 import { Throttle, type Usage } from './throttle.ts'
-import { addOffsets } from './transactions/add-offsets-to-txn.ts'
-import { addPartitions } from './transactions/add-partitions-to-txn.ts'
-import {
-  describeNamedTransactions,
-  listCoordinatedTransactions,
-} from './transactions/describe-transactions.ts'
-import { endTransaction } from './transactions/end-txn.ts'
-import { giveProducerId } from './transactions/init-producer-id.ts'
-import { commitOffsetsInTransaction } from './transactions/txn-offset-commit.ts'
+import { handleAddOffsetsToTxn } from './transactions/add-offsets-to-txn.ts'
+import { handleAddPartitionsToTxn } from './transactions/add-partitions-to-txn.ts'
+import { handleDescribeTransactions, handleListTransactions } from './transactions/describe-transactions.ts'
+import { handleEndTxn } from './transactions/end-txn.ts'
+import { handleInitProducerId } from './transactions/init-producer-id.ts'
+import { handleTxnOffsetCommit } from './transactions/txn-offset-commit.ts'
 
-const listVersions = handler(apiVersions, ({ broker }) => ({
+const handleApiVersions = handler(apiVersions, ({ broker }) => ({
   errorCode: KAFKA_ERRORS.NONE,
   apiKeys: HANDLERS.map(({ api }) => rowOf(api)),
   throttleTimeMs: 0,
@@ -77,57 +77,57 @@ const listVersions = handler(apiVersions, ({ broker }) => ({
 
 /** One file per API, all of them listed here: an API that is not here is not advertised. */
 const HANDLERS: readonly KafkaHandler[] = [
-  produceRecords,
-  fetchRecords,
-  findOffsets,
-  describeMetadata,
-  listVersions,
-  giveProducerId,
-  endOfEpochs,
-  findCoordinators,
-  joinMember,
-  syncMember,
-  heartbeatOfMember,
-  heartbeatOfConsumer,
-  leaveMembers,
-  commitOffsets,
-  fetchOffsets,
-  describeAllGroups,
-  describeConsumerGroups,
-  listAllGroups,
-  deleteEmptyGroups,
-  deleteOffsets,
-  addPartitions,
-  addOffsets,
-  endTransaction,
-  commitOffsetsInTransaction,
-  deleteOldRecords,
-  createNewTopics,
-  deleteNamedTopics,
-  createMorePartitions,
-  describeAllConfigs,
-  replaceConfigs,
-  changeConfigs,
-  describeWholeCluster,
-  describeSomePartitions,
-  describeDisk,
-  moveBetweenDisks,
-  describeControllers,
-  removeBroker,
-  raiseFeatures,
-  electNewLeaders,
-  moveReplicas,
-  listMoves,
-  describeActiveProducers,
-  describeNamedTransactions,
-  listCoordinatedTransactions,
-  describeNoAcls,
-  createNoAcls,
-  deleteNoAcls,
-  describeQuotas,
-  alterQuotas,
-  describeNoUsers,
-  alterNoUsers,
+  handleProduce,
+  handleFetch,
+  handleListOffsets,
+  handleMetadata,
+  handleApiVersions,
+  handleInitProducerId,
+  handleOffsetForLeaderEpoch,
+  handleFindCoordinator,
+  handleJoinGroup,
+  handleSyncGroup,
+  handleHeartbeat,
+  handleConsumerGroupHeartbeat,
+  handleLeaveGroup,
+  handleOffsetCommit,
+  handleOffsetFetch,
+  handleDescribeGroups,
+  handleConsumerGroupDescribe,
+  handleListGroups,
+  handleDeleteGroups,
+  handleOffsetDelete,
+  handleAddPartitionsToTxn,
+  handleAddOffsetsToTxn,
+  handleEndTxn,
+  handleTxnOffsetCommit,
+  handleDeleteRecords,
+  handleCreateTopics,
+  handleDeleteTopics,
+  handleCreatePartitions,
+  handleDescribeConfigs,
+  handleAlterConfigs,
+  handleIncrementalAlterConfigs,
+  handleDescribeCluster,
+  handleDescribeTopicPartitions,
+  handleDescribeLogDirs,
+  handleAlterReplicaLogDirs,
+  handleDescribeQuorum,
+  handleUnregisterBroker,
+  handleUpdateFeatures,
+  handleElectLeaders,
+  handleAlterPartitionReassignments,
+  handleListPartitionReassignments,
+  handleDescribeProducers,
+  handleDescribeTransactions,
+  handleListTransactions,
+  handleDescribeAcls,
+  handleCreateAcls,
+  handleDeleteAcls,
+  handleDescribeClientQuotas,
+  handleAlterClientQuotas,
+  handleDescribeUserScramCredentials,
+  handleAlterUserScramCredentials,
 ]
 
 /** The user of every client, as Kafka names one that has not logged in. Nobody can log in yet. */
@@ -265,8 +265,8 @@ function skipTags(reader: WireReader): void {
 function usageOf({ key }: AnyApi, request: Buffer, response: Response, busyMs: number): Usage {
   // Percent of one second.
   const request_percentage = busyMs / 10
-  if (key === produceRecords.api.key) return { request_percentage, producer_byte_rate: request.length }
-  if (key !== fetchRecords.api.key) return { request_percentage }
+  if (key === handleProduce.api.key) return { request_percentage, producer_byte_rate: request.length }
+  if (key !== handleFetch.api.key) return { request_percentage }
   const consumer_byte_rate = response?.reduce((sum, piece) => sum + piece.length, 0) ?? 0
   return { request_percentage, consumer_byte_rate }
 }

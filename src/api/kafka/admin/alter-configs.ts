@@ -22,7 +22,7 @@ type Named = {
 }
 
 /** Configs that the request does not name go back to what a new topic gets. */
-export const replaceConfigs = handler(alterConfigs, async (context, { resources, validateOnly }) => ({
+export const handleAlterConfigs = handler(alterConfigs, async (context, { resources, validateOnly }) => ({
   throttleTimeMs: 0,
   responses: await altered(context, resources, validateOnly, ({ configs }, { config, replicationFactor }) => {
     const usual = newTopicConfig(replicationFactor)
@@ -31,7 +31,7 @@ export const replaceConfigs = handler(alterConfigs, async (context, { resources,
   }),
 }))
 
-export const changeConfigs = handler(
+export const handleIncrementalAlterConfigs = handler(
   incrementalAlterConfigs,
   async (context, { resources, validateOnly }) => ({
     throttleTimeMs: 0,

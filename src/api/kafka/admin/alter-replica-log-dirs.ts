@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 
 /** A broker has one folder. A replica that is to move there is there already, and no other folder is known. */
-export const moveBetweenDisks = handler(alterReplicaLogDirs, (context, { dirs }) => ({
+export const handleAlterReplicaLogDirs = handler(alterReplicaLogDirs, (context, { dirs }) => ({
   throttleTimeMs: 0,
   results: dirs.flatMap(({ path, topics }) =>
     topics.map(({ name: topicName, partitions }) => ({

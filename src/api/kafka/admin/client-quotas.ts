@@ -16,23 +16,26 @@ const FIELDS: ReadonlyMap<string, keyof QuotaEntity> = new Map([
   ['client-id', 'clientId'],
 ])
 
-export const describeQuotas = handler(describeClientQuotas, ({ broker }, { components, strict }) => {
-  const quotas = broker.place.image.cluster.quotas ?? []
-  const found = quotas.filter(
-    quota =>
-      components.every(component => matches(quota, component)) &&
-      (!strict || partsOf(quota).length === components.length),
-  )
+export const handleDescribeClientQuotas = handler(
+  describeClientQuotas,
+  ({ broker }, { components, strict }) => {
+    const quotas = broker.place.image.cluster.quotas ?? []
+    const found = quotas.filter(
+      quota =>
+        components.every(component => matches(quota, component)) &&
+        (!strict || partsOf(quota).length === components.length),
+    )
 
-  return {
-    throttleTimeMs: 0,
-    ...DONE,
-    entries: found.map(quota => ({
-      entity: partsOf(quota),
-      values: Object.entries(quota.limits).map(([key, value]) => ({ key, value })),
-    })),
-  }
-})
+    return {
+      throttleTimeMs: 0,
+      ...DONE,
+      entries: found.map(quota => ({
+        entity: partsOf(quota),
+        values: Object.entries(quota.limits).map(([key, value]) => ({ key, value })),
+      })),
+    }
+  },
+)
 
 function matches(quota: Quota, { entityType, matchType, match }: QuotaFilter): boolean {
   const field = FIELDS.get(entityType)
@@ -49,12 +52,18 @@ function partsOf(quota: QuotaEntity): EntityPart[] {
   })
 }
 
-export const alterQuotas = handler(alterClientQuotas, async (context, { entries, validateOnly }) => ({
-  throttleTimeMs: 0,
-  entries: await Promise.all(
-    entries.map(async entry => ({ ...(await altered(context, entry, validateOnly)), entity: entry.entity })),
-  ),
-}))
+export const handleAlterClientQuotas = handler(
+  alterClientQuotas,
+  async (context, { entries, validateOnly }) => ({
+    throttleTimeMs: 0,
+    entries: await Promise.all(
+      entries.map(async entry => ({
+        ...(await altered(context, entry, validateOnly)),
+        entity: entry.entity,
+      })),
+    ),
+  }),
+)
 
 type Alteration = {
   readonly entity: readonly EntityPart[]

@@ -2,7 +2,7 @@ import { createPartitions } from '../../../protocol/kafka/apis/create-partitions
 import { handler } from '../handler.ts'
 import { change, isRepeated, REPEATED } from './controller-change.ts'
 
-export const createMorePartitions = handler(createPartitions, async (context, { topics, validateOnly }) => {
+export const handleCreatePartitions = handler(createPartitions, async (context, { topics, validateOnly }) => {
   const isTwice = isRepeated(topics, ({ name }) => name)
   // A controller of an older release refuses fields that it does not know.
   const dryRun = validateOnly ? { validateOnly } : {}

@@ -14,7 +14,7 @@ type NewTopic = {
   readonly configs: readonly { readonly name: string; readonly value: string | null }[]
 }
 
-export const createNewTopics = handler(createTopics, async (context, { topics, validateOnly }) => {
+export const handleCreateTopics = handler(createTopics, async (context, { topics, validateOnly }) => {
   const isTwice = isRepeated(topics, ({ name }) => name)
   const outcomes = topics.map(topic => (isTwice(topic) ? REPEATED : created(context, topic, validateOnly)))
   const done = await Promise.all(outcomes)

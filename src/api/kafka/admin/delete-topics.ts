@@ -6,7 +6,7 @@ import { change, isRepeated, REPEATED } from './controller-change.ts'
 
 const DELETES_BY_ID_FROM = 6
 
-export const deleteNamedTopics = handler(deleteTopics, async (context, request, { version }) => {
+export const handleDeleteTopics = handler(deleteTopics, async (context, request, { version }) => {
   const { image } = context.broker.place
   const wanted =
     version < DELETES_BY_ID_FROM

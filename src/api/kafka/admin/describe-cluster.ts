@@ -6,7 +6,7 @@ import { brokersOf } from './metadata.ts'
 
 const BROKERS = 1
 
-export const describeWholeCluster = handler(
+export const handleDescribeCluster = handler(
   describeCluster,
   ({ broker: { place } }, { endpointType, includeClusterAuthorizedOperations }, { client }) => ({
     throttleTimeMs: 0,

@@ -23,7 +23,7 @@ type Wanted = {
 }
 type Found = Outcome & { readonly configs: readonly DescribedConfig[] }
 
-export const describeAllConfigs = handler(describeConfigs, (context, { resources, ...wishes }) => {
+export const handleDescribeConfigs = handler(describeConfigs, (context, { resources, ...wishes }) => {
   refuseRepeats(resources.map(each => `${each.resourceType} ${each.resourceName}`))
 
   return {

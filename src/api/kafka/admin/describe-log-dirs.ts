@@ -3,7 +3,7 @@ import { describeLogDirs } from '../../../protocol/kafka/apis/describe-log-dirs.
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 
-export const describeDisk = handler(describeLogDirs, ({ broker, disk }, request) => {
+export const handleDescribeLogDirs = handler(describeLogDirs, ({ broker, disk }, request) => {
   const { image } = broker.place
   const wanted = request.topics && new Map(request.topics.map(each => [each.topic, each.partitions]))
   const named = [...broker.replicas].flatMap(held => {

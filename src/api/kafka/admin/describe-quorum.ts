@@ -7,7 +7,7 @@ import { handler } from '../handler.ts'
 /** Kafka's name for the log that the controllers share. */
 const TOPIC = '__cluster_metadata'
 
-export const describeControllers = handler(describeQuorum, async ({ quorum, broker }) => {
+export const handleDescribeQuorum = handler(describeQuorum, async ({ quorum, broker }) => {
   const view = await quorum()
   if (view === null)
     return {

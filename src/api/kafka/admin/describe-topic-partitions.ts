@@ -14,31 +14,34 @@ const PARTITIONS_MAX = 2_000
 const LATEST = 13
 
 /** Describes partitions in the order of topic names, up to a limit for each answer; `nextCursor` says where to go on. */
-export const describeSomePartitions = handler(describeTopicPartitions, ({ broker }, request, { client }) => {
-  const { image } = broker.place
-  const reachable = new Set(brokersOf(image, client.listener).map(({ nodeId }) => nodeId))
-  const view = { image, reachable, version: LATEST, creates: false }
+export const handleDescribeTopicPartitions = handler(
+  describeTopicPartitions,
+  ({ broker }, request, { client }) => {
+    const { image } = broker.place
+    const reachable = new Set(brokersOf(image, client.listener).map(({ nodeId }) => nodeId))
+    const view = { image, reachable, version: LATEST, creates: false }
 
-  const { cursor } = request
-  const all = request.topics.length === 0 ? image.topicNames : request.topics.map(({ name }) => name)
-  const names = [...new Set(all)].sort().filter(name => cursor === null || name >= cursor.topicName)
+    const { cursor } = request
+    const all = request.topics.length === 0 ? image.topicNames : request.topics.map(({ name }) => name)
+    const names = [...new Set(all)].sort().filter(name => cursor === null || name >= cursor.topicName)
 
-  let left = Math.min(Math.max(1, request.responsePartitionLimit), PARTITIONS_MAX)
-  const topics = []
-  for (const name of names) {
-    const topic = image.topic(name)
-    const from = name === cursor?.topicName ? cursor.partitionIndex : 0
-    const nextCursor = { topicName: name, partitionIndex: from }
-    if (left === 0) return { throttleTimeMs: 0, topics, nextCursor }
+    let left = Math.min(Math.max(1, request.responsePartitionLimit), PARTITIONS_MAX)
+    const topics = []
+    for (const name of names) {
+      const topic = image.topic(name)
+      const from = name === cursor?.topicName ? cursor.partitionIndex : 0
+      const nextCursor = { topicName: name, partitionIndex: from }
+      if (left === 0) return { throttleTimeMs: 0, topics, nextCursor }
 
-    topics.push(topic === undefined ? unknown(name) : described(view, topic, from, left))
-    const end = from + left
-    if (topic !== undefined && topic.rows.length > end)
-      return { throttleTimeMs: 0, topics, nextCursor: { topicName: name, partitionIndex: end } }
-    left -= topic === undefined ? 0 : topic.rows.length - from
-  }
-  return { throttleTimeMs: 0, topics, nextCursor: null }
-})
+      topics.push(topic === undefined ? unknown(name) : described(view, topic, from, left))
+      const end = from + left
+      if (topic !== undefined && topic.rows.length > end)
+        return { throttleTimeMs: 0, topics, nextCursor: { topicName: name, partitionIndex: end } }
+      left -= topic === undefined ? 0 : topic.rows.length - from
+    }
+    return { throttleTimeMs: 0, topics, nextCursor: null }
+  },
+)
 
 function described(view: View, topic: Topic, from: number, count: number) {
   const rows = topic.rows.slice(from, from + count)

@@ -8,7 +8,7 @@ const NOT_NEEDED = 'ELECTION_NOT_NEEDED'
 const TYPES: Readonly<Record<number, string>> = { [PREFERRED]: 'PREFERRED', [UNCLEAN]: 'UNCLEAN' }
 
 /** Elects leaders. The answer to a request for all partitions leaves out those that have the right leader already. */
-export const electNewLeaders = handler(electLeaders, async (context, request) => {
+export const handleElectLeaders = handler(electLeaders, async (context, request) => {
   const { electionType, topicPartitions } = request
   const partitions = topicPartitions?.flatMap(({ topic, partitions }) =>
     partitions.map(partition => ({ topic, partition })),

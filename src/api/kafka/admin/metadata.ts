@@ -18,7 +18,7 @@ const CREATES_BY_REQUEST_FROM = 4
 /** Answers of older versions have a name for each topic, though requests need none. */
 const NAMELESS_FROM = 12
 
-export const describeMetadata = handler(metadata, async (context, request, { version, client }) => {
+export const handleMetadata = handler(metadata, async (context, request, { version, client }) => {
   const { topics } = request
   const { place } = context.broker
   // The oldest version has no other way to ask for everything.

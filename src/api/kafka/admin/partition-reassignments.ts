@@ -20,29 +20,37 @@ const OTHER_FACTOR: Outcome = {
   errorMessage: 'the partition has another number of replicas, and the request does not allow to change that',
 }
 
-export const moveReplicas = handler(alterPartitionReassignments, async (context, request) => {
-  const { topics, allowReplicationFactorChange } = request
-  const mayMove = (move: Move): boolean => allowReplicationFactorChange || keepsFactor(context, move)
-  const moves = topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
-  )
-  const begun = await begin(context, moves.filter(mayMove))
+export const handleAlterPartitionReassignments = handler(
+  alterPartitionReassignments,
+  async (context, request) => {
+    const { topics, allowReplicationFactorChange } = request
+    const mayMove = (move: Move): boolean => allowReplicationFactorChange || keepsFactor(context, move)
+    const moves = topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
+    )
+    const begun = await begin(context, moves.filter(mayMove))
 
-  const outcomeOf = (move: Move): Outcome | Promise<Outcome> => {
-    if (move.replicas === null) return cancel(context, move)
-    return mayMove(move) ? begun(move) : OTHER_FACTOR
-  }
-  const responses = topics.map(async ({ name, partitions }) => ({
-    name,
-    partitions: await Promise.all(
-      partitions.map(async ({ partitionIndex, replicas }) => ({
-        partitionIndex,
-        ...(await outcomeOf({ topic: name, partition: partitionIndex, replicas })),
-      })),
-    ),
-  }))
-  return { throttleTimeMs: 0, ...DONE, allowReplicationFactorChange, responses: await Promise.all(responses) }
-})
+    const outcomeOf = (move: Move): Outcome | Promise<Outcome> => {
+      if (move.replicas === null) return cancel(context, move)
+      return mayMove(move) ? begun(move) : OTHER_FACTOR
+    }
+    const responses = topics.map(async ({ name, partitions }) => ({
+      name,
+      partitions: await Promise.all(
+        partitions.map(async ({ partitionIndex, replicas }) => ({
+          partitionIndex,
+          ...(await outcomeOf({ topic: name, partition: partitionIndex, replicas })),
+        })),
+      ),
+    }))
+    return {
+      throttleTimeMs: 0,
+      ...DONE,
+      allowReplicationFactorChange,
+      responses: await Promise.all(responses),
+    }
+  },
+)
 
 /** True if the partition has as many replicas after the move as before. If there is no such partition, the controller says so. */
 function keepsFactor({ broker }: KafkaContext, { topic, partition, replicas }: Move): boolean {
@@ -69,25 +77,28 @@ function cancel(context: KafkaContext, { topic, partition }: Move): Promise<Outc
   return change(context, { method: 'DELETE', path })
 }
 
-export const listMoves = handler(listPartitionReassignments, ({ broker }, { topics }) => {
-  const wanted = topics && new Map(topics.map(each => [each.name, each.partitionIndexes]))
-  const moves = broker.place.image
-    .reassignments()
-    .filter(({ topic, partition }) => wanted === null || wanted.get(topic.name)?.includes(partition.id))
+export const handleListPartitionReassignments = handler(
+  listPartitionReassignments,
+  ({ broker }, { topics }) => {
+    const wanted = topics && new Map(topics.map(each => [each.name, each.partitionIndexes]))
+    const moves = broker.place.image
+      .reassignments()
+      .filter(({ topic, partition }) => wanted === null || wanted.get(topic.name)?.includes(partition.id))
 
-  return {
-    throttleTimeMs: 0,
-    errorCode: KAFKA_ERRORS.NONE,
-    errorMessage: null,
-    topics: Array.from(
-      Map.groupBy(moves, ({ topic }) => topic.name),
-      ([name, some]) => ({
-        name,
-        partitions: some.map(({ partition }) => moveOf(partition)),
-      }),
-    ),
-  }
-})
+    return {
+      throttleTimeMs: 0,
+      errorCode: KAFKA_ERRORS.NONE,
+      errorMessage: null,
+      topics: Array.from(
+        Map.groupBy(moves, ({ topic }) => topic.name),
+        ([name, some]) => ({
+          name,
+          partitions: some.map(({ partition }) => moveOf(partition)),
+        }),
+      ),
+    }
+  },
+)
 
 /** Describes a move. A move that still waits for other moves is described as if it had begun. */
 function moveOf(partition: Partition) {

@@ -2,7 +2,7 @@ import { unregisterBroker } from '../../../protocol/kafka/apis/unregister-broker
 import { handler } from '../handler.ts'
 import { change } from './controller-change.ts'
 
-export const removeBroker = handler(unregisterBroker, async (context, { brokerId }) => ({
+export const handleUnregisterBroker = handler(unregisterBroker, async (context, { brokerId }) => ({
   throttleTimeMs: 0,
   ...(await change(context, { method: 'DELETE', path: `/brokers/${brokerId}` })),
 }))

@@ -34,21 +34,24 @@ function finalized(name: string, level: number) {
 }
 
 /** Raises levels as `dmq features upgrade` does: all of them, or none. */
-export const raiseFeatures = handler(updateFeatures, async (context, { featureUpdates, validateOnly }) => {
-  const outcome =
-    faultOf(featureUpdates) ??
-    (await change(context, {
-      method: 'POST',
-      path: '/features',
-      body: { features: levelsOf(featureUpdates), validateOnly },
-    }))
+export const handleUpdateFeatures = handler(
+  updateFeatures,
+  async (context, { featureUpdates, validateOnly }) => {
+    const outcome =
+      faultOf(featureUpdates) ??
+      (await change(context, {
+        method: 'POST',
+        path: '/features',
+        body: { features: levelsOf(featureUpdates), validateOnly },
+      }))
 
-  return {
-    throttleTimeMs: 0,
-    ...outcome,
-    results: featureUpdates.map(({ feature }) => ({ feature, ...outcome })),
-  }
-})
+    return {
+      throttleTimeMs: 0,
+      ...outcome,
+      results: featureUpdates.map(({ feature }) => ({ feature, ...outcome })),
+    }
+  },
+)
 
 type Update = { readonly feature: string; readonly maxVersionLevel: number }
 

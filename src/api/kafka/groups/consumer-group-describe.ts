@@ -11,7 +11,7 @@ import { refuseRepeats } from '../repeats.ts'
 import { allowedIfAsked } from '../security/authorized-operations.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const describeConsumerGroups = handler(consumerGroupDescribe, async ({ groups }, request) => {
+export const handleConsumerGroupDescribe = handler(consumerGroupDescribe, async ({ groups }, request) => {
   refuseRepeats(request.groupIds)
 
   const authorizedOperations = allowedIfAsked(request.includeAuthorizedOperations, 'group')

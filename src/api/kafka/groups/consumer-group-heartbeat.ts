@@ -12,26 +12,29 @@ const TOPICS_MAX = 10_000
 
 type Request = RequestOf<typeof consumerGroupHeartbeat>
 
-export const heartbeatOfConsumer = handler(consumerGroupHeartbeat, async ({ groups }, request, call) => {
-  const fault = faultOf(request)
-  if (fault !== null) return refused(...fault)
-  const shard = await groups.shardOf(request.groupId)
-  if (typeof shard === 'string') return refused(groupCodeOf(shard))
+export const handleConsumerGroupHeartbeat = handler(
+  consumerGroupHeartbeat,
+  async ({ groups }, request, call) => {
+    const fault = faultOf(request)
+    if (fault !== null) return refused(...fault)
+    const shard = await groups.shardOf(request.groupId)
+    if (typeof shard === 'string') return refused(groupCodeOf(shard))
 
-  const memberId = request.memberId || groups.newMemberId(call.clientId ?? '')
-  const answer = await shard.consumerHeartbeat(request.groupId, heartbeatOf({ ...request, memberId }, call))
-  if (typeof answer === 'string') return refused(groupCodeOf(answer))
-  const { epoch: memberEpoch, assigned } = answer
-  return {
-    throttleTimeMs: 0,
-    errorCode: KAFKA_ERRORS.NONE,
-    errorMessage: null,
-    memberId,
-    memberEpoch,
-    heartbeatIntervalMs: groups.heartbeatMs,
-    assignment: assigned && { topicPartitions: wireListOf(assigned) },
-  }
-})
+    const memberId = request.memberId || groups.newMemberId(call.clientId ?? '')
+    const answer = await shard.consumerHeartbeat(request.groupId, heartbeatOf({ ...request, memberId }, call))
+    if (typeof answer === 'string') return refused(groupCodeOf(answer))
+    const { epoch: memberEpoch, assigned } = answer
+    return {
+      throttleTimeMs: 0,
+      errorCode: KAFKA_ERRORS.NONE,
+      errorMessage: null,
+      memberId,
+      memberEpoch,
+      heartbeatIntervalMs: groups.heartbeatMs,
+      assignment: assigned && { topicPartitions: wireListOf(assigned) },
+    }
+  },
+)
 
 /** Null: the request is valid. */
 function faultOf(request: Request): readonly [code: number, message: string] | null {

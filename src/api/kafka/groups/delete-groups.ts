@@ -4,7 +4,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const deleteEmptyGroups = handler(deleteGroups, async ({ groups }, { groupsNames }) => ({
+export const handleDeleteGroups = handler(deleteGroups, async ({ groups }, { groupsNames }) => ({
   throttleTimeMs: 0,
   results: await Promise.all(
     groupsNames.map(async groupId => ({ groupId, errorCode: await deleted(groups, groupId) })),

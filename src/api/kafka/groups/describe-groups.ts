@@ -8,7 +8,7 @@ import { refuseRepeats } from '../repeats.ts'
 import { allowedIfAsked } from '../security/authorized-operations.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const describeAllGroups = handler(describeGroups, async ({ groups }, request, { version }) => {
+export const handleDescribeGroups = handler(describeGroups, async ({ groups }, request, { version }) => {
   refuseRepeats(request.groups)
 
   const authorizedOperations = allowedIfAsked(request.includeAuthorizedOperations, 'group')

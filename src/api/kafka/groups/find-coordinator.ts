@@ -12,17 +12,20 @@ type Coordinators = {
   readonly shards: Pick<KafkaContext['groups'], 'partitionOf' | 'createTopic'>
 }
 
-export const findCoordinators = handler(findCoordinator, async (context, request, { version, client }) => {
-  const { broker, groups, transactions } = context
-  const keys = version < 4 ? [request.key] : request.coordinatorKeys
-  const asked: Coordinators =
-    request.keyType === TRANSACTION
-      ? { topic: TRANSACTIONS_TOPIC, shards: transactions }
-      : { topic: GROUPS_TOPIC, shards: groups }
-  if (asked.shards.partitionOf('') === undefined) await asked.shards.createTopic()
-  const coordinators = keys.map(key => coordinatorOf(key, broker, client.listener, asked))
-  return { throttleTimeMs: 0, ...coordinators[0]!, coordinators }
-})
+export const handleFindCoordinator = handler(
+  findCoordinator,
+  async (context, request, { version, client }) => {
+    const { broker, groups, transactions } = context
+    const keys = version < 4 ? [request.key] : request.coordinatorKeys
+    const asked: Coordinators =
+      request.keyType === TRANSACTION
+        ? { topic: TRANSACTIONS_TOPIC, shards: transactions }
+        : { topic: GROUPS_TOPIC, shards: groups }
+    if (asked.shards.partitionOf('') === undefined) await asked.shards.createTopic()
+    const coordinators = keys.map(key => coordinatorOf(key, broker, client.listener, asked))
+    return { throttleTimeMs: 0, ...coordinators[0]!, coordinators }
+  },
+)
 
 function coordinatorOf(key: string, broker: Broker, listener: string, { topic, shards }: Coordinators) {
   const failed = (errorCode: number, errorMessage: string) => ({ key, errorCode, errorMessage, ...NOWHERE })

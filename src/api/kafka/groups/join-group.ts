@@ -9,7 +9,7 @@ import { groupCodeOf } from './group-refusal.ts'
 const PROTOCOLS_MAX = 100
 const METADATA_BYTES_MAX = 1024 * 1024
 
-export const joinMember = handler(joinGroup, async ({ broker, groups }, request, call) => {
+export const handleJoinGroup = handler(joinGroup, async ({ broker, groups }, request, call) => {
   const { groupId, sessionTimeoutMs, memberId } = request
   if (groupId === '') return refused(memberId, KAFKA_ERRORS.INVALID_GROUP_ID)
   const { config } = broker.place.image.cluster

@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const leaveMembers = handler(leaveGroup, async ({ groups }, request, { version }) => {
+export const handleLeaveGroup = handler(leaveGroup, async ({ groups }, request, { version }) => {
   const { groupId } = request
   const isOne = version < LEAVES_IN_LISTS_FROM
   const wanted = isOne ? [{ memberId: request.memberId, groupInstanceId: null }] : request.members

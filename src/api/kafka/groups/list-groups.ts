@@ -2,7 +2,7 @@ import { listGroups } from '../../../protocol/kafka/apis/list-groups.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 
-export const listAllGroups = handler(listGroups, async ({ groups }, { statesFilter, typesFilter }) => {
+export const handleListGroups = handler(listGroups, async ({ groups }, { statesFilter, typesFilter }) => {
   const shards = await groups.shards()
   if (shards === null)
     return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.COORDINATOR_LOAD_IN_PROGRESS, groups: [] }

@@ -4,7 +4,7 @@ import { handler } from '../handler.ts'
 import { commitTopics } from './committed-topics.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const commitOffsets = handler(offsetCommit, async ({ broker, groups }, request) => {
+export const handleOffsetCommit = handler(offsetCommit, async ({ broker, groups }, request) => {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request
   const commit = async (offsets: readonly (TopicPartition & CommittedOffset)[]): Promise<number> => {
     const shard = await groups.shardOf(groupId)

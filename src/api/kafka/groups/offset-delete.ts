@@ -9,7 +9,7 @@ type WantedTopic = {
   readonly partitions: readonly { readonly partitionIndex: number }[]
 }
 
-export const deleteOffsets = handler(offsetDelete, async ({ groups }, { groupId, topics }) => {
+export const handleOffsetDelete = handler(offsetDelete, async ({ groups }, { groupId, topics }) => {
   refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
 
   const shard = await groups.shardOf(groupId)

@@ -19,7 +19,7 @@ type Wanted = {
 const NOTHING = { committedOffset: -1, committedLeaderEpoch: -1, metadata: '' }
 const UNSTABLE = { ...NOTHING, errorCode: KAFKA_ERRORS.UNSTABLE_OFFSET_COMMIT }
 
-export const fetchOffsets = handler(offsetFetch, async (context, request, { version }) => {
+export const handleOffsetFetch = handler(offsetFetch, async (context, request, { version }) => {
   const { groupId, topics, requireStable: isStable } = request
   const isOne = version < FETCHES_FOR_GROUPS_FROM
   const wanted = isOne ? [{ groupId, topics }] : request.groups

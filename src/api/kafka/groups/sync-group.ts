@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const syncMember = handler(syncGroup, async ({ groups }, request) => {
+export const handleSyncGroup = handler(syncGroup, async ({ groups }, request) => {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request
   if (groupId === '') return refused(KAFKA_ERRORS.INVALID_GROUP_ID)
   const shard = await groups.shardOf(groupId)

@@ -12,7 +12,7 @@ const ALL_COMMITTED = -1
 type Wanted = { readonly partitionIndex: number; readonly offset: number }
 
 /** Answers when no in-sync replica has the records any more: then no later leader brings them back. */
-export const deleteOldRecords = handler(deleteRecords, async ({ broker }, { topics, timeoutMs }) => {
+export const handleDeleteRecords = handler(deleteRecords, async ({ broker }, { topics, timeoutMs }) => {
   refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
 
   const answers = topics.map(async ({ name, partitions }) => ({

@@ -5,7 +5,7 @@ import type { PartitionLog } from '../../../records/partition-log.ts'
 import { handler } from '../handler.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 
-export const describeActiveProducers = handler(describeProducers, ({ broker }, { topics }) => {
+export const handleDescribeProducers = handler(describeProducers, ({ broker }, { topics }) => {
   refuseRepeatedPartitions(topics, each => each.partitionIndexes)
 
   return {

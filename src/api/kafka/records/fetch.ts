@@ -34,7 +34,7 @@ type Found = {
   readonly led?: Led
 }
 
-export const fetchRecords = handler(fetch, async ({ broker, memory }, request) => {
+export const handleFetch = handler(fetch, async ({ broker, memory }, request) => {
   refuseRepeatedPartitions(request.topics, ({ partitions }) => partitions.map(each => each.partition))
 
   const bytesMax = Math.max(0, Math.min(request.maxBytes, BYTES_MAX))

@@ -29,7 +29,7 @@ const NOTHING: Found = { offset: -1, timestamp: -1 }
 const SEARCH_BYTES = 4 * 1024 * 1024
 
 /** Searches one partition after the other: a search by time reads a piece of each log. */
-export const findOffsets = handler(listOffsets, async ({ broker, memory }, request, { version }) => {
+export const handleListOffsets = handler(listOffsets, async ({ broker, memory }, request, { version }) => {
   const { topics, isolationLevel } = request
   refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
 

@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 
-export const endOfEpochs = handler(offsetForLeaderEpoch, ({ broker }, { topics }) => ({
+export const handleOffsetForLeaderEpoch = handler(offsetForLeaderEpoch, ({ broker }, { topics }) => ({
   throttleTimeMs: 0,
   topics: topics.map(({ name, partitions }) => ({
     name,

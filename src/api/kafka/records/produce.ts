@@ -36,7 +36,7 @@ type Produced = typeof produced
 type Appended = { readonly held: HeldPartition; readonly behind: number; errorCode: number | null }
 type Taken = { readonly answer: Produced; readonly appended: Appended | null }
 
-export const produceRecords = handler(produce, async (context, request, { version }) => {
+export const handleProduce = handler(produce, async (context, request, { version }) => {
   const { broker } = context
   const { acks, topics, transactionalId } = request
   if (version < PRODUCE_SERVED_FROM) return CLOSE

@@ -13,23 +13,23 @@ const DISABLED = {
 }
 const NOTHING = { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, errorMessage: null }
 
-export const describeNoAcls = handler(describeAcls, () => ({
+export const handleDescribeAcls = handler(describeAcls, () => ({
   throttleTimeMs: 0,
   ...DISABLED,
   resources: [],
 }))
 
-export const createNoAcls = handler(createAcls, (_, { creations }) => ({
+export const handleCreateAcls = handler(createAcls, (_, { creations }) => ({
   throttleTimeMs: 0,
   results: creations.map(() => DISABLED),
 }))
 
-export const deleteNoAcls = handler(deleteAcls, (_, { filters }) => ({
+export const handleDeleteAcls = handler(deleteAcls, (_, { filters }) => ({
   throttleTimeMs: 0,
   filterResults: filters.map(() => ({ ...DISABLED, matchingAcls: [] })),
 }))
 
-export const describeNoUsers = handler(describeUserScramCredentials, (_, { users }) => ({
+export const handleDescribeUserScramCredentials = handler(describeUserScramCredentials, (_, { users }) => ({
   ...NOTHING,
   results: (users ?? []).map(({ name: user }) => ({
     user,
@@ -39,7 +39,10 @@ export const describeNoUsers = handler(describeUserScramCredentials, (_, { users
   })),
 }))
 
-export const alterNoUsers = handler(alterUserScramCredentials, (_, { deletions, upsertions }) => ({
-  throttleTimeMs: 0,
-  results: [...deletions, ...upsertions].map(({ name: user }) => ({ user, ...DISABLED })),
-}))
+export const handleAlterUserScramCredentials = handler(
+  alterUserScramCredentials,
+  (_, { deletions, upsertions }) => ({
+    throttleTimeMs: 0,
+    results: [...deletions, ...upsertions].map(({ name: user }) => ({ user, ...DISABLED })),
+  }),
+)

@@ -7,12 +7,16 @@ import { transactionCodeOf } from './transaction-refusal.ts'
 const KNOWS_FENCING_FROM = 2
 
 /** Adds the partition that keeps the group to the transaction. */
-export const addOffsets = handler(addOffsetsToTxn, async ({ groups, transactions }, request, { version }) => {
-  const { transactionalId, groupId } = request
-  const partition = groups.partitionOf(groupId)
-  if (partition === undefined) return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE }
-  const shard = await transactions.shardOf(transactionalId)
-  const added = new Map([[GROUPS_TOPIC, new Set([partition])]])
-  const error = typeof shard === 'string' ? shard : await shard.extend(transactionalId, request, added)
-  return { throttleTimeMs: 0, errorCode: transactionCodeOf(error, version >= KNOWS_FENCING_FROM) }
-})
+export const handleAddOffsetsToTxn = handler(
+  addOffsetsToTxn,
+  async ({ groups, transactions }, request, { version }) => {
+    const { transactionalId, groupId } = request
+    const partition = groups.partitionOf(groupId)
+    if (partition === undefined)
+      return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE }
+    const shard = await transactions.shardOf(transactionalId)
+    const added = new Map([[GROUPS_TOPIC, new Set([partition])]])
+    const error = typeof shard === 'string' ? shard : await shard.extend(transactionalId, request, added)
+    return { throttleTimeMs: 0, errorCode: transactionCodeOf(error, version >= KNOWS_FENCING_FROM) }
+  },
+)

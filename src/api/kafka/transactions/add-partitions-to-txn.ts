@@ -7,7 +7,7 @@ import { transactionCodeOf } from './transaction-refusal.ts'
 const KNOWS_FENCING_FROM = 2
 
 /** Adds all partitions to the transaction, or none. */
-export const addPartitions = handler(
+export const handleAddPartitionsToTxn = handler(
   addPartitionsToTxn,
   async ({ broker, transactions }, request, { version }) => {
     const { transactionalId, topics } = request

@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import { refuseRepeats } from '../repeats.ts'
 
-export const describeNamedTransactions = handler(
+export const handleDescribeTransactions = handler(
   describeTransactions,
   async (context, { transactionalIds }) => {
     refuseRepeats(transactionalIds)
@@ -31,6 +31,6 @@ async function described({ transactions }: KafkaContext, transactionalId: string
   }
 }
 
-export const listCoordinatedTransactions = handler(listTransactions, ({ transactions }, request) =>
+export const handleListTransactions = handler(listTransactions, ({ transactions }, request) =>
   transactions.list(request),
 )

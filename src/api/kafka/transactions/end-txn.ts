@@ -9,7 +9,7 @@ const KNOWS_FENCING_FROM = 2
 const GIVES_EPOCH_FROM = 5
 const NO_OWNER = { producerId: -1, producerEpoch: -1 }
 
-export const endTransaction = handler(endTxn, async ({ transactions }, request, { version }) => {
+export const handleEndTxn = handler(endTxn, async ({ transactions }, request, { version }) => {
   const shard = await transactions.shardOf(request.transactionalId)
   const outcome = typeof shard === 'string' ? shard : await end(shard, request, version >= GIVES_EPOCH_FROM)
   const error = typeof outcome === 'string' ? outcome : null

@@ -14,7 +14,7 @@ type Request = {
   readonly producerEpoch: number
 }
 
-export const giveProducerId = handler(initProducerId, async (context, request, { version }) => {
+export const handleInitProducerId = handler(initProducerId, async (context, request, { version }) => {
   const { transactionalId } = request
   const given =
     transactionalId === null

@@ -9,7 +9,7 @@ import { groupCodeOf } from '../groups/group-refusal.ts'
 import { handler } from '../handler.ts'
 
 /** Commits offsets that count once the transaction is committed. */
-export const commitOffsetsInTransaction = handler(txnOffsetCommit, async (context, request, { version }) => {
+export const handleTxnOffsetCommit = handler(txnOffsetCommit, async (context, request, { version }) => {
   const { broker, groups, writeCheck } = context
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request
   const { transactionalId, producerId, producerEpoch } = request

@@ -1,7 +1,7 @@
 import type { KafkaContext, KafkaHandler } from '../../../../src/api/kafka/handler.ts'
-import { fetchRecords } from '../../../../src/api/kafka/records/fetch.ts'
-import { findOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
-import { produceRecords } from '../../../../src/api/kafka/records/produce.ts'
+import { handleFetch } from '../../../../src/api/kafka/records/fetch.ts'
+import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
+import { handleProduce } from '../../../../src/api/kafka/records/produce.ts'
 import type { Broker } from '../../../../src/broker/broker.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../../../src/protocol/kafka/apis/api.ts'
 import { type fetch, plainFetch } from '../../../../src/protocol/kafka/apis/fetch.ts'
@@ -37,7 +37,7 @@ export class Client {
     const partitions = batches.map((records, index) => ({ index, records: Buffer.from(records) }))
     const topics = [{ name: 't', partitions }]
     const request = { transactionalId: null, acks, timeoutMs: 10_000, topics }
-    const answer = await this.#ask<typeof produce>(produceRecords, 9, request)
+    const answer = await this.#ask<typeof produce>(handleProduce, 9, request)
     return answer.topics[0]!.partitions.map(({ errorCode, baseOffset }) => [errorCode, baseOffset])
   }
 
@@ -51,7 +51,7 @@ export class Client {
     }))
     const topics = [{ name: 't', topicId: NO_UUID, partitions }]
     const limits = { maxWaitMs: 0, minBytes: 1, maxBytes: 1_000_000 }
-    return this.#ask<typeof fetch>(fetchRecords, 12, { ...plainFetch, ...limits, topics, ...how })
+    return this.#ask<typeof fetch>(handleFetch, 12, { ...plainFetch, ...limits, topics, ...how })
   }
 
   /** Finds the offset for a timestamp. Returns the error code and the offset. */
@@ -59,7 +59,7 @@ export class Client {
     const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }]
     const topics = [{ name: 't', partitions }]
     const request = { replicaId: -1, isolationLevel: 0, timeoutMs: 0, topics }
-    const answer = await this.#ask<typeof listOffsets>(findOffsets, version, request)
+    const answer = await this.#ask<typeof listOffsets>(handleListOffsets, version, request)
     const { errorCode, offset } = answer.topics[0]!.partitions[0]!
     return [errorCode, offset]
   }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KafkaContext, KafkaHandler } from '../../../../src/api/kafka/handler.ts'
-import { fetchRecords } from '../../../../src/api/kafka/records/fetch.ts'
-import { findOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
-import { produceRecords } from '../../../../src/api/kafka/records/produce.ts'
+import { handleFetch } from '../../../../src/api/kafka/records/fetch.ts'
+import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
+import { handleProduce } from '../../../../src/api/kafka/records/produce.ts'
 import { positions } from '../../../../src/api/rest/storage/positions.ts'
 import type { StorageContext } from '../../../../src/api/rest/storage-context.ts'
 import type { AsyncDisk } from '../../../../src/io/async-disk.ts'
@@ -35,7 +35,7 @@ function wanted(fetchOffset: number) {
 
 function read(brokers: Brokers, id: number, fetchOffset: number): Promise<typeof fetched> {
   const topics = [{ name: 't', topicId: NO_UUID, partitions: [wanted(fetchOffset)] }]
-  return ask(brokers, id, fetchRecords, {
+  return ask(brokers, id, handleFetch, {
     ...plainFetch,
     maxWaitMs: 0,
     minBytes: 1,
@@ -48,12 +48,12 @@ type Offset = { readonly errorCode: number; readonly offset: number; readonly le
 
 function find(brokers: Brokers, id: number, timestamp: number): Promise<Offset> {
   const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }]
-  return ask(brokers, id, findOffsets, { isolationLevel: 0, topics: [{ name: 't', partitions }] })
+  return ask(brokers, id, handleListOffsets, { isolationLevel: 0, topics: [{ name: 't', partitions }] })
 }
 
 function send(brokers: Brokers, id: number, acks: number, timeoutMs = 60_000): Promise<typeof produced> {
   const partitions = [{ index: 0, records: batchOf({ timestamp: Date.now() }) }]
-  return ask(brokers, id, produceRecords, {
+  return ask(brokers, id, handleProduce, {
     acks,
     timeoutMs,
     transactionalId: null,
@@ -178,7 +178,7 @@ test('a fetch that waits for more sees what came while another partition was rea
   const partitions = [0, 1].map(partition => ({ ...wanted(0), partition }))
   const topics = [{ name: 't', topicId: NO_UUID, partitions }]
   const limits = { maxWaitMs: 60_000, minBytes: 500, maxBytes: 1_000_000 }
-  const { records } = await ask<typeof fetched>(brokers, 1, fetchRecords, {
+  const { records } = await ask<typeof fetched>(brokers, 1, handleFetch, {
     ...plainFetch,
     ...limits,
     topics,

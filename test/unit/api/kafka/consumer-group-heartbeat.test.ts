@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { heartbeatOfConsumer } from '../../../../src/api/kafka/groups/consumer-group-heartbeat.ts'
+import { handleConsumerGroupHeartbeat } from '../../../../src/api/kafka/groups/consumer-group-heartbeat.ts'
 import type { KafkaCall, KafkaContext } from '../../../../src/api/kafka/handler.ts'
 import type { ConsumerHeartbeat } from '../../../../src/groups/consumer/messages.ts'
 
@@ -19,7 +19,7 @@ async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
   const lists = { subscribedTopicNames: null, subscribedTopicRegex: null, topicPartitions: null }
   const request = { groupId: 'g', memberId: 'a', memberEpoch: 1, ...same, ...lists, ...fields }
   const call = { clientId: null, client: { host: 'host' }, version: 1 } as unknown as KafkaCall
-  await heartbeatOfConsumer.handle(context, request as never, call)
+  await handleConsumerGroupHeartbeat.handle(context, request as never, call)
   return requests[0]!
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KafkaContext } from '../../../../src/api/kafka/handler.ts'
-import { findOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
+import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
 import { Brokers } from '../../broker/brokers.ts'
 import { asyncDisk } from '../../io/async-memory-disk.ts'
 import { MemoryDisk } from '../../io/memory-disk.ts'
@@ -34,7 +34,7 @@ test('a search by time reads one log after the other, however many partitions a 
   const memory = { reserve: async () => () => {} }
   const context = { broker: brokers.broker(1), memory } as unknown as KafkaContext
   const topics = [{ name: 't', partitions: Array(10).fill(partition) }]
-  const answer = (await findOffsets.handle(context, { topics } as never, { version: 5 } as never)) as {
+  const answer = (await handleListOffsets.handle(context, { topics } as never, { version: 5 } as never)) as {
     topics: { partitions: { errorCode: number }[] }[]
   }
   assert.equal(answer.topics[0]!.partitions.length, 10)

@@ -3,7 +3,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const heartbeatOfMember = handler(groupHeartbeat, ({ groups }, request) => {
+export const handleHeartbeat = handler(groupHeartbeat, ({ groups }, request) => {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request
   if (groupId === '') return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.INVALID_GROUP_ID }
   const shard = groups.shardNow(groupId)
