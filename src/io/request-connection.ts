@@ -1,5 +1,6 @@
-import type { Socket } from 'node:net'
 import type { Clock, Timer } from './clock.ts'
+import type { Progress } from './request-order.ts'
+import { RequestOrder } from './request-order.ts'
 import { freeChunk } from './socket-chunk.ts'
 
 const LENGTH_BYTES = 4
@@ -33,13 +34,33 @@ export type Client = {
 /** Gives back the memory of a request. Further calls do nothing. */
 export type GiveBack = () => void
 
-export type Handle = (request: Buffer, from: Client) => Response | Promise<Response>
+/** Answers a request. `tookEffect` lets the next request begin before the answer, if that one may overlap. */
+export type Handle = (request: Buffer, from: Client, tookEffect: () => void) => Response | Promise<Response>
+
+/** The part of a socket that a connection uses. */
+export type ClientSocket = {
+  readonly remoteAddress?: string | undefined
+  readonly writableNeedDrain: boolean
+  on(event: 'data', listener: (bytes: Buffer) => void): unknown
+  on(event: 'error' | 'close' | 'drain', listener: () => void): unknown
+  isPaused(): boolean
+  pause(): unknown
+  resume(): unknown
+  unshift(bytes: Buffer): void
+  cork(): void
+  uncork(): void
+  write(bytes: Buffer, written?: () => void): unknown
+  end(): unknown
+  destroy(): unknown
+}
 
 type ConnectionParts = {
   readonly listener: string
   readonly clock: ServerClock
   readonly requestBytesMax: number
   readonly handle: Handle
+  /** {@link Turn.mayOverlap} */
+  readonly mayOverlap: (request: Buffer) => boolean
   /** True when there is memory for a request of so many bytes; without a number: for any request. */
   readonly hasSpace: (bytes?: number) => boolean
   /** Takes memory for answers; a negative number gives it back. */
@@ -53,11 +74,14 @@ type ConnectionParts = {
 /** `bytes`: the memory of a long answer. `giveBack`: frees the memory of the request. */
 type Slot = { response: Response; isReady: boolean; bytes: number; readonly giveBack: GiveBack }
 
-/** One connection of a request server: it reads requests while there is memory for them, and writes their answers in the same order. */
+/**
+ * One connection of a request server. It reads requests while there is memory for them, starts them in their
+ * order, and writes their answers in the same order.
+ */
 export class Connection implements Client {
   readonly host: string
   readonly listener: string
-  readonly #socket: Socket
+  readonly #socket: ClientSocket
   readonly #parts: ConnectionParts
   readonly #length = Buffer.alloc(LENGTH_BYTES)
   #lengthRead = 0
@@ -65,8 +89,11 @@ export class Connection implements Client {
   #requestRead = 0
   #giveBack: GiveBack = () => {}
   #slots: Slot[] = []
+  readonly #order = new RequestOrder()
   #isWriting = false
   #isClosed = false
+  /** Set when a request is answered by closing the connection. Later requests must not take effect without it. */
+  #isRefusing = false
   #heardAt: number
   /** Time at which the request that is being read began; infinity: there is none. */
   #requestSince = Number.POSITIVE_INFINITY
@@ -78,19 +105,21 @@ export class Connection implements Client {
   #heldUntil = 0
   #held: Timer | null = null
 
-  constructor(socket: Socket, parts: ConnectionParts) {
+  constructor(socket: ClientSocket, parts: ConnectionParts) {
     this.#socket = socket
     this.#parts = parts
     this.host = socket.remoteAddress ?? ''
     this.listener = parts.listener
     this.#heardAt = parts.clock.monotonic()
     socket.on('data', bytes => this.#read(bytes))
-    socket.on('error', () => this.close())
+    // Requests that were read whole still take effect when the client has gone: a producer with acks=0 does not wait.
+    socket.on('error', () => socket.destroy())
     socket.on('close', () => this.#release())
     socket.on('drain', () => this.resume())
   }
 
   close(): void {
+    this.#order.dropWaiting()
     this.#socket.destroy()
   }
 
@@ -198,22 +227,39 @@ export class Connection implements Client {
   #serve(request: Buffer): void {
     const slot: Slot = { response: null, isReady: false, bytes: 0, giveBack: this.#giveBack }
     this.#slots.push(slot)
+    this.#order.add({
+      mayOverlap: this.#parts.mayOverlap(request),
+      begin: progress => this.#begin(request, slot, progress),
+      drop: slot.giveBack,
+    })
+  }
 
-    const ready = (response: Response): void => {
-      const bytes = response?.reduce((sum, piece) => sum + piece.length, 0) ?? 0
-      if (bytes >= LONG_ANSWER_BYTES && !this.#isClosed) {
-        slot.bytes = bytes
-        this.#parts.take(bytes)
-      }
+  #begin(request: Buffer, slot: Slot, { tookEffect, answered }: Progress): void {
+    if (this.#isRefusing) {
       slot.giveBack()
-      slot.response = response
-      slot.isReady = true
-      this.#writeSoon()
+      return answered()
     }
 
-    const response = this.#parts.handle(request, this)
-    if (response instanceof Promise) response.then(ready, () => this.close())
+    const ready = (response: Response): void => {
+      this.#fill(slot, response)
+      answered()
+    }
+    const response = this.#parts.handle(request, this, tookEffect)
+    if (response instanceof Promise) response.then(ready, () => ready(undefined))
     else ready(response)
+  }
+
+  #fill(slot: Slot, response: Response): void {
+    const bytes = response?.reduce((sum, piece) => sum + piece.length, 0) ?? 0
+    if (bytes >= LONG_ANSWER_BYTES && !this.#isClosed) {
+      slot.bytes = bytes
+      this.#parts.take(bytes)
+    }
+    if (response === undefined) this.#isRefusing = true
+    slot.giveBack()
+    slot.response = response
+    slot.isReady = true
+    this.#writeSoon()
   }
 
   #writeSoon(): void {

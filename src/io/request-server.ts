@@ -1,7 +1,8 @@
 import type { AddressInfo } from 'node:net'
-import { createServer, type Server, type Socket } from 'node:net'
+import { createServer, type Server } from 'node:net'
 import { type Deferred, deferred } from '../base/deferred.ts'
 import type { Timer } from './clock.ts'
+import type { ClientSocket } from './request-connection.ts'
 import { Connection, type GiveBack, type Handle, type ServerClock } from './request-connection.ts'
 
 const LOOK_MS = 5_000
@@ -18,13 +19,15 @@ export type RequestServerOptions = {
   readonly memoryBytesMax: number
   /** Most connections at once. A further one takes the place of the oldest that is idle. */
   readonly connectionsMax?: number
+  /** {@link Turn.mayOverlap}. Left out: every request waits for the answers before it. */
+  readonly mayOverlap?: (request: Buffer) => boolean
 }
 
 /** An address at which a server listens. `port` 0: any free port. */
 export type Listener = { readonly name: string; readonly host: string; readonly port: number }
 
 /**
- * A server for requests that each begin with their length in four bytes. Answers go out in the order of the requests. Answers that
+ * A server for requests that each begin with their length in four bytes. Requests take effect, and are answered, in their order. Answers that
  * are ready in the same turn of the event loop go out in one write.
  */
 export class RequestServer {
@@ -52,7 +55,7 @@ export class RequestServer {
 
   /** May be called again, for another address: all of them share memory and connections. Resolves with the port. */
   async listen({ name, host, port }: Listener): Promise<number> {
-    const server = createServer({ noDelay: true }, socket => this.#accept(socket, name))
+    const server = createServer({ noDelay: true }, socket => this.accept(socket, name))
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       server.listen(port, host, () => {
@@ -93,14 +96,16 @@ export class RequestServer {
     await Promise.all(closed)
   }
 
-  #accept(socket: Socket, listener: string): void {
+  /** Serves a connection that this listener has accepted. */
+  accept(socket: ClientSocket, listener: string): void {
     if (!this.#hasPlace()) return void socket.destroy()
-    const { requestBytesMax, memoryBytesMax } = this.#options
+    const { requestBytesMax, memoryBytesMax, mayOverlap = () => false } = this.#options
     const connection: Connection = new Connection(socket, {
       listener,
       clock: this.#clock,
       requestBytesMax,
       handle: this.#handle,
+      mayOverlap,
       // Every connection may always use this share: short requests are read also while long ones wait.
       hasSpace: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasSpace(),
       take: bytes => this.#take(bytes),

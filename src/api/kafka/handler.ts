@@ -38,6 +38,8 @@ export type KafkaCall = {
   readonly version: number
   readonly clientId: string | null
   readonly client: Client
+  /** Says that the request has changed all that it will. The next Produce of the connection then begins before the answer. */
+  readonly tookEffect: () => void
 }
 
 /** Returned by `handle` instead of a response: the client wants none. */

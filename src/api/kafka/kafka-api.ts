@@ -179,7 +179,7 @@ export class KafkaApi {
   }
 
   /** Never rejects. A request that cannot be answered closes the connection, as with Kafka. */
-  async answer(request: Buffer, client: Client): Promise<Response> {
+  async answer(request: Buffer, client: Client, tookEffect: () => void = () => {}): Promise<Response> {
     const { clock } = this.#context.broker
     const began = clock.monotonic()
     let name = 'a request'
@@ -191,7 +191,7 @@ export class KafkaApi {
       if (found === undefined) return CLOSE
       name = `${found.api.name} ${header.version}`
 
-      const handled = this.#handle(found, { ...header, client }, reader)
+      const handled = this.#handle(found, { ...header, client, tookEffect }, reader)
       const beganMs = clock.monotonic() - began
       const content = await handled
 
@@ -228,7 +228,7 @@ export class KafkaApi {
 
   async #handle(
     { api, handle }: KafkaHandler,
-    { version, clientId, client }: Header & Pick<KafkaCall, 'client'>,
+    { version, clientId, client, tookEffect }: KafkaCall,
     reader: WireReader,
   ): Promise<Answer<object>> {
     if (version < api.versions.min || version > api.versions.max)
@@ -237,11 +237,16 @@ export class KafkaApi {
     const request = api.request(version).read(reader)
     const served = api.key === apiVersions.key ? null : this.#context.broker.served()
     if (served !== null) await served
-    const call = { version, clientId, client }
+    const call = { version, clientId, client, tookEffect }
     return this.#gate({ ...call, api: api.name, body: request }, async body =>
       handle(this.#context, body as never, call),
     )
   }
+}
+
+/** True for Produce, the only request that may begin while earlier ones of its connection wait for their syncs. */
+export function mayOverlap(request: Buffer): boolean {
+  return request.length >= 2 && request.readInt16BE() === handleProduce.api.key
 }
 
 function readHeader(reader: WireReader): Header {

@@ -60,9 +60,12 @@ export class Settler {
     this.#bytes += bytes
   }
 
-  /** Resolves when few enough bytes wait to be settled. Null: no need to wait. */
+  /**
+   * Resolves when few enough bytes wait to be settled. Null: no need to wait. While anybody waits, later callers
+   * wait behind them. Otherwise those could keep the buffer full, and the first ones would never go on.
+   */
   capacity(): Promise<void> | null {
-    if (this.#bytes <= this.#parts.unsettledBytesMax) return null
+    if (this.#capacity === null && this.#bytes <= this.#parts.unsettledBytesMax) return null
     this.#capacity ??= deferred()
     this.#start()
     return this.#capacity.promise

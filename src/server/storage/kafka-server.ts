@@ -1,5 +1,5 @@
 import type { KafkaContext } from '../../api/kafka/handler.ts'
-import { KafkaApi, type KafkaGate } from '../../api/kafka/kafka-api.ts'
+import { KafkaApi, type KafkaGate, mayOverlap } from '../../api/kafka/kafka-api.ts'
 import { LeaderClient } from '../../api/kafka/leader-client.ts'
 import type { RecordAccess } from '../../api/records/record-access.ts'
 import { TopicWriter } from '../../api/records/topic-writer.ts'
@@ -83,9 +83,10 @@ export async function startKafkaServer(
       requestBytesMax: REQUEST_BYTES_MAX,
       memoryBytesMax: MEMORY_BYTES_MAX,
       connectionsMax: connectionsMax(),
+      mayOverlap,
     },
     clock,
-    (request, from) => api.answer(request, from),
+    (request, from, tookEffect) => api.answer(request, from, tookEffect),
   )
 
   const producerIds = new ProducerIds(() => node.controller.allocateProducerIds())

@@ -3,10 +3,8 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { nodeClock } from '../../../src/io/node-clock.ts'
-import type { Client, Response, ServerClock } from '../../../src/io/request-connection.ts'
+import type { Handle, Response, ServerClock } from '../../../src/io/request-connection.ts'
 import { RequestServer, type RequestServerOptions } from '../../../src/io/request-server.ts'
-
-type Handle = (request: Buffer, from: Client) => Response | Promise<Response>
 
 type Options = Partial<RequestServerOptions>
 
@@ -20,6 +18,17 @@ async function serve(handle: Handle, options: Options = {}, clock: ServerClock =
   const socket = connect(port, '127.0.0.1')
   await once(socket, 'connect')
   return { server, port, socket }
+}
+
+const turn = () => new Promise(resolve => setImmediate(resolve))
+
+/** Serves requests that may overlap, and that take effect at once. */
+function serveOverlapping(handle: Handle, options: Options = {}, clock: ServerClock = nodeClock) {
+  const overlapping: Handle = (bytes, from, tookEffect) => {
+    tookEffect()
+    return handle(bytes, from, tookEffect)
+  }
+  return serve(overlapping, { ...options, mayOverlap: () => true }, clock)
 }
 
 function request(text: string): Buffer {
@@ -40,7 +49,7 @@ async function received(socket: Socket, bytes = Number.POSITIVE_INFINITY): Promi
 
 test('answers come in the order of the requests, whichever is ready first', async () => {
   const later: (() => void)[] = []
-  const { server, socket } = await serve(bytes => {
+  const { server, socket } = await serveOverlapping(bytes => {
     const answer = [Buffer.from(`<${bytes}>`)]
     return bytes.toString() === 'b' ? answer : new Promise(resolve => later.push(() => resolve(answer)))
   })
@@ -115,7 +124,7 @@ test('who announces requests and sends nothing of them takes no more memory than
 
 test('who sends more than there is memory for waits until answers have gone', async () => {
   const waiting: (() => void)[] = []
-  const { server, socket } = await serve(
+  const { server, socket } = await serveOverlapping(
     bytes => new Promise(resolve => waiting.push(() => resolve([bytes.subarray(0, 1)]))),
     { memoryBytesMax: 3_000 },
   )
@@ -219,7 +228,7 @@ test('an answer that closes lets go of all that came behind it, also of a client
 
 test('of many requests that come in one piece no more are under way than of others', async () => {
   let [served, underWay, most] = [0, 0, 0]
-  const { server, socket } = await serve(async bytes => {
+  const { server, socket } = await serveOverlapping(async bytes => {
     served += 1
     underWay += 1
     most = Math.max(most, underWay)
@@ -306,7 +315,11 @@ test('the request of a client that has hung up counts until it is answered, or f
   }
   const waiting: ((response: Response) => void)[] = []
   const clock = { ...nodeClock, monotonic: () => now, timer }
-  const { server, socket } = await serve(() => new Promise(resolve => waiting.push(resolve)), {}, clock)
+  const { server, socket } = await serveOverlapping(
+    () => new Promise(resolve => waiting.push(resolve)),
+    {},
+    clock,
+  )
   const answerNext = async (): Promise<void> => waiting.shift()!(null)
 
   socket.end(Buffer.concat([request('a'.repeat(100)), request('b'.repeat(200))]))
@@ -320,6 +333,62 @@ test('the request of a client that has hung up counts until it is answered, or f
   look()
   assert.equal(server.memoryBytes, 0)
   await answerNext()
+  assert.equal(server.memoryBytes, 0)
+  await server.close()
+})
+
+/** Serves requests by hand. Those that begin with `w` may overlap, as Produce does. */
+async function serveByHand() {
+  const begun = new Map<string, { tookEffect: () => void; answer: (response: Response) => void }>()
+  const served = await serve(
+    (bytes, _, tookEffect) => new Promise(answer => begun.set(bytes.toString(), { tookEffect, answer })),
+    { mayOverlap: bytes => bytes.toString().startsWith('w') },
+  )
+  async function send(...texts: string[]) {
+    served.socket.write(Buffer.concat(texts.map(request)))
+    while (served.server.memoryBytes < texts.join('').length) await turn()
+  }
+  async function answer(text: string, response: Response = [Buffer.from(text)]) {
+    begun.get(text)!.answer(response)
+    await turn()
+  }
+  return { ...served, begun, send, answer, names: () => [...begun.keys()].join(' ') }
+}
+
+test('order: a write begins when the one before it has taken effect, and a read when all are answered', async () => {
+  const { server, socket, begun, send, answer, names } = await serveByHand()
+  await send('w1', 'w2', 'r3', 'w4')
+  assert.equal(names(), 'w1')
+  begun.get('w1')!.tookEffect()
+  assert.equal(names(), 'w1 w2')
+  await answer('w2')
+  assert.equal(names(), 'w1 w2')
+  await answer('w1')
+  assert.equal(names(), 'w1 w2 r3')
+  await answer('r3')
+  await answer('w4')
+  assert.equal(await received(socket, 8), 'w1w2r3w4')
+  socket.destroy()
+  await server.close()
+})
+
+test('order: no request takes effect behind one that closes the connection', async () => {
+  const { server, socket, begun, send, names } = await serveByHand()
+  await send('w1', 'w2')
+  begun.get('w1')!.answer(undefined)
+  assert.equal(await received(socket), '')
+  assert.equal(names(), 'w1')
+  assert.equal(server.memoryBytes, 0)
+  await server.close()
+})
+
+test('order: requests that wait for their turn still take effect when the client has hung up', async () => {
+  const { server, socket, send, answer, names } = await serveByHand()
+  await send('w1', 'w2', 'r3')
+  socket.destroy()
+  while (server.connections > 0) await turn()
+  for (const text of ['w1', 'w2', 'r3']) await answer(text, null)
+  assert.equal(names(), 'w1 w2 r3')
   assert.equal(server.memoryBytes, 0)
   await server.close()
 })

@@ -293,3 +293,20 @@ test('a search by time finds a batch that is settled meanwhile', async () => {
   await log.settle(Buffer.alloc(1), 1)
   assert.deepEqual([await found, await latest], [five, nine])
 })
+
+test('capacity: a later producer waits behind those that wait, though the buffer is no longer full', async () => {
+  const options = { folder: '/data', partBytesMin: 1_000_000, unsettledBytesMax: 4 * PIECE.length }
+  const { records } = await openRecordsOn(slowDisk(new MemoryDisk()), options)
+  const log = records.create('topic', 0)
+  log.beginEpoch(1)
+  for (let i = 0; i < 6; i++) log.append(batchOf({ payload: PIECE }), 1)
+  const first = records.capacity()
+  assert.notEqual(first, null)
+
+  while (records.unsettledBytes > options.unsettledBytesMax) await turn()
+  assert.ok(records.unsettledBytes > options.unsettledBytesMax / 2)
+  assert.equal(records.capacity(), first)
+  await first
+  assert.equal(records.capacity(), null)
+  await records.close()
+})

@@ -36,7 +36,7 @@ type Produced = typeof produced
 type Appended = { readonly held: HeldPartition; readonly behind: number; errorCode: number | null }
 type Taken = { readonly answer: Produced; readonly appended: Appended | null }
 
-export const handleProduce = handler(produce, async (context, request, { version }) => {
+export const handleProduce = handler(produce, async (context, request, { version, tookEffect }) => {
   const { broker } = context
   const { acks, topics, transactionalId } = request
   if (version < PRODUCE_SERVED_FROM) return CLOSE
@@ -59,6 +59,7 @@ export const handleProduce = handler(produce, async (context, request, { version
     const hasFailed = taken.flat().some(({ answer }) => answer.errorCode !== KAFKA_ERRORS.NONE)
     return hasFailed ? CLOSE : NO_RESPONSE
   }
+  tookEffect()
   await outcomes(
     taken.flatMap(some => some.flatMap(({ appended }) => appended ?? [])),
     { isCommitted: acks === ALL, clock: broker.clock, timeoutMs: request.timeoutMs },

@@ -29,7 +29,11 @@ export class Client {
     version: number,
     request: RequestOf<A>,
   ): Promise<ResponseOf<A>> {
-    return (await handle(this.#context, request as never, { version } as never)) as ResponseOf<A>
+    return (await handle(
+      this.#context,
+      request as never,
+      { version, tookEffect() {} } as never,
+    )) as ResponseOf<A>
   }
 
   /** Writes one batch to each partition. Returns the error code and the base offset of each. */
