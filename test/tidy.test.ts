@@ -125,3 +125,8 @@ test('no test of a room prepares anything for all tests of its process, which ar
   for (const file of globSync('test/unit/**/*.test.ts', { cwd: root }))
     assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), hook, file)
 })
+
+test('only broker/ reaches past the face of a partition into its log', () => {
+  for (const file of files.filter(name => roomOf(name) !== 'broker'))
+    assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), /\bheld[!?]?\.(log|hasLog)\b/, file)
+})

@@ -1,14 +1,12 @@
 import { KafkaApi } from '../../src/api/kafka/kafka-api.ts'
 import { STORAGE, storageSessionApi } from '../../src/api/rest/storage-api.ts'
 import type { StorageContext } from '../../src/api/rest/storage-context.ts'
+import { unreachable } from '../../src/base/assert.ts'
 import { Broker } from '../../src/broker/broker.ts'
 import { KeptLogs } from '../../src/broker/cleanup/kept-logs.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
-import { GroupCoordinator } from '../../src/coordinators/groups/group-coordinator.ts'
-import { ProducerIds } from '../../src/coordinators/producer-ids.ts'
-import { MarkerWriter } from '../../src/coordinators/transactions/marker-writer.ts'
-import { TransactionCoordinator } from '../../src/coordinators/transactions/transaction-coordinator.ts'
-import { WriteCheck } from '../../src/coordinators/transactions/write-check.ts'
+import type { Coordinators } from '../../src/coordinators/coordinators.ts'
+import { startCoordinators } from '../../src/coordinators/coordinators.ts'
 import type { Clock } from '../../src/io/clock.ts'
 import type { ClusterKey } from '../../src/io/cluster-key.ts'
 import type { Image } from '../../src/metadata/image.ts'
@@ -96,7 +94,7 @@ export class BrokerProcess implements Site {
   #endpoints: EndpointTable<StorageContext> | null = null
   readonly #damagedAtStart = new Map<PartitionLog, string>()
   #kafka: KafkaApi | null = null
-  #coordinators: readonly { stop(): void }[] = []
+  coordinators: Coordinators | null = null
   /** Requests that have no answer yet. */
   readonly unanswered = new Set<Request>()
   listens = false
@@ -156,7 +154,9 @@ export class BrokerProcess implements Site {
       observer: held => this.#watched.changed(held),
     })
     this.broker = broker
-    this.#kafka = this.#newKafkaApi(broker, node)
+    const coordinators = this.#startCoordinators(broker, node)
+    this.coordinators = coordinators
+    this.#kafka = this.#newKafkaApi(broker, coordinators, node)
     const reserve = { folder: RECORDS_FOLDER, freeBytesMin: FREE_BYTES_MIN }
     new RecordsSpace(reserve, { disk: this.machine.disk, clock, log: () => {} }, broker)
 
@@ -167,9 +167,10 @@ export class BrokerProcess implements Site {
       lostRecords: () => broker.lostRecords,
       keptLogs: () => broker.keptLogs,
       logOf: () => null,
-      groups: () => null,
-      transactions: () => null,
-      records: () => null,
+      groups: () => coordinators.groups,
+      transactions: () => coordinators.transactions,
+      lostTransactions: () => coordinators.lostTransactions,
+      records: () => unreachable('records over REST' as never),
     }
     this.#endpoints = new EndpointTable('/api/v1/storage', STORAGE, context, onBug)
     const sessionApi = storageSessionApi(context, onBug)
@@ -233,38 +234,27 @@ export class BrokerProcess implements Site {
     )
   }
 
-  #newKafkaApi(broker: Broker, { controller }: StorageNode): KafkaApi {
+  #startCoordinators(broker: Broker, { controller }: StorageNode): Coordinators {
+    return startCoordinators(
+      { groupDelayMs: 0, groupHeartbeatMs: 5_000, logBytesMin: LOG_BYTES_MIN },
+      {
+        broker,
+        clock: this.clock,
+        uuid: () => this.machine.chance.uuid(),
+        allocateProducerIds: () => controller.allocateProducerIds(),
+        createTopic: async () => {},
+        transactionLost: () => {},
+      },
+    )
+  }
+
+  #newKafkaApi(broker: Broker, coordinators: Coordinators, { controller }: StorageNode): KafkaApi {
     const memory = { reserve: async () => () => {} }
-    const producerIds = new ProducerIds(() => controller.allocateProducerIds())
-    const groups = new GroupCoordinator({
-      broker,
-      clock: this.clock,
-      initialDelayMs: 0,
-      logBytesMin: LOG_BYTES_MIN,
-      heartbeatMs: 5_000,
-      createTopic: async () => {},
-      uuid: () => this.machine.chance.uuid(),
-    })
-
-    const transactions = new TransactionCoordinator({
-      broker,
-      clock: this.clock,
-      producerIds,
-      logBytesMin: LOG_BYTES_MIN,
-      createTopic: async () => {},
-    })
-    new MarkerWriter(broker, groups).serve()
-    this.#coordinators = [groups, transactions]
-
-    const writeCheck = new WriteCheck(broker)
     const disk = { folder: 'records', space: () => ({ diskBytesTotal: 0, diskBytesFree: 0 }) }
     return new KafkaApi(
       {
         broker,
-        producerIds,
-        groups,
-        transactions,
-        writeCheck,
+        ...coordinators,
         controller,
         createsTopics: false,
         memory,
@@ -324,7 +314,7 @@ export class BrokerProcess implements Site {
   async #stop(): Promise<void> {
     await this.node!.stop()
     this.listens = false
-    for (const coordinator of this.#coordinators) coordinator.stop()
+    this.coordinators?.stop()
     await this.broker?.stop()
   }
 

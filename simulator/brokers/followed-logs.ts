@@ -157,9 +157,9 @@ function followCompactions(log: PartitionLog, named: NamedLog, { check }: Follow
   const { compact, segments } = log
   const { replace } = segments
   let taken: Buffer[] = []
-  segments.replace = (old, batches, bytesMax) => {
+  segments.replace = (old, batches, ...more) => {
     taken = []
-    return replace.call(segments, old, noted(batches, taken), bytesMax)
+    return replace.call(segments, old, noted(batches, taken), ...more)
   }
 
   log.compact = async rules => {
@@ -171,9 +171,9 @@ function followCompactions(log: PartitionLog, named: NamedLog, { check }: Follow
 
 function followRepairs(log: PartitionLog, { stored }: NamedLog): void {
   const { repair } = log
-  log.repair = async (range, batches) => {
+  log.repair = async (range, batches, kind) => {
     const taken: Buffer[] = []
-    const isDone = await repair.call(log, range, noted(batches, taken))
+    const isDone = await repair.call(log, range, noted(batches, taken), kind)
     if (isDone) for (const batch of taken) stored.fillIn(batch)
     return isDone
   }

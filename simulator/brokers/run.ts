@@ -344,6 +344,7 @@ export class BrokerRun extends Run {
       notDeleted: event => (hasStruck(event.error) ? note('deletes not')(event) : wrong(event)),
       kept: wrong,
       givenUp: wrong,
+      resolved: note('resolves'),
       follows: note('copies'),
       leaderLost: note('copies not'),
       cut: event => {

@@ -1,6 +1,5 @@
-import { READ_COMMITTED } from '../../src/api/kafka/records/isolation.ts'
 import { PartitionCursor, type TopicRecord } from '../../src/api/records/partition-cursor.ts'
-import { fetch, plainFetch } from '../../src/protocol/kafka/apis/fetch.ts'
+import { fetch, plainFetch, READ_COMMITTED } from '../../src/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
 import type { KafkaClient, Place } from './kafka-client.ts'

@@ -21,7 +21,7 @@ export class EndInvariants {
   }
 
   check(held: HeldPartition): void {
-    if (held.isCutting) return
+    if (held.isTruncating) return
     const { start, highWatermark, durableEnd, end } = held
     const now = { log: held.hasLog ? held.log.number : 0, start, highWatermark, durableEnd }
     const before = this.#last.get(held)

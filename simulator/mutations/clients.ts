@@ -81,8 +81,8 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   mutation(
     'a marker counts before it is committed',
     'src/coordinators/transactions/marker-writer.ts',
-    'return new Promise(resolve => held.whenCommitted(offset + 1, resolve))',
-    'return Promise.resolve(offset >= 0)',
+    'return new Promise(resolve => held.whenCommitted(result.endOffset, resolve))',
+    'return Promise.resolve(true)',
   ),
   mutation(
     'a transaction whose producer is gone stays open',
@@ -119,7 +119,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   mutation(
     'consumers of what is committed read on into open transactions',
     'src/api/kafka/records/isolation.ts',
-    'isolationLevel === READ_COMMITTED ? stableEnd : highWatermark',
-    'isolationLevel === READ_COMMITTED ? Math.max(stableEnd, highWatermark) : highWatermark',
+    "isolationLevel === READ_COMMITTED ? 'lastStableOffset' : 'highWatermark'",
+    "'highWatermark'",
   ),
 ]

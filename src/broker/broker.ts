@@ -14,6 +14,7 @@ import type { RecordEvents, ReplicationEvents } from './events.ts'
 import type { HeldPartition } from './held-partition.ts'
 import { Peers } from './peers.ts'
 import type { Place } from './place.ts'
+import { Doubts } from './repair/doubts.ts'
 import { LostRecords } from './repair/lost-records.ts'
 import { PeerRecords } from './repair/peer-records.ts'
 import { Repairer } from './repair/repairer.ts'
@@ -59,6 +60,7 @@ export class Broker {
   /** Requests between storage nodes, beside the copying of records. */
   readonly peers: Peers
   readonly lostRecords: LostRecords
+  readonly doubts: Doubts
   readonly #parts: BrokerParts
   readonly #replicas: Replicas
   readonly #isrs: IsrKeeper
@@ -108,9 +110,10 @@ export class Broker {
     const peerRecords = new PeerRecords(this.peers, this.#replicas.of)
     this.#repairer = new Repairer({ ...parts, hasSpace, peerRecords, held: this.#replicas.of })
     this.lostRecords = new LostRecords({ ...parts, peerRecords })
+    const all = () => this.#replicas.all
+    this.doubts = new Doubts({ ...parts, hasSpace, peerRecords, held: all })
 
     const compactedEnds = new CompactedEnds({ place, peers: this.peers, held: this.#replicas.of })
-    const all = () => this.#replicas.all
     this.#compactor = new Compactor({ ...parts, hasSpace, compactedEnds, clock: ages, held: all })
   }
 
@@ -273,6 +276,7 @@ export class Broker {
     this.#compactor.stop()
     this.#scrubber.stop()
     this.#repairer.stop()
+    this.doubts.stop()
     for (const limit of Object.values(this.#limits)) limit.stop()
 
     this.peers.stop('this storage node is stopping')

@@ -17,6 +17,13 @@ export type RecordEvents = {
     readonly from: number
     readonly to: number
   }): void
+  /** A transaction whose marker was lost has its outcome now. `first`: the offset of its first record. */
+  resolved(event: {
+    readonly topicId: string
+    readonly partition: number
+    readonly producerId: number
+    readonly first: number
+  }): void
   /** The logs of replicas that this node does not hold any more were deleted. */
   deleted(event: { readonly partitions: number }): void
   /** The metadata has lost the partitions of so many logs. The logs stay. */

@@ -1,32 +1,70 @@
+import { owned } from '../base/bytes.ts'
 import type { Image } from '../metadata/image.ts'
 import { awaitedReplicas } from '../metadata/reassignment.ts'
+import { countOf } from '../metadata/replication.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { Topic } from '../metadata/topic.ts'
 import { configNumber } from '../metadata/topic-config.ts'
 import { type IsrProposal, type LogEnds, type Member, Replica } from '../partition/replica.ts'
+import type { BatchHeader } from '../protocol/kafka/record-batch.ts'
+import { headerOf, isTransactional, NO_PRODUCER } from '../protocol/kafka/record-batch.ts'
+import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
+import type { SequenceVerdict } from '../records/producers.ts'
+import { Producers } from '../records/producers.ts'
 import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
 import type { SegmentLimits } from '../records/segments/segment-file.ts'
+import { Transactions } from '../records/transactions.ts'
+import type { ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
+import { NO_RECORDS, readLog, searchLog } from './partition-reads.ts'
 import type { Place } from './place.ts'
-import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { Waiters } from './waiters.ts'
+
+const NO_PRODUCERS = new Producers()
+const NO_TRANSACTIONS = new Transactions()
 
 /** A follower that is told once when the log of its leader has grown. */
 export type Follower = { hasMore(): void }
 
+/** Copies the records of a partition from its leader. */
+export type Fetcher = {
+  follow(held: HeldPartition): void
+  forget(held: HeldPartition): void
+  /** Called when all records that the partition has received are durable. */
+  synced(held: HeldPartition): void
+}
+
+/** `endOffset`: the offset after the batch. A batch that was sent again is not written again, and has its old offsets. */
+export type AppendResult =
+  | { readonly kind: 'appended'; readonly baseOffset: number; readonly endOffset: number }
+  | { readonly kind: 'notEnoughReplicas'; readonly inSync: number; readonly minIsr: number }
+  /** The producer has a transaction open here, and the batch is no part of it. */
+  | { readonly kind: 'outsideTransaction' }
+  | Extract<SequenceVerdict, { kind: 'fenced' | 'outOfOrder' }>
+
+export type AppendOptions = {
+  /** The header of the batch, if the caller has parsed it. */
+  readonly header?: BatchHeader
+  /** False: the batch is taken even if too few replicas are in sync to commit it (acks=0 or 1). */
+  readonly needsMinIsr?: boolean
+}
+
 export type HeldPartitionParts = {
   readonly records: Records
   readonly brokerId: number
-  /** Called when the log was cut back to where it is the same as its leader's. */
-  readonly cut: () => void
+  /** Called when the log was truncated to where it is the same as its leader's. */
+  readonly truncated: () => void
   /** Called when records on the disk are damaged. */
   readonly damaged: (held: HeldPartition, reason: string) => void
   /** Called when the replica begins to lead, stops leading, or learns that more is committed. */
   readonly observer?: ((held: HeldPartition) => void) | undefined
 }
 
-/** A replica on this node: its state, its log, and the callers that wait for something to happen to it. */
+/**
+ * A replica on this node: its state, its log, and the callers that wait for something to happen to it. Records go
+ * in by {@link appendAsLeader}, and come out by {@link read} and {@link offsetForTime}.
+ */
 export class HeldPartition implements LogEnds {
   readonly topicId: string
   readonly id: number
@@ -43,8 +81,8 @@ export class HeldPartition implements LogEnds {
   readonly #deleted = new Waiters()
   readonly #followers = new Set<Follower>()
   /** Brings records from the leader; null: this node leads, or nobody does. */
-  fetcher: ReplicaFetcher | null = null
-  #isCutting = false
+  fetcher: Fetcher | null = null
+  #isTruncating = false
 
   /** `log` null: there has been no record yet. */
   constructor(parts: HeldPartitionParts, partition: Partition, log: PartitionLog | null) {
@@ -55,7 +93,7 @@ export class HeldPartition implements LogEnds {
     if (log !== null) this.#take(log)
   }
 
-  /** The log. It is created when the first record comes. */
+  /** The log, for the upkeep in this room: replication, cleanup and repair. It is created when the first record comes. */
   get log(): PartitionLog {
     return this.#log ?? this.#take(this.#parts.records.create(this.topicId, this.id))
   }
@@ -106,11 +144,11 @@ export class HeldPartition implements LogEnds {
   }
 
   /** The last stable offset (KIP-98): no record before it belongs to an open transaction. So for all of them it is known whether they count. */
-  get stableEnd(): number {
+  get lastStableOffset(): number {
     const { highWatermark } = this
     return this.#log === null
       ? highWatermark
-      : Math.max(this.start, this.#log.transactions.stableEnd(highWatermark))
+      : Math.max(this.start, this.#log.transactions.lastStableOffset(highWatermark))
   }
 
   /**
@@ -124,9 +162,9 @@ export class HeldPartition implements LogEnds {
     return end < committed && awaitedReplicas(partition).includes(brokerId)
   }
 
-  /** True: the log is being cut. Until that is durable, nothing else happens here. */
-  get isCutting(): boolean {
-    return this.#isCutting
+  /** True: the log is being truncated. Until that is durable, nothing else happens here. */
+  get isTruncating(): boolean {
+    return this.#isTruncating
   }
 
   follow(partition: Partition, image: Image, serves: boolean, now: number): void {
@@ -155,13 +193,88 @@ export class HeldPartition implements LogEnds {
     this.#wakeReaders()
   }
 
+  // Readers.
+
+  read(request: ReadRequest): Promise<ReadResult> {
+    if (this.#log !== null) return readLog(this.#log, request, () => this.offsetOf(request.upTo))
+    return Promise.resolve(request.offset === 0 ? NO_RECORDS : { kind: 'outOfRange' })
+  }
+
+  /** Finds the first record that reaches a time (epoch milliseconds), or the one with the latest time. */
+  async offsetForTime(time: number | 'latest', upTo: ReadLimit): Promise<TimeResult> {
+    return this.#log === null ? { kind: 'none' } : searchLog(this.#log, time, this.offsetOf(upTo))
+  }
+
+  offsetOf(limit: ReadLimit): number {
+    return limit === 'logEnd' ? this.end : this[limit]
+  }
+
+  /** {@link PartitionLog.epochAt} */
+  epochAt(offset: number): number | null {
+    return this.#log?.epochAt(offset) ?? null
+  }
+
+  /** {@link PartitionLog.endOfEpoch} */
+  endOfEpoch(epoch: number): EpochEnd | null {
+    return this.#log?.endOfEpoch(epoch) ?? null
+  }
+
+  /** {@link PartitionLog.lastEpoch} */
+  get lastEpoch(): number | null {
+    return this.#log?.lastEpoch ?? null
+  }
+
+  /** {@link PartitionLog.bytesFrom} */
+  bytesFrom(offset: number): number {
+    return this.#log?.bytesFrom(offset) ?? 0
+  }
+
+  /** {@link PartitionLog.newestTime} */
+  get newestTime(): number | null {
+    return this.#log?.newestTime ?? null
+  }
+
+  get isDamaged(): boolean {
+    return this.#log?.isDamaged ?? false
+  }
+
+  // Producers and their transactions.
+
+  get producers(): Pick<Producers, 'all' | 'of' | 'judge' | 'expire'> {
+    return this.#log?.producers ?? NO_PRODUCERS
+  }
+
+  get transactions(): Pick<Transactions, 'open' | 'inDoubt' | 'isAborted'> {
+    return this.#log?.transactions ?? NO_TRANSACTIONS
+  }
+
   // The leader.
 
-  /** Appends a batch. Its bytes belong to the log from now on. Returns its base offset. */
-  append(batch: Buffer): number {
-    const { log } = this
-    log.beginEpoch(this.replica.epoch)
-    const offset = log.append(batch, this.replica.epoch)
+  /** Appends a batch, if its producer's earlier batches allow it. The log may keep its bytes. */
+  appendAsLeader(
+    batch: Buffer,
+    { header = headerOf(batch), needsMinIsr = true }: AppendOptions = {},
+  ): AppendResult {
+    const { log, replica } = this
+    if (needsMinIsr && !replica.isCommitting)
+      return { kind: 'notEnoughReplicas', inSync: countOf(replica.partition.isr), minIsr: replica.minIsr }
+
+    // Markers, and batches that coordinators write for a producer, have no sequence.
+    const isNumbered = header.producerId !== NO_PRODUCER && header.baseSequence >= 0
+    const verdict = isNumbered ? log.producers.judge(header) : null
+    if (verdict?.kind === 'fenced' || verdict?.kind === 'outOfOrder') return verdict
+    if (isNumbered && !isTransactional(batch) && log.transactions.open.has(header.producerId))
+      return { kind: 'outsideTransaction' }
+
+    const count = header.lastOffset - header.baseOffset + 1
+    const baseOffset = verdict?.kind === 'duplicate' ? verdict.baseOffset : this.#append(batch, header)
+    return { kind: 'appended', baseOffset, endOffset: baseOffset + count }
+  }
+
+  #append(batch: Buffer, header: BatchHeader): number {
+    const { log, replica } = this
+    log.beginEpoch(replica.epoch)
+    const offset = log.append(owned(batch), replica.epoch, header)
     this.#tellFollowers()
     return offset
   }
@@ -268,8 +381,8 @@ export class HeldPartition implements LogEnds {
     this.#advance()
   }
 
-  /** Cuts off everything from this offset on. Resolves when that is durable. */
-  cut(offset: number): Promise<void> {
+  /** Removes everything from this offset on. Resolves when that is durable. */
+  truncate(offset: number): Promise<void> {
     return this.#alone(() => this.#parts.records.cut(this.log, offset))
   }
 
@@ -283,11 +396,11 @@ export class HeldPartition implements LogEnds {
   }
 
   async #alone(work: () => Promise<void>): Promise<void> {
-    this.#isCutting = true
+    this.#isTruncating = true
     await work()
     this.replica.cut()
-    this.#isCutting = false
-    this.#parts.cut()
+    this.#isTruncating = false
+    this.#parts.truncated()
   }
 }
 

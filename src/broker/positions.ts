@@ -1,6 +1,5 @@
 import { decompressed } from '../protocol/kafka/compression.ts'
 import { headerOf, isControl, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
-import { recordSince } from '../protocol/kafka/record-since.ts'
 import { recordsIn } from '../protocol/kafka/records.ts'
 import type { HeldPartition } from './held-partition.ts'
 
@@ -12,20 +11,22 @@ const READ_BYTES = 64 * 1024
  */
 export async function ageBehind(held: HeldPartition, offset: number, now: number): Promise<number> {
   for (let next = Math.max(offset, held.start); next < held.highWatermark; ) {
-    const batches = await held.log.read(next, READ_BYTES)
+    const found = await held.read({
+      offset: next,
+      bytesMax: READ_BYTES,
+      upTo: 'highWatermark',
+      passesGaps: true,
+    })
+    if (found.kind === 'damaged') throw found.damage
     // They were deleted meanwhile.
-    if (batches.length === 0) return 0
-    for (const batch of batches) {
-      if (counts(held, batch)) return Math.max(0, now - (await timeFrom(batch, next)))
+    if (found.kind === 'outOfRange' || found.batches.length === 0) return 0
+    for (const batch of found.batches) {
+      const counts = !isControl(batch) && !held.transactions.isAborted(batch) && headerOf(batch).count > 0
+      if (counts) return Math.max(0, now - (await timeFrom(batch, next)))
       next = lastOffsetOf(batch) + 1
     }
   }
   return 0
-}
-
-function counts({ log }: HeldPartition, batch: Buffer): boolean {
-  const { producerId, baseOffset } = headerOf(batch)
-  return !isControl(batch) && !log.transactions.hasAborted(producerId, baseOffset)
 }
 
 /** Returns the time of the first record of a batch from an offset on. If the batch cannot be read, the time of its first record. */
@@ -36,8 +37,7 @@ async function timeFrom(batch: Buffer, offset: number): Promise<number> {
 
 /** Returns the offset of the first record since a time (epoch milliseconds); the high watermark if there is none. */
 export async function offsetAt(held: HeldPartition, time: number): Promise<number> {
-  const batch = held.hasLog ? await held.log.firstSince(time) : null
-  if (batch === null) return held.highWatermark
-  const { offset } = await recordSince(batch, time)
-  return Math.min(Math.max(offset, held.start), held.highWatermark)
+  const found = await held.offsetForTime(time, 'highWatermark')
+  if (found.kind === 'damaged') throw found.damage
+  return found.kind === 'found' ? found.offset : held.highWatermark
 }

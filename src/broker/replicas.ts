@@ -127,7 +127,7 @@ export class Replicas {
     const { place, clock } = this.#parts
     const held = this.of(partition.topicId, partition.id) ?? this.#hold(partition)
     // The replica is looked at again when its log has been cut.
-    if (held.isCutting) return held
+    if (held.isTruncating) return held
     held.follow(partition, place.image, place.serves, clock.monotonic())
     this.#fetch(held, partition.leader)
     this.#parts.followed(held)
@@ -140,9 +140,9 @@ export class Replicas {
     const log = this.#found.get(topicId, id) ?? null
     this.#found.delete(topicId, id)
 
-    const cut = (): void => this.#lookAgain(topicId, id)
+    const truncated = (): void => this.#lookAgain(topicId, id)
     const held = new HeldPartition(
-      { records, brokerId: place.brokerId, cut, damaged, observer },
+      { records, brokerId: place.brokerId, truncated, damaged, observer },
       partition,
       log,
     )

@@ -20,9 +20,10 @@
  * | 13 | configs can be set for all brokers; the length of a broker's journal is kept when it goes; a broker that comes back with an empty disk does not lead because it led last; unclean elections take the longest log |
  * | 14 | after `dmq recover`, partitions have no leader until all their replicas have told how far their logs go; consumer groups have a largest size |
  * | 15 | an operator cannot cancel or replace a move if that takes the ISR below its minimum |
+ * | 16 | nor can the controller, or the removal of a broker; a missing disk is remembered, and known when it returns; a late registration is refused; topics take every config value that Kafka takes; compaction keeps the last batches of live producers |
  */
 export const FEATURES = {
-  'metadata.version': { min: 1, max: 15 },
+  'metadata.version': { min: 1, max: 16 },
 } as const satisfies Record<string, FeatureRange>
 
 export type FeatureRange = { readonly min: number; readonly max: number }
@@ -49,6 +50,10 @@ export const ELECTIONS_NAME_LEADERS = 13
 export const RECOVERY_ASKS_REPLICAS = 14
 export const GROUPS_HAVE_A_SIZE = 14
 export const MOVES_KEEP_COPIES = 15
+export const ALL_MOVES_KEEP_COPIES = 16
+export const MISSING_DISKS_ARE_KEPT = 16
+export const TOPICS_TAKE_KAFKAS_VALUES = 16
+export const COMPACTION_KEEPS_PRODUCERS = 16
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

@@ -102,6 +102,11 @@ export class Replica {
     return this.highWatermark >= this.#epochStart
   }
 
+  /** The least number of in-sync replicas with which records are committed. */
+  get minIsr(): number {
+    return this.#minIsr
+  }
+
   /** True: enough replicas are in sync for a record to be committed. */
   get isCommitting(): boolean {
     return countOf(this.#partition.isr) >= this.#minIsr

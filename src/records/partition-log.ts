@@ -1,14 +1,9 @@
 import { assert } from '../base/assert.ts'
-import { readMarker } from '../protocol/kafka/end-marker.ts'
 import {
   type BatchHeader,
   baseOffsetOf,
   headerOf,
-  isControl,
-  isTransactional,
   lastOffsetOf,
-  leaderEpochOf,
-  NO_PRODUCER,
   stamp,
   timeOf,
 } from '../protocol/kafka/record-batch.ts'
@@ -17,17 +12,27 @@ import { type CompactionRules, compact } from './compaction/compaction.ts'
 import { type Gap, Gaps, gapText } from './gaps.ts'
 import type { JournalEntry } from './journal/journal-frame.ts'
 import { type EpochEnd, type EpochStart, LeaderEpochs } from './leader-epochs.ts'
+import { learnBatch } from './learn-batch.ts'
 import type { LogState } from './log-state.ts'
 import { Producers } from './producers.ts'
-import { readTransactions } from './read-transactions.ts'
+import { Relearning } from './relearning.ts'
 import { DamagedRange, DamagedRecords, fitting, joined, type SegmentLimits } from './segments/segment-file.ts'
 import { isAligned, Segments, type SegmentsParts } from './segments/segments.ts'
 import { Tail } from './tail.ts'
 import { batchSince, latestBatch } from './time-search.ts'
+import type { TransactionInDoubt } from './transactions.ts'
 import { Transactions } from './transactions.ts'
 
 /** Stands for all parts of the journal that were there at the start. */
 const OLD_PART = 0
+
+/** What the batches of a repair are, compared with those that they replace. */
+export type RepairKind = {
+  /** True: they are the batches that this log had, so it knows what they tell, except inside gaps. */
+  readonly isSame?: boolean
+  /** The transaction whose records they have with an outcome. */
+  readonly resolves?: TransactionInDoubt
+}
 
 export type LogParts = SegmentsParts & { readonly journal: (entry: JournalEntry) => void }
 
@@ -54,6 +59,8 @@ export class PartitionLog {
   #end: number
   #durableEnd: number
   #committed: number
+  /** The checkpoint at the start had learned from all batches before this offset. */
+  #learnedEnd: number
   /** Records that were deleted before this offset stay deleted, even after a crash. */
   durableStart: number
   /** Limits at which a new segment begins, as the topic is configured. */
@@ -84,6 +91,7 @@ export class PartitionLog {
     this.#end = state.settled
     this.#durableEnd = state.settled
     this.#committed = state.committed ?? 0
+    this.#learnedEnd = state.end
   }
 
   /** The offset of the first record that is kept. */
@@ -180,24 +188,27 @@ export class PartitionLog {
   // Writing.
 
   /** Appends a batch on the leader. Its bytes belong to the log from now on. Returns its base offset; it is durable when {@link durableEnd} has passed it. */
-  append(batch: Buffer, leaderEpoch: number): number {
+  append(batch: Buffer, leaderEpoch: number, header = headerOf(batch)): number {
     assert(this.#epochs.newest === leaderEpoch, 'a leader begins its epoch before it takes records')
-    const offset = this.#end
-    stamp(batch, offset, leaderEpoch)
-    this.#admit(batch)
-    return offset
+    const baseOffset = this.#end
+    const lastOffset = baseOffset + header.lastOffset - header.baseOffset
+    stamp(batch, baseOffset, leaderEpoch)
+    this.#admit(batch, { ...header, baseOffset, lastOffset, leaderEpoch })
+    return baseOffset
   }
 
   /** Appends a batch that comes from the leader. It must follow the last one here. */
   replicate(batch: Buffer): void {
     assert(this.continues(batch), 'a batch follows the one before it')
-    this.beginEpoch(leaderEpochOf(batch))
-    this.#admit(batch)
+    const header = headerOf(batch)
+    this.beginEpoch(header.leaderEpoch)
+    this.#admit(batch, header)
   }
 
   /** Notes a gap that the leader has, too: from the end of this log up to this offset, where the leader's next batch begins. */
   skipTo(offset: number): void {
     this.gaps.add({ from: this.#end, to: offset, isShared: true })
+    this.transactions.passHole(this.#end)
     this.#end = offset
   }
 
@@ -208,30 +219,11 @@ export class PartitionLog {
     return base <= this.#end && lastOffsetOf(batch) >= this.#end
   }
 
-  #admit(batch: Buffer): void {
-    const header = headerOf(batch)
+  #admit(batch: Buffer, header: BatchHeader): void {
     this.#add(batch, null)
-    this.#learn(batch, header)
+    learnBatch(this, batch, header, this.#parts.now())
     const { baseOffset: offset, leaderEpoch: epoch } = header
     this.#parts.journal({ kind: 'batch', log: this.number, offset, epoch, bytes: batch })
-  }
-
-  /** Notes what the batch tells of its producer. */
-  #learn(batch: Buffer, header: BatchHeader): void {
-    const { producerId, baseOffset, baseSequence } = header
-    if (producerId === NO_PRODUCER) return
-
-    if (!isControl(batch)) {
-      // Coordinators write in the name of a producer, and do not number their records.
-      if (baseSequence >= 0) this.producers.add(header, this.#parts.now())
-      if (isTransactional(batch)) this.transactions.wrote(producerId, baseOffset, header.producerEpoch)
-      return
-    }
-
-    const marker = readMarker(batch)
-    if (marker === null) return
-    this.producers.ended(marker, this.#parts.now())
-    this.transactions.ended(producerId, baseOffset, marker.isCommitted)
   }
 
   beginEpoch(epoch: number): void {
@@ -302,12 +294,13 @@ export class PartitionLog {
     this.durableStart = Math.min(this.durableStart, offset)
     this.#durableEnd = Math.min(this.#durableEnd, offset)
     this.#committed = Math.min(this.#committed, offset)
+    this.#learnedEnd = Math.min(this.#learnedEnd, offset)
     if (this.#tail.isEmpty) this.#settled = offset
     this.#compacted.cut(offset)
     this.#epochs.cut(offset)
     this.gaps.cut(offset)
-    this.producers.cut(offset)
-    this.transactions.cut(offset)
+    this.producers.truncate(offset)
+    this.transactions.truncate(offset)
     return bytes
   }
 
@@ -320,7 +313,7 @@ export class PartitionLog {
 
     this.#start = offset
     this.gaps.startAt(offset)
-    this.transactions.startAt(offset)
+    this.transactions.forgetBefore(offset)
     if (offset > this.#end) {
       // Nothing is known of the records before it.
       this.#epochs.cut(0)
@@ -335,13 +328,42 @@ export class PartitionLog {
   }
 
   /** Replaces all segments in this range by these batches. Resolves with whether it did. */
-  async repair(range: Gap, batches: AsyncIterable<Buffer>): Promise<boolean> {
+  async repair(
+    range: Gap,
+    batches: AsyncIterable<Buffer>,
+    { isSame, resolves }: RepairKind,
+  ): Promise<boolean> {
     if (!isAligned(range, this.ranges)) return false
-    const taken = this.#compacted.replacedBy(batches, range.from)
-    if (!(await this.segments.repair(range, taken, this.limits.segmentBytes))) return false
-    // A gap stays marked until its transactions are read. If that fails, the repair runs again.
-    if (await readTransactions(this, range)) this.gaps.fill(range)
-    return true
+    const isKnown = isSame === true && this.gaps.inside(range).length === 0
+    const relearning = isKnown ? null : new Relearning(this, range.from, this.#parts.now())
+    const taken = this.#compacted.replacedBy(relearning?.passing(batches) ?? batches, range.from)
+
+    return this.segments.repair(range, taken, this.limits.segmentBytes, {
+      prepare: () => relearning?.catchUp() ?? null,
+      done: () => {
+        relearning?.apply()
+        this.gaps.fill(range)
+        if (resolves !== undefined) this.transactions.resolve(resolves)
+      },
+    })
+  }
+
+  /**
+   * Reads the transactions again that are not compacted here, and so finds those whose markers an older release has
+   * lost. Resolves with false if the segments change meanwhile. Throws {@link DamagedRecords}.
+   */
+  async checkTransactions(): Promise<boolean> {
+    const haveChanged = this.segments.watch()
+    const relearning = new Relearning(this, this.#compacted.end, this.#parts.now())
+    while (!haveChanged()) {
+      const reading = relearning.catchUp()
+      if (reading === null) {
+        relearning.apply()
+        return true
+      }
+      await reading
+    }
+    return false
   }
 
   /**
@@ -362,14 +384,21 @@ export class PartitionLog {
   }
 
   /** Compacts older segments: only the newest record of each key stays. Resolves with whether any were rewritten. Throws {@link DamagedRecords}. */
-  async compact(rules: CompactionRules): Promise<boolean> {
-    const { segments, transactions } = this
-    const { segmentBytes } = this.limits
-    const outlived = this.#compacted.thinnedBefore(rules.deletedBefore)
-    const parts = { ...rules, segments, transactions, segmentBytes, compacted: this.#compacted.end, outlived }
-    const end = await compact(parts)
-    if (end !== null) this.#compacted.reached(end, this.#parts.now(), rules.deletedBefore)
-    return end !== null
+  compact(rules: CompactionRules): Promise<boolean> {
+    const { segments, transactions, producers } = this
+    return compact({
+      ...rules,
+      segments,
+      transactions,
+      producers,
+      segmentBytes: this.limits.segmentBytes,
+      compacted: this.#compacted.end,
+      outlived: this.#compacted.thinnedBefore(rules.deletedBefore),
+      reached: end => {
+        this.#compacted.reached(end, this.#parts.now(), rules.deletedBefore)
+        transactions.forgetBefore(end)
+      },
+    })
   }
 
   // Reading.
@@ -458,7 +487,7 @@ export class PartitionLog {
     const header = headerOf(batch)
     // The entry that began the epoch may have been in a damaged frame.
     this.recoverEpoch({ epoch: header.leaderEpoch, start: offset })
-    if (!known) this.#learn(batch, header)
+    if (!known) learnBatch(this, batch, header, this.#parts.now())
     return batch.length
   }
 
@@ -466,6 +495,7 @@ export class PartitionLog {
   recoverEnd(end: number): boolean {
     if (end <= this.#end) return false
     this.gaps.add({ from: this.#end, to: end })
+    if (end > this.#learnedEnd) this.transactions.passHole(Math.max(this.#end, this.#learnedEnd))
     this.#end = end
     this.#durableEnd = end
     if (this.#tail.isEmpty) this.#settled = end
@@ -479,8 +509,8 @@ export class PartitionLog {
   /** Forgets what the checkpoint says of batches that never became durable, or were lost with a damaged end: other batches take their place. */
   forgetLost(): void {
     this.#committed = Math.min(this.#committed, this.#end)
-    this.producers.cut(this.#end)
-    this.transactions.cut(this.#end)
+    this.producers.truncate(this.#end)
+    this.transactions.truncate(this.#end)
     this.#epochs.cutBehind(this.#end)
   }
 }

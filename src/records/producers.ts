@@ -33,8 +33,9 @@ export type SequenceVerdict =
   | { readonly kind: 'next' }
   /** The batch is in the log already, from this offset on. */
   | { readonly kind: 'duplicate'; readonly baseOffset: number }
-  | { readonly kind: 'fenced' }
-  | { readonly kind: 'outOfOrder' }
+  /** The producer has written with this newer epoch. */
+  | { readonly kind: 'fenced'; readonly epoch: number }
+  | { readonly kind: 'outOfOrder'; readonly expected: number }
 
 /**
  * The newest batches of each idempotent producer in one log, so that a batch that is sent again is not written again (KIP-98). They include all
@@ -73,19 +74,20 @@ export class Producers {
       if (same !== undefined) return { kind: 'duplicate', baseOffset: same.baseOffset }
     }
 
-    if (producerEpoch < known.epoch) return { kind: 'fenced' }
+    if (producerEpoch < known.epoch) return { kind: 'fenced', epoch: known.epoch }
     const last = producerEpoch > known.epoch ? undefined : known.batches.at(-1)
     const expected = last === undefined ? 0 : sequenceAfter(last.lastSequence, 1)
-    return baseSequence === expected ? { kind: 'next' } : { kind: 'outOfOrder' }
+    return baseSequence === expected ? { kind: 'next' } : { kind: 'outOfOrder', expected }
   }
 
   /** `time`: epoch milliseconds. */
-  add({ producerId, producerEpoch, baseSequence, count, baseOffset }: BatchHeader, time: number): void {
+  add({ producerId, producerEpoch, baseSequence, baseOffset, lastOffset }: BatchHeader, time: number): void {
     const known = this.#producers.get(producerId)
     const earlier = known?.epoch === producerEpoch ? known.batches.slice(1 - BATCHES_KEPT) : []
     const batch = {
       firstSequence: baseSequence,
-      lastSequence: sequenceAfter(baseSequence, count - 1),
+      // Not by the count of records: compaction may have removed some.
+      lastSequence: sequenceAfter(baseSequence, lastOffset - baseOffset),
       baseOffset,
     }
     this.#set({ ...known, id: producerId, epoch: producerEpoch, time, batches: [...earlier, batch] })
@@ -99,6 +101,15 @@ export class Producers {
     this.#set({ id: producerId, epoch, time, batches, coordinatorEpoch })
   }
 
+  /** Adds what another reading of the same log has found, such as batches that were missing here. */
+  merge(found: Producers): void {
+    for (const other of found.all) {
+      const known = this.#producers.get(other.id)
+      if (known === undefined) this.#set(other)
+      else this.#producers.set(other.id, merged(known, other))
+    }
+  }
+
   #set(producer: Producer): void {
     // Deleted first: a map keeps the order of insertion, so the first is the one that wrote longest ago.
     this.#producers.delete(producer.id)
@@ -107,7 +118,7 @@ export class Producers {
   }
 
   /** Forgets the batches from this offset on: they are not in the log any more. */
-  cut(end: number): void {
+  truncate(end: number): void {
     for (const [id, producer] of this.#producers) {
       const batches = producer.batches.filter(({ baseOffset }) => baseOffset < end)
       const firstGone = producer.batches[batches.length]
@@ -131,6 +142,15 @@ export class Producers {
       this.#producers.delete(id)
     }
   }
+}
+
+function merged(known: Producer, other: Producer): Producer {
+  const epoch = Math.max(known.epoch, other.epoch)
+  const all = [known, other].flatMap(one => (one.epoch === epoch ? one.batches : []))
+  const distinct = new Map(all.map(batch => [batch.baseOffset, batch])).values()
+  const batches = [...distinct].sort((a, b) => a.baseOffset - b.baseOffset).slice(-BATCHES_KEPT)
+  const coordinatorEpoch = Math.max(known.coordinatorEpoch ?? -1, other.coordinatorEpoch ?? -1)
+  return { ...known, epoch, batches, ...(coordinatorEpoch < 0 ? {} : { coordinatorEpoch }) }
 }
 
 /** Stands for the batches before this one. Only their last sequence is known, and no batch that is sent again is taken for one of them. */

@@ -10,6 +10,7 @@ import { type FoundJournal, readJournal } from './journal/journal-recovery.ts'
 import { JournalReplay } from './journal/journal-replay.ts'
 import { emptyLog, type LogState } from './log-state.ts'
 import { RecordsMeasures } from './measures.ts'
+import type { RepairKind } from './partition-log.ts'
 import { PartitionLog } from './partition-log.ts'
 import { isPassing, Patience } from './patience.ts'
 import { EXPIRY_MS } from './producers.ts'
@@ -220,19 +221,37 @@ export class Records {
     await this.#writeAnew(log, () => log.compact(rules))
   }
 
-  /** Brings the gaps of a log into segments that do not grow any more: only these can be repaired. False: that takes a moment, ask again. */
-  closeGaps(log: PartitionLog): boolean {
-    const gap = log.gaps.all.at(-1)
-    if (gap === undefined || gap.to <= (log.ranges.at(-1)?.to ?? 0)) return true
+  /** {@link PartitionLog.checkTransactions}. The result is in the next checkpoint. */
+  async checkTransactions(log: PartitionLog): Promise<void> {
+    await this.#writeAnew(log, () => log.checkTransactions())
+  }
 
-    if (gap.to <= log.settled) log.segments.close()
+  /**
+   * Closes the segment that contains the last gap, because only closed segments can be repaired. Returns false if
+   * that is not done yet; the caller retries.
+   */
+  closeGaps(log: PartitionLog): boolean {
+    return this.closeSegmentsUpTo(log, log.gaps.all.at(-1)?.to ?? 0)
+  }
+
+  /** Brings the records before this offset into closed segments. Returns false if that is not done yet. */
+  closeSegmentsUpTo(log: PartitionLog, offset: number): boolean {
+    const isClosed = (): boolean => offset <= (log.ranges.at(-1)?.to ?? 0)
+    if (isClosed()) return true
+
+    if (offset <= log.settled) log.segments.close()
     else this.#settler.settleSoon(log)
-    return gap.to <= (log.ranges.at(-1)?.to ?? 0)
+    return isClosed()
   }
 
   /** {@link PartitionLog.repair}. Resolves with false, too, if the batches end with an error, or if another rewrite is under way. */
-  repair(log: PartitionLog, range: Gap, batches: AsyncIterable<Buffer>): Promise<boolean> {
-    return this.#writeAnew(log, () => log.repair(range, batches))
+  repair(
+    log: PartitionLog,
+    range: Gap,
+    batches: AsyncIterable<Buffer>,
+    kind: RepairKind = {},
+  ): Promise<boolean> {
+    return this.#writeAnew(log, () => log.repair(range, batches, kind))
   }
 
   /** Runs work that replaces segments of the log. Resolves with whether any were replaced. */

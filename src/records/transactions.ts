@@ -1,4 +1,5 @@
 import { lowerBound } from '../base/lower-bound.ts'
+import { headerOf, isTransactional } from '../protocol/kafka/record-batch.ts'
 
 /** A transaction by its first record, and the epoch of its producer. */
 type Open = { readonly first: number; readonly epoch: number }
@@ -12,10 +13,19 @@ export type EndedTransaction = Open & {
   readonly nextFrom: number
 }
 
+/**
+ * A transaction that was open when the log passed offsets whose records it lacks. Its marker may have been one of
+ * them, so no later marker says how it ended. The producer's records from `first` up to `hole` wait for an outcome
+ * from elsewhere.
+ */
+export type TransactionInDoubt = Open & { readonly producerId: number; readonly hole: number }
+
 export type TransactionsState = {
   readonly open: readonly (readonly [producerId: number, open: Open])[]
   /** In the order of their markers. */
   readonly ended: readonly EndedTransaction[]
+  /** Left out: an older release has made this state, which did not look for holes. */
+  readonly inDoubt?: readonly TransactionInDoubt[]
 }
 
 /**
@@ -29,23 +39,51 @@ export class Transactions {
   #ended: EndedTransaction[]
   /** Number of transactions at the front of `#ended` that are aborted for good. */
   #settled = 0
+  #inDoubt: readonly TransactionInDoubt[]
+  #isChecked: boolean
 
-  constructor({ open, ended }: TransactionsState = { open: [], ended: [] }) {
+  constructor({ open, ended, inDoubt }: TransactionsState = { open: [], ended: [], inDoubt: [] }) {
     this.#open = new Map(open)
     this.#ended = [...ended]
+    this.#inDoubt = inDoubt ?? []
+    this.#isChecked = inDoubt !== undefined
   }
 
   get isEmpty(): boolean {
-    return this.#open.size === 0 && this.#ended.length === 0
+    return this.#open.size === 0 && this.#ended.length === 0 && this.#inDoubt.length === 0
   }
 
   get state(): TransactionsState {
-    return { open: [...this.#open], ended: [...this.#ended] }
+    const state = { open: [...this.#open], ended: [...this.#ended] }
+    return this.#isChecked ? { ...state, inDoubt: this.#inDoubt } : state
   }
 
-  /** Undefined: the producer has no transaction open. */
-  openOf(producerId: number): Open | undefined {
-    return this.#open.get(producerId)
+  /** False: an older release may have taken the marker of one transaction for that of another. */
+  get isChecked(): boolean {
+    return this.#isChecked
+  }
+
+  /** The open transactions by the ids of their producers, the oldest first. */
+  get open(): ReadonlyMap<number, Open> {
+    return this.#open
+  }
+
+  /** The oldest first. */
+  get inDoubt(): readonly TransactionInDoubt[] {
+    return this.#inDoubt
+  }
+
+  /** Notes that records are missing from this offset on, and that markers may be among them. */
+  passHole(hole: number): void {
+    if (this.#open.size === 0) return
+    const passed = Array.from(this.#open, ([producerId, open]) => ({ ...open, producerId, hole }))
+    this.#inDoubt = [...this.#inDoubt, ...passed]
+    this.#open.clear()
+  }
+
+  /** Ends a doubt. The records of the transaction must be rewritten as ones that count, or be gone. */
+  resolve({ first }: TransactionInDoubt): void {
+    this.#inDoubt = this.#inDoubt.filter(one => one.first !== first)
   }
 
   wrote(producerId: number, first: number, epoch: number): void {
@@ -66,8 +104,8 @@ export class Transactions {
   }
 
   /** Returns the last stable offset: for all records before it, it is known for good whether they are committed. */
-  stableEnd(highWatermark: number): number {
-    let end = Math.min(highWatermark, this.#firstOpen)
+  lastStableOffset(highWatermark: number): number {
+    let end = Math.min(highWatermark, this.#firstOpen, this.#inDoubt[0]?.first ?? highWatermark)
     for (let i = this.#endedBefore(highWatermark); i < this.#ended.length; i++)
       end = Math.min(end, this.#ended[i]!.first)
     return end
@@ -89,6 +127,13 @@ export class Transactions {
     return this.aborted(offset, offset + 1).some(one => one.producerId === producerId)
   }
 
+  /** True if the records of this batch do not count. */
+  isAborted(batch: Buffer): boolean {
+    if (!isTransactional(batch)) return false
+    const { producerId, baseOffset } = headerOf(batch)
+    return this.hasAborted(producerId, baseOffset)
+  }
+
   /** Notes that markers before this offset are never cut off. Transactions that were committed there can be forgotten. */
   committed(highWatermark: number): void {
     const count = this.#endedBefore(highWatermark)
@@ -102,21 +147,33 @@ export class Transactions {
     return lowerBound(this.#ended.length, i => this.#ended[i]!.marker < offset)
   }
 
-  /** Removes the records from this offset on. Transactions that ended there are open again. */
-  cut(end: number): void {
-    const reopened = this.#ended.splice(this.#endedBefore(end))
+  /** Removes the records from this offset on. Transactions that ended there, or came into doubt there, are open again. */
+  truncate(end: number): void {
+    const reopened = [
+      ...this.#ended.splice(this.#endedBefore(end)),
+      ...this.#inDoubt.filter(({ hole }) => hole >= end),
+    ]
+    this.#inDoubt = this.#inDoubt.filter(({ hole }) => hole < end)
     this.#settled = Math.min(this.#settled, this.#ended.length)
-    const open = new Map(this.#open)
-    for (const { producerId, first, epoch } of reopened.reverse()) open.set(producerId, { first, epoch })
-    const left = [...open].filter(([, { first }]) => first < end)
+
+    const open = reopened.map(({ producerId, first, epoch }) => [producerId, { first, epoch }] as const)
+    const left = [...this.#open, ...open].filter(([, { first }]) => first < end)
     this.#open = new Map(left.sort(([, a], [, b]) => a.first - b.first))
   }
 
-  /** Forgets the transactions that ended before this offset: their records are deleted. */
-  startAt(offset: number): void {
+  /** Returns a copy that knows only what the batches before this offset have told. */
+  before(end: number): Transactions {
+    const copy = new Transactions({ ...this.state, inDoubt: this.#inDoubt })
+    copy.truncate(end)
+    return copy
+  }
+
+  /** Forgets the transactions that ended before this offset. They are deleted, or compaction has removed what was aborted. */
+  forgetBefore(offset: number): void {
     const gone = this.#endedBefore(offset)
     this.#ended.splice(0, gone)
     this.#settled = Math.max(0, this.#settled - gone)
+    this.#inDoubt = this.#inDoubt.filter(({ hole }) => hole > offset)
   }
 
   /** Takes over all that `other` knows. Nobody may use `other` any more. */
@@ -124,6 +181,8 @@ export class Transactions {
     this.#open = other.#open
     this.#ended = other.#ended
     this.#settled = other.#settled
+    this.#inDoubt = other.#inDoubt
+    this.#isChecked = other.#isChecked
   }
 
   /** Forgets all transactions: the log goes on at another offset. */

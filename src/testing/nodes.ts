@@ -144,7 +144,7 @@ export class Nodes {
       'node-id': String(id),
       'kafka-port': String(this.#ports.get(id) ?? 0),
     })
-    this.#ports.set(id, node.server!.kafka!.listeners[0]!.port)
+    this.#ports.set(id, node.server!.kafka.listeners[0]!.port)
 
     await until(
       () => (node.server!.broker.place.serves ? true : null),

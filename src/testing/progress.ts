@@ -60,10 +60,10 @@ export class Progress {
   }
 
   async #groups(): Promise<Seen[]> {
-    const all = this.#nodes.running.map(async ({ kafka }) => {
-      const shards = (await kafka!.groups.shards()) ?? []
+    const all = this.#nodes.running.map(async ({ coordinators }) => {
+      const shards = (await coordinators.groups.shards()) ?? []
       const groups = shards.flatMap(shard => [...shard.groups])
-      return groups.map(kept => ({ ...kept, view: kafka!.groups.view(kept) }))
+      return groups.map(kept => ({ ...kept, view: coordinators.groups.view(kept) }))
     })
     return (await Promise.all(all)).flat()
   }
@@ -80,7 +80,7 @@ export class Progress {
     })
     // Brokers do this when they write a checkpoint.
     for (const { broker } of this.#nodes.running)
-      for (const held of broker.replicas) if (held.hasLog) held.log.producers.expire(ages.epoch())
+      for (const held of broker.replicas) held.producers.expire(ages.epoch())
   }
 
   /** Returns what the group has not committed, partition by partition. */

@@ -1,8 +1,9 @@
 import type { HeldPartition } from '../broker/held-partition.ts'
+import { isVisible } from '../broker/partition-reads.ts'
 import { within } from '../io/clock.ts'
 import { nodeClock } from '../io/node-clock.ts'
 import { decompressed } from '../protocol/kafka/compression.ts'
-import { headerOf, isControl, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
+import { lastOffsetOf } from '../protocol/kafka/record-batch.ts'
 import { type KeyAndValue, type ReadRecord, recordsIn } from '../protocol/kafka/records.ts'
 import type { Content, NewRecord, StoredRecord } from './types.ts'
 
@@ -16,23 +17,19 @@ const COMMITTING_MS = 1_000
  * aborted or is open. Records that producers have been told of count, with `acks=1` as well: it waits until they are committed.
  */
 export async function storedRecords(held: HeldPartition, from = held.start): Promise<StoredRecord[]> {
-  if (!held.hasLog) return []
-  const { log, id, end } = held
+  const { id, end } = held
   const committed = new Promise<boolean>(resolve => held.whenCommitted(end, resolve))
   await within(committed, COMMITTING_MS, nodeClock, false)
 
-  const { stableEnd } = held
+  const { lastStableOffset } = held
   const start = Math.max(from, held.start)
   const found: StoredRecord[] = []
-  for (let offset = start; offset < stableEnd; ) {
-    const batches = await log.read(offset, READ_BYTES)
-    if (batches.length === 0) break
-    const counting = batches.filter(batch => {
-      const { producerId, baseOffset, lastOffset } = headerOf(batch)
-      return (
-        lastOffset < stableEnd && !isControl(batch) && !log.transactions.hasAborted(producerId, baseOffset)
-      )
-    })
+  for (let offset = start; offset < lastStableOffset; ) {
+    const read = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'lastStableOffset' })
+    if (read.kind === 'damaged') throw read.damage
+    if (read.kind === 'outOfRange' || read.batches.length === 0) break
+    const { batches, aborted } = read
+    const counting = batches.filter(batch => isVisible(batch, aborted))
     const opened = await Promise.all(counting.map(decompressed))
     // The first batch may begin before the first record that is kept.
     const seen = opened.flatMap(recordsIn).filter(record => record.offset >= start)

@@ -1,6 +1,7 @@
 import { validatorFor } from '../api/http/validation.ts'
-import { batchFault, limitsOf } from '../api/kafka/records/batch-faults.ts'
+import { checkBatch, limitsOf } from '../api/kafka/records/batch-faults.ts'
 import { topicRequest } from '../api/rest/metadata/create-topic.ts'
+import { assert } from '../base/assert.ts'
 import { type DmqError, ERRORS } from '../base/errors.ts'
 import type { HeldPartition } from '../broker/held-partition.ts'
 import type { Duties } from '../controller/controller.ts'
@@ -121,7 +122,9 @@ export class Topics {
     for (const record of records) {
       const partition = record.partition ?? (await this.#partitionFor(topic, record))
       const held = await this.#led(topic, partition, true)
-      const offset = held.append(this.#batchOf(topic, record))
+      const appended = held.appendAsLeader(this.#batchOf(topic, record), { needsMinIsr: false })
+      assert(appended.kind === 'appended', 'a batch without a producer is always taken')
+      const offset = appended.baseOffset
 
       const committing = new Promise<boolean>(resolve => held.whenCommitted(offset + 1, resolve))
       const isCommitted = await within<boolean | null>(committing, WITHIN_MS, nodeClock, null)
@@ -145,8 +148,8 @@ export class Topics {
     const now = ages.epoch()
     const batch = batchWith([contentOf(record)], { timestamp: record.timestamp ?? now })
     const limits = limitsOf(image.configOf(image.topic(topic)!))
-    const fault = batchFault(batch, { ...limits, version: produce.versions.max, now, isInTransaction: false })
-    if (fault !== null) throw new Error(`${topic} does not take this record: ${fault.message}`)
+    const fault = checkBatch(batch, { ...limits, version: produce.versions.max, now, isInTransaction: false })
+    if ('errorCode' in fault) throw new Error(`${topic} does not take this record: ${fault.message}`)
     return batch
   }
 

@@ -228,3 +228,13 @@ function union(partitions: Partitions, added: Partitions): Partitions {
   for (const [topic, some] of added) all.set(topic, some.union(all.get(topic) ?? new Set()))
   return all
 }
+
+/**
+ * Returns how the transaction of this producer epoch has ended; null: it is not known here. It is known only for
+ * the last transaction of a producer that has an epoch for each. Others use one epoch for many.
+ */
+export function outcomeOf({ state, previous }: Transaction, owner: Owner): 'commit' | 'abort' | null {
+  if (previous === null || !isSame(previous, owner)) return null
+  if (state === 'PrepareCommit' || state === 'CompleteCommit') return 'commit'
+  return state === 'PrepareAbort' || state === 'CompleteAbort' ? 'abort' : null
+}

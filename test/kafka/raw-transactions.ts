@@ -102,7 +102,7 @@ export class RawTransactions {
   }
 
   /** Returns the end of the log for consumers that read only committed records. */
-  async stableEnd(topic: string): Promise<number> {
+  async lastStableOffset(topic: string): Promise<number> {
     const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: LATEST }]
     const topics = [{ name: topic, partitions }]
     const request = { replicaId: -1, isolationLevel: READ_COMMITTED, topics, timeoutMs: 0 }

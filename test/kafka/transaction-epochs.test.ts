@@ -40,16 +40,16 @@ describe('transactions of clients that know `transaction.version` 2', () => {
     await raw.findGroup()
     assert.equal(await raw.write(first, 't', 0), NONE)
     assert.equal(await raw.commitOffset(first, 't'), NONE)
-    assert.deepEqual([await raw.stableEnd('t'), await raw.committedOffset('t')], [0, null])
+    assert.deepEqual([await raw.lastStableOffset('t'), await raw.committedOffset('t')], [0, null])
     // The next transaction may begin at once: its first request waits until this one has ended everywhere.
     const second = await end(first, true)
     assert.equal(await raw.write(second, 't', 0), NONE)
     assert.equal(await raw.commitOffset(second, 't'), NONE)
-    assert.equal(await raw.stableEnd('t'), 2)
+    assert.equal(await raw.lastStableOffset('t'), 2)
     await end(second, false)
     while ((await raw.committedOffset('t')) === null);
     assert.equal(await raw.committedOffset('t'), 1)
-    while ((await raw.stableEnd('t')) < 4);
+    while ((await raw.lastStableOffset('t')) < 4);
     assert.equal((await cluster.records('t')).length, 1)
   })
 
@@ -63,8 +63,8 @@ describe('transactions of clients that know `transaction.version` 2', () => {
       assert.equal(await raw.write(first, topic, 1), INVALID_PRODUCER_EPOCH, topic)
     assert.equal(await raw.commitOffset(first, 't'), KAFKA_ERRORS.PRODUCER_FENCED)
     await end(second, true)
-    while ((await raw.stableEnd('t')) < 4);
-    assert.deepEqual([await raw.stableEnd('t'), await raw.stableEnd('other')], [4, 0])
+    while ((await raw.lastStableOffset('t')) < 4);
+    assert.deepEqual([await raw.lastStableOffset('t'), await raw.lastStableOffset('other')], [4, 0])
   })
 
   test('an end that comes again is answered the same, and the other one is refused', async () => {

@@ -222,7 +222,7 @@ describe('the rules of transactions', () => {
     assert.equal(await raw.add(owner, 't'), KAFKA_ERRORS.NONE)
     assert.equal(await raw.write(owner, 't', 0), KAFKA_ERRORS.NONE)
     await cluster.produce('t', { value: 'plain' })
-    assert.equal(await raw.stableEnd('t'), 1)
+    assert.equal(await raw.lastStableOffset('t'), 1)
 
     const wanted = { partition: 0, currentLeaderEpoch: -1, fetchOffset: 0, lastFetchedEpoch: -1 }
     const partitions = [{ ...wanted, logStartOffset: -1, partitionMaxBytes: 1_000_000 }]
@@ -245,7 +245,7 @@ describe('the rules of transactions', () => {
     assert.ok(committed.records[0]!.length < all.records[0]!.length)
 
     assert.equal((await raw.end(owner, false)).errorCode, KAFKA_ERRORS.NONE)
-    while ((await raw.stableEnd('t')) < 4);
+    while ((await raw.lastStableOffset('t')) < 4);
     const aborted = await read(READ_COMMITTED)
     assert.deepEqual(aborted.abortedTransactions, [{ producerId: owner.producerId, firstOffset: 1 }])
   })
@@ -270,9 +270,9 @@ describe('the rules of transactions', () => {
     assert.equal(newer, KAFKA_ERRORS.TRANSACTION_ABORTABLE, 'newer clients then abort, and go on')
     assert.equal(await raw.write(owner, 't', 0), KAFKA_ERRORS.NONE)
     assert.equal((await raw.end(owner, true)).errorCode, KAFKA_ERRORS.NONE)
-    while ((await raw.stableEnd('t')) < 2);
+    while ((await raw.lastStableOffset('t')) < 2);
     assert.equal(await raw.write(owner, 't', 1), KAFKA_ERRORS.INVALID_TXN_STATE)
-    assert.equal(await raw.stableEnd('t'), 2)
+    assert.equal(await raw.lastStableOffset('t'), 2)
     assert.equal(await raw.write(owner, 't', 0), KAFKA_ERRORS.NONE, 'the first one, sent again, is known')
   })
 
@@ -282,7 +282,7 @@ describe('the rules of transactions', () => {
     assert.equal(errorCode, KAFKA_ERRORS.NONE)
     await raw.add(next, 't')
     await raw.write(next, 't', 0)
-    while ((await raw.stableEnd('t')) < 2);
+    while ((await raw.lastStableOffset('t')) < 2);
     assert.equal((await raw.end(next, true)).errorCode, KAFKA_ERRORS.PRODUCER_FENCED)
     assert.deepEqual(await valuesIn(cluster, 't'), [])
   })
@@ -305,7 +305,7 @@ describe('the rules of transactions', () => {
     assert.equal((await raw.end(owner, true)).errorCode, KAFKA_ERRORS.NONE)
     while ((await raw.committedOffset('t')) === null);
     assert.equal(await raw.committedOffset('t'), 1)
-    while ((await raw.stableEnd('t')) < 2);
+    while ((await raw.lastStableOffset('t')) < 2);
   })
 
   test('a timeout of more than 15 minutes is refused', async () => {

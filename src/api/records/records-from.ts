@@ -1,9 +1,9 @@
 import { DmqError } from '../../base/errors.ts'
 import { timeIn } from '../../base/time-text.ts'
+import { READ_COMMITTED } from '../../protocol/kafka/apis/fetch.ts'
 import { EARLIEST, LATEST, listOffsets } from '../../protocol/kafka/apis/list-offsets.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import type { LeaderClient } from '../kafka/leader-client.ts'
-import { READ_COMMITTED } from '../kafka/records/isolation.ts'
 
 /**
  * The place where reading begins in each partition: an end, an offset, a time (epoch milliseconds), a number of records before the end, or an offset by

@@ -1,10 +1,9 @@
 import { DmqError } from '../../base/errors.ts'
 import { sleep } from '../../io/clock.ts'
-import { fetch, plainFetch } from '../../protocol/kafka/apis/fetch.ts'
+import { fetch, plainFetch, READ_COMMITTED } from '../../protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../protocol/kafka/fields.ts'
 import type { LeaderClient } from '../kafka/leader-client.ts'
-import { READ_COMMITTED } from '../kafka/records/isolation.ts'
 import { PartitionCursor, sizeOf, type TopicRecord } from './partition-cursor.ts'
 import type { Range } from './records-from.ts'
 

@@ -40,7 +40,12 @@ import { syncPush } from './metadata/sync-push.ts'
 import { syncSnapshot } from './metadata/sync-snapshot.ts'
 import { syncConsistency, syncStatus } from './metadata/sync-status.ts'
 import { describeTopic, listTopics } from './metadata/topics.ts'
-import { abortTransaction, describeTransaction, listTransactions } from './metadata/transactions.ts'
+import {
+  abortTransaction,
+  describeTransaction,
+  listTransactions,
+  resolveTransaction,
+} from './metadata/transactions.ts'
 import { unregisterBroker } from './metadata/unregister-broker.ts'
 import { updateTopic } from './metadata/update-topic.ts'
 import { mount } from './mount.ts'
@@ -67,6 +72,7 @@ export const METADATA = [
   listTransactions,
   describeTransaction,
   abortTransaction,
+  resolveTransaction,
   describeTopic,
   createTopic,
   updateTopic,

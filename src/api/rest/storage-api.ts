@@ -29,6 +29,7 @@ import {
   abortCoordinatedTransaction,
   describeCoordinatedTransaction,
   listCoordinatedTransactions,
+  resolveLedTransaction,
 } from './storage/transactions.ts'
 import type { StorageContext } from './storage-context.ts'
 
@@ -55,6 +56,7 @@ export const STORAGE = [
   listCoordinatedTransactions,
   describeCoordinatedTransaction,
   abortCoordinatedTransaction,
+  resolveLedTransaction,
 ]
 
 export type StorageApiOptions = Pick<AppOptions, 'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onBug'> &

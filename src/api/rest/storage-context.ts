@@ -2,6 +2,7 @@ import type { KeptLogs } from '../../broker/cleanup/kept-logs.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
 import type { LostRecords } from '../../broker/repair/lost-records.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
+import type { LostTransactions } from '../../coordinators/transactions/lost-transactions.ts'
 import type { TransactionCoordinator } from '../../coordinators/transactions/transaction-coordinator.ts'
 import type { Clock } from '../../io/clock.ts'
 import type { ClusterKey } from '../../io/cluster-key.ts'
@@ -18,10 +19,10 @@ export type StorageContext = {
   readonly logOf: (topicId: string, partition: number) => HeldPartition | null
   readonly lostRecords: () => LostRecords
   readonly keptLogs: () => KeptLogs
-  /** Null: this node serves none of Kafka's clients, or not yet. */
-  readonly groups: () => GroupCoordinator | null
-  readonly transactions: () => TransactionCoordinator | null
-  readonly records: () => RecordAccess | null
+  readonly groups: () => GroupCoordinator
+  readonly transactions: () => TransactionCoordinator
+  readonly lostTransactions: () => LostTransactions
+  readonly records: () => RecordAccess
 }
 
 export const storageEndpoint = endpointsOf<StorageContext>()

@@ -26,7 +26,8 @@ export type CompactedEndsParts = {
 
 /**
  * Asks the replicas of a partition how far they are compacted. A tombstone must stay while any replica has an older record of its key. Otherwise
- * that replica might never copy the tombstone, and the key would come back there (decision 0021).
+ * that replica might never copy the tombstone, and the key would come back there. A marker must stay while any replica has a record of its
+ * transaction, for the same reason (decision 0021).
  */
 export class CompactedEnds {
   readonly #parts: CompactedEndsParts

@@ -1,4 +1,5 @@
 import { type Clock, sleep, type Timer } from '../../io/clock.ts'
+import { COMPACTION_KEEPS_PRODUCERS } from '../../metadata/features.ts'
 import { INTERNAL_TOPICS } from '../../metadata/internal-topics.ts'
 import type { Topic } from '../../metadata/topic.ts'
 import { configList, configNumber } from '../../metadata/topic-config.ts'
@@ -79,6 +80,9 @@ export class Compactor {
   async #compact(held: HeldPartition, config: Topic['config']): Promise<void> {
     const { records, compactedEnds, clock } = this.#parts
     const { log } = held
+    if (!log.transactions.isChecked) await records.checkTransactions(log)
+    // Compaction would delete records that only seem to be aborted.
+    if (!log.transactions.isChecked) return
     if (dueSegments(log.segments, log.compactedEnd, this.#rulesFor(held, config)).length === 0) return
 
     const askedAt = clock.monotonic()
@@ -98,15 +102,16 @@ export class Compactor {
     this.#workingSince = clock.monotonic()
   }
 
-  #rulesFor({ stableEnd }: HeldPartition, config: Topic['config']): CompactionRules {
+  #rulesFor({ lastStableOffset }: HeldPartition, config: Topic['config']): CompactionRules {
     const { clock, place, rewriter } = this.#parts
     const now = clock.epoch() - place.clockAheadMs
     return {
       ...(rewriter === undefined ? {} : { rewriter }),
-      before: stableEnd,
+      before: lastStableOffset,
       olderThan: now - Math.max(REPEATED_MS, configNumber(config, 'min.compaction.lag.ms')),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
       dirtyRatio: configNumber(config, 'min.cleanable.dirty.ratio'),
+      keepsProducers: place.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS,
       pause: this.#pause,
     }
   }

@@ -1,12 +1,15 @@
 import { DmqError } from '../../base/errors.ts'
+import { markerBatch } from '../../protocol/kafka/end-marker.ts'
+import { stamp } from '../../protocol/kafka/record-batch.ts'
 import { rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
 import type { Records } from '../../records/records.ts'
 import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
+import type { EndedTransaction } from '../../records/transactions.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Place } from '../place.ts'
-import { isAlike, mended, rangesToMend } from './mended.ts'
+import { damagedRanges, isAlike, mended, rangesToMend } from './mended.ts'
 import { NotAtPeer, type PeerRecords } from './peer-records.ts'
 
 /** One batch covers at most this many offsets. */
@@ -52,9 +55,10 @@ export class LostRecords {
 
     const { records, events } = this.#parts
     const all: Gap[] = []
-    for (const range of held.log.damaged) {
+    for (const range of damagedRanges(held)) {
       const lost: Gap[] = []
-      if (!(await records.repair(held.log, range, this.#salvaged(held, range, lost)))) throw notRewritten()
+      const batches = this.#salvaged(held, range, lost)
+      if (!(await records.repair(held.log, range, batches, { isSame: true }))) throw notRewritten()
       for (const gap of lost) events.givenUp({ topicId: held.topicId, partition: held.id, ...gap })
       all.push(...lost)
     }
@@ -72,7 +76,7 @@ export class LostRecords {
   /** Reads a range, with empty batches in the place of lost records. Adds their offsets to `lost`. */
   #salvaged(held: HeldPartition, range: Gap, lost: Gap[]): AsyncIterable<Buffer> {
     const { log } = held
-    return mended(log, range, async (lacking, damage) => {
+    return mended(held, range, async (lacking, damage) => {
       // The system has refused the file, so its records may be sound.
       if (!(damage instanceof DamagedRange)) throw damage
       const copies = await this.#fromAnyPeer(held, id => this.#parts.peerRecords.same(id, held, lacking))
@@ -85,7 +89,7 @@ export class LostRecords {
       if (to <= from) throw new DamagedRecords('the log was cut meanwhile')
 
       lost.push({ from, to })
-      return [await rewrittenBatch({ base: from, last: to - 1, leaderEpoch, latest: -1, codec: 0 }, [])]
+      return standIns({ from, to }, leaderEpoch, log.transactions.aborted(from, to))
     })
   }
 
@@ -109,6 +113,30 @@ export class LostRecords {
     }
     return { lackedTo }
   }
+}
+
+/**
+ * Makes the batches that take the place of lost records. They are empty, except for the markers of transactions that
+ * are known as aborted. Without its marker, a consumer would leave out the producer's later transactions as well.
+ */
+async function standIns(
+  { from, to }: Gap,
+  leaderEpoch: number,
+  aborted: readonly EndedTransaction[],
+): Promise<Buffer[]> {
+  const empty = (base: number, end: number): Promise<Buffer> =>
+    rewrittenBatch({ base, last: end - 1, leaderEpoch, latest: -1, codec: 0, mayHideMarker: true }, [])
+
+  const batches: Buffer[] = []
+  let next = from
+  for (const { producerId, epoch: producerEpoch, marker } of aborted.filter(one => one.marker < to)) {
+    if (marker > next) batches.push(await empty(next, marker))
+    const batch = markerBatch({ producerId, producerEpoch, coordinatorEpoch: 0, isCommitted: false }, -1)
+    stamp(batch, marker, leaderEpoch)
+    batches.push(batch)
+    next = marker + 1
+  }
+  return next < to ? [...batches, await empty(next, to)] : batches
 }
 
 async function drain(batches: AsyncIterable<Buffer>): Promise<void> {

@@ -2,7 +2,6 @@ import type { Image } from '../../metadata/image.ts'
 import { configList } from '../../metadata/topic-config.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
-import type { PartitionLog } from '../../records/partition-log.ts'
 import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
 import type { HeldPartition } from '../held-partition.ts'
 
@@ -12,9 +11,9 @@ const BYTES_AT_ONCE = 1024 * 1024
 export type Filler = (range: Gap, damage: DamagedRecords) => Promise<Buffer[]>
 
 /** Reads a range of a log: sound batches from this disk, and the others from `fill`. */
-export async function* mended(log: PartitionLog, { from, to }: Gap, fill: Filler): AsyncGenerator<Buffer> {
-  for (let offset = Math.max(from, log.start); offset < to; ) {
-    const own = await ownAt(log, offset)
+export async function* mended(held: HeldPartition, { from, to }: Gap, fill: Filler): AsyncGenerator<Buffer> {
+  for (let offset = Math.max(from, held.start); offset < to; ) {
+    const own = await ownAt(held, offset)
     const lacking = { from: offset, to: own instanceof DamagedRange ? Math.min(own.to, to) : to }
     for (const batch of own instanceof DamagedRecords ? await fill(lacking, own) : own) {
       // The range ends here, or there is a gap to fill.
@@ -25,21 +24,23 @@ export async function* mended(log: PartitionLog, { from, to }: Gap, fill: Filler
   }
 }
 
-/** True if the range has a gap whose records are back. A gap stays marked if a crash or a failed read came before its transactions were read. */
-export async function hasFilledGap(log: PartitionLog, range: Gap): Promise<boolean> {
-  const [gap] = log.gaps.inside(range)
-  return gap !== undefined && Array.isArray(await ownAt(log, Math.max(gap.from, log.start)))
+/** True if the range has a gap whose records are back. An older release left a gap marked if it crashed during the repair. */
+export async function hasFilledGap(held: HeldPartition, range: Gap): Promise<boolean> {
+  const [gap] = held.log.gaps.inside(range)
+  return gap !== undefined && Array.isArray(await ownAt(held, Math.max(gap.from, held.start)))
 }
 
-async function ownAt(log: PartitionLog, offset: number): Promise<Buffer[] | DamagedRecords> {
-  try {
-    const batches = await log.read(offset, BYTES_AT_ONCE)
-    const base = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
-    return base <= offset ? batches : new DamagedRange(log.segments.folder, offset, base)
-  } catch (error) {
-    if (error instanceof DamagedRecords) return error
-    throw error
-  }
+/** Reads a range from this disk alone. Throws {@link DamagedRecords} at the first record that it lacks. */
+export function ownBatches(held: HeldPartition, range: Gap): AsyncGenerator<Buffer> {
+  return mended(held, range, (_, damage) => Promise.reject(damage))
+}
+
+async function ownAt(held: HeldPartition, offset: number): Promise<Buffer[] | DamagedRecords> {
+  const found = await held.read({ offset, bytesMax: BYTES_AT_ONCE, upTo: 'logEnd', passesGaps: true })
+  if (found.kind === 'damaged') return found.damage
+  const batches = found.kind === 'records' ? found.batches : []
+  const base = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
+  return base <= offset ? batches : new DamagedRange(held.log.segments.folder, offset, base)
 }
 
 /**
@@ -60,8 +61,21 @@ export function isAlike(image: Image, { topicId, log }: HeldPartition): boolean 
 export function rangesToMend(image: Image, held: HeldPartition): readonly Gap[] {
   const { damaged, ranges, compactedEnd } = held.log
   const last = damaged.at(-1)
-  if (last === undefined || isAlike(image, held)) return damaged
+  if (last === undefined || isAlike(image, held)) return damagedRanges(held)
 
   const to = ranges.findLast(({ from }) => from <= last.from || from < compactedEnd)!.to
   return [{ from: ranges[0]!.from, to }]
+}
+
+/**
+ * Returns the damaged ranges, those with gaps last and as one. To fill a gap, a repair reads all later transactions
+ * again, so it needs the rest of the log to be readable.
+ */
+export function damagedRanges({ log }: HeldPartition): readonly Gap[] {
+  const { damaged, gaps } = log
+  const withGaps = damaged.filter(range => gaps.inside(range).length > 0)
+  if (withGaps.length === 0) return damaged
+
+  const joined = { from: withGaps[0]!.from, to: withGaps.at(-1)!.to }
+  return [...damaged.filter(({ from, to }) => to <= joined.from || from >= joined.to), joined]
 }

@@ -1,15 +1,18 @@
 import { messageOf } from '../../base/errors.ts'
-import { fetch, fetched, plainFetch } from '../../protocol/kafka/apis/fetch.ts'
+import { abortedList, fetch, fetched, plainFetch, READ_COMMITTED } from '../../protocol/kafka/apis/fetch.ts'
 import { decompressed } from '../../protocol/kafka/compression.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import {
   BATCH_LENGTH_END,
   baseOffsetOf,
   batchBytes,
+  headerOf,
   isSound,
+  isTransactional,
   lastOffsetOf,
   leaderEpochOf,
 } from '../../protocol/kafka/record-batch.ts'
+import type { ReadRecord } from '../../protocol/kafka/records.ts'
 import { recordsIn } from '../../protocol/kafka/records.ts'
 import { coveredBy, rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
@@ -53,7 +56,7 @@ export class PeerRecords {
     READ.serve(peers, async request => {
       const { topicId, partitions } = request.topics[0]!
       const wanted = partitions[0]!
-      const found = await recordsFor(held(topicId, wanted.partition), wanted)
+      const found = await recordsFor(held(topicId, wanted.partition), wanted, request.isolationLevel)
 
       const partition = { ...fetched, partitionIndex: wanted.partition, ...found }
       const topics = [{ name: '', topicId, partitions: [partition] }]
@@ -64,7 +67,7 @@ export class PeerRecords {
   /** Reads the first batches of the range from another replica, with the same leader epoch as here: at least one. */
   async same(brokerId: number, held: HeldPartition, range: Gap): Promise<Buffer[]> {
     const epoch = held.log.epochAt(range.from) ?? -1
-    const batches = await this.#read(brokerId, held, range.from, epoch)
+    const { batches } = await this.#read(brokerId, held, range.from, { currentLeaderEpoch: epoch })
 
     const same = batches.filter(batch => epoch < 0 || leaderEpochOf(batch) === epoch)
     if (same[0] !== batches[0]) throw new NotAtPeer(brokerId)
@@ -75,7 +78,7 @@ export class PeerRecords {
   async *all(brokerId: number, held: HeldPartition, range: Gap): AsyncGenerator<Buffer> {
     const { to } = range
     for (let from = Math.max(range.from, held.start); from < to; ) {
-      const batches = await this.#read(brokerId, held, from)
+      const { batches } = await this.#read(brokerId, held, from)
       // The other replica has compacted meanwhile: its later batches do not fit the earlier ones.
       if (baseOffsetOf(batches[0]!) < from && from > held.start) throw new NotAtPeer(brokerId)
       yield* await partsIn(held, { from, to }, batches)
@@ -83,17 +86,40 @@ export class PeerRecords {
     }
   }
 
+  /**
+   * Resolves with the offsets of this batch whose records consumers get from another replica. Throws
+   * {@link NotAtPeer} if that replica does not know how the batch's transaction has ended.
+   */
+  async visibleOffsets(brokerId: number, held: HeldPartition, own: Buffer): Promise<number[]> {
+    const { baseOffset, lastOffset, leaderEpoch, producerId } = headerOf(own)
+    const offset = Math.max(baseOffset, held.start)
+    const { batches, aborted } = await this.#read(brokerId, held, offset, { isolationLevel: READ_COMMITTED })
+    const batch = batches[0]!
+    // An older release does not say what was aborted.
+    const isUntold = isTransactional(batch) && aborted === null
+    if (isUntold || leaderEpochOf(batch) !== leaderEpoch) throw new NotAtPeer(brokerId)
+    if (
+      isTransactional(batch) &&
+      aborted!.some(one => one.producerId === producerId && one.firstOffset <= baseOffset)
+    )
+      return []
+
+    const offsets = (await recordsOf(batch)).map(record => record.offset)
+    return offsets.filter(one => one >= baseOffset && one <= lastOffset)
+  }
+
   /** Reads sound batches that follow each other, from the one with this offset on: at least one. */
   async #read(
     brokerId: number,
     { topicId, id }: HeldPartition,
     offset: number,
-    currentLeaderEpoch = -1,
-  ): Promise<Buffer[]> {
+    { currentLeaderEpoch = -1, isolationLevel = 0 } = {},
+  ): Promise<{ batches: Buffer[]; aborted: (typeof fetched)['abortedTransactions'] }> {
     const wanted = { currentLeaderEpoch, lastFetchedEpoch: -1, logStartOffset: -1 }
     const partition = { ...wanted, partition: id, fetchOffset: offset, partitionMaxBytes: BYTES_AT_ONCE }
     const answer = await READ.ask(this.#peers, brokerId, {
       ...plainFetch,
+      isolationLevel,
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: BYTES_AT_ONCE,
@@ -108,29 +134,31 @@ export class PeerRecords {
     const next = batches[0] === undefined ? found.logStartOffset : baseOffsetOf(batches[0])
     if (next > offset) throw new NotAtPeer(brokerId, next)
     if (batches.length === 0) throw new NotAtPeer(brokerId)
-    return batches
+    return { batches, aborted: found.abortedTransactions }
   }
 }
 
 /** Reads records for another node. If they are damaged here too, `logStartOffset` says where the damage ends. */
 async function recordsFor(
   held: HeldPartition | undefined,
-  { fetchOffset, currentLeaderEpoch }: Wanted,
+  { fetchOffset: offset, currentLeaderEpoch }: Wanted,
+  isolationLevel: number,
 ): Promise<Partial<typeof fetched>> {
   const notNow = { errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
   if (held === undefined) return notNow
-  const end = currentLeaderEpoch < 0 ? held.highWatermark : held.durableEnd
-  if (fetchOffset >= end) return {}
+  if (offset < held.start) return { logStartOffset: held.start }
 
-  try {
-    const batches = await held.log.read(fetchOffset, BYTES_AT_ONCE)
-    return { records: batches.filter(batch => lastOffsetOf(batch) < end) }
-  } catch (error) {
-    if (!(error instanceof DamagedRecords)) throw error
-    const segment = held.log.damaged.find(({ to }) => to > fetchOffset)
-    if (!(error instanceof DamagedRange) || segment === undefined) return notNow
-    return { logStartOffset: Math.min(error.to, segment.to) }
-  }
+  const isStable = isolationLevel === READ_COMMITTED
+  const upTo = isStable ? 'lastStableOffset' : currentLeaderEpoch < 0 ? 'highWatermark' : 'durableEnd'
+  // The first batch is all that is needed to tell an outcome.
+  const found = await held.read({ offset, bytesMax: isStable ? 1 : BYTES_AT_ONCE, upTo, passesGaps: true })
+  if (found.kind === 'outOfRange') return {}
+  if (found.kind === 'records')
+    return { records: found.batches, abortedTransactions: isStable ? abortedList(found.aborted) : null }
+
+  const segment = held.log.damaged.find(({ to }) => to > offset)
+  if (!(found.damage instanceof DamagedRange) || segment === undefined) return notNow
+  return { logStartOffset: Math.min(found.damage.to, segment.to) }
 }
 
 /** Returns the batches before the first one that is damaged, or that comes after a gap. */
@@ -157,11 +185,16 @@ async function partOf(batch: Buffer, { from, to }: Gap): Promise<Buffer> {
   const covered = coveredBy(batch)
   if (covered.base >= from && covered.last < to) return batch
 
-  const plain = await decompressed(batch).catch((error: unknown) =>
-    Promise.reject(new DamagedRecords(messageOf(error))),
-  )
+  const records = await recordsOf(batch)
   return rewrittenBatch(
     { ...covered, base: Math.max(from, covered.base), last: Math.min(to - 1, covered.last) },
-    recordsIn(plain).filter(({ offset }) => offset >= from && offset < to),
+    records.filter(({ offset }) => offset >= from && offset < to),
+  )
+}
+
+/** Throws {@link DamagedRecords} if the batch cannot be decompressed. */
+export function recordsOf(batch: Buffer): Promise<ReadRecord[]> {
+  return decompressed(batch).then(recordsIn, (error: unknown) =>
+    Promise.reject(new DamagedRecords(messageOf(error))),
   )
 }

@@ -4,7 +4,7 @@ import type { Records } from '../../records/records.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Place } from '../place.ts'
-import { hasFilledGap, isAlike, mended, rangesToMend } from './mended.ts'
+import { hasFilledGap, isAlike, mended, ownBatches, rangesToMend } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
 
 /** Time until the other replicas are asked again for records that none of them could give. They may learn a moment later that these are committed. */
@@ -84,19 +84,20 @@ export class Repairer {
     const hasSameBatches = isAlike(place.image, held)
     if (!hasSpace() || (!hasSameBatches && range.to > held.highWatermark)) return
 
-    const own = mended(held.log, range, (_, damage) => Promise.reject(damage))
-    if ((await hasFilledGap(held.log, range)) && (await records.repair(held.log, range, own))) return
+    const isSame = { isSame: true }
+    if (
+      (await hasFilledGap(held, range)) &&
+      (await records.repair(held.log, range, ownBatches(held, range), isSame))
+    )
+      return
 
     for (const brokerId of held.replica.partition.replicas) {
       if (brokerId === place.brokerId || !place.image.isActive(brokerId)) continue
       const batches = hasSameBatches
-        ? mended(held.log, range, lacking => peerRecords.same(brokerId, held, lacking))
+        ? mended(held, range, lacking => peerRecords.same(brokerId, held, lacking))
         : peerRecords.all(brokerId, held, range)
-      if (!(await records.repair(held.log, range, batches))) continue
-
-      // A gap stays while its transactions cannot be read.
-      if (held.log.gaps.inside(range).length > 0) return
-      return events.repaired({ topicId: held.topicId, partition: held.id, ...range, brokerId })
+      if (await records.repair(held.log, range, batches, { isSame: hasSameBatches }))
+        return events.repaired({ topicId: held.topicId, partition: held.id, ...range, brokerId })
     }
   }
 }

@@ -18,7 +18,7 @@ import { WireWriter } from '../../protocol/kafka/wire-writer.ts'
 import { PIECE_BYTES } from '../../records/segments/settler.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { ReplicationEvents } from '../events.ts'
-import type { HeldPartition } from '../held-partition.ts'
+import type { Fetcher, HeldPartition } from '../held-partition.ts'
 import type { CopyLimit } from './copy-limit.ts'
 import { FETCH_VERSION, REPLICA_FETCH } from './replica-session.ts'
 
@@ -61,7 +61,7 @@ type Fetched = Answer['topics'][number]['partitions'][number]
  * Copies the records of all partitions that another node leads and this one follows, over one session. Each partition is *named* with its position,
  * the end of what is synced here, whenever that has moved. The leader answers with the partitions that have something new.
  */
-export class ReplicaFetcher {
+export class ReplicaFetcher implements Fetcher {
   readonly #leaderId: number
   readonly #parts: FetcherParts
   readonly #followed = new ByPartition<Followed>()
@@ -200,9 +200,9 @@ export class ReplicaFetcher {
       const { held } = followed
       if (this.#isHeldUp(held)) continue
       this.#toName.delete(followed)
-      if (held.isCutting) continue
+      if (held.isTruncating) continue
       if (held.durableEnd < held.end) this.#settling.add(followed)
-      else if (lostFrom(held) !== null) void this.#cut(followed, lostFrom(held)!)
+      else if (lostFrom(held) !== null) void this.#truncate(followed, lostFrom(held)!)
       else named.push(followed)
     }
     return named
@@ -237,7 +237,7 @@ export class ReplicaFetcher {
       for (const fetched of partitions) {
         const followed = this.#followed.get(topicId, fetched.partitionIndex)
         // An answer is of no use if the leader or the end of the log has changed since the request.
-        if (followed === undefined || followed.held.isCutting) continue
+        if (followed === undefined || followed.held.isTruncating) continue
         const { held, told } = followed
         const isOfNow = fetched.currentLeader.leaderEpoch === told.epoch && held.replica.epoch === told.epoch
         if (isOfNow && held.end === told.offset) this.#takeOne(followed, fetched)
@@ -250,7 +250,7 @@ export class ReplicaFetcher {
     if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)
       return void this.#settle(followed, held.beginAt(logStartOffset))
     if (errorCode !== KAFKA_ERRORS.NONE) return this.#askAgain(followed, `error code ${errorCode}`)
-    if (divergingEpoch.endOffset >= 0) return void this.#cut(followed, endInCommon(held, divergingEpoch))
+    if (divergingEpoch.endOffset >= 0) return void this.#truncate(followed, endInCommon(held, divergingEpoch))
 
     held.learned(highWatermark)
     const bytes = records[0] ?? Buffer.alloc(0)
@@ -283,13 +283,13 @@ export class ReplicaFetcher {
    * at other offsets. This replica is not in sync: it lacks some of these records, which were committed before they were compacted.
    */
   #goBack(followed: Followed, offset: number): Promise<void> {
-    return this.#cut(followed, Math.max(offset, followed.held.start))
+    return this.#truncate(followed, Math.max(offset, followed.held.start))
   }
 
-  #cut(followed: Followed, offset: number): Promise<void> {
+  #truncate(followed: Followed, offset: number): Promise<void> {
     const { held } = followed
     this.#parts.events.cut({ topicId: held.topicId, partition: held.id, from: held.end, to: offset })
-    return this.#settle(followed, held.cut(offset))
+    return this.#settle(followed, held.truncate(offset))
   }
 
   /** Waits for work on one partition. It may take long: the others are copied meanwhile. */
@@ -313,7 +313,7 @@ function endInCommon(
   held: HeldPartition,
   leader: { readonly epoch: number; readonly endOffset: number },
 ): number {
-  const own = held.hasLog ? held.log.endOfEpoch(leader.epoch) : null
+  const own = held.endOfEpoch(leader.epoch)
   return own === null ? 0 : Math.min(leader.endOffset, own.end)
 }
 
@@ -384,7 +384,7 @@ function wantedOf({ held, told }: Followed) {
     partition: held.id,
     currentLeaderEpoch: told.epoch,
     fetchOffset: told.offset,
-    lastFetchedEpoch: (held.hasLog ? held.log.lastEpoch : null) ?? -1,
+    lastFetchedEpoch: held.lastEpoch ?? -1,
     logStartOffset: held.durableStart,
     partitionMaxBytes: PARTITION_BYTES,
   }

@@ -7,7 +7,6 @@ import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { baseOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import { WireReader } from '../../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../protocol/kafka/wire-writer.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { Follower, HeldPartition } from '../held-partition.ts'
 import type { CopyLimit } from './copy-limit.ts'
@@ -217,22 +216,15 @@ async function read({ held, wanted }: Position, bytesMax: number): Promise<typeo
   const divergingEpoch = divergence(held!, wanted)
   if (divergingEpoch !== null) return { ...answer, divergingEpoch }
 
-  try {
-    const records =
-      fetchOffset === held!.end
-        ? []
-        : await held!.log.read(fetchOffset, Math.min(bytesMax, partitionMaxBytes))
-    if (isOver()) return null
-    // The records may have been deleted while they were read.
-    const { start } = held!
-    if (fetchOffset < start) return outOfRange(answer, start)
+  const allowed = Math.min(bytesMax, partitionMaxBytes)
+  const found = await held!.read({ offset: fetchOffset, bytesMax: allowed, upTo: 'logEnd', passesGaps: true })
+  if (isOver()) return null
+  if (found.kind === 'outOfRange') return outOfRange(answer, held!.start)
+  if (found.kind === 'damaged') return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
 
-    const hasGap = records[0] !== undefined && baseOffsetOf(records[0]) > fetchOffset
-    return { ...answer, records, gapFrom: hasGap ? fetchOffset : -1 }
-  } catch (error) {
-    if (!(error instanceof DamagedRecords)) throw error
-    return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
-  }
+  const records = found.batches
+  const hasGap = records[0] !== undefined && baseOffsetOf(records[0]) > fetchOffset
+  return { ...answer, records, gapFrom: hasGap ? fetchOffset : -1 }
 }
 
 function outOfRange(answer: typeof fetched, logStartOffset: number): typeof fetched {
@@ -250,7 +242,7 @@ const NOTHING_IN_COMMON = { epoch: -1, endOffset: 0 }
 function divergence(held: HeldPartition, { lastFetchedEpoch, fetchOffset }: Wanted) {
   // An empty log has no epochs: it is only known where it goes on.
   if (lastFetchedEpoch < 0) return fetchOffset > held.end ? NOTHING_IN_COMMON : null
-  const here = held.hasLog ? held.log.endOfEpoch(lastFetchedEpoch) : null
+  const here = held.endOfEpoch(lastFetchedEpoch)
   if (here === null) return NOTHING_IN_COMMON
   return here.epoch === lastFetchedEpoch && here.end >= fetchOffset
     ? null

@@ -1,5 +1,7 @@
-import type { Command } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { TransactionList, TransactionView } from '../../protocol/rest/transaction-schemas.ts'
+import type { TopicPartition } from '../partition-name.ts'
+import { partitionName } from '../partition-name.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { sheet, table } from '../table.ts'
@@ -50,6 +52,43 @@ export function transaction(program: Command): void {
         print({ aborted: id }, () => `${id} has no open transaction any more`)
       })
     })
+
+  resolve(group)
+}
+
+function resolve(group: Command): void {
+  clusterOptions(group.command('resolve'))
+    .argument('<partition>', 'such as orders-3', partitionName)
+    .argument(
+      '<offset>',
+      'the first offset of the transaction, as dmq explain partition names it',
+      offsetNumber,
+    )
+    .description('decide a transaction whose outcome nobody knows, in one partition')
+    .option('--commit', 'its records count')
+    .addOption(new Option('--abort', 'its records do not count').conflicts('commit'))
+    .addHelpText('after', '\nExample:\n  dmq transaction resolve orders-3 1200 --commit')
+    .action(
+      async (
+        { topic, partition }: TopicPartition,
+        offset: number,
+        { commit = false, abort = false },
+        command: Command,
+      ) => {
+        if (!commit && !abort) command.error('error: say how the transaction ends, with --commit or --abort')
+        await inSession(command, async ({ client, print }) => {
+          const path = `/api/v1/metadata/topics/${encodeURIComponent(topic)}/partitions/${partition}/lost-transactions/${offset}`
+          await client.send({ method: 'POST', path, body: { commit } })
+          const text = `the transaction from offset ${offset} of ${topic}-${partition} is ${commit ? 'committed' : 'aborted'}`
+          print({ topic, partition, firstOffset: offset, commit }, () => text)
+        })
+      },
+    )
+}
+
+function offsetNumber(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError(`${JSON.stringify(text)} is no offset; a whole number is expected.`)
 }
 
 function opened(transactions: readonly TransactionView[]): readonly TransactionView[] {

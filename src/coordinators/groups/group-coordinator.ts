@@ -35,7 +35,7 @@ export type GroupCoordinatorParts = {
   readonly createTopic: () => Promise<void>
   readonly uuid: () => string
   /** Logs are rewritten from this size on; left out: 1 MiB. */
-  readonly logBytesMin?: number
+  readonly logBytesMin?: number | undefined
 }
 
 /** Reason why a group cannot be asked here and now. */

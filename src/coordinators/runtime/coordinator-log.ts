@@ -10,7 +10,6 @@ import {
   TRANSACTIONAL,
 } from '../../protocol/kafka/record-batch.ts'
 import { batchWith, type KeyAndValue, recordsIn } from '../../protocol/kafka/records.ts'
-import { readUnbroken } from '../../records/read-unbroken.ts'
 
 const READ_BYTES = 1024 * 1024
 /** Kafka's `offsets.commit.timeout.ms`. */
@@ -64,8 +63,11 @@ export class CoordinatorLog<R> {
     if (!(await this.#isCommitted(end))) throw new Error('another node leads the partition')
 
     for (let offset = held.start; offset < end; ) {
-      const batches = await readUnbroken(held.log, offset, READ_BYTES)
-      if (batches.length === 0) throw new Error(`nothing is read at offset ${offset}`)
+      const found = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'logEnd' })
+      if (found.kind === 'damaged') throw found.damage
+      if (found.kind === 'outOfRange' || found.batches.length === 0)
+        throw new Error(`nothing is read at offset ${offset}`)
+      const { batches } = found
       for (const batch of batches) {
         const marker = isControl(batch) ? readMarker(batch) : null
         yield marker ?? this.#recordsOf(batch)
@@ -90,19 +92,20 @@ export class CoordinatorLog<R> {
       producer: transaction,
       attributes: transaction === null ? 0 : TRANSACTIONAL,
     })
-    return this.#append(batch, records.length)
+    return this.#append(batch)
   }
 
   /** Writes the end of a transaction. Returns the offset after the marker; null: as with {@link append}. */
   appendMarker(marker: EndMarker): number | null {
-    return this.#append(markerBatch(marker, this.#clock.epoch()), 1)
+    return this.#append(markerBatch(marker, this.#clock.epoch()))
   }
 
-  #append(batch: Buffer, count: number): number | null {
-    if (!this.isOurs || !this.held.replica.isCommitting) return null
-    if (batch.length > BATCH_BYTES_MAX) return null
+  #append(batch: Buffer): number | null {
+    if (!this.isOurs || batch.length > BATCH_BYTES_MAX) return null
+    const result = this.held.appendAsLeader(batch)
+    if (result.kind !== 'appended') return null
     this.#bytes += batch.length
-    return this.held.append(batch) + count
+    return result.endOffset
   }
 
   /** True: the log has much more than it needs. A log that grows for ever would take ever longer to read. */

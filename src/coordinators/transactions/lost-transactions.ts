@@ -1,13 +1,17 @@
 import type { Broker } from '../../broker/broker.ts'
+import type { HeldPartition } from '../../broker/held-partition.ts'
 import type { Clock, Timer } from '../../io/clock.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/internal-topics.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
+import type { TransactionInDoubt } from '../../records/transactions.ts'
 import type { MarkerWriter } from './marker-writer.ts'
-import { LIST } from './transaction-coordinator.ts'
+import { LIST, OUTCOME } from './transaction-coordinator.ts'
 
 const LOOK_MS = 5 * 60_000
+/** States in which a coordinator will still send the markers of a transaction. */
+const UNFINISHED = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
 
-/** A transaction that is open in one partition. `first`: the offset of its first record. */
+/** A transaction in one partition that no marker will end. `first`: the offset of its first record. */
 export type LostTransaction = {
   readonly topic: string
   readonly partition: number
@@ -20,18 +24,24 @@ export type LostTransactionsParts = {
   readonly broker: Broker
   readonly clock: Clock
   readonly markers: Pick<MarkerWriter, 'write'>
-  readonly aborted: (transaction: LostTransaction) => void
+  readonly lookMs?: number | undefined
+  /** Called once for each transaction that needs an operator. */
+  readonly found: (transaction: LostTransaction) => void
 }
 
 /**
- * Aborts transactions that no coordinator knows any more, because `__transaction_state` has lost records. Otherwise consumers that want
- * only committed records would wait behind them for ever. A coordinator that exists knows each transaction until it has ended in all
- * partitions.
+ * Finds the transactions that no marker will end, in the partitions that this node leads. Their marker is lost, or
+ * `__transaction_state` has lost them. Consumers that want only committed records wait behind them.
+ *
+ * A coordinator that knows the outcome gives it. Otherwise an operator must: the transaction may be committed in
+ * other partitions, so it is never aborted on a guess.
  */
 export class LostTransactions {
   readonly #parts: LostTransactionsParts
-  /** Names of the transactions that nobody knew at the last look. */
-  #unknown: ReadonlySet<string> = new Set()
+  /** Names of the transactions that no coordinator had under way at the last look. */
+  #suspects: ReadonlySet<string> = new Set()
+  /** The same for the last two looks. */
+  #lost: ReadonlySet<string> = new Set()
   #timer: Timer
 
   constructor(parts: LostTransactionsParts) {
@@ -39,67 +49,113 @@ export class LostTransactions {
     this.#timer = this.#lookLater()
   }
 
+  stop(): void {
+    this.#timer.cancel()
+  }
+
   #lookLater(): Timer {
-    return this.#parts.clock.timer(LOOK_MS, () => {
+    return this.#parts.clock.timer(this.#parts.lookMs ?? LOOK_MS, () => {
       this.#timer = this.#lookLater()
       void this.look()
     })
   }
 
-  /** Aborts what nobody has known at two looks in a row: between two coordinators, a transaction may be unknown for a moment. */
+  /** The transactions that wait for an outcome, in all partitions that this node leads. */
+  get all(): LostTransaction[] {
+    return [...this.#parts.broker.replicas].flatMap(held => this.in(held))
+  }
+
+  in(held: HeldPartition): LostTransaction[] {
+    const { inDoubt } = held.transactions
+    return this.#unended(held).filter(
+      one => this.#lost.has(nameOf(one)) || inDoubt.some(({ first }) => first === one.first),
+    )
+  }
+
+  /** A transaction is lost at the second look that finds it so. At one look, it may just have ended. */
   async look(): Promise<void> {
-    const open = this.#open()
-    const known = open.length === 0 ? new Set() : await this.#coordinated(open)
-    if (known === null) return
-    const unknown = new Map(open.filter(one => !known.has(one.producerId)).map(one => [nameOf(one), one]))
-    const lost = [...unknown].filter(([name]) => this.#unknown.has(name))
-    this.#unknown = new Set(unknown.keys())
-    for (const [, transaction] of lost) await this.#abort(transaction)
+    const unended = [...this.#parts.broker.replicas].flatMap(held => this.#unended(held))
+    const underWay = unended.length === 0 ? new Set() : await this.#underWay(unended)
+    if (underWay === null) return
+
+    const suspects = unended.filter(one => !underWay.has(one.producerId) || this.#doubtOf(one) !== undefined)
+    const lost = suspects.filter(one => this.#suspects.has(nameOf(one)))
+    const told = this.#lost
+    this.#suspects = new Set(suspects.map(nameOf))
+    this.#lost = new Set(lost.map(nameOf))
+
+    for (const transaction of lost) {
+      const isCommitted = await this.#outcomeOf(transaction)
+      if (isCommitted !== null) await this.decide(transaction, isCommitted)
+      else if (!told.has(nameOf(transaction))) this.#parts.found(transaction)
+    }
   }
 
-  /** Returns the transactions that are open in partitions that this node leads. */
-  #open(): LostTransaction[] {
-    const { replicas, place } = this.#parts.broker
-    return [...replicas].flatMap(held => {
-      const topic = place.image.topicById(held.topicId)?.name
-      if (topic === undefined || !held.replica.isLeader || !held.hasLog) return []
-      return held.log.transactions.state.open.map(([producerId, { first, epoch: producerEpoch }]) => ({
-        topic,
-        partition: held.id,
-        producerId,
-        producerEpoch,
-        first,
-      }))
-    })
+  /** Gives a lost transaction its outcome. Resolves with false if that cannot be written now. */
+  async decide(transaction: LostTransaction, isCommitted: boolean): Promise<boolean> {
+    const { broker, markers } = this.#parts
+    const { topic, partition, producerId, producerEpoch, first } = transaction
+    const held = this.#heldOf(transaction)
+    const doubt = this.#doubtOf(transaction)
+    if (doubt !== undefined) return broker.doubts.decide(held!, doubt, isCommitted)
+    // A marker now would end a later transaction of the producer.
+    if (held?.transactions.open.get(producerId)?.first !== first) return false
+
+    const { coordinatorEpoch = 0 } = held.producers.of(producerId) ?? {}
+    const marker = { producerId, producerEpoch, coordinatorEpoch, isCommitted }
+    return (await markers.write(topic, partition, marker)) === KAFKA_ERRORS.NONE
   }
 
-  /** Resolves with the producers whose transactions some coordinator knows; null: not all coordinators have answered. */
-  async #coordinated(open: readonly LostTransaction[]): Promise<ReadonlySet<number> | null> {
-    const { peers, place } = this.#parts.broker
-    const { image } = place
-    const leaders = (image.topic(TRANSACTIONS_TOPIC)?.rows ?? []).map(row => image.partition(row).leader)
-    if (leaders.includes(null)) return null
-    const producerIdFilters = [...new Set(open.map(({ producerId }) => producerId))]
-    const request = { stateFilters: [], producerIdFilters, durationFilter: -1 }
-    const asked = Array.from(new Set(leaders), leader => LIST.ask(peers, leader!, request))
-    const answers = await Promise.all(asked)
+  #unended(held: HeldPartition): LostTransaction[] {
+    const topic = this.#parts.broker.place.image.topicById(held.topicId)?.name
+    if (topic === undefined || !held.replica.isLeader) return []
+    const { open, inDoubt } = held.transactions
+    const all = [...inDoubt, ...Array.from(open, ([producerId, one]) => ({ ...one, producerId }))]
+    return all.map(({ producerId, epoch, first }) => ({
+      topic,
+      partition: held.id,
+      producerId,
+      producerEpoch: epoch,
+      first,
+    }))
+  }
+
+  #heldOf({ topic, partition }: LostTransaction): HeldPartition | undefined {
+    const { broker } = this.#parts
+    const topicId = broker.place.image.topic(topic)?.id
+    return topicId === undefined ? undefined : broker.held(topicId, partition)
+  }
+
+  #doubtOf(transaction: LostTransaction): TransactionInDoubt | undefined {
+    return this.#heldOf(transaction)?.transactions.inDoubt.find(({ first }) => first === transaction.first)
+  }
+
+  /** Resolves with the producers whose transactions are under way; null: not all coordinators have answered. */
+  async #underWay(unended: readonly LostTransaction[]): Promise<ReadonlySet<number> | null> {
+    const coordinators = this.#coordinators
+    if (coordinators.includes(null)) return null
+    const producerIdFilters = [...new Set(unended.map(({ producerId }) => producerId))]
+    const request = { stateFilters: UNFINISHED, producerIdFilters, durationFilter: -1 }
+    const answers = await Promise.all(
+      coordinators.map(id => LIST.ask(this.#parts.broker.peers, id!, request)),
+    )
     if (answers.some(answer => answer?.errorCode !== KAFKA_ERRORS.NONE)) return null
     return new Set(answers.flatMap(answer => answer!.transactionStates.map(({ producerId }) => producerId)))
   }
 
-  async #abort(transaction: LostTransaction): Promise<void> {
-    const { broker, markers, aborted } = this.#parts
-    const { topic, partition, producerId, producerEpoch } = transaction
-    const topicId = broker.place.image.topic(topic)?.id
-    const held = topicId === undefined ? undefined : broker.held(topicId, partition)
-    const { coordinatorEpoch = 0 } = held?.log.producers.of(producerId) ?? {}
-    const marker = { producerId, producerEpoch, coordinatorEpoch, isCommitted: false }
-    const errorCode = await markers.write(topic, partition, marker)
-    if (errorCode === KAFKA_ERRORS.NONE) aborted(transaction)
+  /** Resolves with whether the transaction was committed; null: no coordinator knows. */
+  async #outcomeOf({ producerId, producerEpoch }: LostTransaction): Promise<boolean | null> {
+    const { peers } = this.#parts.broker
+    const asked = this.#coordinators.map(id =>
+      id === null ? null : OUTCOME.ask(peers, id, { producerId, producerEpoch }),
+    )
+    return (await Promise.all(asked)).find(answer => answer?.isKnown)?.isCommitted ?? null
   }
 
-  stop(): void {
-    this.#timer.cancel()
+  /** Null stands for partitions of `__transaction_state` without a leader. */
+  get #coordinators(): (number | null)[] {
+    const { image } = this.#parts.broker.place
+    return [...new Set((image.topic(TRANSACTIONS_TOPIC)?.rows ?? []).map(row => image.partition(row).leader))]
   }
 }
 

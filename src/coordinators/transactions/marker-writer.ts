@@ -55,11 +55,11 @@ export class MarkerWriter {
     if ('refused' in led) return KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
 
     const { held } = led
-    const { producers, transactions } = held.log
+    const { producers, transactions } = held
     const { epoch = -1, coordinatorEpoch = -1 } = producers.of(marker.producerId) ?? {}
     if (marker.coordinatorEpoch < coordinatorEpoch) return KAFKA_ERRORS.TRANSACTION_COORDINATOR_FENCED
     // The transaction of that epoch has ended here already.
-    const isOpen = transactions.openOf(marker.producerId) !== undefined
+    const isOpen = transactions.open.get(marker.producerId) !== undefined
     if (marker.producerEpoch < epoch && !isOpen) return KAFKA_ERRORS.NONE
 
     const isCommitted =
@@ -68,9 +68,9 @@ export class MarkerWriter {
   }
 
   #end(held: HeldPartition, marker: EndMarker): Promise<boolean> {
-    if (!held.replica.isCommitting) return Promise.resolve(false)
-    const offset = held.append(markerBatch(marker, this.#broker.clock.epoch()))
-    return new Promise(resolve => held.whenCommitted(offset + 1, resolve))
+    const result = held.appendAsLeader(markerBatch(marker, this.#broker.clock.epoch()))
+    if (result.kind !== 'appended') return Promise.resolve(false)
+    return new Promise(resolve => held.whenCommitted(result.endOffset, resolve))
   }
 
   /** Ends a transaction in a partition of groups: they must know at once what has become of their offsets. */

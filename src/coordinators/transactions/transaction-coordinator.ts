@@ -5,9 +5,16 @@ import type { Clock } from '../../io/clock.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/internal-topics.ts'
 import { addPartitionsToTxn, VERIFY_VERSION } from '../../protocol/kafka/apis/add-partitions-to-txn.ts'
 import type { RequestOf } from '../../protocol/kafka/apis/api.ts'
+import { api } from '../../protocol/kafka/apis/api.ts'
 import { listTransactions } from '../../protocol/kafka/apis/transactions.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
-import { type Partitions, TRANSACTION_STATES, type Transaction } from '../../transactions/transaction.ts'
+import { bool, i16, i64 } from '../../protocol/kafka/fields.ts'
+import {
+  outcomeOf,
+  type Partitions,
+  TRANSACTION_STATES,
+  type Transaction,
+} from '../../transactions/transaction.ts'
 import type { ProducerIds } from '../producer-ids.ts'
 import { CoordinatorLog } from '../runtime/coordinator-log.ts'
 import { Shards } from '../runtime/shards.ts'
@@ -21,6 +28,20 @@ export const VERIFY = new PeerRequest('verify', addPartitionsToTxn, VERIFY_VERSI
 /** Request for the transactions that a storage node coordinates. */
 export const LIST = new PeerRequest('transactions', listTransactions, 1)
 
+/** Request for how the transaction of one producer epoch has ended. It goes between storage nodes only. */
+export const OUTCOME = new PeerRequest(
+  'outcome',
+  api({
+    key: -1,
+    name: 'TransactionOutcome',
+    versions: [0, 0],
+    flexible: 0,
+    request: { producerId: i64, producerEpoch: i16 },
+    response: { isKnown: bool, isCommitted: bool },
+  }),
+  0,
+)
+
 export type TransactionCoordinatorParts = {
   readonly broker: Broker
   readonly clock: Clock
@@ -28,7 +49,7 @@ export type TransactionCoordinatorParts = {
   /** Creates the topic, if there is none. Resolves when that was tried. */
   readonly createTopic: () => Promise<void>
   /** Logs are rewritten from this size on; left out: 1 MiB. */
-  readonly logBytesMin?: number
+  readonly logBytesMin?: number | undefined
 }
 
 const STATES: ReadonlySet<string> = new Set(TRANSACTION_STATES)
@@ -55,6 +76,11 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
       transactions: await Promise.all(transactions.map(asked => this.#answer(asked))),
     }))
     LIST.serve(broker.peers, request => this.list(request))
+    OUTCOME.serve(broker.peers, async owner => {
+      const all = this.loaded.flatMap(shard => [...shard.transactions()])
+      const outcome = all.map(([, transaction]) => outcomeOf(transaction, owner)).find(one => one !== null)
+      return { isKnown: outcome !== undefined, isCommitted: outcome === 'commit' }
+    })
   }
 
   /** Lists the transactions that this node coordinates, as Kafka's clients ask for them. */

@@ -37,7 +37,7 @@ export class WriteCheck {
    * error code. `sequence`: the number that the producer gave to the first record; -1: it does not number them.
    */
   begin(led: Led, writer: Writer, sequence = -1): Promise<number> | null {
-    const open = led.held.log.transactions.openOf(writer.producerId)
+    const open = led.held.transactions.open.get(writer.producerId)
     if (open?.epoch === writer.producerEpoch) return null
     // Only a producer that adds partitions gets a new epoch before its last transaction has ended everywhere. The coordinator waits for that.
     if (open !== undefined && !writer.addsPartition)
@@ -49,8 +49,7 @@ export class WriteCheck {
   }
 
   async #check({ topic, held }: Led, writer: Writer): Promise<number> {
-    const { producers, transactions } = held.log
-    const before = producers.of(writer.producerId)
+    const before = held.producers.of(writer.producerId)
     const target = { topic: topic.name, partition: held.id }
     const errorCode = writer.addsPartition
       ? await this.#coordinators.add(writer, target)
@@ -58,10 +57,11 @@ export class WriteCheck {
     if (errorCode !== KAFKA_ERRORS.NONE) return errorCode
 
     // The transaction that the coordinator has confirmed may have ended here meanwhile.
+    const { producers, transactions } = held
     const known = producers.of(writer.producerId)
     if (known !== undefined && known.epoch > writer.producerEpoch) return KAFKA_ERRORS.PRODUCER_FENCED
     if (writer.addsPartition) return errorCode
-    const hasEnded = known !== before && transactions.openOf(writer.producerId) === undefined
+    const hasEnded = known !== before && transactions.open.get(writer.producerId) === undefined
     return hasEnded ? KAFKA_ERRORS.INVALID_TXN_STATE : errorCode
   }
 

@@ -12,12 +12,21 @@ import { whyNobodyLeads } from './no-leader.ts'
 import { originOf } from './past.ts'
 import { whyNotInSync } from './replica.ts'
 
+/** A transaction whose outcome nobody knows, as the leader of its partition tells. */
+export type Undecided = { readonly producerId: number; readonly firstOffset: number }
+
 /** Explains everything that is not as it should be with a partition, or says that all is well. */
-export function explainPartition(image: Image, history: History, place: TopicPartition): Finding[] {
+export function explainPartition(
+  image: Image,
+  history: History,
+  place: TopicPartition,
+  undecided: readonly Undecided[] = [],
+): Finding[] {
   const one = caseOf(image, history, place)
   const { partition } = one
   const findings = [
     ...(partition.leader === null ? [whyNobodyLeads(one)] : shortOfReplicas(one)),
+    ...undecided.map(transaction => lostTransaction(one.name, transaction)),
     ...ledByAnother(one),
     ...moving(one),
   ]
@@ -50,6 +59,17 @@ function shortOfReplicas(one: Case): Finding[] {
       { ...originOf(past.isrBelow(minIsr)), because: why },
     ),
   ]
+}
+
+/** `name`: of the partition, such as `orders-3`. */
+export function lostTransaction(name: string, { producerId, firstOffset }: Undecided): Finding {
+  return finding(
+    'TRANSACTION_LOST',
+    `nobody knows how the transaction of producer ${producerId} from offset ${firstOffset} of ${name} has ended: read_committed consumers wait behind it`,
+    {
+      remedy: `find out whether its records should count; then dmq transaction resolve ${name} ${firstOffset} --commit, or --abort`,
+    },
+  )
 }
 
 function ledByAnother(one: Case): Finding[] {

@@ -37,6 +37,8 @@ export type FindingCode =
   | 'MEMBER_AWAITED'
   | 'LAGS'
   | 'COMMITTED_LAST'
+  | 'TRANSACTION_LOST'
+  | 'DISK_MISSING'
 
 /** Time and version at which something came about, as far as they are known. */
 export type Origin = { readonly since?: number; readonly version?: number }

@@ -1,6 +1,14 @@
 import { compressed } from './compression.ts'
-import { codecOf, headerOf, lastOffsetOf, stamp } from './record-batch.ts'
+import type { BatchHeader } from './record-batch.ts'
+import { codecOf, headerOf, NO_PRODUCER, stamp } from './record-batch.ts'
+import type { BatchOptions } from './records.ts'
 import { type ReadRecord, recordBytes, sealedBatch } from './records.ts'
+
+/**
+ * The producer epoch of a batch without a producer, if no marker was among the records that it replaces. Kafka's
+ * clients ignore the epoch of such a batch. A replica needs to know: see {@link mayHideMarker}.
+ */
+const HIDES_NO_MARKER = { producerId: NO_PRODUCER, producerEpoch: 0 }
 
 /** Batches that follow each other in the same leader epoch, and that are to become one. */
 export type Covered = {
@@ -11,22 +19,47 @@ export type Covered = {
   latest: number
   /** Codec of the last batch that had one. */
   codec: number
+  /** True if the marker of a transaction may have been among the records that are left out. */
+  mayHideMarker: boolean
 }
 
 export function coveredBy(batch: Buffer): Covered {
-  const { baseOffset: base, leaderEpoch, maxTimestamp: latest } = headerOf(batch)
-  return { base, leaderEpoch, last: lastOffsetOf(batch), latest, codec: codecOf(batch) }
+  const header = headerOf(batch)
+  const { baseOffset: base, lastOffset: last, leaderEpoch, maxTimestamp: latest } = header
+  return { base, leaderEpoch, last, latest, codec: codecOf(batch), mayHideMarker: mayHideMarker(header) }
+}
+
+/** True if the batch lacks some of the records that it covers, and the marker of a transaction may be one of them. */
+export function mayHideMarker(header: BatchHeader): boolean {
+  const { producerId, producerEpoch, count, baseOffset, lastOffset } = header
+  const hasHoles = count <= lastOffset - baseOffset
+  return hasHoles && producerId === NO_PRODUCER && producerEpoch !== HIDES_NO_MARKER.producerEpoch
 }
 
 /** Makes a batch that replaces others. It has some of their records, each at its offset, or none at all. */
-export async function rewrittenBatch(
+export function rewrittenBatch(covered: Covered, records: readonly ReadRecord[]): Promise<Buffer> {
+  return batchOver(covered, records, { producer: covered.mayHideMarker ? null : HIDES_NO_MARKER })
+}
+
+/**
+ * Makes a batch that replaces this one, with some of its records. It keeps the producer and the sequences. It is
+ * no part of a transaction any more, so its records count without a marker.
+ */
+export function thinnedBatch(batch: Buffer, records: readonly ReadRecord[]): Promise<Buffer> {
+  const header = headerOf(batch)
+  return batchOver(coveredBy(batch), records, { producer: header, baseSequence: header.baseSequence })
+}
+
+async function batchOver(
   { base, leaderEpoch, last, latest, codec }: Covered,
   records: readonly ReadRecord[],
+  origin: Pick<BatchOptions, 'producer' | 'baseSequence'>,
 ): Promise<Buffer> {
   const first = records[0]?.timestamp ?? latest
   const written = records.map(record => recordBytes(record, record.offset - base, record.timestamp - first))
   const content = codec === 0 || records.length === 0 ? null : await compressed(Buffer.concat(written), codec)
   const batch = sealedBatch(content?.bytes ?? Buffer.concat(written), {
+    ...origin,
     first,
     latest: Math.max(first, latest),
     lastDelta: last - base,

@@ -23,9 +23,29 @@ const Behind = Type.Object({
   bytesLeft: Type.Integer({ description: 'bytes that it still has to copy, roughly' }),
 })
 
+const LostTransaction = Type.Object(
+  { producerId: Type.Integer(), firstOffset: Offset },
+  { description: 'a transaction whose outcome nobody knows' },
+)
+export type LostTransactionView = Static<typeof LostTransaction>
+
+export const LostTransactionParams = Type.Object({
+  name: Text(249),
+  id: Id,
+  firstOffset: Type.Integer({ minimum: 0, description: 'the offset of the first record of the transaction' }),
+})
+export const OutcomeBody = Type.Object({ commit: Type.Boolean({ description: 'false: abort' }) }, closed)
+
 /** Logs of the partitions that the storage node leads. */
 export const LogsAnswer = Type.Object({
-  logs: Type.Array(Type.Object({ ...PartitionName, ...LogSize, behind: Type.Array(Behind) })),
+  logs: Type.Array(
+    Type.Object({
+      ...PartitionName,
+      ...LogSize,
+      behind: Type.Array(Behind),
+      lostTransactions: Type.Optional(Type.Array(LostTransaction)),
+    }),
+  ),
 })
 export type LogsAnswer = Static<typeof LogsAnswer>
 

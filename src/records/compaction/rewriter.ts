@@ -1,8 +1,12 @@
 import { decompressed } from '../../protocol/kafka/compression.ts'
-import { readMarker } from '../../protocol/kafka/end-marker.ts'
 import { headerOf, isControl } from '../../protocol/kafka/record-batch.ts'
 import { contentBytes, type ReadRecord, recordsIn } from '../../protocol/kafka/records.ts'
-import { type Covered, coveredBy, rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
+import {
+  type Covered,
+  coveredBy,
+  rewrittenBatch,
+  thinnedBatch,
+} from '../../protocol/kafka/rewritten-batch.ts'
 
 /** Maximum memory for keys, in bytes. Records whose keys do not fit are compacted the next time. */
 const KEY_BYTES_MAX = 64 * 1024 * 1024
@@ -13,15 +17,21 @@ const RECORD_OVERHEAD = 100
 /** Maximum bytes of records in a joined batch. Readers refuse to decompress very large batches. */
 const BATCH_BYTES = 256 * 1024
 
-/** A batch of a log. `isAborted`: it was written in a transaction that was aborted, and its records do not count. */
-export type OldBatch = { readonly bytes: Uint8Array; readonly isAborted: boolean }
+/** A batch of a log. */
+export type OldBatch = {
+  readonly bytes: Uint8Array
+  /** It was written in a transaction that was aborted, and its records do not count. */
+  readonly isAborted: boolean
+  /** It is one of the last batches of a live producer. It is not joined with others, and stays even if it is empty. */
+  readonly keepsHeader: boolean
+}
 
 /**
  * Compacts the batches of one log at a time: only the newest record of each key stays. That keeps a core busy, so a storage node does it in a thread
  * of its own.
  */
 export type Rewriter = {
-  /** Begins another log. Records without a value have stayed long enough before the offset `outlived`. */
+  /** Begins another log. Tombstones and markers have stayed long enough before the offset `outlived`. */
   begin(outlived: number): Promise<void>
   /** First step: learns the keys of all batches, in their order. False: there is no memory for more keys, and later records stay as they are. */
   learn(batches: readonly OldBatch[]): Promise<boolean>
@@ -76,10 +86,16 @@ export class RecordRewriter implements Rewriter {
     const next = coveredBy(batch)
     const records = await countingRecords(old)
     // The keys of an unreadable batch are unknown. Any later tombstone may be for one of them, so all later tombstones stay.
+    // So do markers: the batch may be part of a transaction.
     if (records === null) this.#outlived = 0
-    if (records === null || isAbort(batch)) return [...(await this.finish()), batch]
+    const isMarker = isControl(batch)
+    const markerStays = isMarker && (old.keepsHeader || next.base >= this.#outlived)
+    if (records === null || markerStays) return [...(await this.finish()), batch]
 
     const needed = records.filter(record => this.#isNeeded(record))
+    if (old.keepsHeader) return [...(await this.finish()), await thinnedBatch(batch, needed)]
+
+    next.mayHideMarker ||= isMarker
     const bytes = needed.reduce((sum, record) => sum + RECORD_OVERHEAD + contentBytes(record), 0)
     const done = this.#hasSpace(next, bytes) ? [] : await this.finish()
     this.#add(next, needed, bytes)
@@ -97,6 +113,7 @@ export class RecordRewriter implements Rewriter {
     covered.last = next.last
     covered.latest = Math.max(covered.latest, next.latest)
     covered.codec = next.codec || covered.codec
+    covered.mayHideMarker ||= next.mayHideMarker
     for (const record of needed) records.push(record)
     this.#open.bytes += bytes
   }
@@ -129,11 +146,6 @@ async function countingRecords(old: OldBatch): Promise<ReadRecord[] | null> {
     records.length === headerOf(batch).count &&
     records.every(({ timestamp }) => Number.isSafeInteger(timestamp))
   return isReadable ? records : null
-}
-
-/** True if the batch is the marker of an aborted transaction. Consumers that are told of the transaction wait for this marker. */
-function isAbort(batch: Buffer): boolean {
-  return isControl(batch) && readMarker(batch)?.isCommitted === false
 }
 
 /** True if the batch can be joined to the one before. Offsets in a batch are 32 bits wide. */

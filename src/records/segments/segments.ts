@@ -17,6 +17,14 @@ export type SegmentsParts = {
   readonly now: () => number
 }
 
+/** Keeps the state of a log in step with its segments: no reader and no checkpoint may see one without the other. */
+export type Swap = {
+  /** Called until it returns null. The segments are replaced in that same turn of the event loop. */
+  readonly prepare?: () => Promise<void> | null
+  /** Called at the moment when they are replaced. */
+  readonly done: () => void
+}
+
 /** The settled part of a partition log. One writer at a time; readers see what was there when they began. */
 export class Segments {
   readonly #parts: SegmentsParts
@@ -205,9 +213,14 @@ export class Segments {
   }
 
   /** Replaces the segments in this range by these batches. False: segments have changed meanwhile, and nothing was replaced. */
-  async repair({ from, to }: Gap, batches: AsyncIterable<Buffer>, segmentBytesMax: number): Promise<boolean> {
+  async repair(
+    { from, to }: Gap,
+    batches: AsyncIterable<Buffer>,
+    segmentBytesMax: number,
+    swap: Swap,
+  ): Promise<boolean> {
     const old = this.#segments.filter(({ base }) => base >= from && base < to)
-    return this.replace(old, batches, segmentBytesMax)
+    return this.replace(old, batches, segmentBytesMax, swap)
   }
 
   /** Reads all of the segment that begins at this offset; `look` is awaited for each batch. Throws {@link DamagedRecords}. */
@@ -287,6 +300,7 @@ export class Segments {
     old: readonly Segment[],
     batches: AsyncIterable<Buffer>,
     segmentBytesMax: number,
+    swap: Swap,
   ): Promise<boolean> {
     const version = this.#version
     const round = ++this.#round
@@ -302,11 +316,17 @@ export class Segments {
 
       for (const { path } of fresh) await this.#parts.files.use(path, file => file.sync())
       await this.#parts.disk.syncFolder(this.#parts.folder)
+      while (this.#version === version) {
+        const preparing = swap.prepare?.() ?? null
+        if (preparing === null) break
+        await preparing
+      }
       if (this.#version !== version) return false
 
       this.#segments.splice(old.length === 0 ? 0 : this.#segments.indexOf(old[0]!), old.length, ...fresh)
       for (const { path } of old) this.#replaced.add(path)
       this.#version += 1
+      swap.done()
       return true
     } catch (error) {
       // The new files are removed as well by whoever cuts or deletes the log.

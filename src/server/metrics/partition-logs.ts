@@ -31,7 +31,7 @@ const OF_PARTITIONS: readonly OfPartition[] = [
     name: 'dmq_partition_last_record_timestamp_seconds',
     help: 'Time of the newest records of a partition that this node leads, as their producer gave it.',
     read: held => {
-      const time = held.hasLog ? held.log.newestTime : null
+      const time = held.newestTime
       return time === null ? null : time / 1_000
     },
   },
@@ -64,7 +64,7 @@ function troubleMetrics(exposition: Exposition, broker: Watched): void {
       name: 'dmq_records_damaged_logs',
       help: 'Partition logs with damaged or missing records that are not repaired yet.',
     },
-    () => [...broker.replicas].filter(held => held.hasLog && held.log.isDamaged).length,
+    () => [...broker.replicas].filter(held => held.isDamaged).length,
   )
   exposition.gauge(
     {

@@ -94,6 +94,13 @@ export function recordsLogger(log: Log): RecordEvents & ReplicationEvents {
         `partition ${event.partition} of topic ${event.topicId}: an operator has given up the damaged records at offsets ${event.from} to ${event.to - 1}`,
         event,
       ),
+    resolved: event =>
+      log(
+        'info',
+        'transaction.resolved',
+        `partition ${event.partition} of topic ${event.topicId}: the transaction of producer ${event.producerId} from offset ${event.first} had lost its marker, and has its outcome now`,
+        event,
+      ),
     deleted: event =>
       log(
         'info',

@@ -7,6 +7,9 @@ import { storageApi, storageSessionApi } from '../../api/rest/storage-api.ts'
 import type { StorageContext } from '../../api/rest/storage-context.ts'
 import { Broker, type BrokerParts } from '../../broker/broker.ts'
 import { KeptLogs } from '../../broker/cleanup/kept-logs.ts'
+import type { Coordinators } from '../../coordinators/coordinators.ts'
+import { startCoordinators } from '../../coordinators/coordinators.ts'
+import type { LostTransaction } from '../../coordinators/transactions/lost-transactions.ts'
 import type { Clock } from '../../io/clock.ts'
 import type { HttpClient } from '../../io/http-client.ts'
 import { CONTROLLER_SESSION, REPLICATION_SESSION } from '../../io/session.ts'
@@ -20,6 +23,7 @@ import { MetadataClient } from '../../storage-node/metadata-client.ts'
 import { StorageNode } from '../../storage-node/storage-node.ts'
 import { front } from '../front.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
+import { coordinatorMetrics } from '../metrics/coordinators.ts'
 import { recordsMetrics } from '../metrics/kafka.ts'
 import { partitionLogMetrics } from '../metrics/partition-logs.ts'
 import { storageMetrics } from '../metrics/storage-metrics.ts'
@@ -28,6 +32,7 @@ import { keySource, keysText, reloadClusterKey } from '../options/cluster-key.ts
 import type { Options } from '../options/options.ts'
 import type { Server } from '../process.ts'
 import { VERSION } from '../version.ts'
+import { createInternalTopic } from './internal-topics.ts'
 import { kafkaListeners, warnOfOpenListeners } from './kafka-listeners.ts'
 import { type KafkaServer, startKafkaServer } from './kafka-server.ts'
 import { quorumAt } from './quorum-view.ts'
@@ -45,8 +50,12 @@ export type StorageParts = World & {
   readonly rewriter?: Rewriter
 }
 
-/** Parts of a storage node that others in this process may use. `kafka` null: it serves none of Kafka's clients. */
-export type StorageServer = Server & { readonly broker: Broker; readonly kafka: KafkaServer | null }
+/** Parts of a storage node that others in this process may use. */
+export type StorageServer = Server & {
+  readonly broker: Broker
+  readonly coordinators: Coordinators
+  readonly kafka: KafkaServer
+}
 
 /** Builds a storage node from its options and starts it. */
 export async function startStorageServer(
@@ -89,26 +98,36 @@ export async function startStorageServer(
   recordsMetrics(scrape, records)
   partitionLogMetrics(scrape, broker)
 
-  const kafkaParts = {
-    sockets,
-    clock,
-    ages,
-    node,
-    broker,
-    gate,
-    onBug,
-    log,
-    scrape,
-    storageNodes: services.storage.length,
-    disk: { folder: recordsIn, space: diskSpace },
-    quorum: () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata }),
-  }
-  const kafka =
-    listeners.length === 0
-      ? null
-      : await startKafkaServer({ listeners, ...clientOptions(options) }, kafkaParts)
+  const coordinators = startCoordinators(
+    { groupDelayMs: options.groupDelayMs!, groupHeartbeatMs: options.groupHeartbeatMs! },
+    {
+      broker,
+      clock: ages,
+      uuid: parts.random.uuid,
+      allocateProducerIds: () => node.controller.allocateProducerIds(),
+      createTopic: name => createInternalTopic(name, node, services.storage.length),
+      transactionLost: event => log('error', 'transaction.lost', lostTransactionText(event), event),
+    },
+  )
+  coordinatorMetrics(scrape, coordinators)
 
-  const context = { broker: node, key, clock, ...recordsContext(broker, kafka) }
+  const kafka = await startKafkaServer(
+    { listeners, createsTopics: options.autoCreateTopics === 'true' },
+    {
+      sockets,
+      clock,
+      node,
+      broker,
+      coordinators,
+      gate,
+      onBug,
+      scrape,
+      disk: { folder: recordsIn, space: diskSpace },
+      quorum: () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata }),
+    },
+  )
+
+  const context = { broker: node, key, clock, ...recordsContext(broker, coordinators, kafka) }
   const sessionApi = storageSessionApi(context, onBug)
   const app = await storageApi(context, { ...common, requests, scrape })
   acceptReplicas(app, replication, broker)
@@ -118,7 +137,7 @@ export async function startStorageServer(
   void warnOfOpenListeners(listeners, log)
   void tellIfAlone(app, self, services, log)
   node.start({
-    listeners: () => kafka?.listeners ?? [],
+    listeners: () => kafka.listeners,
     respond: (name, body) => sessionApi.answer(name, body, null),
     changed: () => broker.metadataChanged(),
     recordsFault: () => space.fault,
@@ -126,6 +145,7 @@ export async function startStorageServer(
 
   return {
     broker,
+    coordinators,
     kafka,
     reload: () => reloadClusterKey(key, options, log),
     async stop() {
@@ -133,7 +153,8 @@ export async function startStorageServer(
       await node.stop()
 
       // REST waits for the connections of followers, and so closes after the broker has ended them.
-      await kafka?.stop()
+      coordinators.stop()
+      await kafka.stop()
       space.stop()
       await broker.stop()
       await app.close()
@@ -185,36 +206,35 @@ function newStorageNode(
   )
 }
 
-function clientOptions(options: Options) {
-  return {
-    groupDelayMs: options.groupDelayMs!,
-    groupHeartbeatMs: options.groupHeartbeatMs!,
-    createsTopics: options.autoCreateTopics === 'true',
-  }
+function lostTransactionText({ topic, partition, producerId, first }: LostTransaction): string {
+  const name = `${topic}-${partition}`
+  return `${name}: nobody knows how the transaction of producer ${producerId} from offset ${first} has ended, and read_committed consumers wait behind it. Decide with: dmq transaction resolve ${name} ${first} --commit, or --abort`
 }
 
 function recordsContext(
   broker: Broker,
-  kafka: KafkaServer | null,
+  coordinators: Coordinators,
+  kafka: KafkaServer,
 ): Omit<StorageContext, 'broker' | 'key' | 'clock'> {
   return {
     logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
     lostRecords: () => broker.lostRecords,
     keptLogs: () => broker.keptLogs,
-    groups: () => kafka?.groups ?? null,
-    transactions: () => kafka?.transactions ?? null,
-    records: () => kafka?.records ?? null,
+    groups: () => coordinators.groups,
+    transactions: () => coordinators.transactions,
+    lostTransactions: () => coordinators.lostTransactions,
+    records: () => kafka.records,
   }
 }
 
 function logStart(
   { self: { url }, folder, key, log }: NodeSetup,
   app: FastifyInstance,
-  kafka: KafkaServer | null,
+  kafka: KafkaServer,
 ): void {
   const text = `serves at ${url} (${listeningAt(app)}); data in ${folder}; ${keysText(key)}`
   log('info', 'started', text, { url, folder, version: VERSION })
-  for (const { name, host, port } of kafka?.listeners ?? [])
+  for (const { name, host, port } of kafka.listeners)
     log('info', 'kafka.started', `serves Kafka's protocol at ${host}:${port}`, { listener: name, port })
 }
 

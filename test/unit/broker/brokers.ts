@@ -20,6 +20,13 @@ export async function until(what: () => string, isSo: () => boolean): Promise<vo
     assert.ok(performance.now() < end, `waited for: ${what()}`)
 }
 
+/** Appends a batch at a leader, however few replicas are in sync. Returns its offset. */
+export function appendTo(held: HeldPartition, batch: Buffer): number {
+  const result = held.appendAsLeader(batch, { needsMinIsr: false })
+  assert.ok(result.kind === 'appended', result.kind)
+  return result.baseOffset
+}
+
 /** Brokers with their records, in one process. All have the newest metadata at once. Their sessions are function calls. */
 export class Brokers {
   readonly machine: Machine
@@ -86,6 +93,7 @@ export class Brokers {
       events: {
         damaged: ignored,
         givenUp: ignored,
+        resolved: ignored,
         repaired: ({ brokerId }) => this.repaired.push(brokerId),
         deleted: ignored,
         kept: ignored,

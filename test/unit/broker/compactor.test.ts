@@ -25,15 +25,19 @@ test('compaction rests as long as it has worked, and not for every batch', async
       }
     },
   }
-  const log = { compactedEnd: 0, segments: { closedBefore: () => [{ base: 0, bytes: 100 }] } }
+  const log = {
+    compactedEnd: 0,
+    transactions: { isChecked: true },
+    segments: { closedBefore: () => [{ base: 0, bytes: 100 }] },
+  }
   const topic = { name: 'keyed', config: { 'cleanup.policy': 'compact' } }
   const compactor = new Compactor({
     clock,
     records,
     hasSpace: () => true,
     compactedEnds: { ofOthers: async () => 0 },
-    place: { image: { topicById: () => topic, configOf: () => topic.config } },
-    held: () => [{ topicId: 'id', hasLog: true, stableEnd: 0, log }],
+    place: { image: { topicById: () => topic, cluster: { features: {} }, configOf: () => topic.config } },
+    held: () => [{ topicId: 'id', hasLog: true, lastStableOffset: 0, log }],
   } as unknown as CompactorParts)
   await compactor.look()
   compactor.stop()

@@ -5,7 +5,7 @@ import { FEATURES } from '../../../src/metadata/features.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
 import { Machine } from '../metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 /** A batch larger than the part of a partition that fits into one answer: each is copied on its own. */
 const PIECE = batchOf({ payload: Buffer.alloc(1_100_000) })
@@ -27,7 +27,7 @@ test('moves copy no more than they may, of one leader and to one follower, and h
     brokers.createTopic(`followed-from-${leader}`, 1, {}, [leader, 3])
     await brokers.start(leader)
     const moved = brokers.held(leader, `moved-from-${leader}`)
-    for (let i = 0; i < PIECES; i++) moved.append(Buffer.from(PIECE))
+    for (let i = 0; i < PIECES; i++) appendTo(moved, Buffer.from(PIECE))
     await until(
       () => 'it is committed',
       () => moved.highWatermark === PIECES,
@@ -44,7 +44,7 @@ test('moves copy no more than they may, of one leader and to one follower, and h
     for (let i = 0; i < 4 * PIECES; i++)
       for (const leader of [1, 2]) {
         const { end } = brokers.held(leader, `followed-from-${leader}`)
-        brokers.held(leader, `followed-from-${leader}`).append(batchOf())
+        appendTo(brokers.held(leader, `followed-from-${leader}`), batchOf())
         await until(
           () => `${end + 1} other batches are copied from ${leader}`,
           () => brokers.held(3, `followed-from-${leader}`).durableEnd === end + 1,

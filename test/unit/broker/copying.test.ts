@@ -6,12 +6,12 @@ import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { batchOf } from '../records/batches.ts'
 import { contentOf } from '../records/store.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 const LARGE = batchOf({ payload: 'x'.repeat(900) })
 
 async function written(brokers: Brokers, batches: number, partition = 0): Promise<void> {
-  for (let i = 0; i < batches; i++) brokers.held(1, 't', partition).append(Buffer.from(LARGE))
+  for (let i = 0; i < batches; i++) appendTo(brokers.held(1, 't', partition), Buffer.from(LARGE))
 }
 
 async function copied(brokers: Brokers, partition = 0): Promise<void> {
@@ -28,7 +28,7 @@ test('a log that begins inside a batch is copied: batches are kept whole', async
   await using brokers = new Brokers()
   brokers.createTopic('t')
   await brokers.start(1)
-  for (let i = 0; i < 3; i++) brokers.held(1).append(batchOf({ count: 10 }))
+  for (let i = 0; i < 3; i++) appendTo(brokers.held(1), batchOf({ count: 10 }))
   await until(
     () => 'it is committed alone',
     () => brokers.held(1).durableEnd === 30,
@@ -44,7 +44,7 @@ test('a follower that kept nothing but its place has nothing in common with a le
   brokers.createTopic('t')
   await brokers.start(1)
   await brokers.start(2)
-  for (let i = 0; i < 10; i++) brokers.held(1).append(batchOf({ count: 10 }))
+  for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf({ count: 10 }))
   await copied(brokers)
   await brokers.held(1).deleteBefore(100)
   await copied(brokers)
@@ -55,7 +55,7 @@ test('a follower that kept nothing but its place has nothing in common with a le
   brokers.machine.setStatus(1, 'OFFLINE')
   brokers.machine.setStatus(1, 'ONLINE')
   await brokers.start(1, asyncDisk(new MemoryDisk()))
-  for (let i = 0; i < 5; i++) brokers.held(1).append(batchOf({ count: 10 }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ count: 10 }))
   brokers.setStatus(2, 'ONLINE')
   await copied(brokers)
   assert.deepEqual([brokers.held(2).start, brokers.held(2).end], [0, 50])
@@ -163,11 +163,11 @@ test('while the files of one partition are deleted, the others are copied', asyn
   brokers.setStatus(2, 'ONLINE')
   await until(
     () => 'it begins anew',
-    () => brokers.held(2).isCutting,
+    () => brokers.held(2).isTruncating,
   )
-  brokers.held(1, 't', 1).append(Buffer.from(LARGE))
+  appendTo(brokers.held(1, 't', 1), Buffer.from(LARGE))
   await copied(brokers, 1)
-  assert.ok(brokers.held(2).isCutting)
+  assert.ok(brokers.held(2).isTruncating)
   resolve()
   await copied(brokers)
 })
@@ -180,7 +180,7 @@ test('a follower that was away goes on, although its leader has written anew wha
   const write = (count: number): void => {
     for (let i = 0; i < count; i++) {
       const record = { key: Buffer.from(`${i % 3}`), value: Buffer.from(`${i}`.padStart(300, '.')) }
-      brokers.held(1).append(batchWith([record], { timestamp: 1 }))
+      appendTo(brokers.held(1), batchWith([record], { timestamp: 1 }))
     }
   }
   write(30)
@@ -220,7 +220,7 @@ test('a follower goes back to where a batch of its leader begins, although its d
   const write = (end: number): void => {
     for (let i = brokers.held(1).end; i < end; i++) {
       const record = { key: Buffer.from(`${i}`), value: Buffer.alloc(20_000) }
-      brokers.held(1).append(batchWith([record], { timestamp: 1 }))
+      appendTo(brokers.held(1), batchWith([record], { timestamp: 1 }))
     }
   }
   write(20)

@@ -7,7 +7,7 @@ import { MemoryDisk } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
 import { openRecords } from '../records/store.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 for (const [role, slow] of [
   ['the leader', 1],
@@ -18,7 +18,7 @@ for (const [role, slow] of [
     brokers.createTopic('t')
     const disk = new MemoryDisk()
     for (const id of [1, 2]) await brokers.start(id, asyncDisk(id === slow ? disk : new MemoryDisk()))
-    for (let i = 0; i < 10; i++) brokers.held(1).append(batchOf())
+    for (let i = 0; i < 10; i++) appendTo(brokers.held(1), batchOf())
     await until(
       () => 'all is committed',
       () => brokers.held(2).highWatermark === 10,
@@ -61,10 +61,10 @@ test('who is proposed for the ISR may lead next: records are deleted when it has
   machine.setStatus(2, 'ONLINE')
   const { image } = machine
   const { records } = await openRecords(new MemoryDisk())
-  const parts = { records, brokerId: 1, cut() {}, damaged() {} }
+  const parts = { records, brokerId: 1, truncated() {}, damaged() {} }
   const leader = new HeldPartition(parts, image.partition(0), null)
   leader.follow(image.partition(0), image, true, 0)
-  leader.append(batchOf({ count: 5 }))
+  appendTo(leader, batchOf({ count: 5 }))
   await new Promise(resolve => leader.whenCommitted(5, resolve))
 
   leader.heard({ brokerId: 2, brokerEpoch: image.broker(2)!.brokerEpoch }, 5, 0)

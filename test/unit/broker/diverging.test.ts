@@ -4,7 +4,7 @@ import { leaderEpochOf } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
 import { batchOf } from '../records/batches.ts'
 import { contentOf } from '../records/store.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 /** A broker that leads alone, and the number of records that it takes meanwhile. */
 type Leadership = readonly [leader: 1 | 2, records: number]
@@ -12,7 +12,7 @@ type Leadership = readonly [leader: 1 | 2, records: number]
 const COMMITTED = 3
 
 function write(brokers: Brokers, leader: number, count: number): void {
-  for (let i = 0; i < count; i++) brokers.held(leader).append(batchOf({ payload: `${leader}.${i}` }))
+  for (let i = 0; i < count; i++) appendTo(brokers.held(leader), batchOf({ payload: `${leader}.${i}` }))
 }
 
 /** Gives two brokers the same committed records. Then they lead in turn, each while the other is away. */
@@ -108,7 +108,7 @@ test('an unclean election gives up records that a replica has compacted: it has 
   for (const id of [1, 2]) await brokers.start(id)
   const large = batchWith([{ key: Buffer.from('key'), value: Buffer.alloc(900) }], { timestamp: 1 })
   const append = async (leader: number, end: number): Promise<void> => {
-    while (brokers.held(leader).end < end) brokers.held(leader).append(Buffer.from(large))
+    while (brokers.held(leader).end < end) appendTo(brokers.held(leader), Buffer.from(large))
     await until(
       () => `${end} are committed`,
       () => brokers.held(leader).highWatermark === end,

@@ -11,7 +11,7 @@ import { Client } from '../api/kafka/client.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { contentOf } from '../records/store.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 const COUNT = 20
 const OFFSETS = Array.from({ length: COUNT }, (_, offset) => offset)
@@ -38,7 +38,7 @@ class Replicas extends Brokers {
     const disk = new MemoryDisk()
     await this.start(1, asyncDisk(disk))
     for (const id of others) await this.start(id)
-    for (const offset of OFFSETS.slice(0, this.#count)) this.held(1).append(batchAt(offset))
+    for (const offset of OFFSETS.slice(0, this.#count)) appendTo(this.held(1), batchAt(offset))
     await until(
       () => 'all have all',
       () => [1, ...others].every(id => this.held(id).durableEnd === this.#count),
@@ -120,7 +120,7 @@ for (const lost of [0, 7, COUNT - 1])
 for (const lost of [0, 7, COUNT - 1])
   test(`a gap that no replica can fill is given up, and consumers go on behind it (offset ${lost})`, async () => {
     await using replicas = await new Replicas().lose(lost, [])
-    replicas.held(1).append(plainBatch(COUNT))
+    appendTo(replicas.held(1), plainBatch(COUNT))
     await replicas.addEmpty(COUNT + 1)
     await replicas.committed(COUNT + 1)
     // No repair begins now. It would fail, but could be under way when the records are given up.
@@ -150,7 +150,7 @@ test('a gap that is filled but still marked, as after a crash, is cleared withou
   await using replicas = new Replicas()
   replicas.createTopic('t', 1, { 'retention.ms': '-1' }, [1])
   await replicas.start(1)
-  for (const offset of OFFSETS) replicas.held(1).append(plainBatch(offset))
+  for (const offset of OFFSETS) appendTo(replicas.held(1), plainBatch(offset))
   await replicas.committed()
   await replicas.start(1)
   replicas.held(1).log.gaps.add({ from: 7, to: 8 })
@@ -203,5 +203,5 @@ test('records of an aborted transaction that come back into a gap are known to b
   await replicas.held(1).log.check(async () => {})
   await replicas.isWhole()
   assert.equal(replicas.held(1).log.transactions.hasAborted(producer.producerId, 7), true)
-  assert.equal(replicas.held(1).stableEnd, COUNT)
+  assert.equal(replicas.held(1).lastStableOffset, COUNT)
 })

@@ -10,7 +10,7 @@ import { MemoryDisk } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
 import { contentOf } from '../records/store.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 const BATCHES = 40
 const pause = async (): Promise<void> => {}
@@ -21,7 +21,7 @@ async function damaged(config: Readonly<Record<string, string>> = {}) {
   brokers.createTopic('t', 1, config)
   const disks = [new MemoryDisk(), new MemoryDisk()]
   for (const id of [1, 2]) await brokers.start(id, asyncDisk(disks[id - 1]!))
-  for (let i = 0; i < BATCHES; i++) brokers.held(1).append(batchOf({ payload: 'x'.repeat(900) }))
+  for (let i = 0; i < BATCHES; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(900) }))
   await committed(brokers)
   const whole = await contentOf(brokers.held(1).log)
 
@@ -35,7 +35,7 @@ async function damaged(config: Readonly<Record<string, string>> = {}) {
     )
   }
   // A follower learns with the next record how far the log is committed.
-  brokers.held(1).append(batchOf({}))
+  appendTo(brokers.held(1), batchOf({}))
   await committed(brokers)
   return { brokers, whole }
 }
@@ -56,7 +56,7 @@ test('damage in the newest segment is mended too, also if nothing more is writte
   brokers.createTopic('t')
   const disks = [new MemoryDisk(), new MemoryDisk()]
   for (const id of [1, 2]) await brokers.start(id, asyncDisk(disks[id - 1]!))
-  for (let i = 0; i < 5; i++) brokers.held(1).append(batchOf({ payload: 'x'.repeat(300) }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(300) }))
   await until(
     () => 'both have all',
     () => brokers.held(2).highWatermark === 5,
@@ -76,7 +76,7 @@ test('damage in the newest segment is mended too, also if nothing more is writte
   assert.deepEqual(brokers.repaired, [2])
   // Later records go on behind it, also after a restart.
   for (let i = 0; i < 3; i++) {
-    brokers.held(1).append(batchOf())
+    appendTo(brokers.held(1), batchOf())
     await until(
       () => 'it is committed',
       () => brokers.held(1).highWatermark === 6 + i && brokers.held(2).durableEnd === 6 + i,
@@ -111,7 +111,7 @@ test('records are copied from a replica that never had the deleted ones before t
       () => 'both have all',
       () => brokers.held(2).highWatermark === 5,
     )
-  for (let i = 0; i < 5; i++) brokers.held(1).append(batchOf({ payload: 'x'.repeat(300) }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(300) }))
   await inSync()
   await brokers.start(1)
   await inSync()
@@ -137,13 +137,13 @@ test('a leader is repaired although its followers wait for the damaged records, 
   const disk = new MemoryDisk()
   await brokers.start(1, asyncDisk(disk))
   await brokers.start(2)
-  for (let i = 0; i < 5; i++) brokers.held(1).append(batchOf({ payload: 'x'.repeat(300) }))
+  for (let i = 0; i < 5; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(300) }))
   await until(
     () => 'both have all',
     () => brokers.held(2).highWatermark === 5,
   )
   await brokers.stop(2)
-  for (let i = 0; i < 2; i++) brokers.held(1).append(batchOf())
+  for (let i = 0; i < 2; i++) appendTo(brokers.held(1), batchOf())
   await brokers.start(1)
   const { log, highWatermark } = brokers.held(1)
   assert.deepEqual([log.end, highWatermark], [7, 5])
@@ -168,7 +168,7 @@ test('a log that cannot be repaired yet is tried again, whatever else is repaire
   for (const other of [2, 3]) {
     brokers.createTopic(`t${other}`, 1, {}, [1, other])
     await brokers.start(other)
-    for (let i = 0; i < 5; i++) brokers.held(1, `t${other}`).append(batchOf({ payload: 'x'.repeat(300) }))
+    for (let i = 0; i < 5; i++) appendTo(brokers.held(1, `t${other}`), batchOf({ payload: 'x'.repeat(300) }))
     await until(
       () => 'both have all',
       () => brokers.held(other, `t${other}`).highWatermark === 5,
@@ -220,7 +220,7 @@ async function valuesIn(log: PartitionLog): Promise<Record<string, string | unde
 /** Appends records of another key, up to this offset: only full segments are compacted. */
 async function others(brokers: Brokers, end: number): Promise<void> {
   const record = { key: Buffer.from('other'), value: Buffer.alloc(300) }
-  while (brokers.held(1).end < end) brokers.held(1).append(batchWith([record], { timestamp: 1 }))
+  while (brokers.held(1).end < end) appendTo(brokers.held(1), batchWith([record], { timestamp: 1 }))
   await until(
     () => 'both have all, and know it to be committed',
     () => [1, 2].every(id => brokers.held(id).highWatermark === end),
@@ -241,7 +241,7 @@ for (const [what, compacted] of [
     for (let i = 0; i < 60; i++) {
       const isLast = i >= 45
       const value = isLast && i % 3 === 0 ? null : Buffer.from(`${i}`.padStart(300, '.'))
-      brokers.held(1).append(batchWith([{ key: Buffer.from(`${i % 15}`), value }], { timestamp: 1 }))
+      appendTo(brokers.held(1), batchWith([{ key: Buffer.from(`${i % 15}`), value }], { timestamp: 1 }))
     }
     await others(brokers, 84)
     const known = await valuesIn(brokers.held(1).log)

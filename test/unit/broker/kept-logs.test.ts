@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { systemError } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 const TOPIC = { topicName: 't', topicId: 'the id', assignments: [[1]], config: {} }
 
@@ -18,7 +18,7 @@ async function withRecords(): Promise<Brokers> {
 
 async function write(brokers: Brokers, count: number): Promise<void> {
   const held = brokers.held(1)
-  for (let i = 0; i < count; i++) held.append(batchOf({ payload: `${i}` }))
+  for (let i = 0; i < count; i++) appendTo(held, batchOf({ payload: `${i}` }))
   await until(
     () => 'all is committed',
     () => held.highWatermark === held.end,

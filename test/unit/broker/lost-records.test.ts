@@ -5,7 +5,7 @@ import { segmentName } from '../../../src/records/segments/segment.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk, systemError } from '../io/memory-disk.ts'
 import { contentOf } from '../records/store.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 const RECORDS = 6
 const batch = () => batchWith([{ key: Buffer.from('k'), value: Buffer.alloc(200, 'x') }], { timestamp: 1 })
@@ -18,7 +18,7 @@ class Replicas extends Brokers {
   async fill(policy = 'delete'): Promise<this> {
     this.createTopic('t', 1, { 'cleanup.policy': policy, 'retention.ms': '-1' })
     for (const id of [1, 2] as const) await this.start(id, asyncDisk(this.disks[id]))
-    for (let i = 0; i < RECORDS; i++) this.held(1).append(batch())
+    for (let i = 0; i < RECORDS; i++) appendTo(this.held(1), batch())
     await this.copied()
     for (const id of [1, 2]) await this.start(id)
     return this

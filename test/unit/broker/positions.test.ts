@@ -8,6 +8,7 @@ import { batchWith } from '../../../src/protocol/kafka/records.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
 import { openRecords } from '../records/store.ts'
+import { appendTo } from './brokers.ts'
 
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
 const RECORD = { key: null, value: Buffer.from('x') }
@@ -16,9 +17,13 @@ const NOW = 1_000
 async function leaderOf(...batches: readonly Buffer[]): Promise<HeldPartition> {
   const { image } = new Machine().withBrokers(1).withTopic('t', [[1]])
   const { records } = await openRecords(new MemoryDisk())
-  const held = new HeldPartition({ records, brokerId: 1, cut() {}, damaged() {} }, image.partition(0), null)
+  const held = new HeldPartition(
+    { records, brokerId: 1, truncated() {}, damaged() {} },
+    image.partition(0),
+    null,
+  )
   held.follow(image.partition(0), image, true, 0)
-  for (const batch of batches) held.append(batch)
+  for (const batch of batches) appendTo(held, batch)
   await new Promise(resolve => held.whenCommitted(held.end, resolve))
   return held
 }

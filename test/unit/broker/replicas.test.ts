@@ -4,10 +4,10 @@ import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 function write(brokers: Brokers, leader: number, count: number): void {
-  for (let i = 0; i < count; i++) brokers.held(leader).append(batchOf())
+  for (let i = 0; i < count; i++) appendTo(brokers.held(leader), batchOf())
 }
 
 async function inSync(brokers: Brokers, ids: readonly number[], end: number): Promise<void> {

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Retention } from '../../../src/broker/cleanup/retention.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
 import { batchOf } from '../records/batches.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 test('records that followers lack are kept, however old or many they are', async () => {
   for (const config of [{ 'retention.ms': '1000' }, { 'retention.bytes': '0' }]) {
@@ -11,7 +11,7 @@ test('records that followers lack are kept, however old or many they are', async
     brokers.createTopic('t', 1, config)
     for (const id of [1, 2]) await brokers.start(id)
     const held = brokers.held(1)
-    const write = (): void => void held.append(batchOf({ timestamp: 1 }))
+    const write = (): void => void appendTo(held, batchOf({ timestamp: 1 }))
     for (let i = 0; i < 3; i++) write()
     await until(
       () => 'three are committed',
@@ -39,7 +39,7 @@ test('a clock that is ahead of the controller makes no record old', async () => 
     brokers.createTopic('t', 1, {}, [1])
     await brokers.start(1)
     const held = brokers.held(1)
-    held.append(batchOf({ timestamp: Date.now() }))
+    appendTo(held, batchOf({ timestamp: Date.now() }))
     await until(
       () => 'it is committed',
       () => held.highWatermark === 1,

@@ -6,7 +6,7 @@ import type { HeldPartition } from '../../../src/broker/held-partition.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
 import { raised } from '../metadata/machine.ts'
 import { recordsOf, type Said, said } from '../records/compacted.ts'
-import { Brokers, until } from './brokers.ts'
+import { appendTo, Brokers, until } from './brokers.ts'
 
 const CONFIG = {
   'cleanup.policy': 'compact',
@@ -28,8 +28,8 @@ async function started(): Promise<Brokers> {
 /** Writes a record, and so many of another key that it is in a closed segment on these brokers. */
 async function write(brokers: Brokers, ids: readonly number[], record: Said = { key: 'other', value: '' }) {
   const leader = brokers.held(1)
-  leader.append(said([record]))
-  for (let i = 0; i < 30; i++) leader.append(said([{ key: 'other', value: '.'.repeat(300) }]))
+  appendTo(leader, said([record]))
+  for (let i = 0; i < 30; i++) appendTo(leader, said([{ key: 'other', value: '.'.repeat(300) }]))
   await until(
     () => 'all is committed',
     () => ids.every(id => brokers.held(id).highWatermark === leader.end),

@@ -217,7 +217,7 @@ test('long headers count: batches stay small, and a deleted key stays deleted', 
   stamp(gone, 400, 2)
   const rewriter = new RecordRewriter()
   const rewritten = async (old: readonly Uint8Array[], outlived: number): Promise<Buffer[]> => {
-    const all = old.map(bytes => ({ bytes, isAborted: false }))
+    const all = old.map(bytes => ({ bytes, isAborted: false, keepsHeader: false }))
     await rewriter.begin(outlived)
     await rewriter.learn(all)
     return [...(await rewriter.rewrite(all)), ...(await rewriter.finish())] as Buffer[]

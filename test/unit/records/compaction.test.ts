@@ -100,7 +100,7 @@ test('compaction keeps records without a key', async () => {
   )
 })
 
-test('of aborted transactions the marker alone stays, and what was committed counts for everybody', async () => {
+test('compaction: removes aborted records, and keeps committed records and both markers', async () => {
   const write = (producerId: number, key: string) =>
     batchWith([{ key: Buffer.from(key), value: Buffer.from('x') }], {
       timestamp: 1,
@@ -120,7 +120,7 @@ test('of aborted transactions the marker alone stays, and what was committed cou
   const markers = (await contentOf(log)).filter(isControl)
   assert.deepEqual(
     markers.map(batch => headerOf(batch).producerId),
-    [1],
+    [1, 2],
   )
 })
 
@@ -137,7 +137,7 @@ test('a transaction that was aborted after part of it was compacted never counts
     append(log, said([{ key: 'a', value: 'kept' }]), ...Array.from('abcdefgh', write)),
   )
   const open = await compacted(disk, { before: 1 })
-  assert.equal(open.transactions.stableEnd(open.end), 1)
+  assert.equal(open.transactions.lastStableOffset(open.end), 1)
   await written(disk, async log => {
     await append(log, abort)
     await fill(log, 30)
@@ -149,10 +149,7 @@ test('a transaction that was aborted after part of it was compacted never counts
       left.filter(({ key }) => /[a-h]/.test(`${key}`)).map(({ value }) => `${value}`),
       ['kept'],
     )
-    assert.deepEqual(
-      log.transactions.aborted(0, log.end).map(({ first }) => first),
-      [1],
-    )
+    assert.deepEqual(log.transactions.aborted(0, log.end), [], 'no record of it is left to hide')
     await written(disk, log => fill(log, 9))
   }
 })

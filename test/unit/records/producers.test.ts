@@ -58,15 +58,15 @@ test('who wrote nothing for a day is forgotten, and batches that were lost are',
     [8],
   )
   const cut = withBatches(0, 1, 2)
-  cut.cut(101)
+  cut.truncate(101)
   assert.equal(cut.judge(sent(1)).kind, 'next')
-  cut.cut(100)
+  cut.truncate(100)
   assert.deepEqual([...cut.all], [])
 })
 
 test('a producer whose known batches are all cut off goes on with the sequence of the first of them, and no other', () => {
   const producers = withBatches(0, 1, 2, 3, 4, 5, 6)
-  producers.cut(102)
+  producers.truncate(102)
   assert.equal(producers.judge(sent(3)).kind, 'outOfOrder')
   assert.equal(producers.judge(sent(2)).kind, 'next')
 })

@@ -53,7 +53,7 @@ function readAll(log: readonly Batch[]): Ended[] {
 function assertSame(transactions: Transactions, log: readonly Batch[], committed: number, start: number) {
   const all = readAll(log)
   const unsettled = all.filter(({ marker }) => marker >= committed).map(({ first }) => first)
-  assert.equal(transactions.stableEnd(committed), Math.min(committed, ...unsettled))
+  assert.equal(transactions.lastStableOffset(committed), Math.min(committed, ...unsettled))
   for (let from = start; from < log.length; from++)
     for (let to = from + 1; to <= log.length; to++)
       assert.deepEqual(
@@ -88,10 +88,10 @@ test('whatever is written, committed, cut off and deleted: it knows what a reade
           transactions.committed(committed)
         } else if (one.do === 'cut') {
           log = log.slice(0, committed + Math.round(one.share * (log.length - committed)))
-          transactions.cut(log.length)
+          transactions.truncate(log.length)
         } else if (one.do === 'start') {
           start += Math.round(one.share * (committed - start))
-          transactions.startAt(start)
+          transactions.forgetBefore(start)
         } else transactions = new Transactions(JSON.parse(JSON.stringify(transactions.state)))
         assertSame(transactions, log, committed, start)
       }
@@ -109,6 +109,6 @@ test('a log that goes on elsewhere knows nothing of what was open in it, nor of 
   log.append(batchWith([record], { timestamp: 1, producer, baseSequence: 0, attributes: TRANSACTIONAL }), 1)
   await durable(log)
   await records.deleteBefore(log, 100)
-  assert.deepEqual([log.transactions.stableEnd(200), log.producers.count], [200, 0])
+  assert.deepEqual([log.transactions.lastStableOffset(200), log.producers.count], [200, 0])
   await records.close()
 })

@@ -92,7 +92,7 @@ test('a log whose folder is gone is repaired, and the process goes on', async ()
     const copied = async function* () {
       yield* batches.slice(range.from, range.to)
     }
-    assert.equal(await records.repair(log, range, copied()), true)
+    assert.equal(await records.repair(log, range, copied(), { isSame: true }), true)
   }
   assert.deepEqual([failures, await contentOf(log)], [[], batches])
 })

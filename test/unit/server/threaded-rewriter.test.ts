@@ -8,7 +8,7 @@ import { ThreadedRewriter } from '../../../src/server/storage/threaded-rewriter.
 const batches = ['a', 'b', 'a', 'c'].map((key, offset) => {
   const bytes = batchWith([{ key: Buffer.from(key), value: Buffer.from(`${offset}`) }], { timestamp: 1 })
   stamp(bytes, offset, 1)
-  return { bytes, isAborted: offset === 3 }
+  return { bytes, isAborted: offset === 3, keepsHeader: false }
 })
 
 async function rewrittenBy(rewriter: Rewriter): Promise<string[]> {

@@ -1,6 +1,7 @@
 import type { Topic } from '../../../metadata/topic.ts'
 import { configList, configNumber } from '../../../metadata/topic-config.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import type { BatchHeader } from '../../../protocol/kafka/record-batch.ts'
 import {
   BATCH_FORMAT,
   BATCH_HEADER_BYTES,
@@ -48,11 +49,11 @@ export function limitsOf(
   }
 }
 
-/** Judges a batch from a producer by Kafka's rules. Null: the batch is valid. */
-export function batchFault(
+/** Judges a batch from a producer by Kafka's rules. Returns its header if it is valid. */
+export function checkBatch(
   records: Buffer | null,
   { version, bytesMax, now, aheadMsMax, behindMsMax, isInTransaction, isCompacted }: BatchLimits,
-): BatchFault | null {
+): BatchFault | BatchHeader {
   const invalid = (message: string): BatchFault => ({ errorCode: KAFKA_ERRORS.INVALID_RECORD, message })
   if (records === null || records.length < BATCH_HEADER_BYTES) return invalid('a record batch is expected')
   if (records[16] !== BATCH_FORMAT) return invalid(`record batches have format ${BATCH_FORMAT}`)
@@ -97,5 +98,5 @@ export function batchFault(
       errorCode: KAFKA_ERRORS.UNSUPPORTED_COMPRESSION_TYPE,
       message: `zstd needs Produce ${ZSTD_SINCE_VERSION}`,
     }
-  return null
+  return header
 }

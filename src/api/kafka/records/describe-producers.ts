@@ -1,7 +1,7 @@
 import type { Broker } from '../../../broker/broker.ts'
+import type { HeldPartition } from '../../../broker/held-partition.ts'
 import { describeProducers } from '../../../protocol/kafka/apis/describe-producers.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
-import type { PartitionLog } from '../../../records/partition-log.ts'
 import { handler } from '../handler.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 
@@ -27,17 +27,18 @@ function producersOf(broker: Broker, topic: string, partitionIndex: number) {
     partitionIndex,
     errorCode: held === undefined ? missing : KAFKA_ERRORS.NONE,
     errorMessage: null,
-    activeProducers: held?.hasLog === true ? activeIn(held.log) : [],
+    activeProducers: held === undefined ? [] : activeIn(held),
   }
 }
 
-function activeIn({ producers, transactions }: PartitionLog) {
+function activeIn({ producers, transactions }: HeldPartition) {
   return Array.from(producers.all, ({ id, epoch, time, batches, coordinatorEpoch = -1 }) => ({
     producerId: id,
     producerEpoch: epoch,
     lastTimestamp: time,
     coordinatorEpoch,
     lastSequence: batches.at(-1)?.lastSequence ?? -1,
-    currentTxnStartOffset: transactions.openOf(id)?.first ?? -1,
+    currentTxnStartOffset:
+      (transactions.inDoubt.find(one => one.producerId === id) ?? transactions.open.get(id))?.first ?? -1,
   }))
 }

@@ -1,15 +1,12 @@
 import type { Broker, Led } from '../../../broker/broker.ts'
-import { fetch, fetched } from '../../../protocol/kafka/apis/fetch.ts'
+import { abortedList, fetch, fetched, READ_COMMITTED } from '../../../protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../protocol/kafka/fields.ts'
-import { lastOffsetOf } from '../../../protocol/kafka/record-batch.ts'
-import type { PartitionLog } from '../../../records/partition-log.ts'
-import { readUnbroken } from '../../../records/read-unbroken.ts'
-import { DamagedRecords } from '../../../records/segments/segment-file.ts'
+import { bytesOf } from '../../../records/segments/segment-file.ts'
 import { handler } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
-import { READ_COMMITTED, readableEnd } from './isolation.ts'
+import { readLimitOf } from './isolation.ts'
 
 /** Limit for the bytes of an answer, whatever a client wants. */
 const BYTES_MAX = 16 * 1024 * 1024
@@ -108,47 +105,43 @@ async function readAll(
 type Allowance = { readonly bytesMax: number; readonly isFirst: boolean }
 
 async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance: Allowance): Promise<Found> {
-  const { log, highWatermark, stableEnd } = led.held
-  const { fetchOffset, lastFetchedEpoch } = wanted
-  const state = { highWatermark, lastStableOffset: stableEnd, logStartOffset: log.start }
-  const abortedTransactions = isolationLevel === READ_COMMITTED ? [] : null
-  const empty = { ...fetched, ...state, abortedTransactions, partitionIndex: wanted.partition }
-  if (fetchOffset < log.start) return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, state)
-  const diverging = lastFetchedEpoch < 0 ? null : log.endOfEpoch(lastFetchedEpoch)
-  if (diverging !== null && (diverging.epoch < lastFetchedEpoch || diverging.end < fetchOffset)) {
+  const { held } = led
+  const { highWatermark, lastStableOffset, start: logStartOffset } = held
+  const { fetchOffset: offset, lastFetchedEpoch } = wanted
+  const state = { highWatermark, lastStableOffset, logStartOffset }
+  const isStable = isolationLevel === READ_COMMITTED
+  const empty = {
+    ...fetched,
+    ...state,
+    abortedTransactions: isStable ? [] : null,
+    partitionIndex: wanted.partition,
+  }
+  const nothing = { answer: empty, bytes: 0, isUrgent: false, led }
+
+  const diverging = lastFetchedEpoch < 0 || offset < logStartOffset ? null : held.endOfEpoch(lastFetchedEpoch)
+  if (diverging !== null && (diverging.epoch < lastFetchedEpoch || diverging.end < offset)) {
     const divergingEpoch = { epoch: diverging.epoch, endOffset: diverging.end }
-    return { answer: { ...empty, divergingEpoch }, bytes: 0, isUrgent: true, led }
+    return { ...nothing, answer: { ...empty, divergingEpoch }, isUrgent: true }
   }
-  if (fetchOffset > log.end) return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, state)
+
   const { isFirst } = allowance
-  const bytesMax = Math.min(wanted.partitionMaxBytes, allowance.bytesMax)
-  const end = readableEnd(led.held, isolationLevel)
-  if (fetchOffset >= end || (bytesMax <= 0 && !isFirst))
-    return { answer: empty, bytes: 0, isUrgent: false, led }
+  const bytesMax = Math.max(0, Math.min(wanted.partitionMaxBytes, allowance.bytesMax))
+  if (bytesMax === 0 && !isFirst && offset >= logStartOffset && offset <= held.end) return nothing
 
-  try {
-    const batches = await readUnbroken(log, fetchOffset, Math.max(0, bytesMax))
-    // Older records were deleted meanwhile, and with them the state of their transactions.
-    if (fetchOffset < log.start)
-      return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: log.start })
-    const committed = batches.filter(batch => lastOffsetOf(batch) < end)
-    const bytes = committed.reduce((sum, batch) => sum + batch.length, 0)
-    // Only the very first batch of an answer may be larger than what was asked for.
-    if (bytes > bytesMax && !isFirst) return { answer: empty, bytes: 0, isUrgent: false, led }
-    const last = committed.at(-1)
-    const aborted =
-      abortedTransactions && last && abortedIn(log.transactions, fetchOffset, lastOffsetOf(last) + 1)
-    const answer = { ...empty, records: committed, abortedTransactions: aborted ?? abortedTransactions }
-    return { answer, bytes, isUrgent: false, led }
-  } catch (error) {
-    if (!(error instanceof DamagedRecords)) throw error
-    return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
+  const found = await held.read({ offset, bytesMax, upTo: readLimitOf(isolationLevel) })
+  if (found.kind === 'outOfRange')
+    return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: held.start })
+  if (found.kind === 'damaged') return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
+
+  const bytes = bytesOf(found.batches)
+  // Only the very first batch of an answer may be larger than what was asked for.
+  if (bytes > bytesMax && !isFirst) return nothing
+  const answer = {
+    ...empty,
+    records: found.batches,
+    abortedTransactions: isStable ? abortedList(found.aborted) : null,
   }
-}
-
-/** Returns the aborted transactions. Clients leave out the records of their producers, each from its first offset up to its next marker. */
-function abortedIn(transactions: PartitionLog['transactions'], from: number, to: number) {
-  return transactions.aborted(from, to).map(({ producerId, first }) => ({ producerId, firstOffset: first }))
+  return { answer, bytes, isUrgent: false, led }
 }
 
 function failed({ partition }: Wanted, errorCode: number, state: Partial<Fetched> = {}): Found {

@@ -1,9 +1,7 @@
-import type { HeldPartition } from '../../../broker/held-partition.ts'
+import type { ReadLimit } from '../../../broker/partition-reads.ts'
+import { READ_COMMITTED } from '../../../protocol/kafka/apis/fetch.ts'
 
-/** Isolation level of a consumer that wants only committed records, and none that may still be aborted (`read_committed`). */
-export const READ_COMMITTED = 1
-
-/** Returns the offset up to which a consumer may read. */
-export function readableEnd({ highWatermark, stableEnd }: HeldPartition, isolationLevel: number): number {
-  return isolationLevel === READ_COMMITTED ? stableEnd : highWatermark
+/** Returns the limit up to which a consumer may read. */
+export function readLimitOf(isolationLevel: number): ReadLimit {
+  return isolationLevel === READ_COMMITTED ? 'lastStableOffset' : 'highWatermark'
 }

@@ -1,4 +1,5 @@
 import type { Broker, Led } from '../../../broker/broker.ts'
+import type { ReadLimit } from '../../../broker/partition-reads.ts'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
@@ -8,13 +9,10 @@ import {
   MAX_TIMESTAMP,
 } from '../../../protocol/kafka/apis/list-offsets.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
-import { headerOf, lastOffsetOf } from '../../../protocol/kafka/record-batch.ts'
-import { recordSince } from '../../../protocol/kafka/record-since.ts'
-import { DamagedRecords } from '../../../records/segments/segment-file.ts'
 import { handler } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
-import { readableEnd } from './isolation.ts'
+import { readLimitOf } from './isolation.ts'
 
 type Wanted = {
   readonly partitionIndex: number
@@ -57,14 +55,13 @@ async function offsetOf(broker: Broker, name: string, wanted: Wanted, { isolatio
   if ('refused' in led) return failed(codeOf(led))
 
   const { knowsCommitted } = led.held.replica
-  const end = readableEnd(led.held, isolationLevel)
-  const answer = await find(led, timestamp, end).catch(unlessDamaged)
+  const answer = await find(led, timestamp, readLimitOf(isolationLevel))
   if (answer === null) return failed(KAFKA_ERRORS.KAFKA_STORAGE_ERROR)
 
   const { offset, timestamp: at } = answer
   // Consumers may have seen more than this leader knows to be committed yet (KIP-207).
   if (!knowsCommitted && (timestamp === LATEST || offset < 0)) return failed(notAvailable(version))
-  const leaderEpoch = offset < 0 ? -1 : (led.held.log.epochAt(offset) ?? led.partition.leaderEpoch)
+  const leaderEpoch = offset < 0 ? -1 : (led.held.epochAt(offset) ?? led.partition.leaderEpoch)
   return { partitionIndex, errorCode: KAFKA_ERRORS.NONE, offset, timestamp: at, leaderEpoch }
 }
 
@@ -73,39 +70,13 @@ function notAvailable(version: number): number {
   return version < 5 ? KAFKA_ERRORS.LEADER_NOT_AVAILABLE : KAFKA_ERRORS.OFFSET_NOT_AVAILABLE
 }
 
-function unlessDamaged(error: unknown): null {
-  if (error instanceof DamagedRecords) return null
-  throw error
-}
+/** Null: the records are damaged. */
+async function find({ held }: Led, timestamp: number, upTo: ReadLimit): Promise<Found | null> {
+  if (timestamp === LATEST) return { ...NOTHING, offset: held.offsetOf(upTo) }
+  if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: held.start }
+  if (timestamp === LATEST_TIERED) return NOTHING
 
-async function find({ held }: Led, timestamp: number, end: number): Promise<Found> {
-  const { log } = held
-  switch (timestamp) {
-    case LATEST:
-      return { ...NOTHING, offset: end }
-    case EARLIEST:
-    case EARLIEST_LOCAL:
-      return { ...NOTHING, offset: log.start }
-    case LATEST_TIERED:
-      return NOTHING
-    case MAX_TIMESTAMP: {
-      const latest = await log.latest()
-      return latest === null ? NOTHING : since(latest, headerOf(latest).maxTimestamp, held, end)
-    }
-    default: {
-      const batch = await log.firstSince(timestamp)
-      return batch === null ? NOTHING : since(batch, timestamp, held, end)
-    }
-  }
-}
-
-/**
- * Finds the first record of the batch with this timestamp or a later one. Returns NOTHING if consumers may not read the
- * batch yet.
- */
-async function since(batch: Buffer, timestamp: number, { start }: Led['held'], end: number): Promise<Found> {
-  if (lastOffsetOf(batch) >= end) return NOTHING
-  const found = await recordSince(batch, timestamp)
-  // The first records of the batch may be deleted.
-  return found.offset < start ? { ...found, offset: start } : found
+  const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo)
+  if (found.kind === 'damaged') return null
+  return found.kind === 'found' ? found : NOTHING
 }

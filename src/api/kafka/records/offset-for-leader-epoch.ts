@@ -10,7 +10,7 @@ export const handleOffsetForLeaderEpoch = handler(offsetForLeaderEpoch, ({ broke
     partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch }) => {
       const led = broker.led(broker.place.image.topic(name), partition, currentLeaderEpoch)
       if ('refused' in led) return { partition, errorCode: codeOf(led), leaderEpoch: -1, endOffset: -1 }
-      const found = led.held.log.endOfEpoch(leaderEpoch)
+      const found = led.held.endOfEpoch(leaderEpoch)
       return {
         partition,
         errorCode: KAFKA_ERRORS.NONE,

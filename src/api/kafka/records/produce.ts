@@ -1,6 +1,6 @@
-import { owned } from '../../../base/bytes.ts'
+import { counted } from '../../../base/counted.ts'
 import type { Led } from '../../../broker/broker.ts'
-import type { HeldPartition } from '../../../broker/held-partition.ts'
+import type { AppendResult, HeldPartition } from '../../../broker/held-partition.ts'
 import type { Clock } from '../../../io/clock.ts'
 import type { Image } from '../../../metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../metadata/internal-topics.ts'
@@ -11,16 +11,13 @@ import {
   produced,
 } from '../../../protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
-import {
-  fillMaxTimestamp,
-  headerOf,
-  isTransactional,
-  NO_PRODUCER,
-} from '../../../protocol/kafka/record-batch.ts'
+import type { BatchHeader } from '../../../protocol/kafka/record-batch.ts'
+import { fillMaxTimestamp, isTransactional } from '../../../protocol/kafka/record-batch.ts'
 import { CLOSE, handler, type KafkaContext, NO_RESPONSE } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { writeFaultOf } from '../transactions/transaction-refusal.ts'
-import { batchFault, limitsOf } from './batch-faults.ts'
+import type { BatchFault } from './batch-faults.ts'
+import { checkBatch, limitsOf } from './batch-faults.ts'
 
 const ALL = -1
 const ACKS = [ALL, 0, 1]
@@ -89,23 +86,21 @@ function append(
   if (broker.writeFault !== null)
     return refusedWith(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
   const { version, transactionalId } = request
-  const fault = batchFault(wanted.records, {
+  const header = checkBatch(wanted.records, {
     version,
     now: broker.ages.epoch(),
     isInTransaction: transactionalId !== null,
     ...limitsOf(broker.place.image.configOf(led.topic)),
   })
-  if (fault !== null) return refusedWith(wanted, fault.errorCode, fault.message)
+  if ('errorCode' in header) return refusedWith(wanted, header.errorCode, header.message)
   fillMaxTimestamp(wanted.records!, broker.ages.epoch())
 
-  const asking = isTransactional(wanted.records!)
-    ? beginTransaction(writeCheck, led, wanted.records!, request)
-    : null
-  if (asking === null) return write(led, wanted, request)
+  const asking = isTransactional(wanted.records!) ? beginTransaction(writeCheck, led, header, request) : null
+  if (asking === null) return write(led, wanted, header, request)
   return asking.then(errorCode => {
     if (errorCode !== KAFKA_ERRORS.NONE) return refusedWith(wanted, writeFaultOf(errorCode, version))
     const still = broker.led(broker.place.image.topic(name), wanted.index)
-    return 'refused' in still ? refusedWith(wanted, codeOf(still)) : write(still, wanted, request)
+    return 'refused' in still ? refusedWith(wanted, codeOf(still)) : write(still, wanted, header, request)
   })
 }
 
@@ -123,33 +118,60 @@ function levelFault({ cluster }: Image, least = 1): string | null {
 function beginTransaction(
   writeCheck: KafkaContext['writeCheck'],
   led: Led,
-  batch: Buffer,
+  header: BatchHeader,
   { transactionalId, version }: Request,
 ): Promise<number> | null {
-  const header = headerOf(batch)
   // A batch that is here already is answered as before, though its transaction may have ended.
-  if (led.held.log.producers.judge(header).kind === 'duplicate') return null
+  if (led.held.producers.judge(header).kind === 'duplicate') return null
   const addsPartition = version >= PRODUCE_ADDS_PARTITIONS_FROM
   const writer = { ...header, transactionalId: transactionalId!, addsPartition }
   return writeCheck.begin(led, writer, header.baseSequence)
 }
 
-function write({ held }: Led, wanted: Wanted, { acks }: Request): Taken {
-  if (acks === ALL && !held.replica.isCommitting)
-    return refusedWith(wanted, KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, 'fewer than min.insync.replicas are in sync')
+function write({ held, topic }: Led, wanted: Wanted, header: BatchHeader, { acks }: Request): Taken {
+  const result = held.appendAsLeader(wanted.records!, { header, needsMinIsr: acks === ALL })
+  if (result.kind !== 'appended') {
+    const { errorCode, message } = faultOf(result, header, `${topic.name}-${held.id}`)
+    return refusedWith(wanted, errorCode, message)
+  }
 
-  const batch = wanted.records!
-  const { log } = held
-  const header = headerOf(batch)
-  const verdict = header.producerId === NO_PRODUCER ? null : log.producers.judge(header)
-  if (verdict?.kind === 'fenced') return refusedWith(wanted, KAFKA_ERRORS.INVALID_PRODUCER_EPOCH)
-  if (verdict?.kind === 'outOfOrder') return refusedWith(wanted, KAFKA_ERRORS.OUT_OF_ORDER_SEQUENCE_NUMBER)
-  if (!isTransactional(batch) && log.transactions.openOf(header.producerId) !== undefined)
-    return refusedWith(wanted, KAFKA_ERRORS.INVALID_TXN_STATE, 'the producer has a transaction open here')
-  const baseOffset = verdict?.kind === 'duplicate' ? verdict.baseOffset : held.append(owned(batch))
-  const answer = { ...produced, index: wanted.index, baseOffset, logStartOffset: log.start }
+  const answer = {
+    ...produced,
+    index: wanted.index,
+    baseOffset: result.baseOffset,
+    logStartOffset: held.start,
+  }
   // A repeat is answered on the same condition as the first one.
-  return { answer, appended: { held, behind: baseOffset + header.count, errorCode: null } }
+  return { answer, appended: { held, behind: result.endOffset, errorCode: null } }
+}
+
+function faultOf(
+  result: Exclude<AppendResult, { kind: 'appended' }>,
+  { producerId, producerEpoch, baseSequence }: BatchHeader,
+  name: string,
+): BatchFault {
+  switch (result.kind) {
+    case 'notEnoughReplicas':
+      return {
+        errorCode: KAFKA_ERRORS.NOT_ENOUGH_REPLICAS,
+        message: `${name} has ${counted(result.inSync, 'in-sync replica')}; min.insync.replicas is ${result.minIsr}`,
+      }
+    case 'fenced':
+      return {
+        errorCode: KAFKA_ERRORS.INVALID_PRODUCER_EPOCH,
+        message: `producer ${producerId} sent epoch ${producerEpoch} to ${name}; it has written there with epoch ${result.epoch}`,
+      }
+    case 'outOfOrder':
+      return {
+        errorCode: KAFKA_ERRORS.OUT_OF_ORDER_SEQUENCE_NUMBER,
+        message: `producer ${producerId} sent sequence ${baseSequence} to ${name}; expected ${result.expected}`,
+      }
+    case 'outsideTransaction':
+      return {
+        errorCode: KAFKA_ERRORS.INVALID_TXN_STATE,
+        message: `producer ${producerId} has a transaction open in ${name}, and the batch is no part of it`,
+      }
+  }
 }
 
 function refusedWith({ index }: Wanted, errorCode: number, errorMessage: string | null = null): Taken {

@@ -3,7 +3,7 @@ import { inSteps, nextTurn } from '../../../controller/in-steps.ts'
 import { drainProgress } from '../../../controller/moves/drain-progress.ts'
 import { explainBroker } from '../../../insight/explain/explain-broker.ts'
 import { explainGroup } from '../../../insight/explain/explain-group.ts'
-import { explainPartition } from '../../../insight/explain/explain-partition.ts'
+import { explainPartition, lostTransaction } from '../../../insight/explain/explain-partition.ts'
 import { removalEntry } from '../../../insight/explain/past.ts'
 import type { Broker } from '../../../metadata/broker.ts'
 import type { TopicPartition } from '../../../metadata/image.ts'
@@ -12,6 +12,7 @@ import { ExplainPartitionParams, FindingsSchema } from '../../../protocol/rest/h
 import { BrokerParams, ReadQuery } from '../../../protocol/rest/schemas.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { groupWithLag } from './consumer-groups.ts'
+import { lostTransactionsIn } from './logs.ts'
 
 export const explainABroker = metadataEndpoint({
   name: 'explainBroker',
@@ -56,9 +57,13 @@ export const explainAPartition = metadataEndpoint({
   },
   async handle(context, { params, query }) {
     await awaitFreshness(context, query)
+    const named = { topic: params.topic, partition: params.id }
+    const lost = (await lostTransactionsIn(context, [named]))(named)
     const { image, history } = context.metadata
-    const place = knownPartition(context, params)
-    return { version: image.version, findings: explainPartition(image, history, place) }
+    return {
+      version: image.version,
+      findings: explainPartition(image, history, knownPartition(context, params), lost),
+    }
   },
 })
 
@@ -73,6 +78,14 @@ export const explainAGroup = metadataEndpoint({
   },
   async handle(context, { params: { groupId } }) {
     const group = await groupWithLag(context, groupId)
+    const behind = group.offsets
+      .filter(({ lag }) => lag !== 0)
+      .map(({ topic, partition }) => ({ topic, partition }))
+    const lostIn = await lostTransactionsIn(context, behind)
+    const lost = behind.flatMap(place =>
+      lostIn(place).map(one => lostTransaction(`${place.topic}-${place.partition}`, one)),
+    )
+
     const { image, history } = context.metadata
     const findings = explainGroup(group, (topic, id) =>
       // Offsets that were committed for a topic stay for a while when it is deleted.
@@ -80,11 +93,14 @@ export const explainAGroup = metadataEndpoint({
         ? []
         : explainPartition(image, history, knownPartition(context, { topic, id })),
     )
-    return { version: image.version, findings }
+    return { version: image.version, findings: [...lost, ...findings] }
   },
 })
 
-function knownPartition({ metadata: { image } }: Context, params: ExplainPartitionParams): TopicPartition {
+export function knownPartition(
+  { metadata: { image } }: Context,
+  params: ExplainPartitionParams,
+): TopicPartition {
   const topic = image.topic(params.topic)
   if (topic === undefined)
     throw new DmqError('UNKNOWN_TOPIC', `topic ${JSON.stringify(params.topic.slice(0, 300))} does not exist`)

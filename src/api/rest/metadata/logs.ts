@@ -1,4 +1,5 @@
 import type { Image } from '../../../metadata/image.ts'
+import type { LostTransactionView } from '../../../protocol/rest/log-schemas.ts'
 import { CopyList, type LogsAnswer, TopicLogs } from '../../../protocol/rest/log-schemas.ts'
 import { TopicParams } from '../../../protocol/rest/schemas.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
@@ -27,7 +28,7 @@ export const topicLogs = metadataEndpoint({
       context,
       topic.rows.map((_, partition) => ({ topic: name, partition })),
     )
-    const partitions = found.map(({ topic: _, behind: __, ...log }) => log)
+    const partitions = found.map(({ topic: _, behind: __, lostTransactions: ___, ...log }) => log)
     return { partitions: partitions.toSorted((a, b) => a.partition - b.partition) }
   },
 })
@@ -50,6 +51,16 @@ export async function bytesLeftOn(context: Context, brokerId: number): Promise<n
   if (held === undefined || context.controller.dutiesOrNull === null) return null
   const copies = await copiesOf(context, replicas => replicas.includes(brokerId))
   return copies.reduce((left, { bytes, bytesLeft }) => Math.max(0, left - bytes + bytesLeft), held)
+}
+
+/** Asks the leaders for the transactions whose outcome nobody knows. Returns a function that gives those of one partition. */
+export async function lostTransactionsIn(
+  context: Context,
+  places: readonly Place[],
+): Promise<(place: Place) => LostTransactionView[]> {
+  const found = await logsOf(context, places)
+  const byName = new Map(found.map(log => [`${log.topic}-${log.partition}`, log.lostTransactions]))
+  return ({ topic, partition }) => byName.get(`${topic}-${partition}`) ?? []
 }
 
 /** Returns the copies of moves that have begun; `concerns` chooses partitions by their replicas. */

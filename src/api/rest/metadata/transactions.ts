@@ -1,4 +1,6 @@
+import { DmqError } from '../../../base/errors.ts'
 import { TRANSACTIONS_TOPIC } from '../../../metadata/internal-topics.ts'
+import { LostTransactionParams, OutcomeBody } from '../../../protocol/rest/log-schemas.ts'
 import {
   TransactionList,
   TransactionParams,
@@ -6,7 +8,11 @@ import {
 } from '../../../protocol/rest/transaction-schemas.ts'
 import { Answer } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
-import { askAll, askCoordinator } from './storage-requests.ts'
+import { knownPartition } from './explain.ts'
+import { askAll, askCoordinator, askStorage } from './storage-requests.ts'
+
+/** The leader may have to rewrite a whole segment. */
+const REWRITE_MS_MAX = 60_000
 
 export const listTransactions = metadataEndpoint({
   name: 'listTransactions',
@@ -56,6 +62,25 @@ export const abortTransaction = metadataEndpoint({
   },
   async handle(context, { params }) {
     await askCoordinator(context, coordinated(params.transactionalId), 'DELETE')
+    return new Answer(204)
+  },
+})
+
+export const resolveTransaction = metadataEndpoint({
+  name: 'resolveTransaction',
+  method: 'POST',
+  path: '/topics/:name/partitions/:id/lost-transactions/:firstOffset',
+  schema: {
+    summary: 'Commits or aborts a transaction whose outcome nobody knows, in one partition.',
+    params: LostTransactionParams,
+    body: OutcomeBody,
+    response: { 204: { type: 'null', description: 'the transaction has its outcome' } },
+  },
+  async handle(context, { params: { name, id, firstOffset }, body }) {
+    const { leader } = knownPartition(context, { topic: name, id }).partition
+    if (leader === null) throw new DmqError('COORDINATOR_NOT_AVAILABLE', `${name}-${id} has no leader now`)
+    const path = `/partitions/${name}/${id}/lost-transactions/${firstOffset}`
+    await askStorage(context, leader, 'POST', path, body, REWRITE_MS_MAX)
     return new Answer(204)
   },
 })

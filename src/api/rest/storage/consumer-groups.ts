@@ -19,12 +19,12 @@ export const listCoordinatedGroups = storageEndpoint({
   schema: { summary: 'Consumer groups that this node coordinates.', response: { 200: GroupList } },
   async handle(context) {
     const coordinated = context.groups()
-    const shards = await coordinated?.shards()
+    const shards = await coordinated.shards()
     if (shards === null) throw unavailable('groups are being loaded')
     const coordinator = context.broker.brokerId
-    const groups = (shards ?? []).flatMap(shard =>
+    const groups = shards.flatMap(shard =>
       Array.from(shard.groups, (kept): GroupRow => {
-        const { state, protocolType, members } = coordinated!.view(kept)
+        const { state, protocolType, members } = coordinated.view(kept)
         return { groupId: kept.id, state, protocolType, members: members.length, coordinator }
       }),
     )
@@ -43,7 +43,7 @@ export const describeCoordinatedGroup = storageEndpoint({
   },
   async handle(context, { params: { groupId } }) {
     const { kept } = await found(context, groupId)
-    return described(kept, context.groups()!, context.broker.brokerId)
+    return described(kept, context.groups(), context.broker.brokerId)
   },
 })
 
@@ -89,7 +89,7 @@ async function found(
   context: StorageContext,
   groupId: string,
 ): Promise<{ readonly shard: GroupShard; readonly kept: KeptGroup }> {
-  const shard = (await context.groups()?.shardOf(groupId)) ?? 'NOT_COORDINATOR'
+  const shard = await context.groups().shardOf(groupId)
   if (typeof shard === 'string') throw unavailable(`this node cannot tell of group ${groupId}: ${shard}`)
   const kept = shard.group(groupId)
   if (kept === undefined) throw new DmqError('UNKNOWN_GROUP', `there is no consumer group ${groupId}`)

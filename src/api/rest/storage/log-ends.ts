@@ -15,9 +15,7 @@ export const logEnds = storageEndpoint({
     const logs = body.partitions.flatMap(place => {
       const topicId = broker.image.topic(place.topic)?.id
       const held = topicId === undefined ? null : logOf(topicId, place.partition)
-      return held === null
-        ? []
-        : [{ ...place, end: held.end, epoch: held.hasLog ? held.log.lastEpoch : null }]
+      return held === null ? [] : [{ ...place, end: held.end, epoch: held.lastEpoch }]
     })
     return { logs }
   },

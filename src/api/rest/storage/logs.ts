@@ -19,7 +19,10 @@ export const logs = storageEndpoint({
     const found: LogsAnswer['logs'] = []
     for (const place of body.partitions) {
       const held = ledHere(context, place)
-      if (held !== null) found.push({ ...place, ...(await sizeOf(held)), behind: behind(held) })
+      if (held === null) continue
+      const lost = context.lostTransactions().in(held)
+      const lostTransactions = lost.map(({ producerId, first }) => ({ producerId, firstOffset: first }))
+      found.push({ ...place, ...(await sizeOf(held)), behind: behind(held), lostTransactions })
     }
     return { logs: found }
   },
@@ -27,9 +30,9 @@ export const logs = storageEndpoint({
 
 async function sizeOf(held: HeldPartition) {
   const { start: startOffset, highWatermark: endOffset } = held
-  const size = { startOffset, endOffset, bytes: held.hasLog ? held.log.bytes : 0 }
+  const size = { startOffset, endOffset, bytes: held.bytes }
   // A batch that cannot be read has no known time; all else is known.
-  const last = held.end === startOffset ? null : await lastBatch(held).catch(() => null)
+  const last = held.end === startOffset ? null : await lastBatch(held)
   const time = last === null ? null : timeOf(last)
   return { ...size, lastRecordAt: time !== null && isTime(time) ? time : null }
 }
@@ -39,13 +42,14 @@ function isTime(timestamp: number): boolean {
   return timestamp >= 0 && !Number.isNaN(new Date(timestamp).getTime())
 }
 
-async function lastBatch({ log, end }: HeldPartition): Promise<Buffer | null> {
-  return (await log.read(end - 1, 1))[0] ?? null
+async function lastBatch(held: HeldPartition): Promise<Buffer | null> {
+  const found = await held.read({ offset: held.end - 1, bytesMax: 1, upTo: 'logEnd', passesGaps: true })
+  return (found.kind === 'records' && found.batches[0]) || null
 }
 
 function behind(held: HeldPartition): LogsAnswer['logs'][number]['behind'] {
   return held.replica.newcomers.map(({ brokerId, end }) => ({
     brokerId,
-    bytesLeft: held.hasLog ? held.log.bytesFrom(end) : 0,
+    bytesLeft: held.bytesFrom(end),
   }))
 }

@@ -74,15 +74,9 @@ export const writeRecords = storageEndpoint({
 })
 
 function accessOf({ broker, records }: StorageContext, topic: string): RecordAccess {
-  const access = records()
-  if (access === null)
-    throw new DmqError(
-      'LEADER_NOT_AVAILABLE',
-      'this storage node serves no records now; it does with --kafka-port, once it has started',
-    )
   if (broker.image.topic(topic) === undefined)
     throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} does not exist`)
-  return access
+  return records()
 }
 
 /** Returns a function that tells whether a record is wanted. */

@@ -1,6 +1,7 @@
 import { DmqError } from '../../../base/errors.ts'
 import type { TransactionCoordinator } from '../../../coordinators/transactions/transaction-coordinator.ts'
 import type { TransactionShard } from '../../../coordinators/transactions/transaction-shard.ts'
+import { LostTransactionParams, OutcomeBody } from '../../../protocol/rest/log-schemas.ts'
 import {
   TransactionList,
   TransactionParams,
@@ -8,7 +9,7 @@ import {
 } from '../../../protocol/rest/transaction-schemas.ts'
 import type { Transaction } from '../../../transactions/transaction.ts'
 import { Answer } from '../../http/answer.ts'
-import { type StorageContext, storageEndpoint } from '../storage-context.ts'
+import { ledHere, type StorageContext, storageEndpoint } from '../storage-context.ts'
 
 export const listCoordinatedTransactions = storageEndpoint({
   name: 'transactions',
@@ -19,9 +20,9 @@ export const listCoordinatedTransactions = storageEndpoint({
     response: { 200: TransactionList },
   },
   async handle(context) {
-    const shards = await context.transactions()?.shards()
+    const shards = await context.transactions().shards()
     if (shards === null) throw unavailable('transactions are being loaded')
-    const all = (shards ?? []).flatMap(shard => [...shard.transactions()])
+    const all = shards.flatMap(shard => [...shard.transactions()])
     return { transactions: all.map(([id, transaction]) => viewOf(context, id, transaction)) }
   },
 })
@@ -55,8 +56,41 @@ export const abortCoordinatedTransaction = storageEndpoint({
   },
 })
 
-async function shardOf(transactions: TransactionCoordinator | null, id: string): Promise<TransactionShard> {
-  const shard = (await transactions?.shardOf(id)) ?? 'NOT_COORDINATOR'
+export const resolveLedTransaction = storageEndpoint({
+  name: 'resolveTransaction',
+  method: 'POST',
+  path: '/partitions/:name/:id/lost-transactions/:firstOffset',
+  callers: 'CLUSTER',
+  schema: {
+    summary:
+      'Commits or aborts a transaction whose outcome nobody knows, in a partition that this node leads.',
+    params: LostTransactionParams,
+    body: OutcomeBody,
+  },
+  async handle(context, { params: { name, id, firstOffset }, body }) {
+    const held = ledHere(context, { topic: name, partition: id })
+    if (held === null) throw unavailable(`this node does not lead ${name}-${id} now`)
+
+    const lost = context.lostTransactions().in(held)
+    const transaction = lost.find(({ first }) => first === firstOffset)
+    if (transaction === undefined) {
+      const others =
+        lost.length === 0 ? 'none' : `those from offset ${lost.map(({ first }) => first).join(', ')}`
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `no transaction from offset ${firstOffset} of ${name}-${id} waits for an outcome; waiting: ${others}`,
+      )
+    }
+
+    if (await context.lostTransactions().decide(transaction, body.commit)) return new Answer(204)
+    throw unavailable(
+      'the outcome cannot be written now: the log is being rewritten or repaired, or too few replicas are in sync. Try again',
+    )
+  },
+})
+
+async function shardOf(transactions: TransactionCoordinator, id: string): Promise<TransactionShard> {
+  const shard = await transactions.shardOf(id)
   if (typeof shard === 'string')
     throw unavailable(`this node cannot tell of transactional id ${id}: ${shard}`)
   return shard

@@ -69,3 +69,11 @@ export const fetch = api({
     topics: list(struct({ name: text.until(12), topicId: uuid.since(13), partitions: list(partition) })),
   },
 })
+
+/** Isolation level of a consumer that wants only committed records, and none that may still be aborted (`read_committed`). */
+export const READ_COMMITTED = 1
+
+/** Lists aborted transactions. Clients leave out the records of their producers, each from its first offset up to its next marker. */
+export function abortedList(aborted: readonly { readonly producerId: number; readonly first: number }[]) {
+  return aborted.map(({ producerId, first }) => ({ producerId, firstOffset: first }))
+}

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LATEST } from '../../../../src/protocol/kafka/apis/list-offsets.ts'
 import { KAFKA_ERRORS } from '../../../../src/protocol/kafka/error-codes.ts'
-import { Brokers, until } from '../../broker/brokers.ts'
+import { appendTo, Brokers, until } from '../../broker/brokers.ts'
 import { batchOf } from '../../records/batches.ts'
 import { Client } from './client.ts'
 
@@ -12,7 +12,7 @@ test('a new leader names no end, and calls no time too late, before it knows wha
   await using brokers = new Brokers()
   brokers.createTopic('t')
   await brokers.start(1)
-  for (const timestamp of [1, 2, 3]) brokers.held(1).append(batchOf({ timestamp }))
+  for (const timestamp of [1, 2, 3]) appendTo(brokers.held(1), batchOf({ timestamp }))
   await until(
     () => 'the records are synced',
     () => brokers.held(1).durableEnd === 3,

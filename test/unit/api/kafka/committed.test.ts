@@ -14,7 +14,7 @@ import { KAFKA_ERRORS } from '../../../../src/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../../src/protocol/kafka/fields.ts'
 import { batchWith } from '../../../../src/protocol/kafka/records.ts'
 import type { PositionsAnswer } from '../../../../src/protocol/rest/group-schemas.ts'
-import { Brokers, until } from '../../broker/brokers.ts'
+import { appendTo, Brokers, until } from '../../broker/brokers.ts'
 import { asyncDisk } from '../../io/async-memory-disk.ts'
 import { MemoryDisk } from '../../io/memory-disk.ts'
 import { Machine } from '../../metadata/machine.ts'
@@ -24,7 +24,7 @@ import { batchOf } from '../../records/batches.ts'
 async function ask<T>(brokers: Brokers, id: number, { handle }: KafkaHandler, request: object): Promise<T> {
   const memory = { reserve: async () => () => {} }
   const context = { broker: brokers.broker(id), memory } as unknown as KafkaContext
-  const answer = await handle(context, request as never, { version: 9 } as never)
+  const answer = await handle(context, request as never, { version: 9, tookEffect() {} } as never)
   return (answer as { topics: { partitions: T[] }[] }).topics[0]!.partitions[0]!
 }
 
@@ -139,13 +139,14 @@ test('a search for a time in the middle of a batch finds the record there', asyn
   await brokers.start(1)
   const record = { key: null, value: Buffer.from('x') }
   const times = [5, 7, 9]
-  brokers.held(1).append(
+  appendTo(
+    brokers.held(1),
     batchWith(
       times.map(timestamp => ({ ...record, timestamp })),
       { timestamp: 5 },
     ),
   )
-  brokers.held(1).append(batchWith([record], { timestamp: 20 }))
+  appendTo(brokers.held(1), batchWith([record], { timestamp: 20 }))
   brokers.setStatus(2, 'OFFLINE')
   await new Promise(resolve => brokers.held(1).whenCommitted(4, resolve))
   const found = await Promise.all([5, 6, 9, 10, 21].map(time => find(brokers, 1, time)))
@@ -166,13 +167,13 @@ test('a fetch that waits for more sees what came while another partition was rea
     return Object.assign(file, { read: (...to: Parameters<typeof read>) => reads().then(() => read(...to)) })
   }
   await brokers.start(1, { ...disk, open })
-  brokers.held(1, 't', 1).append(batchOf())
+  appendTo(brokers.held(1, 't', 1), batchOf())
   // A restart moves the batch into a segment. The fetch then has to read the disk.
   await brokers.start(1)
   reads = async () => {
     reads = () => Promise.resolve()
     const held = brokers.held(1)
-    held.append(batchOf({ payload: 'x'.repeat(900) }))
+    appendTo(held, batchOf({ payload: 'x'.repeat(900) }))
     await new Promise(resolve => held.whenCommitted(1, resolve))
   }
   const partitions = [0, 1].map(partition => ({ ...wanted(0), partition }))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { KAFKA_ERRORS } from '../../../../src/protocol/kafka/error-codes.ts'
-import { Brokers, until } from '../../broker/brokers.ts'
+import { appendTo, Brokers, until } from '../../broker/brokers.ts'
 import { Machine } from '../../metadata/machine.ts'
 import { batchOf } from '../../records/batches.ts'
 import { Client } from './client.ts'
@@ -18,7 +18,7 @@ async function alone(): Promise<Brokers> {
 
 async function append(brokers: Brokers, ...batches: readonly Buffer[]): Promise<void> {
   const held = brokers.held(1)
-  for (const batch of batches) held.append(Buffer.from(batch))
+  for (const batch of batches) appendTo(held, Buffer.from(batch))
   await until(
     () => 'the records are committed',
     () => held.highWatermark === held.end,

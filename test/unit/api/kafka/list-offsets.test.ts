@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KafkaContext } from '../../../../src/api/kafka/handler.ts'
 import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
-import { Brokers } from '../../broker/brokers.ts'
+import { appendTo, Brokers } from '../../broker/brokers.ts'
 import { asyncDisk } from '../../io/async-memory-disk.ts'
 import { MemoryDisk } from '../../io/memory-disk.ts'
 import { batchOf } from '../../records/batches.ts'
@@ -27,7 +27,7 @@ test('a search by time reads one log after the other, however many partitions a 
       })
     },
   })
-  for (let i = 0; i < 20; i++) brokers.held(1).append(batchOf({ timestamp: i }))
+  for (let i = 0; i < 20; i++) appendTo(brokers.held(1), batchOf({ timestamp: i }))
   await brokers.start(1)
 
   const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: 7 }

@@ -7,7 +7,7 @@ import { nodeClock } from '../../../../src/io/node-clock.ts'
 import { readMarker } from '../../../../src/protocol/kafka/end-marker.ts'
 import { TRANSACTIONAL } from '../../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../src/protocol/kafka/records.ts'
-import { Brokers, until } from '../../broker/brokers.ts'
+import { appendTo, Brokers, until } from '../../broker/brokers.ts'
 import { Machine } from '../../metadata/machine.ts'
 import { contentOf } from '../../records/store.ts'
 
@@ -22,7 +22,7 @@ test('the end of a transaction that is lost with a leader is told to the next on
   for (const brokerId of [1, 2, 3]) await start(brokers, brokerId)
   const producer = { producerId: 7, producerEpoch: 0 }
   const written = { timestamp: 0, producer, baseSequence: 0, attributes: TRANSACTIONAL }
-  brokers.held(1).append(batchWith([{ key: null, value: null }], written))
+  appendTo(brokers.held(1), batchWith([{ key: null, value: null }], written))
   await until(
     () => 'both have the record',
     () => brokers.held(2).highWatermark === 1,
@@ -39,11 +39,11 @@ test('the end of a transaction that is lost with a leader is told to the next on
     () => 'the first leader has the end, alone',
     () => brokers.held(1).durableEnd === 2,
   )
-  assert.deepEqual([brokers.held(1).stableEnd, brokers.held(2).stableEnd], [0, 0])
+  assert.deepEqual([brokers.held(1).lastStableOffset, brokers.held(2).lastStableOffset], [0, 0])
   await brokers.stop(1)
   leaderIsGone()
   await sending
   const [, batch] = await contentOf(brokers.held(2).log)
   assert.deepEqual(readMarker(batch!), marker)
-  assert.equal(brokers.held(2).stableEnd, 2)
+  assert.equal(brokers.held(2).lastStableOffset, 2)
 })

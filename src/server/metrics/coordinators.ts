@@ -1,8 +1,20 @@
+import type { Coordinators } from '../../coordinators/coordinators.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { Exposition } from './exposition.ts'
 
+export function coordinatorMetrics(exposition: Exposition, { groups, lostTransactions }: Coordinators): void {
+  groupMetrics(exposition, groups)
+  exposition.gauge(
+    {
+      name: 'dmq_transactions_lost',
+      help: 'Transactions in partitions led here whose outcome nobody knows. Consumers with read_committed wait behind them.',
+    },
+    () => lostTransactions.all.length,
+  )
+}
+
 /** Metrics of consumer groups, each at the node that coordinates it. */
-export function groupMetrics(exposition: Exposition, groups: GroupCoordinator): void {
+function groupMetrics(exposition: Exposition, groups: GroupCoordinator): void {
   const all = exposition.once(() => groups.loaded.flatMap(shard => [...shard.groups]))
   exposition.gauges(
     {

@@ -1,0 +1,111 @@
+import {
+  baseOffsetOf,
+  headerOf,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+  maxTimestampOf,
+} from '../protocol/kafka/record-batch.ts'
+import { recordSince } from '../protocol/kafka/record-since.ts'
+import { gapText } from '../records/gaps.ts'
+import type { PartitionLog } from '../records/partition-log.ts'
+import { DamagedRecords } from '../records/segments/segment-file.ts'
+import type { EndedTransaction } from '../records/transactions.ts'
+
+/** The end up to which a reader may go. Only readers up to the last stable offset are told of aborted transactions. */
+export type ReadLimit = 'logEnd' | 'durableEnd' | 'highWatermark' | 'lastStableOffset'
+
+export type ReadRequest = {
+  readonly offset: number
+  /** The first batch comes whatever its size. */
+  readonly bytesMax: number
+  readonly upTo: ReadLimit
+  /** True: the batches may go on behind a gap, for a reader that copies or repairs gaps. Otherwise a gap is damage. */
+  readonly passesGaps?: boolean
+}
+
+export type ReadResult =
+  /** `batches` is empty if there is nothing to read before the limit. */
+  | { readonly kind: 'records'; readonly batches: Buffer[]; readonly aborted: readonly EndedTransaction[] }
+  /** The offset lies before the log start offset, or behind the log end offset. */
+  | { readonly kind: 'outOfRange' }
+  | { readonly kind: 'damaged'; readonly damage: DamagedRecords }
+
+export type TimeResult =
+  | { readonly kind: 'found'; readonly offset: number; readonly timestamp: number }
+  | { readonly kind: 'none' }
+  | { readonly kind: 'damaged'; readonly damage: DamagedRecords }
+
+export const NO_RECORDS: ReadResult = { kind: 'records', batches: [], aborted: [] }
+
+/** Reads whole batches, from the one with the offset on. `limit` returns the present offset of the request's limit. */
+export async function readLog(
+  log: PartitionLog,
+  request: ReadRequest,
+  limit: () => number,
+): Promise<ReadResult> {
+  const { offset, upTo } = request
+  // No batch may lie beyond the limit that the caller has seen, and tells its client.
+  const seen = limit()
+  for (;;) {
+    if (offset < log.start || offset > log.end) return { kind: 'outOfRange' }
+    const end = Math.min(seen, limit())
+    if (offset >= end) return NO_RECORDS
+
+    const haveChanged = log.segments.watch()
+    const found = await batchesOf(log, request).catch(asDamage)
+    if (offset < log.start) return { kind: 'outOfRange' }
+    if (!Array.isArray(found)) return found
+
+    const batches = found.filter(batch => lastOffsetOf(batch) < end)
+    if (upTo !== 'lastStableOffset' || batches.length === 0) return { kind: 'records', batches, aborted: [] }
+    // A compaction or a repair changes the aborted transactions with the segments. They must be those of these batches.
+    if (haveChanged()) continue
+    return {
+      kind: 'records',
+      batches,
+      aborted: log.transactions.aborted(offset, lastOffsetOf(batches.at(-1)!) + 1),
+    }
+  }
+}
+
+async function batchesOf(
+  log: PartitionLog,
+  { offset, bytesMax, passesGaps }: ReadRequest,
+): Promise<Buffer[]> {
+  const gap = passesGaps === true ? undefined : log.gaps.next(offset)
+  if (gap === undefined) return log.read(offset, bytesMax)
+  if (offset < gap.from) return (await log.read(offset, bytesMax)).filter(one => baseOffsetOf(one) < gap.from)
+
+  if (log.gaps.meet(gap)) log.onDamaged(gapText(gap))
+  throw new DamagedRecords(gapText(gap))
+}
+
+/** Finds the first record before `end` that reaches a time (epoch milliseconds), or the one with the latest time. */
+export async function searchLog(
+  log: PartitionLog,
+  time: number | 'latest',
+  end: number,
+): Promise<TimeResult> {
+  const batch = await (time === 'latest' ? log.latest() : log.firstSince(time)).catch(asDamage)
+  if (batch !== null && !Buffer.isBuffer(batch)) return batch
+  if (batch === null || lastOffsetOf(batch) >= end) return { kind: 'none' }
+
+  const { offset, timestamp } = await recordSince(batch, time === 'latest' ? maxTimestampOf(batch) : time)
+  // The first records of the batch may be deleted.
+  return { kind: 'found', offset: Math.max(offset, log.start), timestamp }
+}
+
+function asDamage(error: unknown): { readonly kind: 'damaged'; readonly damage: DamagedRecords } {
+  if (error instanceof DamagedRecords) return { kind: 'damaged', damage: error }
+  throw error
+}
+
+/** True if consumers get the records of this batch: it is no marker, and none of these transactions has written it. */
+export function isVisible(batch: Buffer, aborted: readonly EndedTransaction[]): boolean {
+  if (!isTransactional(batch)) return true
+  const { producerId, baseOffset } = headerOf(batch)
+  const wrote = (one: EndedTransaction): boolean =>
+    one.producerId === producerId && one.first <= baseOffset && baseOffset < one.marker
+  return !isControl(batch) && !aborted.some(wrote)
+}

@@ -1,0 +1,46 @@
+import { RECORDS_ARE_HELD } from '../../metadata/features.ts'
+import { INTERNAL_PARTITIONS, INTERNAL_REPLICAS, internalMinIsr } from '../../metadata/internal-topics.ts'
+import type { StorageNode } from '../../storage-node/storage-node.ts'
+
+/** Small, because records that are not needed any more are deleted by segments. */
+const INTERNAL_SEGMENT_BYTES = 4 * 1024 * 1024
+
+/** Creates an internal topic as Kafka does. In a cluster that is just starting it does nothing until all nodes that are to have replicas have registered. */
+export async function createInternalTopic(
+  topicName: string,
+  { image, controller }: StorageNode,
+  storageNodes: number,
+): Promise<void> {
+  if (image.cluster.features['metadata.version']! < RECORDS_ARE_HELD) return
+
+  const all = image.brokers().map(({ brokerId }) => brokerId)
+  const replicationFactor = Math.min(INTERNAL_REPLICAS, Math.max(storageNodes, all.length))
+  if (all.length < replicationFactor) return
+
+  const config = {
+    'cleanup.policy': 'compact',
+    'min.insync.replicas': String(internalMinIsr(replicationFactor)),
+    'segment.bytes': String(INTERNAL_SEGMENT_BYTES),
+  }
+  const live = all.filter(image.isActive)
+  const where =
+    live.length >= replicationFactor
+      ? { numPartitions: INTERNAL_PARTITIONS, replicationFactor }
+      : { assignments: listsWithAbsent(live, all, replicationFactor) }
+
+  // If this fails, the caller asks again.
+  await controller.change({ method: 'POST', path: '/topics', body: { topicName, config, ...where } })
+}
+
+/** Gives replicas to nodes that are away too. They copy when they are back, so groups need not wait for them. */
+function listsWithAbsent(live: readonly number[], all: readonly number[], replicas: number): number[][] {
+  const absent = all.filter(brokerId => !live.includes(brokerId))
+  return Array.from({ length: INTERNAL_PARTITIONS }, (_, partition) =>
+    [...turned(live, partition), ...turned(absent, partition)].slice(0, replicas),
+  )
+}
+
+function turned(list: readonly number[], by: number): number[] {
+  const first = by % Math.max(1, list.length)
+  return [...list.slice(first), ...list.slice(0, first)]
+}
