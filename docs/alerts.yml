@@ -161,6 +161,13 @@ groups:
         annotations:
           summary: "{{ $value }} brokers are fenced."
           runbook: dmq broker list names them and says why; start them, or decommission them if they are gone for good.
+      - alert: DmqDiskMissing
+        expr: max(dmq_brokers_disk_missing) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} brokers have started without their disks."
+          runbook: dmq explain broker names the partitions that wait. If a volume is not mounted, stop the node, mount it and start again. A new disk is refilled by itself, and the alert then ends.
       - alert: DmqBrokersUnreachable
         expr: max(dmq_brokers_unreachable) > 0
         for: 30s
@@ -212,6 +219,13 @@ groups:
         annotations:
           summary: Storage node {{ $labels.instance }} has damaged records that no other replica has given back.
           runbook: Its log names the partitions (records.lost). Start the replicas that are away. dmq topic damage shows what is lost for good.
+      - alert: DmqTransactionLost
+        expr: dmq_transactions_lost > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: Nobody knows how {{ $value }} transactions on {{ $labels.instance }} have ended, and read_committed consumers wait behind them.
+          runbook: The node's log names them (transaction.lost), and so does dmq explain partition. Decide with dmq transaction resolve.
       - alert: DmqRecordsDiskLow
         expr: dmq_records_disk_low == 1
         for: 1m

@@ -1,24 +1,15 @@
-import { Command, CommanderError } from 'commander'
+import { CommanderError } from 'commander'
 import { messageOf } from './base/errors.ts'
-import { addClusterCommands } from './cli/cli.ts'
 import { failureJson } from './cli/failure.ts'
 import { RequestFailed } from './cli/rest-client.ts'
-import { addServerCommands, NODE_COMMANDS } from './server/commands.ts'
-import { readClusterKey } from './server/options/cluster-key.ts'
+import { createProgram } from './program.ts'
+import { NODE_COMMANDS } from './server/commands.ts'
 import { die, EXIT, endWithReader } from './server/process.ts'
-import { VERSION } from './server/version.ts'
 
 /** Read before the command line is parsed, so that a mistake in it is told in the same way as everything else. */
 const asJson = process.argv.includes('--json')
 
-const program = new Command('dmq')
-  .description('DMQ: a Kafka-style message queue whose control plane is a Raft quorum')
-  .version(VERSION)
-  .showHelpAfterError('(add --help for what is possible)')
-  .configureOutput(asJson ? { writeErr: () => {} } : {})
-  .exitOverride()
-addServerCommands(program)
-addClusterCommands(program, readClusterKey)
+const program = createProgram({ asJson })
 // Files of a node (data, keys, sockets) are for its own user alone.
 process.umask(0o077)
 // A command ends when its output is closed, as in `dmq ... | head`. A node keeps running (see `LogOutput`).

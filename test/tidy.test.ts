@@ -3,6 +3,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { test } from 'node:test'
 import { ERRORS } from '../src/base/errors.ts'
+import { LOG_EVENTS } from '../src/base/log-events.ts'
 import { OPTIONS, type OptionSpec } from '../src/server/options/options.ts'
 
 const root = dirname(import.meta.dirname)
@@ -116,6 +117,20 @@ test('docs/options.md lists the options', () => {
     env,
     value === undefined ? '' : String(value),
     purpose,
+  ])
+  assert.deepEqual(listed, rows)
+})
+
+test('the page of log events lists the rows of their table', () => {
+  const page = readFileSync(join(root, 'docs/reference/log-events.md'), 'utf8')
+  const listed = [...page.matchAll(/^\| `([\w.-]+)` \| (.*?) \| (\w+) \| (.*) \|$/gm)].map(match =>
+    match.slice(1, 5),
+  )
+  const rows = Object.entries(LOG_EVENTS).map(([name, { levels, nodes, meaning }]) => [
+    name,
+    levels,
+    nodes,
+    meaning,
   ])
   assert.deepEqual(listed, rows)
 })

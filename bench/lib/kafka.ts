@@ -5,34 +5,43 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { freePorts, Member, until } from './servers.ts'
 
-const VERSION = '4.0.0'
+const VERSION = '4.4.0'
 export const KAFKA_LIBRARY = join('.dmq', `kafka-${VERSION}`)
 const HOST = '127.0.0.1'
 const MEMORY = '-Xmx512m'
 
-/** The brokers, the tools, and programs that people often run beside them. */
-const ARTIFACTS = ['kafka_2.13', 'kafka-tools', 'kafka-streams-examples', 'connect-file']
-const DEPENDENCIES = ARTIFACTS.map(
-  name =>
-    `<dependency><groupId>org.apache.kafka</groupId><artifactId>${name}</artifactId><version>${VERSION}</version></dependency>`,
-)
+/** Small programs that people run beside Kafka. Each is one jar, which runs on the libraries of the newer release. */
+const PROGRAMS_VERSION = '4.0.0'
+const WITHOUT_LIBRARIES =
+  '<exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>'
+
+const DEPENDENCIES = [
+  ...['kafka_2.13', 'kafka-tools', 'kafka-streams'].map(name => dependency(name, VERSION)),
+  ...['kafka-streams-examples', 'connect-file'].map(name =>
+    dependency(name, PROGRAMS_VERSION, WITHOUT_LIBRARIES),
+  ),
+].join('')
+
+function dependency(name: string, version: string, more = ''): string {
+  return `<dependency><groupId>org.apache.kafka</groupId><artifactId>${name}</artifactId><version>${version}</version>${more}</dependency>`
+}
 
 /** Installs Apache Kafka with its tools from Maven Central, once. Throws if Java or Maven is missing. */
 export function installKafka(): void {
   const done = join(KAFKA_LIBRARY, 'done')
-  if (existsSync(done) && readFileSync(done, 'utf8') === ARTIFACTS.join()) return
+  if (existsSync(done) && readFileSync(done, 'utf8') === DEPENDENCIES) return
   mkdirSync(KAFKA_LIBRARY, { recursive: true })
 
   const head =
     '<modelVersion>4.0.0</modelVersion><groupId>dmq</groupId><artifactId>bench</artifactId><version>1</version>'
-  const dependencies = `<dependencies>${DEPENDENCIES.join('')}</dependencies>`
+  const dependencies = `<dependencies>${DEPENDENCIES}</dependencies>`
   writeFileSync(join(KAFKA_LIBRARY, 'pom.xml'), `<project>${head}${dependencies}</project>`)
 
   const args = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=.', '-DincludeScope=runtime']
   const { status } = spawnSync('mvn', args, { cwd: KAFKA_LIBRARY, stdio: 'inherit' })
   if (status !== 0)
     throw new Error('Kafka cannot be installed: Java 17 and Maven are needed, and Maven Central')
-  writeFileSync(done, ARTIFACTS.join())
+  writeFileSync(done, DEPENDENCIES)
 }
 
 /** Starts a class of Kafka that goes on until it is killed. */

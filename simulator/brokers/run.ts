@@ -365,6 +365,7 @@ export class BrokerRun extends Run {
       diskHangs: note('has a disk that hangs'),
       registered: note('registers'),
       diskWentBack: () => this.#distrusted(brokerId),
+      diskMissing: note('misses its disk'),
       registrationRefused: note('refused'),
       sessionRefused: note('session'),
       keyOther: note('key'),

@@ -87,7 +87,11 @@ export class Consumer {
 
     if (answer === null || codeOf(answer) !== 0) return null
     return answer.groups[0]!.topics[0]!.partitions.map(({ partitionIndex, committedOffset, metadata }) => ({
-      reader: new PartitionReader(client, { topic, partition: partitionIndex }, Math.max(0, committedOffset)),
+      reader: new PartitionReader(
+        client,
+        { topic, partition: partitionIndex },
+        Math.max(0, Number(committedOffset)),
+      ),
       found: offsets.found({ group, partition: partitionIndex, generation, asked }, metadata ?? ''),
     }))
   }

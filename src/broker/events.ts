@@ -26,8 +26,8 @@ export type RecordEvents = {
   }): void
   /** The logs of replicas that this node does not hold any more were deleted. */
   deleted(event: { readonly partitions: number }): void
-  /** The metadata has lost the partitions of so many logs. The logs stay. */
-  kept(event: { readonly partitions: number }): void
+  /** So many logs belong to no replica, and stay. The metadata has lost their partitions, or these went on without this disk. */
+  kept(event: { readonly partitions: number; readonly cause: 'wentBack' | 'givenUp' }): void
   /** Files of deleted logs are left: the next start tries again. */
   notDeleted(event: { readonly error: unknown }): void
 }

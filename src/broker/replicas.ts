@@ -40,6 +40,7 @@ export class Replicas {
   /** Logs that were on the disk, and that no replica has taken yet. */
   readonly #found = new ByPartition<PartitionLog>()
   #served = false
+  #hasSeenRegistration = false
   /** Replicas that are to be looked at, one at each step. */
   #queue: Iterator<void>[] = []
   #isWorking = false
@@ -73,11 +74,12 @@ export class Replicas {
   metadataChanged(): void {
     const { serves, changedPartitions } = this.#parts.place
     const changed = changedPartitions.take()
+    const hasStrays = this.#keepStrayLogs()
     if (changedPartitions.takeGoneBack()) this.#parts.keptLogs.wentBack()
     if (changed === null && this.#isCheckDue) this.#takeBackKeptLogs()
     this.#parts.keptLogs.save()
 
-    if (changed === null || serves !== this.#served) this.#queue = [this.#lookAtAll()]
+    if (changed === null || hasStrays || serves !== this.#served) this.#queue = [this.#lookAtAll()]
     else this.#queue.push(this.#lookAt(changed))
     this.#served = serves
     if (!this.#isWorking) this.#work()
@@ -196,6 +198,24 @@ export class Replicas {
     return held?.hasLog === true ? held.log : this.#found.get(topicId, id)
   }
 
+  /**
+   * Sets aside the logs of partitions that went on while this disk was missing. As replicas they would be truncated,
+   * and they may be the only copies of their records. Returns whether there are any.
+   */
+  #keepStrayLogs(): boolean {
+    const { place, keptLogs, events } = this.#parts
+    const broker = place.image.broker(place.brokerId)
+    if (this.#hasSeenRegistration || broker?.incarnationId !== place.incarnationId) return false
+    this.#hasSeenRegistration = true
+
+    const strays = Object.entries(broker.strayLogs ?? {})
+      .flatMap(([topicId, ids]) => ids.map(id => this.#logOf(topicId, id)))
+      .filter(log => log !== undefined && log.end > log.start)
+    for (const log of strays) keptLogs.add(this.#release(log!.topicId, log!.partition)!)
+    if (strays.length > 0) events.kept({ partitions: strays.length, cause: 'givenUp' })
+    return strays.length > 0
+  }
+
   // After the metadata has gone back in time.
 
   get #isCheckDue(): boolean {
@@ -218,7 +238,7 @@ export class Replicas {
   #checked(): void {
     const { place, keptLogs, events } = this.#parts
     keptLogs.checked(place.recoveryEpoch)
-    if (keptLogs.all.size > 0) events.kept({ partitions: keptLogs.all.size })
+    if (keptLogs.all.size > 0) events.kept({ partitions: keptLogs.all.size, cause: 'wentBack' })
   }
 }
 

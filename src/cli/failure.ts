@@ -25,5 +25,10 @@ export function failureJson(error: unknown): string {
 /** Explains a wrong command line. A command group that was called without a command shows only its help. */
 function usageText({ code, message }: CommanderError): string {
   if (code === 'commander.help') return 'which command? --help lists what is possible'
-  return message.replace(/^error: /, '')
+  return withoutValue(message).replace(/^error: /, '')
+}
+
+/** Leaves the value out of an error about an unknown option: `--cluster-kye=…` would show a secret. */
+export function withoutValue(usageError: string): string {
+  return usageError.replace(/(unknown option '[^=']*)=.*'/, "$1'")
 }

@@ -1,3 +1,5 @@
+import type { LogEvent } from '../base/log-events.ts'
+import type { BrokerStatus } from '../metadata/broker.ts'
 import { type Change, changedCount } from '../metadata/change.ts'
 import type { Command } from '../metadata/command.ts'
 import type { RegisterBrokerCommand } from '../metadata/commands/register-broker.ts'
@@ -5,7 +7,7 @@ import type { Image } from '../metadata/image.ts'
 
 /** Name and fields under which the log tells what a command did. The sentence is that of the history. */
 export type CommandEvent = {
-  readonly name: string
+  readonly name: LogEvent
   readonly fields: object
   /** Left out of the log, unless somebody wants all of it. */
   readonly isDetail?: true
@@ -27,6 +29,8 @@ export function commandEvent(
     }
     case 'DrainBrokerCommand':
       return { name: 'broker.drain', fields: { brokerId: command.brokerId, mode: command.mode } }
+    case 'NoteRefillCommand':
+      return { name: 'broker.refilled', fields: { brokerId: command.brokerId } }
     case 'UnregisterBrokerCommand':
       return { name: 'broker.unregistered', fields: { brokerId: command.brokerId } }
     case 'ElectLeadersCommand':
@@ -71,8 +75,8 @@ export function commandEvent(
 }
 
 /** Name of the event that a broker has come to a status, such as `broker.offline`. */
-export function statusEvent(status: string): string {
-  return `broker.${status.toLowerCase()}`
+export function statusEvent(status: string): LogEvent {
+  return `broker.${status.toLowerCase() as Lowercase<BrokerStatus | 'UNREACHABLE'>}`
 }
 
 /** A process whose epoch is of before this version has only amended what it said of itself. */

@@ -3,10 +3,13 @@ import type { Broker } from '../metadata/broker.ts'
 import { type NamedPartition, rowOf } from '../metadata/commands/named-partition.ts'
 import type { IsrChange, IsrRemoval } from '../metadata/commands/update-isr.ts'
 import type { Rejection } from '../metadata/decision.ts'
+import { LEADERS_SEE_FETCHES } from '../metadata/features.ts'
+import type { Image } from '../metadata/image.ts'
 import { bitOf, membersOf } from '../metadata/replication.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { MetadataState } from '../metadata-node/metadata-state.ts'
 import type { BrokerLifecycle } from './brokers/broker-lifecycle.ts'
+import { type ExpandHint, ExpandHints, type SaidHint } from './expand-hints.ts'
 import type { Outcome, Proposer, Write } from './proposer.ts'
 
 /** Report of a storage node about one replica. */
@@ -29,11 +32,11 @@ export type IsrReportType =
   | 'PARTITION_BECAME_FOLLOWER'
 
 /**
- * APPLIED: the ISR is as reported now. HELD: the replica is not taken in yet: it has to catch up further, or its leader
- * has to ask for it. AGREES: the metadata says the same. REFUSED: `code` and `message` say why.
+ * APPLIED: the ISR is as reported now. PASSED_TO_LEADER: only the partition's leader can do it, and is told. HELD: the
+ * replica is not taken in yet: it has to catch up further, or its leader has to ask for it. AGREES: the metadata says the same. REFUSED: `code` and `message` say why.
  */
 export type IsrReportResult = {
-  readonly outcome: 'APPLIED' | 'HELD' | 'AGREES' | 'REFUSED'
+  readonly outcome: 'APPLIED' | 'PASSED_TO_LEADER' | 'HELD' | 'AGREES' | 'REFUSED'
   readonly code?: ErrorCode
   readonly message?: string
 }
@@ -56,10 +59,11 @@ const RECOVERED_BELOW = 0.5
 /**
  * Changes ISRs. Only the current leader of a partition can expand its ISR, by compare and set. A follower's removal is
  * always safe and is accepted from any node. A recovery that another node reports changes nothing: leaders see by
- * themselves who has caught up.
+ * themselves who has caught up. While the cluster may have leaders that copy no records, it is a hint for the leader.
  */
 export class InSyncReplicas {
   readonly #parts: Parts
+  readonly #hints = new ExpandHints()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -111,6 +115,11 @@ export class InSyncReplicas {
     })
   }
 
+  /** Returns the replicas that the broker, as leader, should take into its ISRs: they reported that they caught up. Each is returned once. */
+  hintsFor(leader: number): ExpandHint[] {
+    return this.#hints.take(leader, hint => isStillOut(this.#parts.metadata.image, leader, hint))
+  }
+
   #judge(sender: Sender, report: IsrReport): Judged {
     const { image } = this.#parts.metadata
     const { topic, partition: id, brokerId } = report
@@ -147,7 +156,7 @@ export class InSyncReplicas {
     return held(`lag is ${currentLag}; it comes back at ${most} or less`)
   }
 
-  /** A report from the leader itself, with all epochs, is a compare and set. Any other is held. */
+  /** A report from the leader itself, with all epochs, is a compare and set. Any other is left to the leader. */
   #expansion({ nodeId, metadataVersion }: Sender, partition: Partition, report: IsrReport): Judged {
     const { image } = this.#parts.metadata
     const { topic, brokerId, leaderEpoch, partitionEpoch } = report
@@ -155,7 +164,7 @@ export class InSyncReplicas {
     if (partition.leader === null)
       return refused('LEADER_NOT_AVAILABLE', `partition ${topic}-${partition.id} has no leader to take it in`)
     if (partition.leader !== nodeId || leaderEpoch === undefined || partitionEpoch === undefined)
-      return held(`broker ${partition.leader} leads it, and takes it in with leaderEpoch and partitionEpoch`)
+      return this.#leaveTo(partition.leader, partition, report)
     const registeredAnew = newerThan(image.broker(brokerId), metadataVersion)
     if (registeredAnew !== null)
       return refused('INELIGIBLE_REPLICA', `partition ${topic}-${partition.id}: ${registeredAnew}`)
@@ -165,6 +174,25 @@ export class InSyncReplicas {
     const { topicId, id } = partition
     return { change: { topic, topicId, partition: id, leaderEpoch, partitionEpoch, newIsr } }
   }
+
+  #leaveTo(leader: number, { topicId, id }: Partition, { topic, brokerId }: IsrReport): IsrReportResult {
+    const { image } = this.#parts.metadata
+    if (image.cluster.features['metadata.version']! >= LEADERS_SEE_FETCHES)
+      return held(`broker ${leader} leads it, and takes it in with leaderEpoch and partitionEpoch`)
+    const brokerEpoch = image.broker(brokerId)?.brokerEpoch ?? 0
+    this.#hints.add(leader, { topic, topicId, partition: id, brokerId, brokerEpoch })
+    return { outcome: 'PASSED_TO_LEADER' }
+  }
+}
+
+function isStillOut(image: Image, leader: number, hint: SaidHint): boolean {
+  const { topic: name, topicId, partition: id, brokerId, brokerEpoch } = hint
+  const topic = image.topic(name)
+  const row = topic?.rows[id]
+  if (row === undefined || topic?.id !== topicId || !image.isActive(brokerId)) return false
+  const partition = image.partition(row)
+  const isOut = (partition.isr & bitOf(partition.replicas, brokerId)) === 0
+  return partition.leader === leader && isOut && image.broker(brokerId)!.brokerEpoch === brokerEpoch
 }
 
 /** Refuses a process that registered after the leader's metadata version: the leader cannot have seen it catch up (KIP-903). Null: the leader knew it. */

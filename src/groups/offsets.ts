@@ -1,6 +1,8 @@
 /** Position of a group in one partition: the offset of the next record that it wants. */
 export type CommittedOffset = {
   readonly offset: number
+  /** The offset as it was committed, if `offset` is too large to be exact. */
+  readonly exactOffset?: bigint
   /** Leader epoch of the last record that was read; -1: not known. */
   readonly leaderEpoch: number
   /** Text that the client wants to keep with the offset. */
@@ -11,6 +13,12 @@ export type CommittedOffset = {
   readonly expiresAt?: number
   /** Id of the topic that was read: one that is created again with the same name is another topic. Null: not known. */
   readonly topicId: string | null
+}
+
+export function offsetFields(committed: number | bigint): Pick<CommittedOffset, 'offset' | 'exactOffset'> {
+  return typeof committed === 'number'
+    ? { offset: committed }
+    : { offset: Number(committed), exactOffset: committed }
 }
 
 export type TopicPartition = { readonly topic: string; readonly partition: number }

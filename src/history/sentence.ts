@@ -3,6 +3,7 @@ import type { Change } from '../metadata/change.ts'
 import { configChangesText } from '../metadata/cluster-config.ts'
 import type { Command } from '../metadata/command.ts'
 import type { Image } from '../metadata/image.ts'
+import { lacksDisk, returningDisk } from '../metadata/missing-disks.ts'
 import { quotaText } from '../metadata/quotas.ts'
 import { isWaiting } from '../metadata/reassignment.ts'
 import { membersOf } from '../metadata/replication.ts'
@@ -25,6 +26,8 @@ export function sentence(command: Command, done: Done): string {
   switch (command.type) {
     case 'RegisterBrokerCommand':
       return registered(command, done)
+    case 'NoteRefillCommand':
+      return `broker ${command.brokerId} has all its replicas in sync again, on another disk`
     case 'UnregisterBrokerCommand':
       return `broker ${command.brokerId} was removed${andPartitions(done)}`
     case 'UpdateBrokerStatusCommand': {
@@ -111,7 +114,15 @@ function registered(command: Of<'RegisterBrokerCommand'>, done: Done): string {
   const again = done.image.broker(brokerId) === undefined ? 'registered' : 'registered again'
   const { damaged = [] } = command
   const lacks = damaged.length === 0 ? '' : `, and lacks records of ${counted(damaged.length, 'partition')}`
-  return `broker ${brokerId} ${again} ${where}${lacks}${andPartitions(done)}`
+  return `broker ${brokerId} ${again} ${where}${diskText(command, done)}${lacks}${andPartitions(done)}`
+}
+
+function diskText(command: Of<'RegisterBrokerCommand'>, { image }: Done): string {
+  const before = image.broker(command.brokerId)
+  if (before === undefined || !lacksDisk(image, before, command)) return ''
+  return returningDisk(before, command) === undefined
+    ? ', without its disk'
+    : ', with the disk that was missing'
 }
 
 /** Says what a process changed in its registration, if it only changed data and kept its epoch. Null: it registered anew. */

@@ -10,9 +10,18 @@ type Part = string | Uint8Array
  */
 export class ClusterKey {
   #secrets: readonly string[]
+  /** Comment lines beside the keys. Release 86b3d80 takes them for keys. */
+  #comments: readonly string[] = []
+  /** Called once if another node proves with a comment line. Such a proof is refused. */
+  onCommentProof: () => void = () => {}
 
   constructor(...secrets: readonly string[]) {
     this.#secrets = secrets
+  }
+
+  withComments(comments: readonly string[]): this {
+    this.#comments = comments
+    return this
   }
 
   /** Number of secrets. */
@@ -23,6 +32,7 @@ export class ClusterKey {
   /** Takes over the secrets of another key, for all users of this object. */
   become(other: ClusterKey): void {
     this.#secrets = other.#secrets
+    this.#comments = other.#comments
   }
 
   prove(...parts: readonly Part[]): string {
@@ -31,10 +41,17 @@ export class ClusterKey {
 
   verify(proof: string, ...parts: readonly Part[]): boolean {
     const given = Buffer.from(proof)
-    return this.#secrets.some(secret => {
+    const proves = (secret: string): boolean => {
       const expected = Buffer.from(proofOf(secret, parts))
       return given.length === expected.length && timingSafeEqual(given, expected)
-    })
+    }
+    if (this.#secrets.some(proves)) return true
+
+    if (this.#comments.some(proves)) {
+      this.#comments = []
+      this.onCommentProof()
+    }
+    return false
   }
 
   static nonce(): string {

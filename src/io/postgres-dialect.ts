@@ -10,15 +10,8 @@ import {
 } from 'kysely'
 import type { Options, ReservedSql, Sql } from 'postgres'
 import { assert } from '../base/assert.ts'
-import { postgresHost } from './postgres-host.ts'
-
-export type PostgresAddress = {
-  readonly url: string
-  /** Used where the URL has none. */
-  readonly username: string | null
-  readonly password: string | null
-  readonly applicationName: string
-}
+import { postgresOptions } from './postgres-options.ts'
+import type { PostgresAddress } from './postgres-url.ts'
 
 /** Time after which a statement gets no answer any more: the host is silent, and the connection is given up. */
 const ANSWER_TIMEOUT_MS = 120_000
@@ -33,9 +26,9 @@ const SESSION = `
   SET synchronous_commit = off`
 
 /** Kysely over the package `postgres`: one connection, which is not replaced when it is lost. */
-export function postgresDialect(address: PostgresAddress): Dialect {
+export function postgresDialect(address: PostgresAddress, applicationName: string): Dialect {
   return {
-    createDriver: () => new PostgresSession(address),
+    createDriver: () => new PostgresSession(address, applicationName),
     createQueryCompiler: () => new PostgresQueryCompiler(),
     createAdapter: () => new OneSessionAdapter(),
     createIntrospector: db => new PostgresIntrospector(db),
@@ -50,17 +43,19 @@ class OneSessionAdapter extends PostgresAdapter {
 
 class PostgresSession implements Driver, DatabaseConnection {
   readonly #address: PostgresAddress
+  readonly #applicationName: string
   #pool: Sql | null = null
   #sql: ReservedSql | null = null
   #lost = false
 
-  constructor(address: PostgresAddress) {
+  constructor(address: PostgresAddress, applicationName: string) {
+    this.#applicationName = applicationName
     this.#address = address
   }
 
   async init(): Promise<void> {
     const { default: postgres } = await import('postgres')
-    this.#pool = postgres(this.#address.url, this.#options())
+    this.#pool = postgres(this.#options())
     try {
       this.#sql = await this.#pool.reserve()
       await this.#sql.unsafe(SESSION)
@@ -71,21 +66,12 @@ class PostgresSession implements Driver, DatabaseConnection {
   }
 
   #options(): Options<Record<string, never>> {
-    const { url, username, password, applicationName } = this.#address
     return {
-      ...postgresHost(url),
-      ...(username === null ? {} : { username }),
-      ...(password === null ? {} : { password }),
-      max: 1,
-      idle_timeout: 0,
-      max_lifetime: null,
-      connect_timeout: 10,
-      onnotice: () => {},
+      ...postgresOptions(this.#address, { application_name: this.#applicationName }),
       // A new connection would know nothing of the transaction.
       onclose: () => {
         this.#lost = true
       },
-      connection: { application_name: applicationName },
     }
   }
 

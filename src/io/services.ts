@@ -34,7 +34,9 @@ function jsonIn(path: string): unknown {
     return JSON.parse(readFileSync(path, 'utf8'))
   } catch (error) {
     const how = error instanceof SyntaxError ? 'is no JSON' : 'cannot be read'
-    throw new FatalError(`${path}: ${how} (${lineOf(error)}). Name the file with --services or DMQ_SERVICES.`)
+    // The parser quotes the file, which may be the key file by mistake.
+    const cause = lineOf(error).replace(/^Unexpected token .*/s, 'a character stands where JSON has none')
+    throw new FatalError(`${path}: ${how} (${cause}). Name the file with --services or DMQ_SERVICES.`)
   }
 }
 

@@ -40,16 +40,57 @@ export function registrationOf(given: BrokerRegistration): BrokerRegistration {
   return { brokerId, host, port, rack, resources, listeners, incarnationId, pairedMetadataServiceId }
 }
 
-export type Broker = BrokerRegistration & {
-  readonly status: BrokerStatus
-  readonly statusReason: string
-  readonly statusSince: number
-  readonly drain: Drain | null
-  /** Version at which this incarnation registered: unique, and growing with each incarnation. */
+/** Partitions by the ids of their topics. */
+export type ByTopic<T> = Readonly<Record<string, readonly T[]>>
+
+/** A disk on which a broker has served, and without which it has started since. It may only be unmounted. */
+export type MissingDisk = {
+  /** The epoch under which it served last. The disk names that epoch when it returns. */
   readonly brokerEpoch: number
-  readonly registeredAt: number
-  readonly modifiedAt: number
+  /** Set if that process never served. It may not have heard its epoch, and the disk then names this id. */
+  readonly incarnationId: string | null
+  /** The length of its journal. A disk with a shorter one is an old copy. */
+  readonly journalFrames: number
+  /** Partitions of which it had a whole copy while no other replica was in sync, each with its leader epoch then. */
+  readonly lastCopies: ByTopic<readonly [partition: number, leaderEpoch: number]>
+  /** Partitions that an operator has let go on without it. */
+  readonly givenUp: ByTopic<number>
 }
+
+/** Left out of a broker that has always come back with its disk. */
+export type DiskHistory = {
+  /** Set from a start without the disk until that is back, or all replicas are in sync again. Epoch milliseconds. */
+  readonly diskMissingSince?: number
+  /** The newest last. */
+  readonly missingDisks?: readonly MissingDisk[]
+  /** Partitions that went on without the disk with which this process has started. Their logs there become kept logs. */
+  readonly strayLogs?: ByTopic<number>
+}
+
+/** Returns the fields that are set, without fields that a newer release may have added. */
+export function diskHistoryOf({
+  diskMissingSince,
+  missingDisks = [],
+  strayLogs = {},
+}: { [K in keyof DiskHistory]?: DiskHistory[K] | undefined }): DiskHistory {
+  return {
+    ...(diskMissingSince === undefined ? {} : { diskMissingSince }),
+    ...(missingDisks.length === 0 ? {} : { missingDisks }),
+    ...(Object.keys(strayLogs).length === 0 ? {} : { strayLogs }),
+  }
+}
+
+export type Broker = BrokerRegistration &
+  DiskHistory & {
+    readonly status: BrokerStatus
+    readonly statusReason: string
+    readonly statusSince: number
+    readonly drain: Drain | null
+    /** Version at which this incarnation registered: unique, and growing with each incarnation. */
+    readonly brokerEpoch: number
+    readonly registeredAt: number
+    readonly modifiedAt: number
+  }
 
 /** Returns the broker in another status. ONLINE becomes DRAINING while the broker is being drained. */
 export function withStatus(

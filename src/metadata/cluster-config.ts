@@ -1,7 +1,7 @@
-import { type Checked, type ConfigRule, checkedValue, INT32_MAX, type IntegerRule } from './config-rule.ts'
-import { GROUPS_HAVE_A_SIZE } from './features.ts'
+import { type Checked, type ConfigRule, INT32_MAX, type IntegerRule } from './config-rule.ts'
+import { FEATURES, GROUPS_HAVE_A_SIZE } from './features.ts'
 import type { Topic } from './topic.ts'
-import { TOPIC_CONFIG } from './topic-config.ts'
+import { checkedAt, TOPIC_CONFIG } from './topic-config.ts'
 
 /** Configs that hold for all brokers, by Kafka's names. Only those that were set. */
 export type ClusterConfig = Readonly<Record<string, string>>
@@ -40,7 +40,9 @@ export function brokerNameOf(topicConfig: string): string {
  * must have a record, and whether records may be lost.
  */
 export const DECIDED_BY_TOPICS: readonly string[] = ['min.insync.replicas', 'unclean.leader.election.enable']
-const DEFAULTS_OF_TOPICS = Object.keys(TOPIC_CONFIG).filter(name => !DECIDED_BY_TOPICS.includes(name))
+const DEFAULTS_OF_TOPICS = Object.keys(TOPIC_CONFIG).filter(
+  name => !DECIDED_BY_TOPICS.includes(name) && TOPIC_CONFIG[name]!.isTopicOnly !== true,
+)
 
 const integer = (min: number, max: number, usual: number): IntegerRule => ({
   type: 'integer',
@@ -64,9 +66,13 @@ export const CLUSTER_CONFIG: Readonly<Record<string, ConfigRule>> = {
 }
 
 /** Returns the value in its one written form, or what is wrong with it. Null stays null: the config gets its default again. */
-export function checkClusterConfig(name: string, value: string | null): Checked | { readonly value: null } {
+export function checkClusterConfig(
+  name: string,
+  value: string | null,
+  level: number = FEATURES['metadata.version'].max,
+): Checked | { readonly value: null } {
   const rule = Object.hasOwn(CLUSTER_CONFIG, name) ? CLUSTER_CONFIG[name] : undefined
-  if (rule !== undefined) return value === null ? { value } : checkedValue(name, value, rule)
+  if (rule !== undefined) return value === null ? { value } : checkedAt(level, name, value, rule)
   const names = Object.keys(CLUSTER_CONFIG).sort().join(', ')
   return { fault: `${JSON.stringify(name)} cannot be set for all brokers; what can is ${names}` }
 }

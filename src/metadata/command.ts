@@ -8,6 +8,7 @@ import * as createTopic from './commands/create-topic.ts'
 import * as deleteTopic from './commands/delete-topic.ts'
 import * as drainBroker from './commands/drain-broker.ts'
 import * as electLeaders from './commands/elect-leaders.ts'
+import * as noteRefill from './commands/note-refill.ts'
 import * as noteRejection from './commands/note-rejection.ts'
 import * as raiseLeaderEpochs from './commands/raise-leader-epochs.ts'
 import * as rebalance from './commands/rebalance.ts'
@@ -22,6 +23,7 @@ import { type Decision, type Moment, type Rejection, reject } from './decision.t
 import {
   DAMAGE_IS_PER_PARTITION,
   LEVELS_OF_COMMANDS,
+  MISSING_DISKS_ARE_KEPT,
   MOVES_HAVE_A_RATE,
   RECOVERY_ASKS_REPLICAS,
   supportsAll,
@@ -43,6 +45,7 @@ export type Command = (
   | alterReplicas.AlterReplicasCommand
   | drainBroker.DrainBrokerCommand
   | electLeaders.ElectLeadersCommand
+  | noteRefill.NoteRefillCommand
   | noteRejection.NoteRejectionCommand
   | raiseLeaderEpochs.RaiseLeaderEpochsCommand
   | rebalance.RebalanceCommand
@@ -71,6 +74,7 @@ export const COMMAND_TYPES: readonly CommandType[] = [
   'AlterReplicasCommand',
   'DrainBrokerCommand',
   'ElectLeadersCommand',
+  'NoteRefillCommand',
   'NoteRejectionCommand',
   'RaiseLeaderEpochsCommand',
   'RebalanceCommand',
@@ -100,6 +104,7 @@ export function beforeItsLevel({ cluster }: Image, command: Pick<Command, 'type'
 
 function leastLevel(command: Pick<Command, 'type'>): number {
   if ('moveBytesPerSecond' in command) return MOVES_HAVE_A_RATE
+  if ('replacesEpoch' in command || 'lastJournalFrames' in command) return MISSING_DISKS_ARE_KEPT
   if ('damaged' in command) return DAMAGE_IS_PER_PARTITION
   if ('firstEpoch' in command) return RECOVERY_ASKS_REPLICAS
   return LEVELS_OF_COMMANDS[command.type] ?? 1
@@ -125,6 +130,8 @@ function decideInForce(image: Image, command: Command, moment: Moment): Decision
       return drainBroker.decide(image, command, moment)
     case 'ElectLeadersCommand':
       return electLeaders.decide(image, command, moment)
+    case 'NoteRefillCommand':
+      return noteRefill.decide(image, command, moment)
     case 'NoteRejectionCommand':
       return noteRejection.decide(command)
     case 'RaiseLeaderEpochsCommand':

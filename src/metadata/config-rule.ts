@@ -1,12 +1,17 @@
+import { TOPICS_TAKE_KAFKAS_VALUES } from './features.ts'
+import { javaDouble, javaLong } from './java-numbers.ts'
+
 /** Rule for the values of a config. Values are kept as strings. */
 type Rule = {
   readonly default: string
   /** First level of `metadata.version` that has the config. Left out: level 1. */
   readonly since?: number
+  /** Set if the config exists for single topics only, and not as a default for all brokers. */
+  readonly isTopicOnly?: true
 }
 export type IntegerRule = Rule & {
   readonly type: 'integer'
-  readonly min: number
+  readonly min: number | bigint
   readonly max: number | bigint
 }
 type ShareRule = Rule & { readonly type: 'share' }
@@ -14,8 +19,12 @@ type ChoiceRule = Rule & {
   readonly type: 'choice'
   readonly choices: readonly string[]
   readonly list?: boolean
+  /** Values that Kafka takes and that are refused here, each with the reason. */
+  readonly lacking?: Readonly<Record<string, string>>
 }
-export type ConfigRule = IntegerRule | ShareRule | ChoiceRule
+/** Pairs of partition and broker, such as `0:101,1:102`, or `*` for all. */
+type ReplicasRule = Rule & { readonly type: 'replicas'; readonly list: true }
+export type ConfigRule = IntegerRule | ShareRule | ChoiceRule | ReplicasRule
 
 export const INT32_MAX = 2 ** 31 - 1
 export const INT64_MAX = 2n ** 63n - 1n
@@ -23,27 +32,59 @@ export const INT64_MAX = 2n ** 63n - 1n
 /** A value in its one written form, or what is wrong with it. */
 export type Checked = { readonly value: string } | { readonly fault: string }
 
-export function checkedValue(key: string, value: string, rule: ConfigRule): Checked {
-  if (rule.type === 'share') return checkShare(key, value)
-  return rule.type === 'integer' ? checkInteger(key, value, rule) : checkChoice(key, value, rule)
+/** `level`: that of `metadata.version`. Older levels take fewer spellings, and their logs must replay as they did. */
+export function checkedValue(key: string, value: string, rule: ConfigRule, level: number): Checked {
+  const takesJava = level >= TOPICS_TAKE_KAFKAS_VALUES
+  const text = takesJava ? value.trim() : value
+  if (rule.type === 'choice' && rule.lacking !== undefined && Object.hasOwn(rule.lacking, text.toLowerCase()))
+    return { fault: `${key} is ${JSON.stringify(value)}: ${rule.lacking[text.toLowerCase()]}` }
+
+  const written = writtenForm(text, rule, takesJava)
+  return written === null
+    ? { fault: `${key} is ${JSON.stringify(value)}; expected ${expectedBy(rule)}` }
+    : { value: written }
 }
 
-function checkInteger(key: string, value: string, { min, max }: IntegerRule): Checked {
-  const number = /^-?\d+$/.test(value.trim()) ? BigInt(value.trim()) : null
-  if (number !== null && number >= min && number <= max) return { value: `${number}` }
-  return { fault: `${key} is ${JSON.stringify(value)}; expected an integer from ${min} to ${max}` }
+/** Null: the rule does not take the text. */
+function writtenForm(text: string, rule: ConfigRule, takesJava: boolean): string | null {
+  switch (rule.type) {
+    case 'integer': {
+      const number = takesJava ? javaLong(text) : /^-?\d+$/.test(text.trim()) ? BigInt(text.trim()) : null
+      return number !== null && number >= rule.min && number <= rule.max ? `${number}` : null
+    }
+    case 'share': {
+      const number = takesJava ? javaDouble(text) : /^\d*\.?\d+$/.test(text.trim()) ? Number(text) : null
+      // NaN passes, as it does in Kafka.
+      return number === null || number < 0 || number > 1 ? null : `${number}`
+    }
+    case 'choice':
+      return choiceIn(text, rule, takesJava)
+    case 'replicas': {
+      const pairs = text
+        .split(',')
+        .map(pair => pair.trim())
+        .filter(pair => pair !== '')
+      return text === '*' || pairs.every(pair => /^\d+:\d+$/.test(pair)) ? pairs.join(',') : null
+    }
+  }
 }
 
-function checkShare(key: string, value: string): Checked {
-  const number = /^\d*\.?\d+$/.test(value.trim()) ? Number(value) : Number.NaN
-  if (number >= 0 && number <= 1) return { value: `${number}` }
-  return { fault: `${key} is ${JSON.stringify(value)}; expected a number from 0 to 1` }
+function choiceIn(text: string, { choices, list }: ChoiceRule, takesJava: boolean): string | null {
+  if (takesJava && list === true && text === '') return ''
+  const value = takesJava && choices.includes('true') ? text.toLowerCase() : text
+  const parts = list === true ? value.split(',').map(part => part.trim()) : [value]
+  return parts.every(part => choices.includes(part)) ? [...new Set(parts)].sort().join(',') : null
 }
 
-function checkChoice(key: string, value: string, rule: ChoiceRule): Checked {
-  const parts = rule.list ? value.split(',').map(part => part.trim()) : [value]
-  if (parts.length > 0 && parts.every(part => rule.choices.includes(part)))
-    return { value: [...new Set(parts)].sort().join(',') }
-  const several = rule.list ? ' (several with commas)' : ''
-  return { fault: `${key} is ${JSON.stringify(value)}; expected one of ${rule.choices.join(', ')}${several}` }
+function expectedBy(rule: ConfigRule): string {
+  switch (rule.type) {
+    case 'integer':
+      return `an integer from ${rule.min} to ${rule.max}`
+    case 'share':
+      return 'a number from 0 to 1'
+    case 'choice':
+      return `one of ${rule.choices.join(', ')}${rule.list ? ' (several with commas)' : ''}`
+    case 'replicas':
+      return 'pairs of partition and broker such as 0:101,1:102, or *'
+  }
 }

@@ -35,6 +35,7 @@ export const REBALANCE_IS_KEPT = 2
 export const CHANGES_SAY_WHAT_THEY_MEAN = 3
 export const MOVES_WAIT_THEIR_TURN = 4
 export const MOVES_ARE_REDIRECTED = 5
+export const LEADERS_SEE_FETCHES = 5
 export const RECORDS_ARE_HELD = 6
 export const PRODUCER_IDS_ARE_GIVEN = 6
 export const LEADER_EPOCHS_LEAP = 7
@@ -60,6 +61,7 @@ export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {
   AllocateProducerIdsCommand: PRODUCER_IDS_ARE_GIVEN,
   ChangeClusterConfigCommand: BROKERS_SHARE_CONFIGS,
   ChangeQuotaCommand: CLIENTS_HAVE_QUOTAS,
+  NoteRefillCommand: MISSING_DISKS_ARE_KEPT,
   RaiseLeaderEpochsCommand: LEADER_EPOCHS_LEAP,
   RebalanceCommand: REBALANCE_IS_KEPT,
   ThrottleMovesCommand: MOVES_WAIT_THEIR_TURN,

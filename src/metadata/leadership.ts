@@ -3,9 +3,10 @@ export const NOBODY = -1
 
 /**
  * Records that a broker may have lost when it leaves an ISR. `some`: it may still have more than any other, and leads again if nobody else can.
- * `all`: nothing proves that it has any.
+ * `all`: nothing proves that it has any; it leads again only what has no other replica. `disk`: the same, but its disk may come back, so it
+ * does not lead even those.
  */
-export type Loss = 'none' | 'some' | 'all'
+export type Loss = 'none' | 'some' | 'all' | 'disk'
 
 /** The replicas of a partition, and the facts that decide which of them may lead. Sets are bit masks over the replica list. */
 export type Electorate = {
@@ -46,7 +47,7 @@ export class Leadership {
     if (loss !== 'none') this.elr &= ~bit
     // Others may have records that this broker has lost. With it as the leader, they would cut them off.
     const isOnly = replicas.length === countOf(adding | bit)
-    if (loss === 'all' && bit !== 0 && !isOnly) this.#forget(bit, replicas)
+    if (bit !== 0 && (loss === 'disk' || (loss === 'all' && !isOnly))) this.#forget(bit, replicas)
   }
 
   #forget(bit: number, replicas: readonly number[]): void {

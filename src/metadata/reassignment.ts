@@ -68,6 +68,12 @@ export function keepsData(state: Replication, list: readonly number[]): boolean 
   return holders.length === 0 || holders.some(id => list.includes(id))
 }
 
+/** Returns the whole copies that would go if only `kept` stayed, where that leaves fewer than `minIsr`; else none. */
+export function copiesLost(holders: readonly number[], kept: readonly number[], minIsr: number): number[] {
+  const going = holders.filter(id => !kept.includes(id))
+  return holders.length - going.length < minIsr ? going : []
+}
+
 /**
  * Ends the move if it is done. It is done when the whole target is in the ISR. It is also done when the added replicas
  * are in the ISR, and those that go are neither in the ISR nor eligible: nothing is lost with them (a dead broker is

@@ -6,7 +6,7 @@ import {
   INT64_MAX,
   type IntegerRule,
 } from './config-rule.ts'
-import { FEATURES, TOPICS_TAKE_ALL_CONFIGS } from './features.ts'
+import { FEATURES, TOPICS_TAKE_ALL_CONFIGS, TOPICS_TAKE_KAFKAS_VALUES } from './features.ts'
 
 const since = TOPICS_TAKE_ALL_CONFIGS
 const integer = (min: number, max: number | bigint, usual: number | bigint): IntegerRule => ({
@@ -17,19 +17,28 @@ const integer = (min: number, max: number | bigint, usual: number | bigint): Int
   since,
 })
 
+const ADDED = { since: TOPICS_TAKE_KAFKAS_VALUES, isTopicOnly: true } as const
+const OFF = { type: 'choice', choices: ['true', 'false'], default: 'false', ...ADDED } as const
+const REPLICAS = { type: 'replicas', list: true, default: '', ...ADDED } as const
+
 /**
- * Configs of topics. The first group does what it does in Kafka. The others are accepted because programs name them when they create topics, but
- * they change nothing: `docs/kafka.md` says why for each.
+ * Configs of topics: all that Apache Kafka 4.4 has. Some change nothing here, and are taken because programs name
+ * them when they create or copy topics. `api/kafka/admin/config-purposes.ts` says which, and why.
  */
 export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
   'cleanup.policy': { type: 'choice', choices: ['delete', 'compact'], list: true, default: 'delete' },
   'max.message.bytes': { type: 'integer', min: 0, max: INT32_MAX, default: '1048588' },
   'message.timestamp.after.max.ms': integer(0, INT64_MAX, 3_600_000),
   'message.timestamp.before.max.ms': integer(0, INT64_MAX, INT64_MAX),
-  'message.timestamp.type': { type: 'choice', choices: ['CreateTime'], default: 'CreateTime', since },
+  'message.timestamp.type': {
+    type: 'choice',
+    choices: ['CreateTime', 'LogAppendTime'],
+    default: 'CreateTime',
+    since,
+  },
   'min.insync.replicas': { type: 'integer', min: 1, max: INT32_MAX, default: '1' },
-  'retention.bytes': { type: 'integer', min: -1, max: Number.MAX_SAFE_INTEGER, default: '-1' },
-  'retention.ms': { type: 'integer', min: -1, max: Number.MAX_SAFE_INTEGER, default: '604800000' },
+  'retention.bytes': { type: 'integer', min: -INT64_MAX - 1n, max: INT64_MAX, default: '-1' },
+  'retention.ms': { type: 'integer', min: -1, max: INT64_MAX, default: '604800000' },
   'segment.bytes': { type: 'integer', min: 14, max: INT32_MAX, default: '1073741824' },
   'segment.ms': integer(1, INT64_MAX, 604_800_000),
   'unclean.leader.election.enable': { type: 'choice', choices: ['true', 'false'], default: 'false' },
@@ -53,7 +62,34 @@ export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
   preallocate: { type: 'choice', choices: ['true', 'false'], default: 'false', since },
   'segment.index.bytes': integer(4, INT32_MAX, 10_485_760),
   'segment.jitter.ms': integer(0, INT64_MAX, 0),
+
+  'errors.deadletterqueue.group.enable': OFF,
+  'follower.replication.throttled.replicas': REPLICAS,
+  'internal.segment.bytes': { ...integer(-INT32_MAX - 1, INT32_MAX, 0), ...ADDED },
+  'leader.replication.throttled.replicas': REPLICAS,
+  'local.retention.bytes': { ...integer(-2, INT64_MAX, -2), ...ADDED },
+  'local.retention.ms': { ...integer(-2, INT64_MAX, -2), ...ADDED },
+  'max.decompressed.message.bytes': { ...integer(1, INT32_MAX - 8, INT32_MAX - 8), ...ADDED },
+  'remote.copy.lag.bytes': { ...integer(-1, INT64_MAX, -1), ...ADDED },
+  'remote.copy.lag.ms': { ...integer(-1, INT64_MAX, 0), ...ADDED },
+  'remote.log.copy.disable': OFF,
+  'remote.log.delete.on.disable': OFF,
+  'remote.storage.enable': {
+    ...OFF,
+    lacking: {
+      true: 'DMQ has no tiered storage, and keeps all records on its own disks. Leave it out, or set it to false',
+    },
+  },
 }
+
+/** Rules that levels below {@link TOPICS_TAKE_KAFKAS_VALUES} have in place of today's. */
+const NARROWER: ReadonlyMap<ConfigRule, ConfigRule> = new Map(
+  Object.entries({
+    'message.timestamp.type': { choices: ['CreateTime'] },
+    'retention.bytes': { min: -1, max: Number.MAX_SAFE_INTEGER },
+    'retention.ms': { max: Number.MAX_SAFE_INTEGER },
+  }).map(([key, older]) => [TOPIC_CONFIG[key]!, { ...TOPIC_CONFIG[key]!, ...older }]),
+)
 
 /** Returns the keys that a cluster at this level of `metadata.version` takes. */
 export function topicConfigAt(level: number): [key: string, rule: ConfigRule][] {
@@ -68,11 +104,26 @@ export function checkTopicConfig(
 ): Checked {
   const known = topicConfigAt(level)
   const rule = known.find(([name]) => name === key)?.[1]
-  if (rule === undefined) {
-    const keys = known.map(([name]) => name).join(', ')
-    return { fault: `unknown topic config key ${JSON.stringify(key)}; known are ${keys}` }
-  }
-  return checkedValue(key, value, rule)
+  if (rule !== undefined) return checkedAt(level, key, value, rule)
+
+  const since = Object.hasOwn(TOPIC_CONFIG, key) ? TOPIC_CONFIG[key]!.since : undefined
+  const keys = known.map(([name]) => name).join(', ')
+  const more = since === undefined ? `known are ${keys}` : fromLevel(since)
+  return { fault: `unknown topic config key ${JSON.stringify(key)}; ${more}` }
+}
+
+/** Checks a value by the rule of this level. A value that only a later level takes is refused with that level. */
+export function checkedAt(level: number, key: string, value: string, rule: ConfigRule): Checked {
+  const newest = checkedValue(key, value, rule, TOPICS_TAKE_KAFKAS_VALUES)
+  if (level >= TOPICS_TAKE_KAFKAS_VALUES) return newest
+  const checked = checkedValue(key, value, NARROWER.get(rule) ?? rule, level)
+  return 'fault' in checked && 'value' in newest
+    ? { fault: `${checked.fault}; ${fromLevel(TOPICS_TAKE_KAFKAS_VALUES)}` }
+    : checked
+}
+
+function fromLevel(level: number): string {
+  return `it is taken from metadata.version ${level} on (dmq features upgrade)`
 }
 
 /** Returns the value of a numeric key: its default if the topic does not set it. */

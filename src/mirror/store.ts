@@ -43,9 +43,7 @@ export class MirrorStore {
   /** Does not connect yet. */
   constructor(address: MirrorAddress) {
     const sqlite = address.kind === 'sqlite'
-    const dialect = sqlite
-      ? sqliteDialect(address.path)
-      : postgresDialect({ ...address, applicationName: 'dmq mirror' })
+    const dialect = sqlite ? sqliteDialect(address.path) : postgresDialect(address, 'dmq mirror')
     this.#database = new Kysely({ dialect })
     this.#flavour = sqlite ? SQLITE : POSTGRES
   }

@@ -21,6 +21,8 @@ import { removeLogFolder } from './segments/segments.ts'
 import { Settler } from './segments/settler.ts'
 
 const MIB = 1024 * 1024
+/** The end of a {@link folderName}. Other entries among the logs are somebody else's, and stay. */
+const LOG_FOLDER = /-\d+\.\d+$/
 const OPEN_FILES_MAX = 300
 /** Maximum number of producers that all logs remember together. */
 const PRODUCERS_MAX = 500_000
@@ -464,7 +466,7 @@ export class Records {
     for (const log of new Set([...inJournal, ...compacted])) await log.segments.removeUnknown()
     const known = new Set(Array.from(this.#logs.values(), log => folderName(log.state)))
     for (const name of await disk.list(this.#logsFolder))
-      if (!known.has(name))
+      if (!known.has(name) && LOG_FOLDER.test(name))
         await removeLogFolder({ disk, files: this.#files, folder: join(this.#logsFolder, name) })
   }
 }

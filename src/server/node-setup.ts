@@ -8,7 +8,7 @@ import { readServices, type Service, type Services } from '../io/services.ts'
 import type { World } from '../io/world.ts'
 import { type Identity, openIdentity } from './identity.ts'
 import { createLogger, type Log } from './log/logger.ts'
-import { requireClusterKey } from './options/cluster-key.ts'
+import { requireClusterKey, warnOfCommentProofs } from './options/cluster-key.ts'
 import type { Options } from './options/options.ts'
 
 /** Parts that every node has before it does anything: its identity, its cluster, and a data directory of its own. */
@@ -36,6 +36,7 @@ export function setUpNode(
   const key = requireClusterKey(options.clusterKeyFile, options.clusterKey)
   const name = `${kind}-${self.id}`
   const log = createLogger({ node: name, level: options.logLevel!, format: options.logFormat! })
+  warnOfCommentProofs(key, log)
 
   const folder = options.dataDir ?? join('.dmq', name)
   const lock = LockFile.acquire(disk, folder)

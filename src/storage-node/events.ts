@@ -7,6 +7,8 @@ export type BrokerEvents = {
   registered(event: { brokerId: number; brokerEpoch: number }): void
   /** The data directory is a copy from before the last process served. */
   diskWentBack(event: { brokerId: number }): void
+  /** The data directory is not the one on which this broker has its replicas. */
+  diskMissing(event: { brokerId: number; replicas: number }): void
   registrationRefused(event: { code: string; message: string }): void
   /** The node works by REST instead. */
   sessionRefused(event: { url: string; reason: string }): void

@@ -1,6 +1,8 @@
+import type { HttpAnswer } from '../io/http-client.ts'
 import type { Listener } from '../metadata/broker.ts'
 import { type DamagedReplica, STARTING } from '../metadata/commands/register-broker.ts'
 import type { BrokerView } from '../protocol/rest/schemas.ts'
+import { REPLACES_EPOCH } from '../protocol/rest/schemas.ts'
 import type { BrokerEvents } from './events.ts'
 import { failureOf, type MetadataClient } from './metadata-client.ts'
 import type { StorageNodeParts } from './storage-node-parts.ts'
@@ -44,6 +46,8 @@ export class Registration {
   #previousEpoch: number | null
   /** Damaged partitions that no controller has heard of yet. */
   #damaged: readonly DamagedReplica[]
+  /** The epoch that the broker has at the controller, as far as this process knows; 0: none. */
+  #replacesEpoch: number
   #pairedId: number | null = null
   #lastRefusal = ''
 
@@ -58,6 +62,7 @@ export class Registration {
     this.#incarnationId = options.unansweredId ?? options.incarnationId
     this.#isResuming = options.unansweredId !== undefined
     this.#previousEpoch = options.previousBrokerEpoch
+    this.#replacesEpoch = options.previousBrokerEpoch ?? 0
     this.#damaged = options.damaged ?? []
   }
 
@@ -81,17 +86,18 @@ export class Registration {
   /** Throws when no answer comes, or no controller answers. A refusal is reported, once. */
   async register(url: string, amendable: Amendable): Promise<void> {
     if (this.#brokerEpoch === null) this.#last?.registers(this.#incarnationId)
-    const answer = await this.#client.send({
-      method: 'POST',
-      url: `${url}${PATH}`,
-      body: JSON.stringify(this.#body(amendable)),
-      timeoutMs: TIMEOUT_MS,
-    })
+    let answer = await this.#send(url, amendable)
+    // The controller has named the present epoch. A process that names it in turn is alive: its request is no late one.
+    const present = presentEpochIn(answer)
+    if (present !== null) {
+      this.#replacesEpoch = present
+      answer = await this.#send(url, amendable)
+    }
 
     if (answer.status === 200 || answer.status === 201) {
-      const { brokerEpoch, statusReason } = answer.body as BrokerView
-      const hasServedUnknown = brokerEpoch !== this.#previousEpoch && statusReason !== STARTING
-      return this.#isResuming && hasServedUnknown ? this.#wentBack() : this.#accepted(brokerEpoch, amendable)
+      const view = answer.body as BrokerView
+      const hasServedUnknown = view.brokerEpoch !== this.#previousEpoch && view.statusReason !== STARTING
+      return this.#isResuming && hasServedUnknown ? this.#wentBack() : this.#accepted(view, amendable)
     }
 
     const failure = failureOf(answer)
@@ -100,12 +106,27 @@ export class Registration {
     this.#lastRefusal = failure.code
   }
 
-  #accepted(brokerEpoch: number, { pairedMetadataServiceId }: Amendable): void {
+  #send(url: string, amendable: Amendable): Promise<HttpAnswer> {
+    return this.#client.send({
+      method: 'POST',
+      url: `${url}${PATH}`,
+      headers: { [REPLACES_EPOCH]: String(this.#replacesEpoch) },
+      body: JSON.stringify(this.#body(amendable)),
+      timeoutMs: TIMEOUT_MS,
+    })
+  }
+
+  #accepted(
+    { brokerId, brokerEpoch, diskMissingSince, replicas }: BrokerView,
+    { pairedMetadataServiceId }: Amendable,
+  ): void {
     if (brokerEpoch !== this.#brokerEpoch) {
       this.#last?.registered(brokerEpoch)
       this.#previousEpoch = brokerEpoch
       this.#damaged = []
-      this.#events.registered({ brokerId: this.#options.brokerId, brokerEpoch })
+      this.#replacesEpoch = brokerEpoch
+      this.#events.registered({ brokerId, brokerEpoch })
+      if (diskMissingSince !== undefined) this.#events.diskMissing({ brokerId, replicas })
     }
 
     this.#brokerEpoch = brokerEpoch
@@ -144,4 +165,10 @@ export class Registration {
       ...(clusterId === null ? {} : { clusterId }),
     }
   }
+}
+
+/** Returns the epoch that the controller names when it refuses a registration as a late one; null: it is another answer. */
+function presentEpochIn({ body }: HttpAnswer): number | null {
+  const { error } = (body ?? {}) as { error?: { code?: string; details?: { brokerEpoch?: number } } }
+  return error?.code === 'STALE_BROKER_EPOCH' ? (error.details?.brokerEpoch ?? null) : null
 }

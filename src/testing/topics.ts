@@ -1,5 +1,5 @@
 import { validatorFor } from '../api/http/validation.ts'
-import { checkBatch, limitsOf } from '../api/kafka/records/batch-faults.ts'
+import { checkBatch, limitsOf, stampTimes } from '../api/kafka/records/batch-faults.ts'
 import { topicRequest } from '../api/rest/metadata/create-topic.ts'
 import { assert } from '../base/assert.ts'
 import { type DmqError, ERRORS } from '../base/errors.ts'
@@ -150,6 +150,7 @@ export class Topics {
     const limits = limitsOf(image.configOf(image.topic(topic)!))
     const fault = checkBatch(batch, { ...limits, version: produce.versions.max, now, isInTransaction: false })
     if ('errorCode' in fault) throw new Error(`${topic} does not take this record: ${fault.message}`)
+    stampTimes(batch, { ...limits, now })
     return batch
   }
 

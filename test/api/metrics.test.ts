@@ -70,7 +70,12 @@ test('every process serves what docs/metrics.md lists, and nothing else', async 
       ...documented('Session links'),
     ])
   for (const node of cluster.storage)
-    assertDocumented(await scrape(node), [...documented('Every process'), ...documented('Storage nodes')])
+    assertDocumented(
+      await scrape(node),
+      ['Every process', 'Storage nodes', "Kafka's clients", 'Consumer groups'].flatMap(section =>
+        documented(section),
+      ),
+    )
 })
 
 test('the page lists every metric once, under a name that says its unit and whose it is', () => {

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { after, before } from 'node:test'
 import { root } from './processes.ts'
 
 /** Unpacks an older release, without its dependencies, and returns its folder. Null: the history does not reach back so far. */
@@ -19,4 +20,15 @@ export function unpack(commit: string): string | null {
     return null
   }
   return folder
+}
+
+/** Unpacks and installs an older release for the tests of a file. Returns the path of its `dmq`, and why to skip them if there is none. */
+export function installed(commit: string): { program: string; skip: string | false } {
+  const folder = unpack(commit)
+  if (folder === null) return { program: '', skip: `this clone has no commit ${commit}` }
+  // An old release may need packages that this one has dropped. Its own lock file names them.
+  const install = ['ci', '--omit=dev', '--ignore-scripts', '--prefer-offline', '--no-audit']
+  before(() => execFileSync('npm', install, { cwd: folder }))
+  after(() => rmSync(folder, { recursive: true }))
+  return { program: join(folder, 'bin', 'dmq.mjs'), skip: false }
 }

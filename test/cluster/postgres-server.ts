@@ -1,6 +1,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -22,7 +22,11 @@ export class PostgresServer {
   readonly #port: number
   #process: ChildProcess | null = null
 
-  static async create(programs: string): Promise<PostgresServer> {
+  /** `files`: more files for its data directory, by their names. */
+  static async create(
+    programs: string,
+    files: Readonly<Record<string, string | Buffer>> = {},
+  ): Promise<PostgresServer> {
     const [port] = await freePorts(1)
     const server = new PostgresServer(programs, port!)
 
@@ -36,6 +40,10 @@ export class PostgresServer {
       '--no-sync',
     ])
     execFileSync(command!, args, { stdio: 'ignore', cwd: server.#folder })
+    for (const [name, content] of Object.entries(files)) {
+      writeFileSync(join(server.#data, name), content, { mode: 0o600 })
+      if (process.getuid?.() === 0) chownSync(join(server.#data, name), ...userAndGroup())
+    }
 
     await server.start()
     return server

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { findCoordinator, GROUP } from '../../src/protocol/kafka/apis/find-coordinator.ts'
+import { groupHeartbeat } from '../../src/protocol/kafka/apis/group-heartbeat.ts'
 import { joinGroup } from '../../src/protocol/kafka/apis/join-group.ts'
 import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
 import { offsetFetch } from '../../src/protocol/kafka/apis/offset-fetch.ts'
@@ -24,8 +25,8 @@ describe('the rules of groups', () => {
     await cluster?.stop()
   })
 
-  function join(version: number, memberId = ''): void {
-    client.send(joinGroup, version, {
+  function join(version: number, memberId = '', member = client): void {
+    member.send(joinGroup, version, {
       groupId: 'mixed',
       sessionTimeoutMs: 10_000,
       rebalanceTimeoutMs: 60_000,
@@ -44,10 +45,34 @@ describe('the rules of groups', () => {
     join(5)
     const { errorCode, memberId } = await client.answer(joinGroup, 5)
     assert.equal(errorCode, MEMBER_ID_REQUIRED)
-    join(5, memberId)
+    // A request waits for the answer to the one before it, so each member needs its own connection.
+    const other = await RawClient.connect(Number(cluster.brokers[0]!.split(':')[1]))
+    join(5, memberId, other)
+    const beat = {
+      groupId: 'mixed',
+      generationId: old.generationId,
+      memberId: old.memberId,
+      groupInstanceId: null,
+    }
+    while ((await client.ask(groupHeartbeat, 1, beat)).errorCode !== KAFKA_ERRORS.REBALANCE_IN_PROGRESS);
     join(1, old.memberId)
-    assert.equal((await client.answer(joinGroup, 5)).errorCode, NONE)
+    assert.equal((await other.answer(joinGroup, 5)).errorCode, NONE)
     assert.equal((await client.answer(joinGroup, 1)).members.length, 2)
+    other.close()
+  })
+
+  test('OffsetFetch: returns what was committed just before on the connection, whatever number that is', async () => {
+    for (const committedOffset of [7, -2, -915_623_761_772, 2n ** 63n - 2n, -(2n ** 62n) - 1n, 8]) {
+      const partitions = [
+        { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' },
+      ]
+      const nobody = { generationId: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 }
+      client.send(offsetCommit, 8, { groupId: 'eager', ...nobody, topics: [{ name: 'orders', partitions }] })
+      client.send(offsetFetch, 7, { groupId: 'eager', topics: null, groups: [], requireStable: false })
+      await client.answer(offsetCommit, 8)
+      const { topics } = await client.answer(offsetFetch, 7)
+      assert.equal(topics[0]?.partitions[0]?.committedOffset, committedOffset)
+    }
   })
 
   test('a committed offset comes back with its epoch and its metadata, and a partition without one is no error', async () => {

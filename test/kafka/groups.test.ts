@@ -136,7 +136,7 @@ describe('consumer groups', () => {
   async function lagInMetrics(group: string, topic: string): Promise<number> {
     const pages = await Promise.all(cluster.storage.map(scrape))
     const rows = documented('Consumer groups')
-    assert.equal(rows.length, 2)
+    assert.equal(rows.length, 3)
 
     for (const { name, type, help } of rows) {
       const family = pages

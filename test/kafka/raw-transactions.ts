@@ -138,6 +138,6 @@ export class RawTransactions {
     const request = { groupId: GROUP_ID, topics, groups: [], requireStable: true }
     const { errorCode, committedOffset } = (await this.#client.ask(offsetFetch, 7, request)).topics[0]!
       .partitions[0]!
-    return errorCode === KAFKA_ERRORS.UNSTABLE_OFFSET_COMMIT ? null : committedOffset
+    return errorCode === KAFKA_ERRORS.UNSTABLE_OFFSET_COMMIT ? null : Number(committedOffset)
   }
 }

@@ -1,12 +1,10 @@
 // Follows "Upgrading" of docs/operations.md, from the last release whose storage nodes hold no records.
+
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { rmSync } from 'node:fs'
-import { join } from 'node:path'
-import { after, before, test } from 'node:test'
+import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
-import { unpack } from '../cluster/old-release.ts'
+import { installed } from '../cluster/old-release.ts'
 import { Cluster, freePorts, type NodeProcess, readFrom, until } from '../cluster/processes.ts'
 import { createTopic, kafkaPort, patientClient } from '../kafka/kafka-cluster.ts'
 import { NumberWriter } from '../kafka/number-writer.ts'
@@ -20,15 +18,7 @@ const OLD_TOPICS = {
 /** Leaders stay where they are, so that records can be read from the one that the metadata names. */
 const ARGS = ['--leader-balance-delay-ms', '0', '--heartbeat-interval-ms', '200']
 
-const folder = unpack(OLD_RELEASE)
-const skip = folder === null && `this clone has no commit ${OLD_RELEASE}`
-
-if (folder !== null) {
-  // The old release needs packages that this one has dropped. Its own lock file names them.
-  const install = ['ci', '--omit=dev', '--ignore-scripts', '--prefer-offline', '--no-audit']
-  before(() => execFileSync('npm', install, { cwd: folder }))
-  after(() => rmSync(folder, { recursive: true }))
-}
+const { program, skip } = installed(OLD_RELEASE)
 
 for (const kinds of [
   ['metadata', 'storage'],
@@ -36,7 +26,7 @@ for (const kinds of [
 ] as const)
   test(`a cluster without records is upgraded under load, ${kinds[0]} nodes first`, { skip }, async () => {
     await using cluster = await Cluster.prepare({ metadata: 3, storage: 3, args: ARGS })
-    for (const node of cluster.all) startOld(node)
+    for (const node of cluster.all) node.start(program)
     await cluster.ready()
     for (const [name, spec] of Object.entries(OLD_TOPICS)) await createTopic(cluster, name, spec)
 
@@ -55,10 +45,6 @@ for (const kinds of [
     await assertSameMetadata(cluster, [...topics, ...load.acknowledged])
     for (const topic of topics) await assertTakesRecords(cluster, topic)
   })
-
-function startOld(node: NodeProcess): void {
-  node.start(join(folder!, 'bin', 'dmq.mjs'))
-}
 
 async function upgrade(cluster: Cluster, node: NodeProcess): Promise<void> {
   assert.equal(await node.end('SIGTERM'), 0, node.output)

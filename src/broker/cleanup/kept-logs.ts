@@ -22,6 +22,8 @@ export type KeptLogsParts = {
  * Logs for which the metadata has had no place since it went back in time. Nobody has deleted their topics or moved their partitions, so they may
  * be the only copies. They are not served. They stay until an operator deletes them, or a recovery brings their partitions back.
  *
+ * Logs of partitions that went on while their disk was missing are kept in the same way.
+ *
  * After the metadata has gone back, all logs are *checked* against it once: each belongs to a replica, or is kept.
  */
 export class KeptLogs {
@@ -47,6 +49,7 @@ export class KeptLogs {
 
   add(log: PartitionLog): void {
     this.#logs.add(log)
+    this.#isSaved = false
   }
 
   takeBack(log: PartitionLog): void {

@@ -14,32 +14,40 @@ export function leader(program: Command): void {
     .argument('[partitions...]', 'as orders-3', partitionNames)
     .description('elect the preferred leaders, of all partitions or of those named (orders-3)')
     .option('--unclean', 'where nobody leads, let any live replica lead: records may be LOST')
+    .option('--all', 'with --unclean: every partition without a leader')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq leader elect\n  dmq leader elect orders-3 orders-4\n  dmq leader elect orders-3 --unclean',
     )
-    .action(async (names: TopicPartition[], { unclean }: { unclean?: boolean }, command: Command) => {
-      if (unclean === true && names.length === 0)
-        command.error('error: --unclean may lose records: name the partitions')
+    .action(
+      async (
+        names: TopicPartition[],
+        { unclean, all }: { unclean?: boolean; all?: boolean },
+        command: Command,
+      ) => {
+        if (unclean === true && names.length === 0 && all !== true)
+          command.error('error: --unclean may lose records: name the partitions, or add --all')
+        if (all === true && names.length > 0) command.error('error: give either partitions or --all')
 
-      const body = {
-        type: unclean === true ? 'UNCLEAN' : 'PREFERRED',
-        ...(names.length === 0 ? {} : { partitions: names }),
-      }
+        const body = {
+          type: unclean === true ? 'UNCLEAN' : 'PREFERRED',
+          ...(names.length === 0 ? {} : { partitions: names }),
+        }
 
-      await inSession(command, async ({ client, print }) => {
-        const path = '/api/v1/metadata/elections'
-        const answer = await client.send<ElectionsAnswer>({ method: 'POST', path, body })
-        print(answer, () => resultsText(answer.results))
+        await inSession(command, async ({ client, print }) => {
+          const path = '/api/v1/metadata/elections'
+          const answer = await client.send<ElectionsAnswer>({ method: 'POST', path, body })
+          print(answer, () => resultsText(answer.results))
 
-        // Fails if no leader could be elected for a partition that was named. A command for all partitions may leave some as they are.
-        if (
-          names.length > 0 &&
-          answer.results.some(({ error }) => error !== undefined && error.code !== 'ELECTION_NOT_NEEDED')
-        )
-          process.exitCode = 1
-      })
-    })
+          // Fails if no leader could be elected for a partition that was named. A command for all partitions may leave some as they are.
+          if (
+            names.length > 0 &&
+            answer.results.some(({ error }) => error !== undefined && error.code !== 'ELECTION_NOT_NEEDED')
+          )
+            process.exitCode = 1
+        })
+      },
+    )
 }
 
 function resultsText(results: readonly Result[]): string {

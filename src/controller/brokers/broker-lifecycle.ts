@@ -2,8 +2,20 @@ import { DmqError } from '../../base/errors.ts'
 import type { Clock, Timer } from '../../io/clock.ts'
 import type { HttpSender } from '../../io/http-client.ts'
 import { type Broker, type BrokerRegistration, type Drain, isActiveStatus } from '../../metadata/broker.ts'
-import { isRepeat, notRegistered, type RecoveryProof } from '../../metadata/commands/register-broker.ts'
-import { DAMAGE_IS_PER_PARTITION, JOURNAL_LENGTHS_ARE_KEPT } from '../../metadata/features.ts'
+import { isRefilled } from '../../metadata/commands/note-refill.ts'
+import type { RegisterBrokerCommand } from '../../metadata/commands/register-broker.ts'
+import {
+  isRepeat,
+  lateFault,
+  notRegistered,
+  type RecoveryProof,
+} from '../../metadata/commands/register-broker.ts'
+import {
+  DAMAGE_IS_PER_PARTITION,
+  JOURNAL_LENGTHS_ARE_KEPT,
+  MISSING_DISKS_ARE_KEPT,
+} from '../../metadata/features.ts'
+import { returningDisk } from '../../metadata/missing-disks.ts'
 import type { MetadataState } from '../../metadata-node/metadata-state.ts'
 import type { ControllerEvents } from '../events.ts'
 import { ownWrite, type Proposer, type Write } from '../proposer.ts'
@@ -89,9 +101,12 @@ export class BrokerLifecycle {
     const { brokerId } = registration
     const before = this.#parts.metadata.image.broker(brokerId)
     const repeat = before !== undefined && isRepeat(before, registration)
+    const late = repeat ? null : lateFault(before, { brokerId, ...proof })
+    if (late !== null) throw new DmqError(late.rejected, late.message, late.details)
     if (before !== undefined && !repeat) await this.#refuseDuplicate(before, registration)
 
-    const lacksRecords = before !== undefined && this.#lacksRecords(before, registration)
+    const isBack = before !== undefined && returningDisk(before, { ...registration, ...proof }) !== undefined
+    const lacksRecords = before !== undefined && !isBack && this.#lacksRecords(before, registration)
     // A late repeat names fewer frames than the heartbeats since. That is no loss: the broker stays in its ISRs.
     if (lacksRecords && !repeat && proof.previousBrokerEpoch !== null)
       this.#parts.events.brokerLacksRecords({ brokerId })
@@ -103,6 +118,7 @@ export class BrokerLifecycle {
       type: 'RegisterBrokerCommand',
       ...registration,
       ...(lacksRecords ? { previousBrokerEpoch: null } : this.#inForce(proof)),
+      ...this.#replaced(before, proof),
     }))
 
     // Not before the commit: what the process before has reported is needed for the next attempt.
@@ -121,10 +137,23 @@ export class BrokerLifecycle {
   }
 
   /** Drops the proof of a broker with damage while the cluster is below the level at which damage is reported for each partition. */
-  #inForce(proof: RecoveryProof): RecoveryProof {
+  #inForce({ replacesEpoch: _, ...proof }: RecoveryProof): RecoveryProof {
     const { features } = this.#parts.metadata.image.cluster
     const isTold = features['metadata.version']! >= DAMAGE_IS_PER_PARTITION
     return proof.damaged === undefined || isTold ? proof : { previousBrokerEpoch: null }
+  }
+
+  /** Returns what a registration says of the process that it replaces. Older levels have no place for that. */
+  #replaced(
+    before: Broker | undefined,
+    { replacesEpoch }: RecoveryProof,
+  ): Pick<RegisterBrokerCommand, 'replacesEpoch' | 'lastJournalFrames'> {
+    if (this.#parts.metadata.image.cluster.features['metadata.version']! < MISSING_DISKS_ARE_KEPT) return {}
+    const lastJournalFrames = before && this.sessions.resourcesOf(before).journalFrames
+    return {
+      ...(replacesEpoch === undefined ? {} : { replacesEpoch }),
+      ...(lastJournalFrames === undefined ? {} : { lastJournalFrames }),
+    }
   }
 
   /** Throws DUPLICATE_BROKER while the session of another process lasts, unless that process is proven to be gone. */
@@ -173,12 +202,22 @@ export class BrokerLifecycle {
     if (heartbeat.wantFence === true) await this.#setStatus(broker, 'OFFLINE', 'it asked to be fenced')
     else if (heartbeat.wantShutdown === true) return this.#shutDown(broker)
     else await this.#unfence(broker, heartbeat.metadataVersion)
+    this.#noteRefill(broker)
     return { broker: this.#current(broker), mayStop: false }
   }
 
   async #unfence(broker: Broker, metadataVersion: number): Promise<void> {
     const caughtUp = broker.incarnationId === null || metadataVersion >= broker.brokerEpoch
     if (broker.status === 'OFFLINE' && caughtUp) await this.#setStatus(broker, 'ONLINE', 'heartbeats arrive')
+  }
+
+  /** The heartbeat does not wait for it. If the command is lost, the next heartbeat proposes it again. */
+  #noteRefill(broker: Broker): void {
+    const { proposer, metadata } = this.#parts
+    if (!isRefilled(metadata.image, broker)) return
+    proposer
+      .propose({ type: 'NoteRefillCommand', brokerId: broker.brokerId }, ownWrite('heartbeat'))
+      .catch(() => {})
   }
 
   /** Controlled shutdown (KIP-841): the broker leaves every ISR and leads nothing. It may stop when the new leaders know. */

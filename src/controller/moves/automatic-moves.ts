@@ -1,10 +1,14 @@
 import { DmqError, remedied } from '../../base/errors.ts'
 import type { Clock, Timer } from '../../io/clock.ts'
 import type { Broker } from '../../metadata/broker.ts'
-import { movesAreRedirected, type ReplicasChange } from '../../metadata/commands/alter-replicas.ts'
+import {
+  giveUpFault,
+  movesAreRedirected,
+  type ReplicasChange,
+} from '../../metadata/commands/alter-replicas.ts'
 import { REBALANCE_IS_KEPT } from '../../metadata/features.ts'
 import type { Image, TopicPartition } from '../../metadata/image.ts'
-import { keepsData, originalReplicas, removingReplicas } from '../../metadata/reassignment.ts'
+import { removingReplicas } from '../../metadata/reassignment.ts'
 import type { ReassignmentCause } from '../../metadata/replication.ts'
 import type { MetadataState } from '../../metadata-node/metadata-state.ts'
 import { PARTITIONS_PER_COMMAND } from '../in-parts.ts'
@@ -160,10 +164,7 @@ export class AutomaticMoves {
     if (away.size === 0) return
     const lost = image
       .movesFor('RECOVERY', 'DECOMMISSION', 'REBALANCE')
-      .filter(
-        ({ partition }) =>
-          !canComplete(image, partition, away) && keepsData(partition, originalReplicas(partition)),
-      )
+      .filter(({ partition }) => !canComplete(image, partition, away))
     await this.#giveUp([...lost, ...this.#waitingInVain(away)])
   }
 
@@ -203,8 +204,13 @@ export class AutomaticMoves {
     return rows.map(([row]) => image.named(row))
   }
 
+  /** Leaves out the moves whose new replicas are still needed as whole copies. They are looked at again with each tick. */
   async #giveUp(moves: readonly TopicPartition[]): Promise<void> {
-    const changes = moves.map(move => changeOf(move, null))
+    const { image } = this.#parts.metadata
+    const changes = moves.flatMap(move => {
+      const change = changeOf(move, null)
+      return giveUpFault(image, move.partition, change, 'RECOVERY') === null ? [change] : []
+    })
     if (changes.length > 0) await this.#alter({ cause: 'RECOVERY', changes })
   }
 

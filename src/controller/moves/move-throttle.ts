@@ -14,6 +14,8 @@ export type ThrottleState = {
   readonly waiting: number
   /** Moves of an operator wait for their turn. False: they all begin at once, and only the controller's own moves keep to the limit. */
   readonly operatorsWait: boolean
+  /** The same, under the name that the first release gave it. */
+  readonly holdsOperators: boolean
   /** Limit for the bytes per second that a storage node receives, and sends, for moves; null: none. */
   readonly moveBytesPerSecond: number | null
 }
@@ -46,6 +48,7 @@ export class MoveThrottle {
       moving: image.moves.begun.size,
       waiting: image.moves.waiting.size,
       operatorsWait: movesWaitTheirTurn(image),
+      holdsOperators: movesWaitTheirTurn(image),
       moveBytesPerSecond: image.cluster.moveBytesPerSecond ?? null,
     }
   }

@@ -80,11 +80,14 @@ export class GroupCoordinator extends Shards<GroupShard> {
     return viewOf(kept, this.topics)
   }
 
-  /** Returns what the group has committed, as far as it counts: not for topics that were deleted since. A client takes an offset back with a negative number. */
-  offsetsOf({ committed }: Pick<KeptGroup, 'committed'>): (TopicPartition & CommittedOffset)[] {
-    return [...committed.offsets].filter(
-      each => each.offset >= 0 && isCurrent(this.#broker.place.image, each),
-    )
+  /** Returns what the group has committed, except for topics that were deleted since. */
+  committedBy({ committed }: Pick<KeptGroup, 'committed'>): (TopicPartition & CommittedOffset)[] {
+    return [...committed.offsets].filter(each => isCurrent(this.#broker.place.image, each))
+  }
+
+  /** The same without negative offsets. They are no positions: clients mean "none", "earliest" or "latest" by them. */
+  offsetsOf(kept: Pick<KeptGroup, 'committed'>): (TopicPartition & CommittedOffset)[] {
+    return this.committedBy(kept).filter(({ offset }) => offset >= 0)
   }
 
   /** Makes an id for a new member. `name`: the name that the client gives itself. */

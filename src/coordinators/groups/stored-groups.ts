@@ -1,5 +1,5 @@
 import type { StoredGroup } from '../../groups/classic/messages.ts'
-import { type CommittedOffset, Offsets, type TopicPartition } from '../../groups/offsets.ts'
+import { type CommittedOffset, Offsets, offsetFields, type TopicPartition } from '../../groups/offsets.ts'
 import type { EndMarker } from '../../protocol/kafka/end-marker.ts'
 import { NO_UUID } from '../../protocol/kafka/fields.ts'
 import {
@@ -64,7 +64,7 @@ export async function readGroups(
 export function isNewOffset(record: GroupRecord, group: WrittenGroup | undefined): record is OffsetRecord {
   if (record.kind !== 'offset' || record.value === null) return false
   const known = group?.offsets.get(record.key)
-  return known?.time !== record.value.commitTimestamp || known.offset !== record.value.offset
+  return known?.time !== record.value.commitTimestamp || known.offset !== Number(record.value.offset)
 }
 
 function applyAll(records: readonly GroupRecord[], groups: Map<string, WrittenGroup>): void {
@@ -112,16 +112,16 @@ export function offsetRecord(
 }
 
 function offsetValueOf(committed: CommittedOffset): OffsetValue {
-  const { offset, leaderEpoch, metadata, time, topicId, expiresAt = -1 } = committed
+  const { offset, exactOffset = offset, leaderEpoch, metadata, time, topicId, expiresAt = -1 } = committed
   const more = { commitTimestamp: time, expireTimestamp: -1, expiresAt, topicId: topicId ?? NO_UUID }
-  return { offset, leaderEpoch, metadata, ...more }
+  return { offset: exactOffset, leaderEpoch, metadata, ...more }
 }
 
 function committedOffsetOf({ commitTimestamp: time, topicId, ...value }: OffsetValue): CommittedOffset {
   const { offset, leaderEpoch, metadata } = value
   const expiresAt = Math.max(value.expiresAt, value.expireTimestamp)
   return {
-    offset,
+    ...offsetFields(offset),
     leaderEpoch,
     metadata,
     time,

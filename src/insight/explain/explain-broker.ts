@@ -8,6 +8,7 @@ import { awayFinding } from './away.ts'
 import { caseOf } from './case.ts'
 import { type Finding, finding } from './finding.ts'
 import { type Held, heldBy, NAMED_MAX, type Some } from './held-replicas.ts'
+import { whyDiskMissing } from './missing-disk.ts'
 import { statusEntry } from './past.ts'
 import { whyNotInSync } from './replica.ts'
 
@@ -28,6 +29,7 @@ export function* explainBroker(
   const held = yield* heldBy(image, broker.brokerId)
   const findings = [
     ...statusOf(image, history, broker),
+    ...[whyDiskMissing(image, broker)].filter(one => one !== null),
     ...(lateness === null ? [] : [lateFinding(broker, lateness)]),
     ...drainFindings(broker, progress),
     ...withoutLeader(image, broker, held),

@@ -1,9 +1,11 @@
 import { elrOf } from '../../history/sentence.ts'
+import { waitsForDisk } from '../../metadata/missing-disks.ts'
 import { awaitsReplicas } from '../../metadata/recovery.ts'
 import { uncleanElectionAllowed } from '../../metadata/topic-config.ts'
 import { whyAway } from './away.ts'
 import { type Case, isEligible } from './case.ts'
 import { type Finding, finding } from './finding.ts'
+import { diskRemedy } from './missing-disk.ts'
 import { originOf } from './past.ts'
 import { whyLeft } from './replica.ts'
 
@@ -51,6 +53,17 @@ function whyItCannotLead(one: Case, brokerId: number): Finding {
   // One history entry may be the cause of both. It is named once.
   const because = [away, left?.version === away?.version ? null : left].filter(each => each != null)
 
+  const broker = image.broker(brokerId)
+  if (broker !== undefined && waitsForDisk(broker, partition))
+    return finding(
+      'DISK_MISSING',
+      `broker ${brokerId} had every committed record, and has started without that disk`,
+      {
+        since: broker.diskMissingSince ?? partition.modifiedAt,
+        because: away === null ? [] : [away],
+      },
+    )
+
   if (isEligible(partition, brokerId))
     return finding('ELIGIBLE', `broker ${brokerId} holds every committed record (ELR), and is away`, {
       because,
@@ -74,6 +87,8 @@ function remedyOf({ image, topic, partition, name }: Case): string {
     return `every broker that held ${name} was removed: delete ${topic.name} (dmq topic delete ${topic.name}) and create it again`
 
   const startable = wanted.filter(isHere)
+  const withoutDisk = replicas.filter(id => isHere(id) && waitsForDisk(image.broker(id)!, partition))
+  if (startable.length === 0 && withoutDisk.length > 0) return diskRemedy(withoutDisk, name)
   if (wanted.length === 0 && replicas.every(id => image.isActive(id)))
     return `no replica is known to hold every committed record: ${lossy}`
   if (wanted.length === 0 || startable.length === 0)

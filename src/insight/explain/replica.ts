@@ -1,6 +1,7 @@
 import { whyAway } from './away.ts'
 import type { Case } from './case.ts'
 import { type Finding, finding, type Origin } from './finding.ts'
+import { whyDiskMissing } from './missing-disk.ts'
 import { originOf } from './past.ts'
 
 /** Explains why a replica is not in the ISR of a partition that has a leader. */
@@ -11,6 +12,7 @@ export function whyNotInSync(one: Case, brokerId: number): Finding {
   const what = `the replica of ${name} on broker ${brokerId} is not in sync`
   if (away !== null) return finding('NOT_IN_SYNC', what, { ...originIn(left, away), because: [away] })
 
+  const disk = whyDiskMissing(image, image.broker(brokerId)!)
   const { leader } = partition
   const next =
     leader === null
@@ -18,7 +20,10 @@ export function whyNotInSync(one: Case, brokerId: number): Finding {
       : `its leader, broker ${leader}, takes it back when it has caught up`
   return finding('NOT_IN_SYNC', what, {
     ...originIn(left, null),
-    because: [...(left === null ? [] : [left]), finding('NOT_ELIGIBLE', `broker ${brokerId} is up; ${next}`)],
+    because: [
+      ...[disk, left].filter(one => one !== null),
+      finding('NOT_ELIGIBLE', `broker ${brokerId} is up; ${next}`),
+    ],
   })
 }
 

@@ -1,9 +1,17 @@
 import { remedied } from '../../base/errors.ts'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
-import { MOVES_ARE_REDIRECTED, MOVES_KEEP_COPIES } from '../features.ts'
+import { ALL_MOVES_KEEP_COPIES, MOVES_ARE_REDIRECTED, MOVES_KEEP_COPIES } from '../features.ts'
 import type { Image } from '../image.ts'
-import { beginMove, cancelMove, isWaiting, keepsData, originalReplicas, queueMove } from '../reassignment.ts'
+import {
+  beginMove,
+  cancelMove,
+  copiesLost,
+  isWaiting,
+  keepsData,
+  originalReplicas,
+  queueMove,
+} from '../reassignment.ts'
 import {
   membersOf,
   minIsrOf,
@@ -172,15 +180,16 @@ function movingFault(moving: Reassignment, change: ReplicasChange): Rejection {
 }
 
 /** Checks that the move under way can be cancelled or replaced. The replicas that it has added go at once, unless the new target names them. */
-function giveUpFault(
+export function giveUpFault(
   image: Image,
   before: Partition,
   change: ReplicasChange,
   cause: ReassignmentCause,
 ): Rejection | null {
   const kept = [...new Set([...originalReplicas(before), ...(change.replicas ?? [])])]
+  const replacesAbsent = cause !== 'MANUAL' && change.replicas !== null
   const reason =
-    lossOfRecords(image, before, kept) ?? (cause === 'MANUAL' ? lossOfCopies(image, before, kept) : null)
+    lossOfRecords(image, before, kept) ?? lossOfCopies(image, before, kept, { cause, replacesAbsent })
   if (reason === null) return null
 
   const what =
@@ -198,14 +207,21 @@ function lossOfRecords(image: Image, before: Partition, kept: readonly number[])
   return `all records are on ${holders}, and on none of ${kept.join(', ')}. ${remedy}; or start those that are away.`
 }
 
-/** Returns reason and remedy if replicas in sync would go, and leave fewer than `min.insync.replicas`; else null. Producers were promised that many copies. */
-function lossOfCopies(image: Image, before: Partition, kept: readonly number[]): string | null {
-  if (image.cluster.features['metadata.version']! < MOVES_KEEP_COPIES) return null
+/** Returns reason and remedy if whole copies would go, and leave fewer than `min.insync.replicas`; else null. Producers were promised that many. */
+function lossOfCopies(
+  image: Image,
+  before: Partition,
+  kept: readonly number[],
+  { cause, replacesAbsent }: { readonly cause: ReassignmentCause; readonly replacesAbsent: boolean },
+): string | null {
+  const level = image.cluster.features['metadata.version']!
+  if (level < (cause === 'MANUAL' ? MOVES_KEEP_COPIES : ALL_MOVES_KEEP_COPIES)) return null
 
-  const isr = membersOf(before.replicas, before.isr)
-  const going = isr.filter(id => !kept.includes(id))
+  // An eligible replica is a whole copy too. But the controller must be able to replace one that stays away.
+  const eligible = level < ALL_MOVES_KEEP_COPIES || replacesAbsent ? 0 : before.elr
   const minIsr = minIsrOf(before, rulesFor(image, before, image))
-  if (going.length === 0 || isr.length - going.length >= minIsr) return null
+  const going = copiesLost(membersOf(before.replicas, before.isr | eligible), kept, minIsr)
+  if (going.length === 0) return null
 
   const names = going.join(', ')
   return `without ${names}, fewer than ${minIsr} replicas would be in sync (min.insync.replicas). Move it to brokers that include ${names}; or start those that are away.`

@@ -13,7 +13,7 @@ export function decide({ cluster }: Image, command: ChangeClusterConfigCommand):
   const { config: before = {}, ...others } = cluster
   const after: Record<string, string> = { ...before }
   for (const [name, given] of Object.entries(command.config)) {
-    const checked = checkClusterConfig(name, given)
+    const checked = checkClusterConfig(name, given, cluster.features['metadata.version']!)
     if ('fault' in checked) return reject('INVALID_CONFIG', checked.fault)
     const { since = 1 } = CLUSTER_CONFIG[name]!
     if (since > cluster.features['metadata.version']!)

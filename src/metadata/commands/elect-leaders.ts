@@ -1,6 +1,7 @@
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
 import type { Image } from '../image.ts'
+import { disksGivenUp } from '../missing-disks.ts'
 import { awaitsReplicas } from '../recovery.ts'
 import { bitOf, electAnyone, type Rules } from '../replication.ts'
 import type { Partition } from '../table/partition-table.ts'
@@ -29,6 +30,7 @@ export function decide(
 ): Decision {
   const seen = new Map<number, Rejection | null>()
   const changes: Change[] = []
+  const givenUp: Partition[] = []
 
   const results = partitions.map(named => {
     const row = rowOf(image, named)
@@ -46,10 +48,11 @@ export function decide(
     seen.set(row, rejection)
     if ('rejected' in elected) return rejection
     changes.push({ kind: 'partitionChanged', row, partition: revised(before, elected, moment) })
+    if (electionType === 'UNCLEAN') givenUp.push(before)
     return null
   })
 
-  return { changes, results }
+  return { changes: [...changes, ...disksGivenUp(image, givenUp)], results }
 }
 
 function preferred(partition: Partition, { isActive, isDraining }: Rules): Partition | Rejection {

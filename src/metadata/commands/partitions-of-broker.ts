@@ -1,11 +1,14 @@
 import { type Broker, isActiveStatus } from '../broker.ts'
 import type { Change } from '../change.ts'
 import type { Moment } from '../decision.ts'
-import { LOST_LEADERS_ARE_FORGOTTEN } from '../features.ts'
+import { ALL_MOVES_KEEP_COPIES, LOST_LEADERS_ARE_FORGOTTEN } from '../features.ts'
 import type { Image } from '../image.ts'
-import { beginMove, cancelMove, keepsData, originalReplicas } from '../reassignment.ts'
+import { bitOf } from '../leadership.ts'
+import { beginMove, cancelMove, copiesLost, keepsData, originalReplicas } from '../reassignment.ts'
 import {
   type Loss,
+  membersOf,
+  minIsrOf,
   type Replication,
   type Rules,
   sameReplication,
@@ -20,15 +23,16 @@ import { minInsyncReplicas, uncleanElectionAllowed } from '../topic-config.ts'
 /**
  * Computes what the new state of a broker changes in every partition that it holds a replica of: one command, however many they are. A
  * broker that is not active, or that lost data, leaves its ISRs. An active broker may lead partitions that have no leader. An active broker
- * that lost data leaves first: partitions that it leads again for want of another get a new epoch. `damaged`: rows of which it lost
- * records, if it still has those of all others.
+ * that lost data leaves first: partitions that it leads again for want of another get a new epoch. The rows of `except` go through
+ * `otherwise`. By default they are those of which it lost records, if it still has the records of all others.
  */
 export function brokerLeaves(
   image: Image,
   broker: Broker,
   loss: Loss,
   moment: Moment,
-  damaged: readonly number[] = [],
+  except: readonly number[] = [],
+  otherwise = partitionLeft(image, broker, 'some', moment),
 ): Change[] {
   const { brokerId } = broker
   const active = isActiveStatus(broker.status)
@@ -39,10 +43,9 @@ export function brokerLeaves(
     time: moment.time,
   }
 
-  const rows = new RowSet(damaged)
+  const rows = new RowSet(except)
   const left = partitionLeft(image, broker, loss, moment)
-  const hurt = partitionLeft(image, broker, 'some', moment)
-  const next = (partition: Partition, row: number): Partition => (rows.has(row) ? hurt : left)(partition)
+  const next = (partition: Partition, row: number): Partition => (rows.has(row) ? otherwise : left)(partition)
   return departed(image, departure, next, rows)
 }
 
@@ -63,6 +66,24 @@ export function partitionLeft(
   }
 }
 
+/** Returns the change for a partition whose last copy is back on this broker. It leads as soon as it is active. */
+export function partitionRegained(
+  image: Image,
+  broker: Broker,
+  moment: Moment,
+): (partition: Partition) => Partition {
+  const brokers = withBroker(image, broker)
+  return partition => {
+    const eligible = { ...partition, elr: partition.elr | bitOf(partition.replicas, broker.brokerId) }
+    const isActive = isActiveStatus(broker.status)
+    return revised(
+      partition,
+      isActive ? settle(eligible, rulesFor(image, eligible, brokers)) : eligible,
+      moment,
+    )
+  }
+}
+
 /** Below the level, whoever led last leads again, with whatever records. */
 export function lossOfAll({ cluster }: Image): Loss {
   return cluster.features['metadata.version']! >= LOST_LEADERS_ARE_FORGOTTEN ? 'all' : 'some'
@@ -70,8 +91,8 @@ export function lossOfAll({ cluster }: Image): Loss {
 
 /**
  * Removes a broker for good: nobody can count on the records of its replicas. Moves that would bring replicas to it are
- * cancelled, also those that wait. A move cannot go back if only replicas that were added hold all records: it goes on
- * without the broker.
+ * cancelled, also those that wait. A move cannot go back if the replicas that it has added are needed as whole copies: it
+ * goes on without the broker.
  */
 export function brokerRemoved(image: Image, brokerId: number, moment: Moment): Change[] {
   const leaves = { loss: lossOfAll(image), others: without(image, brokerId) }
@@ -102,11 +123,28 @@ export function partitionRemoved(
     const left = withoutBroker(image, partition, brokerId, lossOfAll(image), moment)
     const { reassignment } = left
     if (reassignment === null || !reassignment.target.includes(brokerId)) return left
-    const rest = reassignment.target.filter(id => id !== brokerId)
-    const goesBack = keepsData(left, [...originalReplicas(left), brokerId])
-    const after = goesBack ? cancelMove(left) : beginMove(left, rest, reassignment)
-    return revised(left, settle(after, rulesFor(image, left, without(image, brokerId))), moment)
+    const rules = rulesFor(image, left, without(image, brokerId))
+    return revised(left, settle(withoutTarget(image, left, brokerId, rules), rules), moment)
   }
+}
+
+/** Changes a move that was to bring a replica to a removed broker. It goes back if no records and no promised copies are lost by that. */
+function withoutTarget(image: Image, partition: Partition, brokerId: number, rules: Rules): Replication {
+  const { replicas, isr, elr } = partition
+  const reassignment = partition.reassignment!
+  const original = originalReplicas(partition)
+  const rest = reassignment.target.filter(id => id !== brokerId)
+  if (!keepsData(partition, [...original, brokerId])) return beginMove(partition, rest, reassignment)
+
+  const holders = membersOf(replicas, isr | elr)
+  const keepsCopies = image.cluster.features['metadata.version']! >= ALL_MOVES_KEEP_COPIES
+  if (!keepsCopies || copiesLost(holders, original, minIsrOf(partition, rules)).length === 0)
+    return cancelMove(partition)
+
+  // A replica that was to go stays in the place of the removed one, so that the move ends with as many as were wanted.
+  const spare = original.filter(id => id !== brokerId && !rest.includes(id))
+  const standIn = spare.find(id => holders.includes(id)) ?? spare[0]
+  return beginMove(partition, standIn === undefined ? rest : [...rest, standIn], reassignment)
 }
 
 /**

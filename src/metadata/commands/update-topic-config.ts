@@ -1,6 +1,7 @@
 import { counted } from '../../base/counted.ts'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
+import { TOPICS_TAKE_KAFKAS_VALUES } from '../features.ts'
 import type { Image } from '../image.ts'
 import { underRules } from '../replication.ts'
 import type { Topic } from '../topic.ts'
@@ -64,15 +65,15 @@ export function checkConfig(
     else config[key] = checked.value
   }
   // A move may have left fewer replicas than the minimum: that must not stop the other keys from being set.
-  const fault = 'min.insync.replicas' in update ? tooManyInSync(config, replicationFactor) : null
-  return fault ?? { config }
+  const isRefusable = 'min.insync.replicas' in update && level < TOPICS_TAKE_KAFKAS_VALUES
+  return (isRefusable ? tooManyInSync(config, replicationFactor) : null) ?? { config }
 }
 
 function isUnknown(checked: ReturnType<typeof checkTopicConfig>): boolean {
   return 'fault' in checked && checked.fault.startsWith('unknown')
 }
 
-/** Refuses a minimum that can never be met: it would refuse every write with full acknowledgement. */
+/** Refuses a minimum above the number of replicas. Later levels take it as Kafka does: all replicas must then be in sync. */
 function tooManyInSync(config: Config, replicationFactor: number): Rejection | null {
   const minimum = Number(config['min.insync.replicas'] ?? 1)
   if (minimum <= replicationFactor) return null

@@ -97,6 +97,21 @@ export const i64 = number(
   reader => reader.i64(),
   (writer, value) => writer.i64(value),
 )
+/** A number of 64 bits that a client chooses and must get back as it was. It is a `bigint` only beyond 2^53. */
+export const exactI64 = new Field<number | bigint>(
+  () => ({
+    read(reader) {
+      const exact = (BigInt(reader.i32()) << 32n) | BigInt(reader.i32() >>> 0)
+      return Number.isSafeInteger(Number(exact)) ? Number(exact) : exact
+    },
+    write(writer, value) {
+      if (typeof value === 'number') return writer.i64(value)
+      writer.i32(Number(value >> 32n))
+      writer.i32(Number(BigInt.asIntN(32, value)))
+    },
+  }),
+  0,
+)
 export const f64 = number(
   reader => reader.f64(),
   (writer, value) => writer.f64(value),

@@ -1,6 +1,7 @@
 import { topicPartitions } from './apis/consumer-group-heartbeat.ts'
 import {
   bytes,
+  exactI64,
   type Fields,
   i8,
   i32,
@@ -19,7 +20,7 @@ import { Versioned } from './versioned.ts'
  * Source: `OffsetCommitValue.json`, `GroupMetadataValue.json`, and `ConsumerGroup…Value.json` for groups of KIP-848.
  */
 const offset = {
-  offset: i64,
+  offset: exactI64,
   leaderEpoch: i32.since(3).or(-1),
   metadata: text,
   commitTimestamp: i64,

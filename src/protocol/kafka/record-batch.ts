@@ -30,7 +30,7 @@ export const NO_PRODUCER = -1
 const CHECKED_FROM = 21
 export const CONTROL = 1 << 5
 export const TRANSACTIONAL = 1 << 4
-const APPEND_TIME = 1 << 3
+export const APPEND_TIME = 1 << 3
 
 /** The producer in whose transaction records are written. */
 export type InTransaction = { readonly producerId: number; readonly producerEpoch: number }
@@ -105,6 +105,14 @@ export function fillMaxTimestamp(batch: Buffer, now: number): void {
   const first = readI64(batch, 27)
   if (maxTimestampOf(batch) >= first) return
   writeI64(batch, Math.max(now, first), 35)
+  batch.writeUInt32BE(checksumOf(batch), 17)
+}
+
+/** Gives all records of a batch the time at which the leader takes it (`LogAppendTime`). Readers find it in the largest timestamp. */
+export function stampAppendTime(batch: Buffer, now: number): void {
+  batch.writeInt16BE(batch.readInt16BE(CHECKED_FROM) | APPEND_TIME, CHECKED_FROM)
+  writeI64(batch, now, 27)
+  writeI64(batch, now, 35)
   batch.writeUInt32BE(checksumOf(batch), 17)
 }
 

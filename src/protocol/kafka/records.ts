@@ -2,8 +2,10 @@ import {
   BATCH_FORMAT,
   BATCH_HEADER_BYTES,
   BATCH_LENGTH_END,
+  baseOffsetOf,
   checksumOf,
   codecOf,
+  hasAppendTime,
   headerOf,
   type InTransaction,
   NO_PRODUCER,
@@ -41,9 +43,10 @@ export type ReadRecord = Required<KeyAndValue> & { readonly offset: number; read
  * attributes are signed varints (zigzag).
  */
 export function offsetSince(batch: Buffer, timestamp: number): { offset: number; timestamp: number } | null {
-  const { baseOffset, baseTimestamp } = headerOf(batch)
+  const baseOffset = baseOffsetOf(batch)
+  const timeBy = timesIn(batch)
   for (const cursor of recordsOf(batch)) {
-    const time = baseTimestamp + varint(batch, cursor)
+    const time = timeBy(varint(batch, cursor))
     const offset = baseOffset + varint(batch, cursor)
     if (!Number.isSafeInteger(time) || !Number.isSafeInteger(offset)) return null
     if (time >= timestamp) return { offset, timestamp: time }
@@ -58,15 +61,22 @@ export function recordsIn(batch: Buffer): ReadRecord[] {
 
 /** Yields the records of a batch: a few bytes each can be so many that they do not fit into memory at a time. */
 export function* recordsOneByOne(batch: Buffer): Generator<ReadRecord> {
-  const { baseOffset, baseTimestamp } = headerOf(batch)
+  const baseOffset = baseOffsetOf(batch)
+  const timeBy = timesIn(batch)
   for (const cursor of recordsOf(batch))
     yield {
-      timestamp: baseTimestamp + varint(batch, cursor),
+      timestamp: timeBy(varint(batch, cursor)),
       offset: baseOffset + varint(batch, cursor),
       key: bytesAt(batch, cursor),
       value: bytesAt(batch, cursor),
       headers: headersAt(batch, cursor),
     }
+}
+
+/** Returns a function that gives the time of a record by its delta. With `LogAppendTime` the deltas do not count. */
+function timesIn(batch: Buffer): (delta: number) => number {
+  const { baseTimestamp, maxTimestamp } = headerOf(batch)
+  return hasAppendTime(batch) ? () => maxTimestamp : delta => baseTimestamp + delta
 }
 
 /** A position in a batch. `end`: the end of the record, whatever lengths it claims to have. */

@@ -1,6 +1,6 @@
 import { compressed } from './compression.ts'
 import type { BatchHeader } from './record-batch.ts'
-import { codecOf, headerOf, NO_PRODUCER, stamp } from './record-batch.ts'
+import { APPEND_TIME, codecOf, hasAppendTime, headerOf, NO_PRODUCER, stamp } from './record-batch.ts'
 import type { BatchOptions } from './records.ts'
 import { type ReadRecord, recordBytes, sealedBatch } from './records.ts'
 
@@ -21,12 +21,22 @@ export type Covered = {
   codec: number
   /** True if the marker of a transaction may have been among the records that are left out. */
   mayHideMarker: boolean
+  /** Set if all its records have the time `latest`, which the leader has given them. */
+  hasAppendTime?: boolean
 }
 
 export function coveredBy(batch: Buffer): Covered {
   const header = headerOf(batch)
   const { baseOffset: base, lastOffset: last, leaderEpoch, maxTimestamp: latest } = header
-  return { base, leaderEpoch, last, latest, codec: codecOf(batch), mayHideMarker: mayHideMarker(header) }
+  return {
+    base,
+    leaderEpoch,
+    last,
+    latest,
+    codec: codecOf(batch),
+    mayHideMarker: mayHideMarker(header),
+    hasAppendTime: hasAppendTime(batch),
+  }
 }
 
 /** True if the batch lacks some of the records that it covers, and the marker of a transaction may be one of them. */
@@ -51,7 +61,7 @@ export function thinnedBatch(batch: Buffer, records: readonly ReadRecord[]): Pro
 }
 
 async function batchOver(
-  { base, leaderEpoch, last, latest, codec }: Covered,
+  { base, leaderEpoch, last, latest, codec, hasAppendTime = false }: Covered,
   records: readonly ReadRecord[],
   origin: Pick<BatchOptions, 'producer' | 'baseSequence'>,
 ): Promise<Buffer> {
@@ -64,7 +74,7 @@ async function batchOver(
     latest: Math.max(first, latest),
     lastDelta: last - base,
     count: records.length,
-    attributes: content?.codec ?? 0,
+    attributes: (content?.codec ?? 0) | (hasAppendTime && records.length > 0 ? APPEND_TIME : 0),
   })
   stamp(batch, base, leaderEpoch)
   return batch

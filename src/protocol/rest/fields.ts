@@ -28,4 +28,4 @@ export const MapOf = <T extends Type.TSchema>(
   })
 
 /** Value of a config of a topic, or of all brokers. */
-export const ConfigValue = Type.Union([Type.String({ maxLength: 1_000 }), Type.Number(), Type.Boolean()])
+export const ConfigValue = Type.Union([Type.String({ maxLength: 32_767 }), Type.Number(), Type.Boolean()])

@@ -74,6 +74,11 @@ export const StorageControllerHeartbeatBody = Type.Object(
 )
 export type StorageControllerHeartbeatBody = Static<typeof StorageControllerHeartbeatBody>
 
+export const ExpandIsr = Type.Array(Type.Object({ ...PartitionName, brokerId: Id }), {
+  description:
+    'replicas that say they have caught up: the leader checks, and takes them into the ISR. Empty from level 5 of metadata.version on',
+})
+
 export const IsrStatusBatchAnswer = Type.Object({
   success: Type.Boolean(),
   results: Type.Array(
@@ -81,7 +86,7 @@ export const IsrStatusBatchAnswer = Type.Object({
       topic: Type.String(),
       partition: Id,
       brokerId: Id,
-      outcome: Type.String({ description: 'APPLIED, HELD, AGREES or REFUSED' }),
+      outcome: Type.String({ description: 'APPLIED, PASSED_TO_LEADER, HELD, AGREES or REFUSED' }),
       code: Type.Optional(Type.String()),
       message: Type.Optional(Type.String()),
     }),
@@ -97,6 +102,7 @@ export const StorageControllerHeartbeatAnswer = Type.Object({
   inSync: Type.Boolean({ description: 'the metadata of the node is as new as that of the controller' }),
   brokerStatus: Type.String(),
   instructions: Type.Array(Type.String()),
+  expandIsr: ExpandIsr,
   disagreements: Type.Array(
     Type.Object({
       ...PartitionName,

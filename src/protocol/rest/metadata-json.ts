@@ -1,4 +1,4 @@
-import { type Broker, registrationOf } from '../../metadata/broker.ts'
+import { type Broker, diskHistoryOf, registrationOf } from '../../metadata/broker.ts'
 import type { ClusterRow } from '../../metadata/cluster-row.ts'
 import { supportsAll } from '../../metadata/features.ts'
 import type { Image } from '../../metadata/image.ts'
@@ -90,7 +90,7 @@ function checked(cluster: ClusterRow): ClusterRow {
 function brokerOf(broker: Broker): Broker {
   const { status, statusReason, statusSince, drain, brokerEpoch, registeredAt, modifiedAt } = broker
   const state = { status, statusReason, statusSince, drain, brokerEpoch, registeredAt, modifiedAt }
-  return { ...registrationOf(broker), ...state }
+  return { ...registrationOf(broker), ...state, ...diskHistoryOf(broker) }
 }
 
 function partitionOf(topicId: string, view: PartitionView): Partition {

@@ -124,6 +124,7 @@ export const MoveThrottleState = Type.Object({
     description:
       'what an operator moves waits for its turn (true from level 4 of metadata.version on), not only what the controller does',
   }),
+  holdsOperators: Type.Boolean({ description: 'the same as operatorsWait' }),
   moveBytesPerSecond: Nullable(MoveBytesPerSecond),
 })
 

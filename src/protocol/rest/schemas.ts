@@ -2,6 +2,7 @@ import { type Static, Type } from 'typebox'
 import { DAMAGED_MAX } from '../../metadata/commands/register-broker.ts'
 import type { Reassignment } from '../../metadata/replication.ts'
 import { ConfigValue, closed, Id, MapOf, Nullable, open, Text, Time, Version } from './fields.ts'
+import { ExpandIsr } from './isr-schemas.ts'
 import { read, wait } from './queries.ts'
 
 /**
@@ -71,6 +72,9 @@ const Port = Type.Integer({ minimum: 1, maximum: 65_535 })
 const Host = Type.String({ minLength: 1, maxLength: 255, pattern: '^[A-Za-z0-9._:-]+$' })
 const Resources = MapOf(Type.Number(), { keyLengthMax: 100, entriesMax: 50 })
 const ListenerSchema = Type.Object({ name: Text(100), host: Host, port: Port }, closed)
+
+/** A header of a registration, and no field, because older controllers refuse fields that they do not know. */
+export const REPLACES_EPOCH = 'dmq-replaces-epoch'
 
 export const RegisterBrokerBody = Type.Object(
   {
@@ -258,6 +262,9 @@ export const BrokerSchema = Type.Object({
   pairedMetadataServiceId: Nullable(Id),
   resources: Type.Record(Type.String(), Type.Number()),
   listeners: Type.Array(ListenerSchema),
+  diskMissingSince: Type.Optional(
+    Type.Integer({ description: 'it has started without its disk, and is not refilled yet' }),
+  ),
   leaders: Type.Integer(),
   replicas: Type.Integer(),
 })
@@ -318,6 +325,7 @@ export const HeartbeatAnswer = Type.Object({
   timestamp: Time,
   brokerStatus: Type.String(),
   instructions: Type.Array(Type.String()),
+  expandIsr: ExpandIsr,
 })
 export type HeartbeatAnswer = Static<typeof HeartbeatAnswer>
 

@@ -1,6 +1,7 @@
 import type { Row as AnyRow, PendingQuery, ReservedSql, Sql } from 'postgres'
 import { FatalError, messageOf } from '../../base/errors.ts'
-import { postgresHost } from '../../io/postgres-host.ts'
+import { postgresOptions } from '../../io/postgres-options.ts'
+import { postgresAddress } from '../../io/postgres-url.ts'
 import type { LogRow, LogTable, LogWrite } from './log-table.ts'
 
 const SCHEMA = `
@@ -32,21 +33,16 @@ export class PostgresTable implements LogTable {
   readonly #lost: { readonly value: boolean }
 
   static async open(url: string, nodeUuid: string): Promise<PostgresTable> {
+    const address = postgresAddress(url)
     const { default: postgres } = await import('postgres')
     const lost = { value: false }
-    const pool = postgres(url, {
-      ...postgresHost(url),
-      max: 1,
-      // Another connection would not have the lock.
-      onclose: () => {
-        lost.value = true
-      },
-      idle_timeout: 0,
-      max_lifetime: null,
-      connect_timeout: 10,
-      onnotice: () => {},
-      connection: { application_name: 'dmq raft log', synchronous_commit: 'on' },
-    })
+    // Another connection would not have the lock.
+    const onclose = (): void => {
+      lost.value = true
+    }
+    // No URL may let a commit count before it is synced.
+    const synced = { ...address, settings: { ...address.settings, synchronous_commit: 'on' } }
+    const pool = postgres({ ...postgresOptions(synced, { application_name: 'dmq raft log' }), onclose })
 
     try {
       const sql = await pool.reserve()
@@ -56,10 +52,7 @@ export class PostgresTable implements LogTable {
     } catch (error) {
       await pool.end({ timeout: 1 })
       if (error instanceof FatalError) throw error
-      const at = new URL(url)
-      throw new FatalError(
-        `postgres://${at.host}${at.pathname}: the Raft log cannot be opened there (${messageOf(error)})`,
-      )
+      throw new FatalError(`${address.shown}: the Raft log cannot be opened there (${messageOf(error)})`)
     }
   }
 

@@ -95,6 +95,11 @@ export class RecordRewriter implements Rewriter {
     const needed = records.filter(record => this.#isNeeded(record))
     if (old.keepsHeader) return [...(await this.finish()), await thinnedBatch(batch, needed)]
 
+    // Such a batch has one time for all its records, so it is joined with no other.
+    if (next.hasAppendTime === true && needed.length > 0)
+      return [...(await this.finish()), await rewrittenBatch(next, needed)]
+
+    next.hasAppendTime = false
     next.mayHideMarker ||= isMarker
     const bytes = needed.reduce((sum, record) => sum + RECORD_OVERHEAD + contentBytes(record), 0)
     const done = this.#hasSpace(next, bytes) ? [] : await this.finish()

@@ -56,6 +56,10 @@ export function segmentName(base: number, round?: number): string {
   return `${String(base).padStart(20, '0')}${round === undefined ? '' : `.${round}`}.log`
 }
 
+export function isSegmentName(name: string): boolean {
+  return /^\d{20}(\.\d+)?\.log$/.test(name)
+}
+
 export function pathOf(folder: string, base: number, round?: number): string {
   return join(folder, segmentName(base, round))
 }

@@ -3,7 +3,7 @@ import type { AsyncDisk } from '../../io/async-disk.ts'
 import { baseOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import type { Gap } from '../gaps.ts'
 import type { OpenFiles } from './open-files.ts'
-import { pathOf, type Segment, type SegmentState, segmentFrom, stateOf } from './segment.ts'
+import { isSegmentName, pathOf, type Segment, type SegmentState, segmentFrom, stateOf } from './segment.ts'
 import { spanOf } from './segment-file.ts'
 import { SegmentIndex } from './segment-index.ts'
 import { SegmentReader } from './segment-reader.ts'
@@ -381,7 +381,7 @@ export class Segments {
 
   async #unknownPaths(): Promise<string[]> {
     const { disk, folder } = this.#parts
-    const found = (await disk.list(folder)).map(name => join(folder, name))
+    const found = (await disk.list(folder)).filter(isSegmentName).map(name => join(folder, name))
     const known = new Set([...this.#segments.map(({ path }) => path), ...this.#replaced])
     return found.filter(path => !known.has(path))
   }
@@ -399,12 +399,13 @@ export class Segments {
   }
 }
 
-/** Removes the folder of a log, with the files that are left in it. */
+/** Removes the segments that are left in the folder of a log, and the folder, unless somebody has put other files there. */
 export async function removeLogFolder({ disk, files, folder }: Omit<SegmentsParts, 'now'>): Promise<void> {
-  const paths = (await disk.list(folder)).map(name => join(folder, name))
+  const names = await disk.list(folder)
+  const paths = names.filter(isSegmentName).map(name => join(folder, name))
   for (const path of paths) await disk.remove(path)
   await files.close(paths)
-  await disk.removeFolder(folder)
+  if (paths.length === names.length) await disk.removeFolder(folder)
 }
 
 /** True if a range begins and ends where some of these ranges do. A range that was found before a cut or a compaction may not. */

@@ -1,12 +1,13 @@
 import { pino } from 'pino'
 import { counted } from '../../base/counted.ts'
+import type { LogEvent } from '../../base/log-events.ts'
 import { readableLine } from './log-line.ts'
 import { LogOutput } from './log-output.ts'
 
 /** One event: a fixed name, a sentence for people, and fields for programs. */
 export type Log = (
   level: 'debug' | 'info' | 'warn' | 'error',
-  event: string,
+  event: LogEvent,
   text: string,
   fields?: object,
 ) => void

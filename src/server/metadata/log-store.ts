@@ -12,7 +12,7 @@ import { SqlLog } from '../../raft-log/sql/sql-log.ts'
 export function logStore(store: string, folder: string, nodeUuid: string): (() => Promise<Log>) | null {
   if (store === 'segments') return null
 
-  const [scheme, ...rest] = store.split(':')
+  const [scheme = '', ...rest] = store.replace(/^jdbc:/, '').split(':')
   const open = { codec: rowCodec, time: nodeClock.epoch }
   switch (scheme) {
     case 'sqlite':
@@ -29,7 +29,7 @@ export function logStore(store: string, folder: string, nodeUuid: string): (() =
     default:
       throw new FatalError(
         // Only the scheme is shown: the rest may hold a password.
-        `log.store is "segments", "sqlite:PATH" or "postgres://…"; something that begins with ${JSON.stringify(scheme)} was given`,
+        `log.store is "segments", "sqlite:PATH" or "postgres://…"; ${/^\w{1,12}$/.test(scheme) ? `something that begins with ${JSON.stringify(scheme)}` : 'something else'} was given`,
       )
   }
 }

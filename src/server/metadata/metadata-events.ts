@@ -123,7 +123,7 @@ export function controllerLogger(log: Log): ControllerEvents {
       log(
         'warn',
         'broker.lacks-records',
-        `broker ${event.brokerId} is back without records that it had synced: its disk was put back from a copy, or does not keep what it has synced. It copies them from others; partitions without another replica have lost them`,
+        `broker ${event.brokerId} is back without records that it had synced: its disk was put back from a copy, or does not keep what it has synced. It copies them from others; for partitions without another copy, see dmq explain broker ${event.brokerId}`,
         event,
       ),
     manyLost: event =>

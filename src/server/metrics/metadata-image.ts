@@ -56,6 +56,16 @@ function brokerMetrics(exposition: Exposition, image: () => Image): void {
   )
   exposition.gauge(
     {
+      name: 'dmq_brokers_disk_missing',
+      help: 'Brokers that have started without their disk, until it is back or all their replicas are in sync again.',
+    },
+    () =>
+      image()
+        .brokers()
+        .filter(({ diskMissingSince }) => diskMissingSince !== undefined).length,
+  )
+  exposition.gauge(
+    {
       name: 'dmq_brokers_fenced',
       help: 'Brokers that may neither lead nor be in sync: OFFLINE or SHUTTING_DOWN.',
     },

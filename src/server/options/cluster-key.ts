@@ -1,6 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { counted } from '../../base/counted.ts'
 import { FatalError, messageOf } from '../../base/errors.ts'
+import { refusePlaceholder } from '../../base/placeholder.ts'
 import { ClusterKey } from '../../io/cluster-key.ts'
 import type { Log } from '../log/logger.ts'
 import type { Options } from './options.ts'
@@ -11,19 +13,21 @@ const CHARACTERS_MIN = 16
 export const LOCAL_KEY_FILE = '.dmq/cluster.key'
 
 /**
- * Returns the key of the cluster, given as a file or as it is. Null: neither is given. Each line is a key. While the key is being
- * changed there are two: the first one proves, and both are accepted.
+ * Returns the key of the cluster, given as a file or as it is. Null: neither is given. Each line is a key, except
+ * comments and blank lines. While the key is being changed there are two: the first one proves, and both are accepted.
  */
 export function readClusterKey(file: string | null, secret: string | null): ClusterKey | null {
-  if (secret !== null) return checked(secret, 'the cluster key')
+  // One word that is given as the key itself is no comment, whatever it begins with.
+  if (secret !== null)
+    return checked(secret, 'the cluster key', /\s/.test(secret.trim()) ? isComment : () => false)
   if (file === null) return existsSync(LOCAL_KEY_FILE) ? readClusterKey(LOCAL_KEY_FILE, null) : null
   let content: string
   try {
     content = readFileSync(file, 'utf8').trim()
   } catch (error) {
-    throw new FatalError(`cluster key: ${messageOf(error)}`)
+    throw new FatalError(unreadableText(file, error))
   }
-  return checked(content, `the cluster key in ${file}`)
+  return checked(content, `the cluster key in ${file}`, isComment)
 }
 
 export function requireClusterKey(file: string | null, secret: string | null): ClusterKey {
@@ -48,13 +52,44 @@ export function keysText({ count }: ClusterKey): string {
   return counted(count, 'cluster key')
 }
 
-function checked(text: string, what: string): ClusterKey {
-  const secrets = text.split(/\r?\n/).filter(line => line !== '')
-  const shortest = Math.min(text.length, ...secrets.map(({ length }) => length))
-  if (shortest >= CHARACTERS_MIN) return new ClusterKey(...secrets)
+/** The name of the file is left out if it looks like a key that was given in its place. */
+function unreadableText(file: string, error: unknown): string {
+  const isKey =
+    /^[\w+/=-]{24,}$/.test(file) &&
+    /\d/.test(file) &&
+    !existsSync(dirname(file) === '.' ? file : dirname(file))
+  if (!isKey) return `cluster key: ${messageOf(error)}`
+  return 'cluster key: no file has the name that was given, which looks like a key. Give the key itself with CLUSTER_KEY'
+}
+
+function isComment(line: string): boolean {
+  return /^\s*(#|\/\/\s|;\s)/.test(line)
+}
+
+function checked(text: string, what: string, isComment: (line: string) => boolean): ClusterKey {
+  const lines = text.split(/\r?\n/).filter(line => line.trim() !== '')
+  const secrets = lines.filter(line => !isComment(line))
+  if (secrets.length === 0 && lines.length > 0)
+    throw new FatalError(
+      `${what} has only comments; a line with at least ${CHARACTERS_MIN} characters is needed`,
+    )
+  for (const secret of secrets) refusePlaceholder(secret, what)
+
+  const shortest = Math.min(text.trim().length, ...secrets.map(secret => secret.trim().length))
+  if (shortest >= CHARACTERS_MIN) return new ClusterKey(...secrets).withComments(lines.filter(isComment))
   throw new FatalError(
     `${what} has ${counted(shortest, 'character')}; at least ${CHARACTERS_MIN} are needed in each line`,
   )
+}
+
+/** Says in the log when a node of an older release proves with a comment line of the key file. */
+export function warnOfCommentProofs(key: ClusterKey, log: Log): void {
+  key.onCommentProof = () =>
+    log(
+      'error',
+      'key.comment',
+      'another node proves with a comment line of the key file, and is refused. Release 86b3d80 takes the first line for the key: put the real key first in its file, and send it SIGHUP',
+    )
 }
 
 /** Handles SIGHUP at a running node: reads the key anew, and keeps the old one if that fails. */

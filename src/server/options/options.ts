@@ -89,20 +89,21 @@ export const OPTIONS = {
     'log-store',
     'text',
     'where a metadata node keeps its Raft log: segments, sqlite:PATH (from the data directory), or postgres://user:password@host/database',
-    { default: 'segments' },
+    { default: 'segments', secret: true },
   ),
   mirror: spec(
     'mirror',
     'mirror',
     'text',
     'where the controller mirrors the metadata for SQL: sqlite:PATH or postgres://user:password@host/database (default: nowhere)',
-    { env: 'DMQ_MIRROR' },
+    { env: 'DMQ_MIRROR', secret: true },
   ),
   datasourceUrl: spec(
     'spring.datasource.url',
     'datasource-url',
     'text',
     'the same as JDBC writes it (jdbc:postgresql://… or jdbc:sqlite:PATH); the mirror option goes first',
+    { secret: true },
   ),
   datasourceUsername: spec(
     'spring.datasource.username',

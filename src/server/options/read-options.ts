@@ -1,9 +1,6 @@
-import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { FatalError, lineOf } from '../../base/errors.ts'
+import { FatalError } from '../../base/errors.ts'
 import { OPTIONS, type OptionName, type OptionSpec, type Options } from './options.ts'
-
-const require = createRequire(import.meta.url)
+import { readYaml } from './yaml-file.ts'
 
 export type OptionSources = {
   readonly flags: Readonly<Record<string, string | undefined>>
@@ -104,19 +101,6 @@ function check(
   throw wrong(`one of ${type.oneOf.join(', ')}`)
 }
 
-/** Reads a YAML file. The parser is loaded only for that: few starts have a file, and it would take each of them 20 ms. */
-function readYaml(file: string): unknown {
-  const { parse } = require('yaml') as typeof import('yaml')
-  let value: unknown
-  try {
-    value = parse(readFileSync(file, 'utf8')) ?? {}
-  } catch (error) {
-    throw new FatalError(`${file}: cannot be read as YAML (${lineOf(error)})`)
-  }
-  if (typeof value === 'object' && !Array.isArray(value)) return value
-  throw new FatalError(`${file}: expected keys with values, got ${JSON.stringify(value)}`)
-}
-
 /** Turns `{a: {b: 1}}` into `a.b = 1`. An alias in YAML can make a value contain itself: such a value is not opened again. */
 function flatten(value: unknown, outer: readonly unknown[] = [], prefix = ''): Map<string, unknown> {
   const within = [...outer, value]
@@ -136,7 +120,20 @@ function flatten(value: unknown, outer: readonly unknown[] = [], prefix = ''): M
  */
 function unknownKeys(yaml: ReadonlyMap<string, unknown>, file: string | null): string[] {
   const known = Object.values(OPTIONS).map(option => option.key as string)
-  const unknown = [...yaml.keys()].filter(key => !known.includes(key))
+  const secrets = (Object.values(OPTIONS) as OptionSpec[]).flatMap(({ key, secret }) => (secret ? key : []))
+  // In `cluster.key: {abc}` or `cluster.key=abc: d`, the secret has become a part of the key.
+  const leaves = secrets.filter(secret => !known.some(key => key.startsWith(`${secret}.`)))
+  const garbled = leaves.find(secret =>
+    [...yaml.keys()].some(
+      key => !known.includes(key) && key.startsWith(secret) && /^[^\w-]/.test(key.slice(secret.length)),
+    ),
+  )
+  if (garbled !== undefined)
+    throw new FatalError(`${file}: ${garbled}: expected a colon, a space and a text; put the text in quotes`)
+
+  const unknown = [...yaml.keys()]
+    .filter(key => !known.includes(key))
+    .map(key => /^[\w.-]*/.exec(key)![0] + (/[^\w.-]/.test(key) ? '…' : ''))
   const mistake = unknown.find(key => !key.startsWith('spring.'))
   if (mistake !== undefined)
     throw new FatalError(`${file}: unknown key ${mistake}; known are ${known.join(', ')}`)

@@ -1,3 +1,4 @@
+import { counted } from '../../base/counted.ts'
 import { statusEvent } from '../../controller/command-events.ts'
 import type { BrokerEvents } from '../../storage-node/events.ts'
 import type { Log } from '../log/logger.ts'
@@ -41,6 +42,14 @@ export function brokerLogger(log: Log, keyFrom: string): BrokerEvents {
         'error',
         'records.missing',
         'the data directory is an older copy, and may lack records that this node had acknowledged. Other replicas lead, and what is missing is copied from them',
+        event,
+      ),
+    diskMissing: event =>
+      log(
+        'error',
+        'disk.missing',
+        `the data directory lacks the ${counted(event.replicas, 'replica')} that broker ${event.brokerId} had. If a volume is not mounted, stop this node, mount it, and start again. ` +
+          `A new disk is refilled from other replicas. Partitions without another copy take no records until the disk is back, or until: dmq leader elect --all --unclean. See dmq explain broker ${event.brokerId}`,
         event,
       ),
     registrationRefused: event =>

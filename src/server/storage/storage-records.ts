@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import { counted } from '../../base/counted.ts'
 import { FatalError, messageOf } from '../../base/errors.ts'
+import type { LogEvent } from '../../base/log-events.ts'
 import type { RecordEvents, ReplicationEvents } from '../../broker/events.ts'
 import type { AsyncDisk } from '../../io/async-disk.ts'
 import type { Clock } from '../../io/clock.ts'
@@ -33,10 +34,6 @@ export async function recoverRecords(
   { disk, clock, ages, log, ...parts }: RecoveryParts,
 ): Promise<Records> {
   const damaged = (text: string): void => log('error', 'records.damaged', `the disk may be failing: ${text}`)
-  const lost = (logs: readonly LogOwner[] | null): void => {
-    parts.lost(logs)
-    log('error', 'records.missing', lostText(logs), { partitions: logs })
-  }
   const waits = (error: unknown): void =>
     log(
       'error',
@@ -47,7 +44,7 @@ export async function recoverRecords(
     parts.fatal(
       new FatalError(`${folder}: cannot be written (${messageOf(error)}): no record is durable any more`),
     )
-  const events = { damaged, lost, waits, failed }
+  const events = { damaged, lost: parts.lost, waits, failed }
 
   const { monotonic, afterPending, timer } = clock
   try {
@@ -65,41 +62,68 @@ export async function recoverRecords(
   }
 }
 
-function lostText(logs: readonly LogOwner[] | null): string {
+function keptText({ partitions, cause }: Parameters<RecordEvents['kept']>[0]): string {
+  const some = counted(partitions, 'partition')
+  return cause === 'wentBack'
+    ? `the metadata went back in time, and has lost ${some} with records on this node`
+    : `${some} went on without the records on this disk while it was missing`
+}
+
+/** Returns the name of a topic by its id; undefined: this node does not know the topic. */
+export type TopicNames = (topicId: string) => string | undefined
+
+/** Logs that these logs may lack acknowledged records; null: any may. */
+export function logMissing(log: Log, logs: readonly LogOwner[] | null, nameOf: TopicNames): void {
+  const partitions = logs?.map(owner => ({ ...owner, topic: nameOf(owner.topicId) })) ?? null
   const whose = logs === null ? 'any partition may' : `${counted(logs.length, 'partition')} may`
-  return `${whose} lack records that this node had acknowledged. Other replicas lead, where there are any, and what is missing is copied from them`
+  const text = `${whose} lack records that this node had acknowledged. Other replicas lead, where there are any, and what is missing is copied from them`
+  log('error', 'records.missing', text, { partitions })
 }
 
 /** Logs the events of a storage node's records, a line for each. */
-export function recordsLogger(log: Log): RecordEvents & ReplicationEvents {
+export function recordsLogger(log: Log, nameOf: TopicNames): RecordEvents & ReplicationEvents {
+  const ofPartition = (
+    level: Parameters<Log>[0],
+    name: LogEvent,
+    event: LogOwner,
+    text: (partition: string) => string,
+  ): void => {
+    const topic = nameOf(event.topicId)
+    const partition = `${topic ?? event.topicId}-${event.partition}`
+    log(level, name, `${partition}: ${text(partition)}`, { ...event, topic })
+  }
+
   return {
     damaged: event =>
-      log(
+      ofPartition(
         'error',
         'records.lost',
-        `partition ${event.partition} of topic ${event.topicId}: records cannot be read, and are copied from other brokers, if one has them: ${event.reason}`,
         event,
+        name =>
+          `cannot read records (${event.reason}). Repairing from another replica. If this repeats, run: dmq topic damage ${name}`,
       ),
     repaired: event =>
-      log(
+      ofPartition(
         'info',
         'records.repaired',
-        `partition ${event.partition} of topic ${event.topicId}: records from ${event.from} to ${event.to} are there again, copied from broker ${event.brokerId}`,
         event,
+        () =>
+          `records from ${event.from} to ${event.to} are there again, copied from broker ${event.brokerId}`,
       ),
     givenUp: event =>
-      log(
+      ofPartition(
         'warn',
         'records.givenUp',
-        `partition ${event.partition} of topic ${event.topicId}: an operator has given up the damaged records at offsets ${event.from} to ${event.to - 1}`,
         event,
+        () => `an operator has given up the damaged records at offsets ${event.from} to ${event.to - 1}`,
       ),
     resolved: event =>
-      log(
+      ofPartition(
         'info',
         'transaction.resolved',
-        `partition ${event.partition} of topic ${event.topicId}: the transaction of producer ${event.producerId} from offset ${event.first} had lost its marker, and has its outcome now`,
         event,
+        () =>
+          `the transaction of producer ${event.producerId} from offset ${event.first} had lost its marker, and has its outcome now`,
       ),
     deleted: event =>
       log(
@@ -109,12 +133,7 @@ export function recordsLogger(log: Log): RecordEvents & ReplicationEvents {
         event,
       ),
     kept: event =>
-      log(
-        'error',
-        'records.kept',
-        `the metadata went back in time, and has lost ${counted(event.partitions, 'partition')} with records on this node. The records stay: see dmq broker kept-logs`,
-        event,
-      ),
+      log('error', 'records.kept', `${keptText(event)}. The records stay: see dmq broker kept-logs`, event),
     notDeleted: ({ error }) =>
       log(
         'warn',
@@ -131,19 +150,18 @@ export function recordsLogger(log: Log): RecordEvents & ReplicationEvents {
         event,
       ),
     cut: event =>
-      log(
+      ofPartition(
         'info',
         'replication.cut',
-        `partition ${event.partition} of topic ${event.topicId} goes back from offset ${event.from} to ${event.to}: ` +
-          'what was there was never committed, and the leader has something else',
         event,
+        () => `truncated from offset ${event.from} to ${event.to}, where it agrees with the leader's log`,
       ),
     notCopied: event =>
-      log(
+      ofPartition(
         'warn',
         'replication.failed',
-        `partition ${event.partition} of topic ${event.topicId} is not copied from broker ${event.leaderId}: ${event.reason}`,
         event,
+        () => `is not copied from broker ${event.leaderId}: ${event.reason}`,
       ),
   }
 }

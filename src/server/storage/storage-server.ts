@@ -17,7 +17,7 @@ import type { SessionNetwork } from '../../io/session-network.ts'
 import type { World } from '../../io/world.ts'
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
-import type { RecordsEvents } from '../../records/records-parts.ts'
+import type { LogOwner, RecordsEvents } from '../../records/records-parts.ts'
 import { LastRegistration } from '../../storage-node/last-registration.ts'
 import { MetadataClient } from '../../storage-node/metadata-client.ts'
 import { StorageNode } from '../../storage-node/storage-node.ts'
@@ -38,7 +38,8 @@ import { type KafkaServer, startKafkaServer } from './kafka-server.ts'
 import { quorumAt } from './quorum-view.ts'
 import { RecordsSpace } from './records-space.ts'
 import { brokerLogger } from './storage-events.ts'
-import { recordsFolder, recordsLogger, recoverRecords } from './storage-records.ts'
+import type { TopicNames } from './storage-records.ts'
+import { logMissing, recordsFolder, recordsLogger, recoverRecords } from './storage-records.ts'
 
 export type StorageParts = World & {
   /** {@link BrokerParts.ages} */
@@ -72,12 +73,18 @@ export async function startStorageServer(
   // Records are recovered before the node registers: the registration says whether everything is there.
   const recordsIn = recordsFolder(folder)
   const registration = new LastRegistration(disk, folder, recordsIn)
-  const lost: RecordsEvents['lost'] = logs => registration.lost(logs)
+  const losses: (readonly LogOwner[] | null)[] = []
+  const lost: RecordsEvents['lost'] = logs => {
+    registration.lost(logs)
+    losses.push(logs)
+  }
   const records = await recoverRecords(recordsIn, { disk: asyncDisk, clock, ages, log, lost, fatal })
 
   const http = sockets.http()
   const node = newStorageNode(options, setup, { ...parts, records, registration, http })
   await node.load()
+  const nameOf: TopicNames = topicId => node.image.topicById(topicId)?.name
+  for (const logs of losses) logMissing(log, logs, nameOf)
 
   const replication = sockets.sessions(key, REPLICATION_SESSION)
   const broker = new Broker({
@@ -86,7 +93,7 @@ export async function startStorageServer(
     clock,
     ages,
     dialer: replication,
-    events: recordsLogger(log),
+    events: recordsLogger(log, nameOf),
     keptLogs: new KeptLogs({ disk, folder: recordsIn, records }),
     ...(rewriter === undefined ? {} : { rewriter }),
   })

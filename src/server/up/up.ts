@@ -1,8 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { join, relative, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import type { Static } from 'typebox'
 import { FatalError, messageOf } from '../../base/errors.ts'
@@ -10,12 +8,14 @@ import { RestClient } from '../../cli/rest-client.ts'
 import { DEFAULT_BOOTSTRAP, wholeNumber } from '../../cli/session.ts'
 import { HttpClient } from '../../io/http-client.ts'
 import { parseServices, type Service, type Services } from '../../io/services.ts'
+import type { MirrorAddress } from '../../mirror/address.ts'
 import { mirrorAddress } from '../../mirror/address.ts'
 import type { FeaturesSchema } from '../../protocol/rest/feature-schemas.ts'
 import { missingHeapFlags } from '../heap-flags.ts'
 import { LOCAL_KEY_FILE } from '../options/cluster-key.ts'
 import { EXIT, outlivesHangUp } from '../process.ts'
 import { PACKAGE_FOLDER } from '../version.ts'
+import { prepareFolder } from './cluster-folder.ts'
 
 type UpOptions = {
   metadata: number
@@ -71,11 +71,10 @@ async function runCluster(options: UpOptions): Promise<void> {
   const folder = resolve(options.folder)
   const services = layout(options)
   // Checked once here, and not by every node.
-  if (options.mirror !== undefined) mirrorAddress(options.mirror)
+  const mirror = options.mirror === undefined ? null : mirrorAddress(options.mirror)
   await checkPorts(services, options)
 
-  if (options.fresh === true) rmSync(folder, { recursive: true, force: true })
-  prepare(folder, services)
+  prepareFolder(folder, services, options.fresh === true ? { also: mirrorFilesIn(folder, mirror) } : null)
 
   const nodes = [
     ...services.metadata.map(service => startNode('metadata', service, options.folder, mirrored(options))),
@@ -129,39 +128,10 @@ function isFree(port: number): Promise<boolean> {
   })
 }
 
-/** Makes the files that nodes are started with. The key of an earlier run is kept. Throws if that run had other metadata nodes. */
-function prepare(folder: string, { metadata, storage }: Services): void {
-  mkdirSync(folder, { recursive: true })
-  const keyFile = join(folder, 'cluster.key')
-  if (!existsSync(keyFile)) writeFileSync(keyFile, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 })
-
-  const entry = ({ id, host, port, pairedId }: Service) => ({
-    id,
-    host,
-    port,
-    ...(pairedId === null ? {} : { pairedMetadataServiceId: pairedId }),
-  })
-  const text = JSON.stringify(
-    { services: { 'metadata-services': metadata.map(entry), 'storage-services': storage.map(entry) } },
-    null,
-    2,
-  )
-
-  const file = join(folder, 'services.json')
-  const founded = existsSync(join(folder, 'metadata-1'))
-  if (founded && existsSync(file) && metadataIds(readFileSync(file, 'utf8')) !== metadataIds(text)) {
-    throw new FatalError(
-      `${folder} holds a cluster with another number of metadata nodes. Start it as it was, or add --fresh to forget it.`,
-    )
-  }
-
-  writeFileSync(file, `${text}\n`)
-}
-
-function metadataIds(services: string): string {
-  return parseServices(JSON.parse(services), 'services.json')
-    .metadata.map(({ id }) => id)
-    .join()
+/** Returns the files of a mirror that lies in the cluster's folder. It is of the cluster that is forgotten. */
+function mirrorFilesIn(folder: string, mirror: MirrorAddress | null): string[] {
+  if (mirror?.kind !== 'sqlite' || dirname(resolve(mirror.path)) !== folder) return []
+  return ['', '-wal', '-shm', '-journal'].map(ending => `${mirror.path}${ending}`)
 }
 
 function kafkaArguments({ kafkaPort }: UpOptions, i: number): string[] {

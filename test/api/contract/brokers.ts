@@ -61,6 +61,7 @@ test('a broker with an incarnation is fenced until its heartbeats, with its epoc
     'brokerStatus',
     'controllerTerm',
     'currentVersion',
+    'expandIsr',
     'instructions',
     'timestamp',
   ])

@@ -43,6 +43,7 @@ test('moves wait for their turn where an operator says so, and begin when there 
     moving: 0,
     waiting: 0,
     operatorsWait: true,
+    holdsOperators: true,
     moveBytesPerSecond: null,
   }
   assert.deepEqual((await at(controller, 'GET', '/reassignments/throttle')).body, state)

@@ -59,7 +59,7 @@ test('a topic that cannot be is refused, with the reason, and nothing is created
     ['INVALID_TOPIC', { ...body, topicName: '..' }],
     ['INVALID_TOPIC', { ...body, topicName: 'x'.repeat(250) }],
     ['NOT_ENOUGH_BROKERS', { ...body, replicationFactor: 3 }],
-    ['INVALID_CONFIG', { ...body, config: { 'min.insync.replicas': 2 } }],
+    ['INVALID_CONFIG', { ...body, config: { 'remote.storage.enable': true } }],
     ['INVALID_CONFIG', { ...body, config: { 'retention.ms': 'long' } }],
     ['INVALID_CONFIG', { ...body, config: { 'retention.bites': 1 } }],
     ['INVALID_PARTITIONS', { ...body, numPartitions: 0 }],
@@ -126,7 +126,7 @@ test('a config key is set, kept, and with null returned to its default; all keys
   })
   assertError(await patch({ 'retention.ms': 3, 'retention.bytes': 'x' }), 'INVALID_CONFIG')
   assertError(await patch({ 'no.such.key': null }), 'INVALID_CONFIG')
-  assertError(await patch({ 'min.insync.replicas': 3 }), 'INVALID_CONFIG')
+  assertError(await patch({ 'min.insync.replicas': 0 }), 'INVALID_CONFIG')
   const after = await at(controller, 'GET', `/topics/${topicName}`)
   assert.deepEqual(after.body.config, { 'retention.ms': '2', 'compression.type': 'lz4' })
   const same = await patch({ 'retention.ms': '2' })

@@ -212,7 +212,7 @@ refused('what the rules of the metadata forbid is refused at the door', async ()
     { 'retention.ms': 'x' },
     { 'retention.ms': -2 },
     { 'retention.ms': 1e21 },
-    { 'cleanup.policy': '' },
+    { 'cleanup.policy': ',' },
     { '': '' },
     { toString: '1' },
     { constructor: '1' },

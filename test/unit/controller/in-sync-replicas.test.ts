@@ -4,8 +4,9 @@ import { InSyncReplicas, type IsrReport } from '../../../src/controller/in-sync-
 import { Stage, WRITE } from './stage.ts'
 
 /** Stages partition t-0 on brokers 1, 2 and 3. Broker 1 leads, and broker 3 has fallen out of the ISR. */
-async function staged(config: Record<string, string> = {}) {
+async function staged(config: Record<string, string> = {}, level = 5) {
   const stage = await (await new Stage().withBrokers(1, 2, 3)).withTopic('t', [[1, 2, 3]], config)
+  await stage.proposer.propose({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': level } })
   const isrs = new InSyncReplicas(stage)
   const report = (nodeId: number, ...reports: Partial<IsrReport>[]) =>
     reportAt(stage.metadata.image.version, nodeId, ...reports)
@@ -83,6 +84,47 @@ describe('a replica that caught up', () => {
     const { stage, report } = await staged()
     const [result] = await report(1, RECOVERED)
     assert.deepEqual([result!.outcome, stage.partition('t').isr], ['HELD', [1, 2]])
+  })
+
+  describe('where leaders may be of a release that copies no records', () => {
+    const old = () => staged({}, 4)
+
+    test('is passed to the leader, once', async () => {
+      const { stage, isrs, report, epochs } = await old()
+      const [result] = await report(3, { ...RECOVERED, ...epochs() })
+      assert.deepEqual([result!.outcome, stage.partition('t').isr], ['PASSED_TO_LEADER', [1, 2]])
+      assert.deepEqual(isrs.hintsFor(2), [])
+      assert.deepEqual(isrs.hintsFor(1), [{ topic: 't', partition: 0, brokerId: 3 }])
+      assert.deepEqual(isrs.hintsFor(1), [])
+    })
+
+    test('is not passed on when it is in the ISR by then', async () => {
+      const { isrs, report, epochs } = await old()
+      await report(3, RECOVERED)
+      await report(1, { ...RECOVERED, ...epochs() })
+      assert.deepEqual(isrs.hintsFor(1), [])
+    })
+
+    test('says nothing of another process of the broker', async () => {
+      const { stage, isrs, report } = await old()
+      await report(3, RECOVERED)
+      await stage.beat(3, { wantFence: true })
+      await stage.register(3, 'another process')
+      await stage.beat(3)
+      assert.deepEqual([stage.status(3), isrs.hintsFor(1)], ['ONLINE', []])
+    })
+
+    test('says nothing of another topic that has the name now', async () => {
+      const { stage, isrs, report } = await old()
+      await report(3, RECOVERED)
+      await stage.proposer.propose({ type: 'DeleteTopicCommand', topicName: 't' })
+      await stage.beat(3, { wantFence: true })
+      const again = { topicName: 't', topicId: 'of another', assignments: [[1, 2, 3]], config: {} }
+      await stage.proposer.propose({ type: 'CreateTopicCommand', ...again })
+      await stage.beat(3)
+      assert.deepEqual([stage.partition('t').isr, stage.partition('t').leader], [[1, 2], 1])
+      assert.deepEqual(isrs.hintsFor(1), [])
+    })
   })
 
   test('comes back at half the lag that put it out: it shall not flap', async () => {

@@ -1,6 +1,7 @@
 import { Chance } from '../../../simulator/chance.ts'
 import { registrationOf } from '../../../src/metadata/broker.ts'
 import type { Command } from '../../../src/metadata/command.ts'
+import { isRefilled } from '../../../src/metadata/commands/note-refill.ts'
 import { FEATURES } from '../../../src/metadata/features.ts'
 import type { Image } from '../../../src/metadata/image.ts'
 import { isWaiting } from '../../../src/metadata/reassignment.ts'
@@ -69,6 +70,9 @@ export class History {
     if (this.#count % 150 === 0) return { type: 'RaiseLeaderEpochsCommand', time: this.#time(), leap: 1_000 }
     if (this.#count % 60 === 0) return this.#changeQuota()
     if (this.#count % 60 === 30) return this.#changeConfig()
+    if (image.brokers().some(broker => isRefilled(image, broker))) return this.#noteRefill(image)
+    if (this.#count % 20 === 7 && image.brokers().some(({ missingDisks }) => missingDisks))
+      return this.#noteRefill(image)
     const draw = this.#chance.fraction()
     return this.#draws.find(([upTo]) => draw < upTo)![1](image)
   }
@@ -94,6 +98,7 @@ export class History {
     const before = image.broker(brokerId)
     const repeats = before !== undefined && this.#chance.happens(0.3)
     const incarnationId = this.#chance.happens(0.7) ? `process ${++this.#serial}` : null
+    const missingEpoch = before?.missingDisks?.[0]?.brokerEpoch ?? null
     const amends = !repeats || this.#chance.happens(0.3)
 
     return {
@@ -103,12 +108,24 @@ export class History {
       host: 'localhost',
       port: repeats ? before.port : 9000 + this.#chance.between(0, 3),
       rack: this.#chance.pick([null, 'a', 'b']),
-      resources: this.#chance.happens(0.5) ? {} : { disk: this.#chance.between(1, 3), cpu: 0.5 },
+      resources: this.#chance.happens(0.3)
+        ? {}
+        : { disk: this.#chance.between(1, 3), cpu: 0.5, journalFrames: 1 },
       listeners: this.#chance.happens(0.7) ? [] : [{ name: 'PLAIN', host: 'localhost', port: 9092 }],
       incarnationId: repeats ? before.incarnationId : incarnationId,
       pairedMetadataServiceId: this.#chance.pick([null, 1]),
       ...(amends ? {} : registrationOf(before)),
-      previousBrokerEpoch: before !== undefined && this.#chance.happens(0.6) ? before.brokerEpoch : null,
+      previousBrokerEpoch:
+        before !== undefined && this.#chance.happens(0.6) ? before.brokerEpoch : missingEpoch,
+    }
+  }
+
+  #noteRefill(image: Image): Command {
+    const missed = image.brokers().find(broker => isRefilled(image, broker))
+    return {
+      type: 'NoteRefillCommand',
+      time: this.#clock,
+      brokerId: missed?.brokerId ?? this.#chance.pick([this.#brokerId(image), 99]),
     }
   }
 

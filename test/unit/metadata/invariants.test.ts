@@ -77,6 +77,7 @@ type Step = {
   readonly results: Plan['results']
   /** The broker that may have lost its data by this command. */
   readonly loser: number | null
+  readonly returner: number | null
 }
 
 test(
@@ -243,12 +244,27 @@ test(
       return assert.deepEqual(after.replicas, before.replicas)
     if (back && same(after.replicas, originalOf(before))) return count(`moves given up by ${command.type}`)
     const rest = wanted!.filter(id => command.type === 'UnregisterBrokerCommand' && id !== command.brokerId)
+    // A replica that was to go may stand in for a removed broker.
+    const hasStandIn =
+      same(after.replicas.slice(0, -1), rest) && originalOf(before).includes(after.replicas.at(-1)!)
     assert(
-      same(after.replicas, wanted!) || same(after.replicas, rest),
+      same(after.replicas, wanted!) || same(after.replicas, rest) || (rest.length > 0 && hasStandIn),
       `[${after.replicas}], not [${wanted}]`,
     )
     if (was !== null) count(`moves done by ${command.type}`)
     else if (!same(before.replicas, after.replicas)) count('moves done at once')
+  }),
+)
+
+test(
+  'no move is given up so that fewer replicas than the minimum stay in sync',
+  inEachStep(({ image, before, after }) => {
+    if (before?.reassignment == null || image.cluster.features['metadata.version']! < 16) return
+    const gone = before.isr.filter(
+      id => !after.replicas.includes(id) && before.reassignment!.target.includes(id),
+    )
+    if (gone.some(image.isActive))
+      assert(after.isr.length >= minIsrOf(image, after), `[${gone}] went, and [${after.isr}] stay`)
   }),
 )
 
@@ -304,15 +320,22 @@ test(
   'a replica that may miss committed records leads only by an unclean election or as the last leader',
   inEachRun(() => {
     const completeOf = new Map<string, ReadonlySet<number>>()
+    /** Replicas that were complete when their disks went missing, of partitions that have had no leader since. */
+    const awayOf = new Map<string, readonly number[]>()
     return steps => {
       for (const step of steps) {
         const key = `${step.after.topicId} ${step.after.id}`
         const complete = new Set(completeOf.get(key) ?? step.after.replicas)
-        if (step.loser !== null) complete.delete(step.loser)
+        const away = awayOf.get(key) ?? []
+        const lost = step.loser !== null && complete.delete(step.loser) ? [step.loser] : []
+        awayOf.set(key, step.after.leader === null ? [...away, ...lost] : [])
+        const isBack = step.returner !== null && away.includes(step.returner)
+        if (isBack && [...step.after.isr, ...step.after.elr].includes(step.returner))
+          complete.add(step.returner)
         const known = [...(step.before?.isr ?? []), ...(step.before?.elr ?? [])].filter(id =>
           complete.has(id),
         )
-        const uncleanly = leadsUncleanly(step)
+        const uncleanly = !(isBack && step.after.leader === step.returner) && leadsUncleanly(step)
         if (uncleanly) {
           count('unclean elections')
           complete.clear()
@@ -411,10 +434,11 @@ function play(seed: number): void {
   for (let index = 1; index <= COMMANDS; index++) {
     const command = history.next(image)
     const loser = loserOf(image, command)
+    const returner = returnerOf(image, command)
     const applied = apply(image, command, index)
     if ('rejected' in applied) continue
     const now = statesOf(image)
-    const common = { image, command, loser, results: applied.results }
+    const common = { image, command, loser, returner, results: applied.results }
     const steps = [...now].map(([key, after]) => ({ ...common, before: before.get(key) ?? null, after }))
     for (const check of checks) check(steps, image)
     before = now
@@ -433,6 +457,15 @@ function guarded(invariant: Invariant, seed: number): Check {
       invariant.fault = new Error(replay, { cause })
     }
   }
+}
+
+/** Returns the broker that registers with a disk that was missing. */
+function returnerOf(image: Image, command: Command): number | null {
+  if (command.type !== 'RegisterBrokerCommand') return null
+  const { missingDisks = [] } = image.broker(command.brokerId) ?? {}
+  return missingDisks.some(({ brokerEpoch }) => brokerEpoch === command.previousBrokerEpoch)
+    ? command.brokerId
+    : null
 }
 
 function statesOf(image: Image): Map<string, State> {

@@ -34,10 +34,9 @@ test('a user and a password are part of the URL, or given beside it; the URL goe
 test('of a JDBC URL, what is meant for the Java driver is left out', () => {
   const given =
     'jdbc:postgresql://db:5433/dmq?sslmode=require&currentSchema=ops&reWriteBatchedInserts=true&user=me&password=secret'
-  const { url, shown } = postgres(given)
-  assert.equal(url, 'postgres://db:5433/dmq?sslmode=require&search_path=ops')
-  assert.equal(shown, 'postgres://db:5433/dmq')
-  assert.equal(postgres('postgres://db/dmq?application_name=x').url, 'postgres://db/dmq?application_name=x')
+  const { tls, settings, shown } = postgres(given)
+  assert.deepEqual([tls.mode, settings, shown], ['require', { search_path: 'ops' }, 'postgres://db:5433/dmq'])
+  assert.deepEqual(postgres('postgres://db/dmq?application_name=x').settings, { application_name: 'x' })
 })
 
 test('no password is shown, whatever is wrong', () => {
@@ -48,6 +47,10 @@ test('no password is shown, whatever is wrong', () => {
     `mysql://me:${secret}@db/dmq`,
     `postgres://me:${secret}@:bad/dmq`,
     `postgres://me:${secret}@`,
+    `postgres://me:${secret}%@db/dmq`,
+    `postgres://me:12/${secret}@db/dmq`,
+    `postgres://me:12?${secret}@db/dmq`,
+    `jdbc:postgresql://db/dmq?password=%${secret}`,
     `jdbc:oracle:thin:me/${secret}@db`,
     `${secret}`,
     `//me:${secret}@db`,

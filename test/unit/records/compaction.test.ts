@@ -5,11 +5,13 @@ import { seeded } from '../../../simulator/chance.ts'
 import { markerBatch } from '../../../src/protocol/kafka/end-marker.ts'
 import {
   BATCH_HEADER_BYTES,
+  hasAppendTime,
   headerOf,
   isControl,
+  stampAppendTime,
   TRANSACTIONAL,
 } from '../../../src/protocol/kafka/record-batch.ts'
-import { batchWith, sealedBatch } from '../../../src/protocol/kafka/records.ts'
+import { batchWith, recordsIn, sealedBatch } from '../../../src/protocol/kafka/records.ts'
 import type { CompactionRules } from '../../../src/records/compaction/compaction.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { MemoryDisk, outages } from '../io/memory-disk.ts'
@@ -328,4 +330,26 @@ test('power fails or the process is killed at any moment of a compaction: nothin
     }
   t.diagnostic(`${explored} outages`)
   assert.ok(explored > 100)
+})
+
+test('compaction: a batch with LogAppendTime keeps that type, and its own time', async () => {
+  const stamped = (key: string, time: number): Buffer => {
+    const batch = said([
+      { key, value: 'v' },
+      { key: '0', value: 'replaced' },
+    ])
+    stampAppendTime(batch, time)
+    return batch
+  }
+  const disk = new MemoryDisk()
+  await written(disk, async log => {
+    await append(log, stamped('a', 500), stamped('b', 600))
+    await fill(log, 30)
+  })
+  const batches = (await contentOf(await compacted(disk))).slice(0, 2)
+  assert.deepEqual(batches.map(hasAppendTime), [true, true])
+  assert.deepEqual(
+    batches.flatMap(recordsIn).map(({ key, timestamp }) => `${key} ${timestamp}`),
+    ['a 500', 'b 600'],
+  )
 })

@@ -6,8 +6,10 @@ import { test } from 'node:test'
 import { nodeAsyncDisk } from '../../../src/io/node-async-disk.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import type { RecordsOptions } from '../../../src/records/records-parts.ts'
+import { MemoryDisk } from '../io/memory-disk.ts'
 import { batchOf } from './batches.ts'
-import { contentOf, durable, logOf, type Opened, openRecordsOn, SMALL } from './store.ts'
+import { fill } from './compacted.ts'
+import { contentOf, durable, logOf, type Opened, openRecords, openRecordsOn, SMALL } from './store.ts'
 
 // These tests use a real disk: a removed file still exists for a process that has it open, and for nobody else.
 
@@ -88,4 +90,23 @@ test('a small batch keeps nothing in memory of what was read with it', async () 
   const memory = new Set(batches.map(({ buffer }) => buffer))
   const bytes = Array.from(memory, ({ byteLength }) => byteLength).reduce((sum, each) => sum + each)
   assert.ok(bytes < 5 * 100 * batches[0]!.length, `${bytes} bytes for ${batches.length} batches`)
+})
+
+test('files that somebody else has put among the logs outlast a start, and the deletion of the log', async () => {
+  const disk = new MemoryDisk()
+  const first = await openRecords(disk)
+  await fill(first.records.create('topic', 0), 20)
+  await first.records.close()
+  const foreign = [
+    `${logOf(first.records, 'topic').segments.folder}/00000000000000000000.log.bak`,
+    '/data/logs/saved/notes',
+  ]
+  disk.makeFolder('/data/logs/saved')
+  for (const path of foreign) disk.replaceFile(path, Buffer.from('mine'))
+
+  const { records, failures } = await openRecords(disk)
+  await records.delete(logOf(records, 'topic'))
+  await records.close()
+  await openRecords(disk)
+  assert.deepEqual([foreign.filter(path => disk.exists(path)), failures], [foreign, []])
 })

@@ -5,7 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { ClusterKey } from '../../../src/io/cluster-key.ts'
-import { readClusterKey, reloadClusterKey } from '../../../src/server/options/cluster-key.ts'
+import {
+  readClusterKey,
+  reloadClusterKey,
+  warnOfCommentProofs,
+} from '../../../src/server/options/cluster-key.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-key-'))
 after(() => rmSync(home, { recursive: true }))
@@ -47,4 +51,44 @@ test('a node says how many keys it has read again', () => {
   }
   assert.match(reloadWith(`${OLD}\n${NEW}`), /^key\.reloaded .*: 2 cluster keys$/)
   assert.match(reloadWith(OLD + NEW), /^key\.reloaded .*: 1 cluster key$/)
+})
+
+test('cluster key: comments and blank lines are no keys, and a proof by a comment is refused and told', () => {
+  const comment = '# DMQ cluster key, production'
+  writeFileSync(file, `${comment}\n${' '.repeat(20)}\n${NEW}\n`)
+  const key = readClusterKey(file, null)!
+  assert.deepEqual([key.count, key.prove('x')], [1, new ClusterKey(NEW).prove('x')])
+
+  const events: string[] = []
+  warnOfCommentProofs(key, (_, event, text) => events.push(`${event}: ${text}`))
+  for (let i = 0; i < 2; i++) assert.equal(key.verify(new ClusterKey(comment).prove('x'), 'x'), false)
+  assert.equal(events.length, 1)
+  assert.match(events[0]!, /^key\.comment: .*put the real key first/)
+
+  writeFileSync(file, comment)
+  assert.throws(() => readClusterKey(file, null), /has only comments/)
+  assert.throws(() => readClusterKey(null, ' '.repeat(20)), /has 0 characters/)
+})
+
+test('cluster key: a placeholder is refused, and a random key with the same characters is not', () => {
+  const name = 'CLUSTER_KEY_FROM_VAULT'
+  for (const given of [
+    `\${${name}}`,
+    `prod-\${${name}:none}`,
+    `$${name}`,
+    `$(cat ${name})`,
+    `{{ .Values.${name} }}`,
+    `%${name}%`,
+    '<your cluster key>',
+  ])
+    assert.throws(() => readClusterKey(null, given), /is a placeholder/, given)
+  for (const given of ['#aB3$x{}9%kq<Lw0pZ', '$2aB3x9kqLw0pZ7mN'])
+    assert.equal(readClusterKey(null, given)!.count, 1)
+})
+
+test('cluster key: one that is given as the name of its file is not printed', () => {
+  assert.throws(
+    () => readClusterKey(NEW, null),
+    (error: Error) => /looks like a key/.test(error.message) && !error.message.includes(NEW),
+  )
 })

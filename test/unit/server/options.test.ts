@@ -163,7 +163,7 @@ test('a key that nobody reads is a mistake; keys of Spring are named in a warnin
   )
   assertMistake({ yaml: 'services: {a: 1}' }, /unknown key services\.a/)
   assertMistake({ yaml: 'toString: 1' }, /unknown key toString/)
-  assertMistake({ yaml: '- a\n- b' }, /expected keys with values, got \["a","b"\]/)
+  assertMistake({ yaml: '- a\n- b' }, /expected keys with values, got a list/)
   const { warnings } = read({
     yaml: 'spring:\n  application: {name: x}\n  profiles: {active: y}\nserver: {port: 1}',
   })
@@ -232,4 +232,36 @@ test('a pause between heartbeats that is as long as the session is a mistake, wh
   assert.equal(read(given('5999', '6000')).options.heartbeatMs, 5_999)
   // Only the heartbeat interval is given here. That is no mistake: the metadata nodes may have been given a longer session.
   assert.equal(read({ flags: { 'heartbeat-interval-ms': '6000' } }).options.heartbeatMs, 6_000)
+})
+
+test('no error about a YAML file repeats a secret in it', () => {
+  const lines = [
+    '@S',
+    '*S',
+    '!S',
+    '"S',
+    '"\\qS"',
+    '[S',
+    '[S]',
+    '{S}',
+    '{{ S }}',
+    'S: x',
+    '%S',
+    'S\n\tx: 1',
+    '|S',
+  ].flatMap(value =>
+    ['cluster.key', 'spring.datasource.password', 'log.store'].map(key => `${key}: ${value}`),
+  )
+  for (const line of [...lines, 'cluster.key=S', 'cluster.key:S', 'cluster.key=S: x', 'S', '- S']) {
+    const yaml = line.replace('S', 'hunter2-hunter2-hunter2')
+    assert.throws(
+      () => read({ yaml }),
+      (error: Error) => error instanceof FatalError && !error.message.includes('hunter2'),
+      yaml,
+    )
+  }
+  assertMistake(
+    { yaml: 'log.level: info\ncluster.key: @x' },
+    /line 2: a value begins with a character that YAML reserves/,
+  )
 })

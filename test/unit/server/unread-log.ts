@@ -3,6 +3,6 @@ import { createLogger } from '../../../src/server/log/logger.ts'
 
 const log = createLogger({ node: 'metadata-1', level: 'info', format: process.argv[2]! })
 const bytes = 'x'.repeat(10_000)
-for (let i = 0; i < 500; i++) log('info', 'line', `${i} ${bytes}`)
-process.stdout.once('drain', () => log('info', 'last', 'the last line'))
+for (let i = 0; i < 500; i++) log('info', 'broker.online', `${i} ${bytes}`)
+process.stdout.once('drain', () => log('info', 'broker.offline', 'the last line'))
 process.stderr.write('written')

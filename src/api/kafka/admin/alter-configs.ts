@@ -1,5 +1,6 @@
 import { CLUSTER_CONFIG } from '../../../metadata/cluster-config.ts'
 import type { ConfigRule } from '../../../metadata/config-rule.ts'
+import { TOPICS_TAKE_KAFKAS_VALUES } from '../../../metadata/features.ts'
 import type { Topic } from '../../../metadata/topic.ts'
 import { newTopicConfig, TOPIC_CONFIG } from '../../../metadata/topic-config.ts'
 import {
@@ -36,7 +37,10 @@ export const handleIncrementalAlterConfigs = handler(
   async (context, { resources, validateOnly }) => ({
     throttleTimeMs: 0,
     responses: await altered(context, resources, validateOnly, ({ configs: named }, { config, inForce }) => {
-      const configs = named.filter(each => !namesMovedReplicas(each))
+      // Kafka's tool for moves sets these at any level. They have no effect, so older levels may leave them out.
+      const takesAll =
+        context.broker.place.image.cluster.features['metadata.version']! >= TOPICS_TAKE_KAFKAS_VALUES
+      const configs = named.filter(each => takesAll || !namesMovedReplicas(each))
       const single = configs.find(({ name, configOperation }) => !isList(name) && isForLists(configOperation))
       if (single !== undefined)
         return `${single.name} is no list: nothing can be added to it, or taken away; set it`
@@ -70,7 +74,10 @@ function changed(inForce: Config, name: string, operation: number, value: string
   if (operation === OPERATION.delete) return null
   if (operation === OPERATION.set) return value
   const known = (inForce[name] ?? ruleOf(name)!.default).split(',').filter(each => each !== '')
-  const named = (value ?? '').split(',')
+  const named = (value ?? '')
+    .split(',')
+    .map(each => each.trim())
+    .filter(each => each !== '')
   const all =
     operation === OPERATION.append ? [...known, ...named] : known.filter(each => !named.includes(each))
   return [...new Set(all)].join(',')

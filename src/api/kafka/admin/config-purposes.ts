@@ -1,29 +1,45 @@
 import { brokerNameOf } from '../../../metadata/cluster-config.ts'
 
+const NO_TIERS = 'No effect: there is no tiered storage.'
+const NO_LIST = 'No effect: the limit for moves holds for all replicas that moves add.'
+
 /** Purpose of each config, in a sentence: consoles show it beside the value. */
 const OF_TOPICS: Readonly<Record<string, string>> = {
   'cleanup.policy':
-    'delete: old records are deleted. compact: the newest record of each key is kept. Both may be given.',
+    'delete: old records are deleted. compact: the newest record of each key is kept. Both may be given, or neither.',
   'compression.gzip.level': 'No effect: batches stay as their producers have compressed them.',
   'compression.lz4.level': 'No effect: batches stay as their producers have compressed them.',
   'compression.type': 'No effect: batches stay as their producers have compressed them.',
   'compression.zstd.level': 'No effect: batches stay as their producers have compressed them.',
   'delete.retention.ms': 'How long compaction keeps a record without a value, which deletes its key.',
+  'errors.deadletterqueue.group.enable': 'No effect: there are no share groups.',
   'file.delete.delay.ms': 'No effect: files are deleted when nobody reads them any more.',
   'flush.messages': 'No effect: every record is synced before it is acknowledged.',
   'flush.ms': 'No effect: every record is synced before it is acknowledged.',
+  'follower.replication.throttled.replicas': NO_LIST,
   'index.interval.bytes': 'No effect: indexes are in memory.',
+  'internal.segment.bytes': 'No effect: segment.bytes takes small values itself.',
+  'leader.replication.throttled.replicas': NO_LIST,
+  'local.retention.bytes': NO_TIERS,
+  'local.retention.ms': NO_TIERS,
   'max.compaction.lag.ms': 'No effect: compaction goes by the share of new records alone.',
+  'max.decompressed.message.bytes': 'No effect: batches are not decompressed when they are written.',
   'max.message.bytes': 'The largest batch of records that is taken, in bytes, as compressed by its producer.',
   'message.timestamp.after.max.ms':
     "Records are refused if their time is further ahead of the broker's clock.",
   'message.timestamp.before.max.ms':
     "Records are refused if their time is further behind the broker's clock.",
-  'message.timestamp.type': 'Records have the time that their producers give them.',
+  'message.timestamp.type':
+    'CreateTime: records have the time that their producers give them. LogAppendTime: the time at which the leader takes them.',
   'min.cleanable.dirty.ratio': 'A log is compacted when this share of it is new since the last compaction.',
   'min.compaction.lag.ms': 'The age at which records may first be compacted.',
   'min.insync.replicas': 'Writes with acks=all are refused while fewer replicas are in sync.',
   preallocate: 'No effect: the journal is always made in advance.',
+  'remote.copy.lag.bytes': NO_TIERS,
+  'remote.copy.lag.ms': NO_TIERS,
+  'remote.log.copy.disable': NO_TIERS,
+  'remote.log.delete.on.disable': NO_TIERS,
+  'remote.storage.enable': 'Only false is taken: there is no tiered storage.',
   'retention.bytes': 'The oldest records of a partition are deleted when it has more bytes; -1: no limit.',
   'retention.ms': 'Records are deleted when they are older; -1: no limit.',
   'segment.bytes': 'A new segment begins at about this size. Old records are deleted by whole segments.',

@@ -86,7 +86,11 @@ function configsOfAll(image: Image): DescribedConfig[] {
 
 /** Returns every config that a topic can have, also those that are not set. */
 export function configsOf({ cluster }: Image, config: Readonly<Record<string, string>>): DescribedConfig[] {
-  return topicConfigAt(cluster.features['metadata.version']!).map(([name, rule]) => {
+  // Kafka describes its internal configs only where they are set.
+  const shown = topicConfigAt(cluster.features['metadata.version']!).filter(
+    ([name]) => !name.startsWith('internal.') || name in config,
+  )
+  return shown.map(([name, rule]) => {
     const own = config[name]
     // The first value is in force. Without it, the next one would be.
     const values = [

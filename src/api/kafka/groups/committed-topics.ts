@@ -1,12 +1,13 @@
 import type { Broker } from '../../../broker/broker.ts'
 import type { CommittedOffset, TopicPartition } from '../../../groups/offsets.ts'
+import { offsetFields } from '../../../groups/offsets.ts'
 import { clusterNumber } from '../../../metadata/cluster-config.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 
 type Wanted = {
   readonly partitionIndex: number
-  readonly committedOffset: number
+  readonly committedOffset: number | bigint
   readonly committedLeaderEpoch: number
   readonly committedMetadata: string | null
 }
@@ -36,7 +37,7 @@ export async function commitTopics(
       .map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
         topic,
         partition: partitionIndex,
-        offset: committedOffset,
+        ...offsetFields(committedOffset),
         leaderEpoch: committedLeaderEpoch,
         metadata: committedMetadata ?? '',
         time,

@@ -47,7 +47,7 @@ async function offsetsOf(
     return { groupId, topics: [], errorCode: groupCodeOf(error) }
 
   const kept = shard.group(groupId)
-  const offsets = new Offsets(kept && groups.offsetsOf(kept))
+  const offsets = new Offsets(kept && groups.committedBy(kept))
   const wanted =
     topics ?? offsets.topics.map(name => ({ name, partitionIndexes: offsets.partitionsOf(name) }))
 
@@ -60,8 +60,8 @@ async function offsetsOf(
         const where = { topic: name, partition: partitionIndex }
         if (isStable && shard.isPending(groupId, where)) return { partitionIndex, ...UNSTABLE }
         const known = offsets.get(where)
-        const { offset = -1, leaderEpoch = -1, metadata = '' } = known ?? {}
-        const what = { committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata }
+        const { offset = -1, exactOffset = offset, leaderEpoch = -1, metadata = '' } = known ?? {}
+        const what = { committedOffset: exactOffset, committedLeaderEpoch: leaderEpoch, metadata }
         return { partitionIndex, ...what, errorCode: KAFKA_ERRORS.NONE }
       }),
     })),

@@ -7,12 +7,14 @@ import {
   BATCH_HEADER_BYTES,
   batchBytes,
   codecOf,
+  fillMaxTimestamp,
   hasAppendTime,
   headerOf,
   isControl,
   isSound,
   isTransactional,
   NO_PRODUCER,
+  stampAppendTime,
 } from '../../../protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../../protocol/kafka/records.ts'
 
@@ -26,6 +28,8 @@ export type BatchFault = { readonly errorCode: number; readonly message: string 
 export type BatchLimits = {
   /** The topic keeps only the newest record of each key. */
   readonly isCompacted: boolean
+  /** The leader gives the records their time, and the producer's does not count. */
+  readonly takesAppendTime: boolean
   /** The version of the request. */
   readonly version: number
   readonly bytesMax: number
@@ -40,8 +44,9 @@ export type BatchLimits = {
 /** Returns the limits that a topic sets. */
 export function limitsOf(
   config: Topic['config'],
-): Pick<BatchLimits, 'isCompacted' | 'bytesMax' | 'aheadMsMax' | 'behindMsMax'> {
+): Pick<BatchLimits, 'isCompacted' | 'bytesMax' | 'aheadMsMax' | 'behindMsMax' | 'takesAppendTime'> {
   return {
+    takesAppendTime: config['message.timestamp.type'] === 'LogAppendTime',
     isCompacted: configList(config, 'cleanup.policy').includes('compact'),
     bytesMax: configNumber(config, 'max.message.bytes'),
     aheadMsMax: configNumber(config, 'message.timestamp.after.max.ms'),
@@ -52,7 +57,16 @@ export function limitsOf(
 /** Judges a batch from a producer by Kafka's rules. Returns its header if it is valid. */
 export function checkBatch(
   records: Buffer | null,
-  { version, bytesMax, now, aheadMsMax, behindMsMax, isInTransaction, isCompacted }: BatchLimits,
+  {
+    version,
+    bytesMax,
+    now,
+    aheadMsMax,
+    behindMsMax,
+    isInTransaction,
+    isCompacted,
+    takesAppendTime,
+  }: BatchLimits,
 ): BatchFault | BatchHeader {
   const invalid = (message: string): BatchFault => ({ errorCode: KAFKA_ERRORS.INVALID_RECORD, message })
   if (records === null || records.length < BATCH_HEADER_BYTES) return invalid('a record batch is expected')
@@ -81,9 +95,10 @@ export function checkBatch(
     return invalid('the topic is compacted, and keeps the newest record of each key: every record needs one')
   if (producerId !== NO_PRODUCER && baseSequence < 0)
     return invalid('a producer with an id numbers its records')
-  if (hasAppendTime(records))
+  if (!takesAppendTime && hasAppendTime(records))
     return { errorCode: KAFKA_ERRORS.INVALID_TIMESTAMP, message: 'producers give the time of creation' }
-  if (Math.max(baseTimestamp, maxTimestamp) > now + aheadMsMax || baseTimestamp < now - behindMsMax)
+  const isOff = Math.max(baseTimestamp, maxTimestamp) > now + aheadMsMax || baseTimestamp < now - behindMsMax
+  if (!takesAppendTime && isOff)
     return {
       errorCode: KAFKA_ERRORS.INVALID_TIMESTAMP,
       message: `timestamps ${baseTimestamp} to ${maxTimestamp} are too far from the broker's clock, which is at ${now} (milliseconds since 1970); message.timestamp.after.max.ms and message.timestamp.before.max.ms of the topic say how far they may be`,
@@ -99,4 +114,14 @@ export function checkBatch(
       message: `zstd needs Produce ${ZSTD_SINCE_VERSION}`,
     }
   return header
+}
+
+/** Gives a valid batch its times. Returns the time of all its records if that is the leader's; else -1. */
+export function stampTimes(
+  batch: Buffer,
+  { now, takesAppendTime }: Pick<BatchLimits, 'now' | 'takesAppendTime'>,
+): number {
+  if (takesAppendTime) stampAppendTime(batch, now)
+  else fillMaxTimestamp(batch, now)
+  return takesAppendTime ? now : -1
 }

@@ -12,12 +12,12 @@ import {
 } from '../../../protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import type { BatchHeader } from '../../../protocol/kafka/record-batch.ts'
-import { fillMaxTimestamp, isTransactional } from '../../../protocol/kafka/record-batch.ts'
+import { isTransactional } from '../../../protocol/kafka/record-batch.ts'
 import { CLOSE, handler, type KafkaContext, NO_RESPONSE } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { writeFaultOf } from '../transactions/transaction-refusal.ts'
 import type { BatchFault } from './batch-faults.ts'
-import { checkBatch, limitsOf } from './batch-faults.ts'
+import { checkBatch, limitsOf, stampTimes } from './batch-faults.ts'
 
 const ALL = -1
 const ACKS = [ALL, 0, 1]
@@ -28,6 +28,7 @@ type Request = {
   readonly version: number
 }
 type Wanted = { readonly index: number; readonly records: Buffer | null }
+type Valid = { readonly header: BatchHeader; readonly logAppendTimeMs: number }
 type Produced = typeof produced
 /** `behind`: the offset after the batch. `errorCode`: null until the outcome is known. */
 type Appended = { readonly held: HeldPartition; readonly behind: number; errorCode: number | null }
@@ -86,21 +87,22 @@ function append(
   if (broker.writeFault !== null)
     return refusedWith(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
   const { version, transactionalId } = request
-  const header = checkBatch(wanted.records, {
+  const limits = {
     version,
     now: broker.ages.epoch(),
     isInTransaction: transactionalId !== null,
     ...limitsOf(broker.place.image.configOf(led.topic)),
-  })
+  }
+  const header = checkBatch(wanted.records, limits)
   if ('errorCode' in header) return refusedWith(wanted, header.errorCode, header.message)
-  fillMaxTimestamp(wanted.records!, broker.ages.epoch())
+  const valid = { header, logAppendTimeMs: stampTimes(wanted.records!, limits) }
 
   const asking = isTransactional(wanted.records!) ? beginTransaction(writeCheck, led, header, request) : null
-  if (asking === null) return write(led, wanted, header, request)
+  if (asking === null) return write(led, wanted, valid, request)
   return asking.then(errorCode => {
     if (errorCode !== KAFKA_ERRORS.NONE) return refusedWith(wanted, writeFaultOf(errorCode, version))
     const still = broker.led(broker.place.image.topic(name), wanted.index)
-    return 'refused' in still ? refusedWith(wanted, codeOf(still)) : write(still, wanted, header, request)
+    return 'refused' in still ? refusedWith(wanted, codeOf(still)) : write(still, wanted, valid, request)
   })
 }
 
@@ -128,7 +130,12 @@ function beginTransaction(
   return writeCheck.begin(led, writer, header.baseSequence)
 }
 
-function write({ held, topic }: Led, wanted: Wanted, header: BatchHeader, { acks }: Request): Taken {
+function write(
+  { held, topic }: Led,
+  wanted: Wanted,
+  { header, logAppendTimeMs }: Valid,
+  { acks }: Request,
+): Taken {
   const result = held.appendAsLeader(wanted.records!, { header, needsMinIsr: acks === ALL })
   if (result.kind !== 'appended') {
     const { errorCode, message } = faultOf(result, header, `${topic.name}-${held.id}`)
@@ -139,6 +146,7 @@ function write({ held, topic }: Led, wanted: Wanted, header: BatchHeader, { acks
     ...produced,
     index: wanted.index,
     baseOffset: result.baseOffset,
+    logAppendTimeMs,
     logStartOffset: held.start,
   }
   // A repeat is answered on the same condition as the first one.

@@ -12,9 +12,11 @@ export function brokerView(
   const brokers = context.controller.dutiesOrNull?.brokers
   const ageMs = brokers?.heardAgeMs(broker.brokerId) ?? null
   const held = counts.get(broker.brokerId)
+  // These name partitions, and may be very long.
+  const { missingDisks: _, strayLogs: __, ...row } = broker
 
   return {
-    ...broker,
+    ...row,
     resources: context.controller.resourcesOf(broker),
     ...statusView(context, broker),
     health: brokers?.sessions.reportOf(broker.brokerId)?.health ?? null,

@@ -44,7 +44,7 @@ export async function heard(context: Context, said: Said): Promise<HeartbeatAnsw
     controller.duties.brokers.heartbeat(brokerId, { ...said, metadataVersion }),
   )
 
-  const { publisher, clocks } = controller.duties
+  const { publisher, clocks, isrs } = controller.duties
   if (timestamp !== undefined) clocks.heard('storage node', brokerId, timestamp)
   if (!isOurs) publisher.reportedOther(brokerId)
   const agrees = !isOurs || publisher.reported(brokerId, metadataVersion, stateHash)
@@ -58,5 +58,6 @@ export async function heard(context: Context, said: Said): Promise<HeartbeatAnsw
     timestamp: context.clock.epoch(),
     brokerStatus: broker.status,
     instructions: [...(mayStop ? ['SHUT_DOWN'] : []), ...(agrees ? behind : ['PULL_SNAPSHOT'])],
+    expandIsr: isrs.hintsFor(brokerId),
   }
 }

@@ -10,7 +10,7 @@ export const isrStatusBatch = metadataEndpoint({
   schema: {
     summary: 'A storage node reports replicas that lag or caught up, and the roles it has taken up.',
     description:
-      'A breach removes the member. A recovery expands the ISR only when the current leader reports it with its epochs; else it is held. A batch changes a partition once. BECAME_* compares with the metadata.',
+      'A breach removes the member. A recovery expands the ISR only when the current leader reports it with its epochs; else it is held (below level 5 of metadata.version: passed to that leader). A batch changes a partition once. BECAME_* compares with the metadata.',
     body: IsrStatusBatchBody,
     querystring: WriteQuery,
     response: { 200: IsrStatusBatchAnswer },

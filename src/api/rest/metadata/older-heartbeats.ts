@@ -72,7 +72,7 @@ export const storageControllerHeartbeat = metadataEndpoint({
       .filter(({ lag = 0 }) => lag > 0)
       .map(({ topic, partition, lag }) => ({ topic, partition, lag }))
     const said = { brokerId, metadataVersion, brokerEpoch, health: { laggingPartitions } }
-    const { currentVersion, controllerTerm, brokerStatus } = await heard(context, said)
+    const { currentVersion, controllerTerm, brokerStatus, expandIsr } = await heard(context, said)
 
     const { image } = context.metadata
     const disagreements = partitions.flatMap(report => disagreement(image, brokerId, report))
@@ -85,6 +85,7 @@ export const storageControllerHeartbeat = metadataEndpoint({
       inSync,
       brokerStatus,
       instructions: inSync && disagreements.length === 0 ? [] : ['PULL_METADATA'],
+      expandIsr,
       disagreements,
     }
   },

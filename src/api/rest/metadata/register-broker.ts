@@ -1,8 +1,14 @@
 import { DmqError } from '../../../base/errors.ts'
 import type { BrokerRegistration } from '../../../metadata/broker.ts'
 import type { RecoveryProof } from '../../../metadata/commands/register-broker.ts'
-import { BrokerSchema, RegisterBrokerBody, WriteQuery } from '../../../protocol/rest/schemas.ts'
+import {
+  BrokerSchema,
+  REPLACES_EPOCH,
+  RegisterBrokerBody,
+  WriteQuery,
+} from '../../../protocol/rest/schemas.ts'
 import { Answer } from '../../http/answer.ts'
+import type { Call } from '../../http/endpoint.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
 import { knownBroker } from './broker-view.ts'
@@ -14,7 +20,8 @@ export const registerBroker = metadataEndpoint({
   schema: {
     summary: 'Registers a broker.',
     description:
-      'Without incarnationId it is ONLINE at once; with it, when its heartbeats show that it has caught up. 200: a repeat.',
+      'Without incarnationId it is ONLINE at once; with it, when its heartbeats show that it has caught up. 200: a repeat. ' +
+      'With the header DMQ-Replaces-Epoch it is refused unless that is the present epoch of the broker (0: none), so that a late request does no harm.',
     body: RegisterBrokerBody,
     querystring: WriteQuery,
     response: { 200: BrokerSchema, 201: BrokerSchema },
@@ -24,7 +31,7 @@ export const registerBroker = metadataEndpoint({
     assertSameCluster(context, body)
     const isNew = await context.controller.duties.brokers.register(
       registrationOf(body),
-      proofOf(body),
+      { ...proofOf(body), ...replacedIn(call.headers) },
       writeOf(context, call),
     )
     return new Answer(isNew ? 201 : 200, knownBroker(context, body.brokerId))
@@ -44,6 +51,16 @@ function assertSameCluster({ consensus }: Context, { brokerId, clusterId }: Regi
 
 function proofOf({ previousBrokerEpoch, damaged }: RegisterBrokerBody): RecoveryProof {
   return { previousBrokerEpoch: previousBrokerEpoch ?? null, ...(damaged === undefined ? {} : { damaged }) }
+}
+
+function replacedIn(headers: Call['headers']): Pick<RecoveryProof, 'replacesEpoch'> {
+  const given = headers[REPLACES_EPOCH]
+  if (given === undefined) return {}
+  if (/^\d{1,15}$/.test(String(given))) return { replacesEpoch: Number(given) }
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `DMQ-Replaces-Epoch is ${JSON.stringify(String(given).slice(0, 40))}; a broker epoch is expected`,
+  )
 }
 
 function registrationOf(body: RegisterBrokerBody): BrokerRegistration {

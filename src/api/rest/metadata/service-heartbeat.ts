@@ -52,5 +52,6 @@ function answer(context: Context, brokerStatus: string, metadataVersion: number)
     timestamp: context.clock.epoch(),
     brokerStatus,
     instructions: metadataVersion < version ? ['PULL_METADATA'] : [],
+    expandIsr: [],
   }
 }

@@ -1,10 +1,10 @@
-import { type Field, i16, i32, i64, list, struct, text } from '../fields.ts'
+import { exactI64, type Field, i16, i32, i64, list, struct, text } from '../fields.ts'
 import { api } from './api.ts'
 
 const partition = (leaderEpoch: Field<number>) =>
   struct({
     partitionIndex: i32,
-    committedOffset: i64,
+    committedOffset: exactI64,
     committedLeaderEpoch: leaderEpoch.or(-1),
     committedMetadata: text.nullable(),
   })

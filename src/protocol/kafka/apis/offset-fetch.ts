@@ -1,4 +1,4 @@
-import { bool, i16, i32, i64, list, struct, text } from '../fields.ts'
+import { bool, exactI64, i16, i32, list, struct, text } from '../fields.ts'
 import { api } from './api.ts'
 
 const wanted = list(struct({ name: text, partitionIndexes: list(i32) }))
@@ -9,7 +9,7 @@ const found = list(
     partitions: list(
       struct({
         partitionIndex: i32,
-        committedOffset: i64,
+        committedOffset: exactI64,
         committedLeaderEpoch: i32.since(5).or(-1),
         metadata: text.nullable(),
         errorCode: i16,

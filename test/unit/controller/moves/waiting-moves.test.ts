@@ -48,6 +48,7 @@ test('moves begin one after the other as those before them end, in the order the
     moving: 1,
     waiting: 2,
     operatorsWait: true,
+    holdsOperators: true,
     moveBytesPerSecond: null,
   })
   await stage.pass(2_000, 1, 2, 3)

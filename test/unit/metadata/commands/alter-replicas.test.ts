@@ -510,6 +510,51 @@ describe('from level 15 of metadata.version on an operator leaves enough copies'
     )
   })
 
+  /** The same for a move of the controller. */
+  function halfRecovered(level: number): Machine {
+    const machine = cluster({ 'min.insync.replicas': '2' })
+    machine.accept(raised(level))
+    machine.setStatus(2, 'OFFLINE')
+    machine.accept(moved('t', [3, 4], 'RECOVERY'))
+    machine.accept(machine.inSync('t', [1, 3]))
+    machine.setStatus(2, 'ONLINE')
+    return machine
+  }
+
+  test('from level 16 on the controller cannot give up its own move before the old replicas have caught up', () => {
+    halfRecovered(15).accept(moved('t', null, 'RECOVERY'))
+    const machine = halfRecovered(16)
+    refused(machine, moved('t', null, 'RECOVERY'), 'INELIGIBLE_REPLICA')
+    machine.accept(machine.inSync('t', [1, 2, 3]))
+    machine.accept(moved('t', null, 'RECOVERY'))
+    assert.deepEqual(machine.led('t').isr, [1, 2])
+  })
+
+  test('from level 16 on an eligible replica counts as a copy, unless the controller replaces it', () => {
+    const machine = halfRecovered(16)
+    machine.setStatus(3, 'OFFLINE')
+    assert.deepEqual(machine.led('t').elr, [3])
+    for (const cause of ['RECOVERY', 'MANUAL'] as const)
+      refused(machine, moved('t', null, cause), 'INELIGIBLE_REPLICA')
+    machine.accept(moved('t', [5, 4], 'RECOVERY'))
+  })
+
+  test('from level 16 on the removal of a target broker keeps the copy that the move has added', () => {
+    const [older, machine] = [halfRecovered(15), halfRecovered(16)]
+    for (const one of [older, machine]) {
+      one.setStatus(4, 'OFFLINE')
+      one.accept({ type: 'UnregisterBrokerCommand', brokerId: 4, force: true })
+    }
+    assert.deepEqual(older.led('t').isr, [1])
+    assert.deepEqual(
+      [machine.partition('t').replicas, machine.led('t').isr],
+      [
+        [3, 1],
+        [3, 1],
+      ],
+    )
+  })
+
   test('a move that has added no copy yet can be cancelled, though the ISR is below its minimum', () => {
     const machine = halfMoved(15)
     machine.setStatus(3, 'OFFLINE')

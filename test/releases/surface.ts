@@ -1,0 +1,110 @@
+// The names that programs rely on, as lines of text. A release keeps its lines in this folder: see `releases.test.ts`.
+
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Command } from 'commander'
+import { SERVED_APIS } from '../../src/api/kafka/kafka-api.ts'
+import { ERRORS } from '../../src/base/errors.ts'
+import { LOG_EVENTS } from '../../src/base/log-events.ts'
+import { createProgram } from '../../src/program.ts'
+import { OPTIONS } from '../../src/server/options/options.ts'
+import { documented } from '../api/metrics-page.ts'
+import { Cluster, readFrom, root } from '../cluster/processes.ts'
+
+type Schema = { [keyword: string]: any }
+
+/** Returns the lines of this tree, sorted. */
+export async function surface(): Promise<string[]> {
+  const options = Object.values(OPTIONS).map(({ key, flag, env }) => `option ${key} --${flag} ${env}`)
+  const apis = SERVED_APIS.flatMap(({ name, versions: { min, max } }) =>
+    Array.from({ length: max - min + 1 }, (_, i) => `kafka ${name} ${min + i}`),
+  )
+  const served = await routes()
+  const commands = commandsOf(createProgram())
+  const events = Object.keys(LOG_EVENTS).map(name => `event ${name}`)
+  const errors = Object.keys(ERRORS).map(code => `error ${code}`)
+  const metrics = documented().flatMap(({ name, type, labels }) => [
+    `metric ${name} ${type}`,
+    ...labels.map(label => `metric ${name} ${label}=`),
+  ])
+  return [
+    ...new Set([...served, ...commands, ...options, ...apis, ...events, ...errors, ...metrics, ...testing()]),
+  ].sort()
+}
+
+/** Returns the routes of both kinds of node, with the fields of their requests and answers. */
+async function routes(): Promise<string[]> {
+  await using cluster = await Cluster.prepare({ metadata: 1, storage: 1 })
+  for (const node of cluster.all) node.start()
+  const all = cluster.all.map(async node => {
+    const { paths } = await readFrom(node, '/openapi.json')
+    return Object.entries<Schema>(paths).flatMap(([path, methods]) =>
+      Object.entries<Schema>(methods).flatMap(([method, one]) =>
+        linesOf(`${node.kind} ${method.toUpperCase()} ${path}`, one),
+      ),
+    )
+  })
+  return (await Promise.all(all)).flat()
+}
+
+function linesOf(route: string, { parameters = [], requestBody, responses }: Schema): string[] {
+  const schemaOf = (part?: Schema): Schema => part?.content?.['application/json']?.schema ?? {}
+  const answers = Object.entries<Schema>(responses).filter(([status]) => status.startsWith('2'))
+  return [
+    `route ${route}`,
+    ...parameters.map((one: Schema) => `route ${route} ${one.in} ${one.name}`),
+    ...fieldsOf(schemaOf(requestBody)).map(field => `route ${route} body ${field}`),
+    ...answers.flatMap(([status, answer]) =>
+      fieldsOf(schemaOf(answer)).map(field => `route ${route} ${status} ${field}`),
+    ),
+  ]
+}
+
+function fieldsOf(schema: Schema, prefix = ''): string[] {
+  const inner = [
+    schema.items,
+    schema.additionalProperties,
+    ...(schema.anyOf ?? []),
+    ...(schema.oneOf ?? []),
+    ...(schema.allOf ?? []),
+  ]
+  const own = Object.entries<Schema>(schema.properties ?? {}).flatMap(([name, one]) => [
+    prefix + name,
+    ...fieldsOf(one, `${prefix}${name}.`),
+  ])
+  return [...own, ...inner.filter(one => typeof one === 'object').flatMap(one => fieldsOf(one, prefix))]
+}
+
+/** Returns the flags of a command, and all commands below it. */
+function commandsOf(command: Command, name = 'dmq'): string[] {
+  const flags = command.options.flatMap(({ short, long }) => [short, long]).filter(flag => flag !== undefined)
+  return [
+    ...[...flags, '-h', '--help'].map(flag => `command ${name} ${flag}`),
+    ...command.commands.flatMap(one => [
+      ...[one.name(), ...one.aliases()].map(word => `command ${name} ${word}`),
+      ...commandsOf(one, `${name} ${one.name()}`),
+    ]),
+  ]
+}
+
+/** Returns the exports of `dmq/testing`, and the members of its types. */
+function testing(): string[] {
+  return ['index', 'global', 'types'].flatMap(file => {
+    const source = readFileSync(join(root, 'src', 'testing', `${file}.ts`), 'utf8').replaceAll(
+      /\/\*[\s\S]*?\*\//g,
+      '',
+    )
+    return source.split(/^(?=export )/m).flatMap(part => {
+      const [, name] = /^export (?:async function|function|type|interface|const) (\w+)/.exec(part) ?? []
+      if (name === undefined)
+        return (part.match(/(?<=\bas )\w+|(?<=^export )default/g) ?? []).map(one => `testing ${file} ${one}`)
+      const members =
+        file === 'types'
+          ? (part.match(
+              /(?<=^ +(readonly )?|\{ readonly |; readonly )\w+(?=\??[:(<])|(?<=[=|] ')[\w-]+(?=')/gm,
+            ) ?? [])
+          : []
+      return [`testing ${file} ${name}`, ...members.map(member => `testing ${file} ${name}.${member}`)]
+    })
+  })
+}
