@@ -147,7 +147,7 @@ export class BrokerProcess implements Site {
       records,
       clock,
       ages: hasty(clock),
-      lagMs: plan.lagMs,
+      limits: { lagMs: plan.lagMs },
       events,
       keptLogs: new KeptLogs({ disk: this.machine.disk, folder: RECORDS_FOLDER, records }),
       dialer: new VirtualDialer(wire, this, plan.stuckMs),

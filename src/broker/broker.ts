@@ -12,6 +12,8 @@ import type { KeptLogs } from './cleanup/kept-logs.ts'
 import { Retention } from './cleanup/retention.ts'
 import type { RecordEvents, ReplicationEvents } from './events.ts'
 import type { HeldPartition } from './held-partition.ts'
+import type { BrokerLimits } from './limits.ts'
+import { BROKER_LIMITS } from './limits.ts'
 import { Peers } from './peers.ts'
 import type { Place } from './place.ts'
 import { Doubts } from './repair/doubts.ts'
@@ -25,9 +27,6 @@ import { IsrKeeper } from './replication/isr-keeper.ts'
 import { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { REPLICA_FETCH, ReplicaSession } from './replication/replica-session.ts'
 
-/** Kafka's `replica.lag.time.max.ms`. */
-const LAG_MS = 30_000
-
 export type BrokerParts = {
   readonly place: Place
   readonly records: Records
@@ -40,8 +39,7 @@ export type BrokerParts = {
   readonly events: RecordEvents & ReplicationEvents
   /** {@link CompactorParts.rewriter} */
   readonly rewriter?: Rewriter
-  /** A follower that has not been at the end of a log for this long leaves its ISR. */
-  readonly lagMs?: number
+  readonly limits?: Partial<BrokerLimits>
   /** Called whenever a replica begins to lead, stops leading, or learns that more is committed. */
   readonly observer?: (held: HeldPartition) => void
 }
@@ -61,7 +59,7 @@ export class Broker {
   readonly peers: Peers
   readonly lostRecords: LostRecords
   readonly doubts: Doubts
-  readonly #parts: BrokerParts
+  readonly #parts: BrokerParts & { readonly limits: BrokerLimits }
   readonly #replicas: Replicas
   readonly #isrs: IsrKeeper
   readonly #retention: Retention
@@ -74,7 +72,7 @@ export class Broker {
   readonly #followers = new Set<ReplicaSession>()
   #sessions = 0
   /** Limits for moves. `given`: for what other nodes copy from here. `taken`: for what this node copies. */
-  readonly #limits: { readonly given: CopyLimit; readonly taken: CopyLimit }
+  readonly #moveLimits: { readonly given: CopyLimit; readonly taken: CopyLimit }
   /** Callbacks that wait for a change of the metadata. */
   readonly #waiting = new Set<() => void>()
   #served: Deferred<void> | null = null
@@ -85,9 +83,10 @@ export class Broker {
   #copying: Deferred<void> | null = null
 
   constructor(parts: BrokerParts) {
-    const { place, clock, ages = clock, lagMs = LAG_MS } = parts
-    this.#parts = parts
-    this.#limits = { given: new CopyLimit(clock), taken: new CopyLimit(clock) }
+    const { place, clock, ages = clock } = parts
+    const limits = { ...BROKER_LIMITS, ...parts.limits }
+    this.#parts = { ...parts, limits }
+    this.#moveLimits = { given: new CopyLimit(clock), taken: new CopyLimit(clock) }
 
     const fetcherOf = (leaderId: number): ReplicaFetcher => this.#fetcherOf(leaderId)
     const changed = (): void => {
@@ -98,23 +97,24 @@ export class Broker {
     const hasSpace = (): boolean => this.writeFault === null
     this.#replicas = new Replicas({ ...parts, fetcherOf, changed, followed, damaged })
 
-    this.#isrs = new IsrKeeper({ place, clock, lagMs, led: () => this.#replicas.all })
+    this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
     this.#retention = new Retention({ place, clock: ages, held: () => this.#replicas.all })
-    this.#scrubber = new Scrubber({ clock, held: () => this.#replicas.all })
+    this.#scrubber = new Scrubber({ clock, limits, held: () => this.#replicas.all })
 
     this.peers = new Peers({
       dialer: parts.dialer,
+      requestsMax: limits.peerRequestsMax,
       hello: () => this.#hello(),
       url: brokerId => this.#urlOf(brokerId),
     })
-    const peerRecords = new PeerRecords(this.peers, this.#replicas.of)
+    const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes)
     this.#repairer = new Repairer({ ...parts, hasSpace, peerRecords, held: this.#replicas.of })
     this.lostRecords = new LostRecords({ ...parts, peerRecords })
     const all = () => this.#replicas.all
     this.doubts = new Doubts({ ...parts, hasSpace, peerRecords, held: all })
 
     const compactedEnds = new CompactedEnds({ place, peers: this.peers, held: this.#replicas.of })
-    this.#compactor = new Compactor({ ...parts, hasSpace, compactedEnds, clock: ages, held: all })
+    this.#compactor = new Compactor({ ...parts, limits, hasSpace, compactedEnds, clock: ages, held: all })
   }
 
   get place(): Place {
@@ -159,7 +159,7 @@ export class Broker {
   metadataChanged(): void {
     if (this.#isStopping) return
     const { moveBytesPerSecond = null } = this.place.image.cluster
-    for (const limit of Object.values(this.#limits)) limit.set(moveBytesPerSecond)
+    for (const limit of Object.values(this.#moveLimits)) limit.set(moveBytesPerSecond)
     this.#replicas.metadataChanged()
     if (this.place.serves) {
       this.#served?.resolve()
@@ -216,7 +216,7 @@ export class Broker {
       connection,
       follower: { brokerId, brokerEpoch },
       clock: this.clock,
-      limit: this.#limits.given,
+      limit: this.#moveLimits.given,
       held: this.#replicas.of,
       progressed: held => this.#isrs.progressed(held),
     })
@@ -241,14 +241,15 @@ export class Broker {
   }
 
   #fetcherOf(leaderId: number): ReplicaFetcher {
-    const { dialer, clock, events } = this.#parts
+    const { dialer, clock, events, limits } = this.#parts
     const known = this.#fetchers.get(leaderId)
     if (known !== undefined) return known
     const fetcher = new ReplicaFetcher(leaderId, {
       dialer,
       clock,
       events,
-      limit: this.#limits.taken,
+      limits,
+      limit: this.#moveLimits.taken,
       capacity: () => this.#copying?.promise ?? this.capacity(),
       url: () => this.#urlOf(leaderId),
       hello: () => this.#hello(),
@@ -277,7 +278,7 @@ export class Broker {
     this.#scrubber.stop()
     this.#repairer.stop()
     this.doubts.stop()
-    for (const limit of Object.values(this.#limits)) limit.stop()
+    for (const limit of Object.values(this.#moveLimits)) limit.stop()
 
     this.peers.stop('this storage node is stopping')
     for (const fetcher of this.#fetchers.values()) fetcher.stop('this storage node is stopping')

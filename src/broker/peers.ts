@@ -1,14 +1,13 @@
 import type { Hello, Session, SessionAnswer, SessionDialer } from '../io/session.ts'
 
 const TIMEOUT_MS = 10_000
-/** Maximum number of requests to one node that are under way. Others wait: a session takes 64. */
-const ASKED_MAX = 48
 
-/** Answers a request of another storage node, or of this one. */
 export type PeerAnswer = (body: Buffer) => Promise<readonly Buffer[]>
 
 export type PeersParts = {
   readonly dialer: SessionDialer
+  /** Most requests to one node that are under way. */
+  readonly requestsMax: number
   /** This process, as it is registered. */
   readonly hello: () => Hello
   /** Address of a storage node; null: it is not known. */
@@ -40,7 +39,7 @@ export class Peers {
       return answer === undefined ? null : Buffer.concat(answer)
     }
 
-    const queue = this.#queues.get(brokerId) ?? new Queue()
+    const queue = this.#queues.get(brokerId) ?? new Queue(this.#parts.requestsMax)
     this.#queues.set(brokerId, queue)
     await queue.enter()
     try {
@@ -95,13 +94,18 @@ export class Peers {
   }
 }
 
-/** Lets {@link ASKED_MAX} requests in at a time, the others in their order. */
+/** Lets so many requests in at a time, the others in their order. */
 class Queue {
+  readonly #insideMax: number
   readonly #waiting: (() => void)[] = []
   #inside = 0
 
+  constructor(insideMax: number) {
+    this.#insideMax = insideMax
+  }
+
   async enter(): Promise<void> {
-    if (this.#inside >= ASKED_MAX) await new Promise<void>(resolve => this.#waiting.push(resolve))
+    if (this.#inside >= this.#insideMax) await new Promise<void>(resolve => this.#waiting.push(resolve))
     else this.#inside += 1
   }
 

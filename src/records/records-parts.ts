@@ -12,6 +12,11 @@ export type RecordsOptions = {
   readonly partBytesMin?: number
   /** Maximum number of bytes that may be in no segment yet, and so in memory. Producers wait while there are more. */
   readonly unsettledBytesMax?: number
+  /** Bytes that are written to the journal, and to a segment, at a time. */
+  readonly roundBytesMax?: number
+  readonly pieceBytes?: number
+  /** Most segments that are open at once. */
+  readonly openFilesMax?: number
 }
 
 export type RecordsParts = {

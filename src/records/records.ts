@@ -18,7 +18,7 @@ import type { RecordsOptions, RecordsParts } from './records-parts.ts'
 import { OpenFiles } from './segments/open-files.ts'
 import { DamagedRecords } from './segments/segment-file.ts'
 import { removeLogFolder } from './segments/segments.ts'
-import { Settler } from './segments/settler.ts'
+import { PIECE_BYTES, Settler } from './segments/settler.ts'
 
 const MIB = 1024 * 1024
 /** The end of a {@link folderName}. Other entries among the logs are somebody else's, and stay. */
@@ -93,7 +93,7 @@ export class Records {
     this.#parts = parts
     this.#journalFolder = join(options.folder, 'journal')
     this.#logsFolder = join(options.folder, 'logs')
-    this.#files = new OpenFiles(parts.disk, OPEN_FILES_MAX)
+    this.#files = new OpenFiles(parts.disk, options.openFilesMax ?? OPEN_FILES_MAX)
     this.#nextLog = checkpoint?.nextLog ?? 1
 
     const { clock, events } = parts
@@ -103,6 +103,7 @@ export class Records {
       patience: this.#patience,
       measures: this.measures,
       folder: this.#journalFolder,
+      roundBytesMax: options.roundBytesMax,
       // Each part costs a checkpoint. So parts are larger if there are very many logs.
       partBytes: () => Math.min(Math.max(partBytesMin, 16 * this.#checkpointBytes), PART_BYTES_MAX),
       written: (entries: readonly JournalEntry[], part: number) => this.#written(entries, part),
@@ -113,6 +114,7 @@ export class Records {
     this.#settler = new Settler({
       segmentBytes,
       unsettledBytesMax,
+      pieceBytes: options.pieceBytes ?? PIECE_BYTES,
       patience: this.#patience,
       settledBefore: part => this.#dropBefore(part),
       failed: error => this.#fail(error),

@@ -7,12 +7,11 @@ import { type CompactionRules, dueSegments } from '../../records/compaction/comp
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import type { BrokerLimits } from '../limits.ts'
 import type { Place } from '../place.ts'
 import type { CompactedEnds } from './compacted-ends.ts'
 
 const EVERY_MS = 60_000
-/** Producers do not send records again that are older than this. */
-const REPEATED_MS = 300_000
 
 /** Compaction works for 10 ms, and then rests for as long as it has worked. Clients need the disk and the cores, too. */
 const WORK_MS = 10
@@ -20,6 +19,7 @@ const WORK_MS = 10
 export type CompactorParts = {
   readonly place: Place
   readonly clock: Clock
+  readonly limits: Pick<BrokerLimits, 'repeatedMs' | 'compactionBytes'>
   readonly records: Records
   readonly compactedEnds: CompactedEnds
   readonly held: () => Iterable<HeldPartition>
@@ -103,15 +103,16 @@ export class Compactor {
   }
 
   #rulesFor({ lastStableOffset }: HeldPartition, config: Topic['config']): CompactionRules {
-    const { clock, place, rewriter } = this.#parts
+    const { clock, place, limits, rewriter } = this.#parts
     const now = clock.epoch() - place.clockAheadMs
     return {
       ...(rewriter === undefined ? {} : { rewriter }),
       before: lastStableOffset,
-      olderThan: now - Math.max(REPEATED_MS, configNumber(config, 'min.compaction.lag.ms')),
+      olderThan: now - Math.max(limits.repeatedMs, configNumber(config, 'min.compaction.lag.ms')),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
       dirtyRatio: configNumber(config, 'min.cleanable.dirty.ratio'),
       keepsProducers: place.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS,
+      pieceBytes: limits.compactionBytes,
       pause: this.#pause,
     }
   }

@@ -21,8 +21,6 @@ import type { HeldPartition } from '../held-partition.ts'
 import { PeerRequest } from '../peer-request.ts'
 import type { Peers } from '../peers.ts'
 
-const BYTES_AT_ONCE = 1024 * 1024
-
 /**
  * Reads records from any replica, whether it leads or not. If the request names their leader epoch, it gets uncommitted ones, too: the asker can tell by
  * the epoch whether they are the same as its own. Earlier releases give committed ones only.
@@ -32,6 +30,7 @@ const READ = new PeerRequest('committed', fetch, 17)
 type Wanted = {
   readonly partition: number
   readonly fetchOffset: number
+  readonly partitionMaxBytes: number
   readonly currentLeaderEpoch: number
 }
 
@@ -49,10 +48,16 @@ export class NotAtPeer extends DamagedRecords {
 /** Reads records from the replicas on other storage nodes, and gives them the records of this one. All methods throw {@link DamagedRecords}. */
 export class PeerRecords {
   readonly #peers: Peers
+  readonly #bytesAtOnce: number
 
   /** `held` returns the replica of a partition; undefined: there is none here. */
-  constructor(peers: Peers, held: (topicId: string, partition: number) => HeldPartition | undefined) {
+  constructor(
+    peers: Peers,
+    held: (topicId: string, partition: number) => HeldPartition | undefined,
+    bytesAtOnce: number,
+  ) {
     this.#peers = peers
+    this.#bytesAtOnce = bytesAtOnce
     READ.serve(peers, async request => {
       const { topicId, partitions } = request.topics[0]!
       const wanted = partitions[0]!
@@ -116,13 +121,13 @@ export class PeerRecords {
     { currentLeaderEpoch = -1, isolationLevel = 0 } = {},
   ): Promise<{ batches: Buffer[]; aborted: (typeof fetched)['abortedTransactions'] }> {
     const wanted = { currentLeaderEpoch, lastFetchedEpoch: -1, logStartOffset: -1 }
-    const partition = { ...wanted, partition: id, fetchOffset: offset, partitionMaxBytes: BYTES_AT_ONCE }
+    const partition = { ...wanted, partition: id, fetchOffset: offset, partitionMaxBytes: this.#bytesAtOnce }
     const answer = await READ.ask(this.#peers, brokerId, {
       ...plainFetch,
       isolationLevel,
       maxWaitMs: 0,
       minBytes: 0,
-      maxBytes: BYTES_AT_ONCE,
+      maxBytes: this.#bytesAtOnce,
       topics: [{ name: '', topicId, partitions: [partition] }],
     })
     const found = answer?.topics[0]?.partitions[0]
@@ -141,7 +146,7 @@ export class PeerRecords {
 /** Reads records for another node. If they are damaged here too, `logStartOffset` says where the damage ends. */
 async function recordsFor(
   held: HeldPartition | undefined,
-  { fetchOffset: offset, currentLeaderEpoch }: Wanted,
+  { fetchOffset: offset, currentLeaderEpoch, partitionMaxBytes }: Wanted,
   isolationLevel: number,
 ): Promise<Partial<typeof fetched>> {
   const notNow = { errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
@@ -151,7 +156,12 @@ async function recordsFor(
   const isStable = isolationLevel === READ_COMMITTED
   const upTo = isStable ? 'lastStableOffset' : currentLeaderEpoch < 0 ? 'highWatermark' : 'durableEnd'
   // The first batch is all that is needed to tell an outcome.
-  const found = await held.read({ offset, bytesMax: isStable ? 1 : BYTES_AT_ONCE, upTo, passesGaps: true })
+  const found = await held.read({
+    offset,
+    bytesMax: isStable ? 1 : partitionMaxBytes,
+    upTo,
+    passesGaps: true,
+  })
   if (found.kind === 'outOfRange') return {}
   if (found.kind === 'records')
     return { records: found.batches, abortedTransactions: isStable ? abortedList(found.aborted) : null }

@@ -1,15 +1,14 @@
 import type { Clock, Timer } from '../../io/clock.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import type { BrokerLimits } from '../limits.ts'
 
-/** Time from the end of a round to the start of the next one. */
-const EVERY_MS = 24 * 3_600_000
-const FIRST_MS = 600_000
 /** 4 MB/s: the disk has other work to do, and 1 TB is still read in three days. */
 const BYTES_AT_ONCE = 1_000_000
 const PAUSE_MS = 250
 
 export type ScrubberParts = {
   readonly clock: Clock
+  readonly limits: Pick<BrokerLimits, 'scrubFirstMs' | 'scrubEveryMs'>
   readonly held: () => Iterable<HeldPartition>
 }
 
@@ -25,7 +24,7 @@ export class Scrubber {
 
   constructor(parts: ScrubberParts) {
     this.#parts = parts
-    this.#timer = this.#roundIn(FIRST_MS)
+    this.#timer = this.#roundIn(parts.limits.scrubFirstMs)
   }
 
   stop(): void {
@@ -36,7 +35,7 @@ export class Scrubber {
   #roundIn(ms: number): Timer {
     return this.#parts.clock.timer(ms, () => {
       void this.look().then(() => {
-        if (!this.#isStopped) this.#timer = this.#roundIn(EVERY_MS)
+        if (!this.#isStopped) this.#timer = this.#roundIn(this.#parts.limits.scrubEveryMs)
       })
     })
   }

@@ -2,19 +2,17 @@ import type { Clock, Timer } from '../../io/clock.ts'
 import type { IsrChange } from '../../metadata/commands/update-isr.ts'
 import type { IsrProposal } from '../../partition/replica.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import type { BrokerLimits } from '../limits.ts'
 import type { Place } from '../place.ts'
 
 /** Proposals within this time go with one request. Refused ones are made again after `AGAIN_MS`. */
 const PAUSE_MS = 50
 const AGAIN_MS = 250
-/** Maximum number of changes in one request. */
-const CHANGES_MAX = 2_000
 
 export type IsrKeeperParts = {
   readonly place: Place
   readonly clock: Clock
-  /** A follower that has not been at the end of the log for this long leaves the ISR. */
-  readonly lagMs: number
+  readonly limits: Pick<BrokerLimits, 'lagMs' | 'isrChangesMax'>
   /** Returns the partitions whose ISR may have to lose a member. */
   readonly led: () => Iterable<HeldPartition>
 }
@@ -48,7 +46,7 @@ export class IsrKeeper {
   }
 
   #watchLag(): void {
-    this.#lagTimer = this.#parts.clock.timer(this.#parts.lagMs / 2, () => {
+    this.#lagTimer = this.#parts.clock.timer(this.#parts.limits.lagMs / 2, () => {
       for (const held of this.#parts.led()) if (held.end > held.highWatermark) this.#due.add(held)
       if (this.#due.size > 0) this.#lookIn(0)
       this.#watchLag()
@@ -73,11 +71,11 @@ export class IsrKeeper {
   }
 
   #changes(): IsrChange[] {
-    const { place, clock, lagMs } = this.#parts
+    const { place, clock, limits } = this.#parts
     const changes: IsrChange[] = []
     for (const held of this.#due) {
-      if (changes.length === CHANGES_MAX) break
-      const proposal = held.isrToPropose(place, lagMs, clock.monotonic())
+      if (changes.length === this.#parts.limits.isrChangesMax) break
+      const proposal = held.isrToPropose(place, limits.lagMs, clock.monotonic())
       const topic = place.image.topicById(held.topicId)?.name
       if (proposal !== null && topic !== undefined) changes.push(changeOf(topic, held, proposal))
       else if (!held.replica.mayChangeIsr) this.#due.delete(held)

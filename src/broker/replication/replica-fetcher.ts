@@ -19,6 +19,7 @@ import { PIECE_BYTES } from '../../records/segments/settler.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { ReplicationEvents } from '../events.ts'
 import type { Fetcher, HeldPartition } from '../held-partition.ts'
+import type { BrokerLimits } from '../limits.ts'
 import type { CopyLimit } from './copy-limit.ts'
 import { FETCH_VERSION, REPLICA_FETCH } from './replica-session.ts'
 
@@ -29,13 +30,11 @@ const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 1_000
 /** Time until the leader is asked again for a partition that could not be copied. */
 const AGAIN_MS = 1_000
-const NAMED_MAX = 2_000
-const ANSWER_BYTES = 8 * 1024 * 1024
-const PARTITION_BYTES = 1024 * 1024
 
 export type FetcherParts = {
   readonly dialer: SessionDialer
   readonly clock: Clock
+  readonly limits: BrokerLimits
   /** Limit for moves. */
   readonly limit: CopyLimit
   readonly events: ReplicationEvents
@@ -196,7 +195,7 @@ export class ReplicaFetcher implements Fetcher {
   #take(): Followed[] {
     const named: Followed[] = []
     for (const followed of this.#toName) {
-      if (named.length === NAMED_MAX) break
+      if (named.length === this.#parts.limits.fetchPartitionsMax) break
       const { held } = followed
       if (this.#isHeldUp(held)) continue
       this.#toName.delete(followed)
@@ -220,7 +219,7 @@ export class ReplicaFetcher implements Fetcher {
     this.#asked += 1
     for (const followed of named) followed.told = { epoch: followed.epoch, offset: followed.held.end }
     try {
-      const { body } = await session.request(REPLICA_FETCH, requestOf(named), TIMEOUT_MS)
+      const { body } = await session.request(REPLICA_FETCH, requestOf(named, this.#parts.limits), TIMEOUT_MS)
       if (this.#session !== session) return
       this.#asked -= 1
       this.#took(readAnswer(body as Buffer))
@@ -354,7 +353,7 @@ function replicate(held: HeldPartition, records: Buffer, epoch: number): string 
   return null
 }
 
-function requestOf(named: readonly Followed[]): Buffer {
+function requestOf(named: readonly Followed[], limits: BrokerLimits): Buffer {
   const topics = new Map<string, Followed[]>()
   for (const followed of named) {
     const { topicId } = followed.held
@@ -369,24 +368,24 @@ function requestOf(named: readonly Followed[]): Buffer {
     sessionEpoch: 0,
     maxWaitMs: WAIT_MS,
     minBytes: 1,
-    maxBytes: ANSWER_BYTES,
+    maxBytes: limits.fetchBytes,
     topics: Array.from(topics, ([topicId, partitions]) => ({
       name: '',
       topicId,
-      partitions: partitions.map(wantedOf),
+      partitions: partitions.map(followed => wantedOf(followed, limits)),
     })),
   })
   return Buffer.concat(writer.finish())
 }
 
-function wantedOf({ held, told }: Followed) {
+function wantedOf({ held, told }: Followed, limits: BrokerLimits) {
   return {
     partition: held.id,
     currentLeaderEpoch: told.epoch,
     fetchOffset: told.offset,
     lastFetchedEpoch: held.lastEpoch ?? -1,
     logStartOffset: held.durableStart,
-    partitionMaxBytes: PARTITION_BYTES,
+    partitionMaxBytes: limits.fetchPartitionBytes,
   }
 }
 

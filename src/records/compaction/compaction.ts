@@ -7,7 +7,7 @@ import { LastBatches } from './last-batches.ts'
 import { type OldBatch, RecordRewriter, type Rewriter } from './rewriter.ts'
 
 /** Bytes that the rewriter is given at a time. */
-const PIECE_BYTES = 256 * 1024
+export const COMPACTION_BYTES = 256 * 1024
 
 /** All times are epoch milliseconds. */
 export type CompactionRules = {
@@ -23,6 +23,8 @@ export type CompactionRules = {
   readonly dirtyRatio: number
   /** False: no batch keeps its producer, because a replica may run a release that misreads such a batch. Left out: true. */
   readonly keepsProducers?: boolean
+  /** Left out: {@link COMPACTION_BYTES}. */
+  readonly pieceBytes?: number
   /** Awaited after each piece: clients need the disk, too. */
   readonly pause?: () => Promise<void>
   /** Left out: the compaction works in this thread. */
@@ -109,7 +111,7 @@ async function* rewritten(pass: Pass): AsyncGenerator<Buffer> {
 type Piece = (OldBatch & { readonly bytes: Buffer })[]
 
 async function* piecesOf(pass: Pass, from = 0): AsyncGenerator<Piece> {
-  const { segments, closed, transactions, last, keepsProducers = true } = pass
+  const { segments, closed, transactions, last, keepsProducers = true, pieceBytes = COMPACTION_BYTES } = pass
   let piece: Piece = []
   let bytes = 0
 
@@ -121,7 +123,7 @@ async function* piecesOf(pass: Pass, from = 0): AsyncGenerator<Piece> {
       keepsHeader: (keepsProducers || isControl(batch)) && last.has(batch, header),
     })
     bytes += batch.length
-    if (bytes < PIECE_BYTES) continue
+    if (bytes < pieceBytes) continue
     yield piece
     piece = []
     bytes = 0

@@ -43,6 +43,8 @@ export type Rewriter = {
   end(): void
 }
 
+export type RewriterLimits = { readonly keyBytesMax: number; readonly batchBytes: number }
+
 type Open = { readonly covered: Covered; readonly records: ReadRecord[]; bytes: number }
 
 export class RecordRewriter implements Rewriter {
@@ -52,6 +54,12 @@ export class RecordRewriter implements Rewriter {
   #outlived = 0
   /** The new batch that is being filled. Batches that follow each other become one, as long as that is not too large. */
   #open: Open | null = null
+
+  readonly #limits: RewriterLimits
+
+  constructor(limits: RewriterLimits = { keyBytesMax: KEY_BYTES_MAX, batchBytes: BATCH_BYTES }) {
+    this.#limits = limits
+  }
 
   async begin(outlived: number): Promise<void> {
     this.end()
@@ -72,7 +80,7 @@ export class RecordRewriter implements Rewriter {
         if (!this.#newest.has(name)) this.#keyBytes += name.length + KEY_OVERHEAD
         this.#newest.set(name, offset)
       }
-    return this.#keyBytes <= KEY_BYTES_MAX
+    return this.#keyBytes <= this.#limits.keyBytesMax
   }
 
   async rewrite(batches: readonly OldBatch[]): Promise<Uint8Array[]> {
@@ -109,7 +117,7 @@ export class RecordRewriter implements Rewriter {
 
   #hasSpace(next: Covered, bytes: number): boolean {
     const open = this.#open
-    return open !== null && open.bytes + bytes <= BATCH_BYTES && follows(next, open.covered)
+    return open !== null && open.bytes + bytes <= this.#limits.batchBytes && follows(next, open.covered)
   }
 
   #add(next: Covered, needed: readonly ReadRecord[], bytes: number): void {

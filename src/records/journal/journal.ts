@@ -16,6 +16,8 @@ export type JournalParts = {
   readonly measures: RecordsMeasures
   /** Returns the best size for the next part at this moment, in bytes. */
   readonly partBytes: () => number
+  /** Left out: {@link ROUND_BYTES_MAX}, which it may not exceed. */
+  readonly roundBytesMax?: number | undefined
   readonly patience: Patience
   /** Called when entries are durable, in the part with this sequence. They come in the order in which they were added. */
   readonly written: (entries: readonly JournalEntry[], part: number) => void
@@ -111,7 +113,10 @@ export class Journal {
   #takeRound(): JournalEntry[] {
     let bytes = 0
     let count = 0
-    while (count < this.#waiting.length && (count === 0 || bytes < ROUND_BYTES_MAX))
+    while (
+      count < this.#waiting.length &&
+      (count === 0 || bytes < (this.#parts.roundBytesMax ?? ROUND_BYTES_MAX))
+    )
       bytes += this.#waiting[count++]!.bytes.length
     return this.#waiting.splice(0, count)
   }

@@ -7,6 +7,8 @@ export const PIECE_BYTES = 256 * 1024
 
 export type SettlerParts = {
   readonly segmentBytes: number
+  /** {@link PIECE_BYTES}, or fewer. */
+  readonly pieceBytes: number
   /** Producers wait when more bytes than this are in no segment yet. They go on when no more than half of this is left. */
   readonly unsettledBytesMax: number
   readonly patience: Patience
@@ -47,7 +49,7 @@ export class Settler {
 
   constructor(parts: SettlerParts) {
     this.#parts = parts
-    this.#space = Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, parts.segmentBytes))
+    this.#space = Buffer.allocUnsafeSlow(Math.min(parts.pieceBytes, parts.segmentBytes))
   }
 
   /** Bytes that were admitted and are in no segment yet. */
@@ -75,7 +77,7 @@ export class Settler {
   wrote(logs: Iterable<PartitionLog>, part: number): void {
     for (const log of logs) {
       this.#unsettled.add(log)
-      if (log.unsettledBytes >= PIECE_BYTES) this.#large.add(log)
+      if (log.unsettledBytes >= this.#parts.pieceBytes) this.#large.add(log)
     }
     // No part before the first one could be deleted.
     if (this.#newest === 0) this.#keptFrom = part
@@ -204,7 +206,7 @@ export class Settler {
     this.#progressed()
     if (log.unsettledBytes === 0) this.#unsettled.delete(log)
     // A log that was forgotten meanwhile stays forgotten.
-    else if (log.unsettledBytes >= PIECE_BYTES && this.#unsettled.has(log)) this.#large.add(log)
+    else if (log.unsettledBytes >= this.#parts.pieceBytes && this.#unsettled.has(log)) this.#large.add(log)
   }
 
   #progressed(): void {

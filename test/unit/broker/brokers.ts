@@ -88,7 +88,7 @@ export class Brokers {
       clock: nodeClock,
       // No replica ever counts as lagging: otherwise a test could pass only because the check for such replicas wakes
       // something.
-      lagMs: 2 ** 31,
+      limits: { lagMs: 2 ** 31 },
       dialer: { dial: (url, hello, events) => this.#dial(url, hello, events) },
       events: {
         damaged: ignored,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Compactor, type CompactorParts } from '../../../src/broker/cleanup/compactor.ts'
+import { BROKER_LIMITS } from '../../../src/broker/limits.ts'
 import type { CompactionRules } from '../../../src/records/compaction/compaction.ts'
 
 test('compaction rests as long as it has worked, and not for every batch', async () => {
@@ -32,6 +33,7 @@ test('compaction rests as long as it has worked, and not for every batch', async
   }
   const topic = { name: 'keyed', config: { 'cleanup.policy': 'compact' } }
   const compactor = new Compactor({
+    limits: BROKER_LIMITS,
     clock,
     records,
     hasSpace: () => true,

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { CompactedEnds } from '../../../src/broker/cleanup/compacted-ends.ts'
 import { Compactor } from '../../../src/broker/cleanup/compactor.ts'
 import type { HeldPartition } from '../../../src/broker/held-partition.ts'
+import { BROKER_LIMITS } from '../../../src/broker/limits.ts'
 import { nodeClock } from '../../../src/io/node-clock.ts'
 import { raised } from '../metadata/machine.ts'
 import { recordsOf, type Said, said } from '../records/compacted.ts'
@@ -49,6 +50,7 @@ function endsOf(brokers: Brokers, brokerId: number): CompactedEnds {
 
 async function compact(brokers: Brokers, brokerId: number): Promise<void> {
   const compactor = new Compactor({
+    limits: BROKER_LIMITS,
     place: brokers.broker(brokerId).place,
     records: brokers.records(brokerId),
     clock: nodeClock,

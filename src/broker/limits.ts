@@ -1,0 +1,31 @@
+import { COMPACTION_BYTES } from '../records/compaction/compaction.ts'
+
+const MIB = 1024 * 1024
+
+/** Limits and delays of this room. The simulator draws small ones, so that short runs reach them all. */
+export const BROKER_LIMITS = {
+  /** A follower that has not been at the end of a log for this long leaves its ISR. Kafka's `replica.lag.time.max.ms`. */
+  lagMs: 30_000,
+  /** Most changes of ISRs in one request to the controller. */
+  isrChangesMax: 2_000,
+
+  /** Bytes that a follower asks for in one fetch, and for one partition in it. */
+  fetchBytes: 8 * MIB,
+  fetchPartitionBytes: MIB,
+  /** Most partitions that a follower names in one fetch. */
+  fetchPartitionsMax: 2_000,
+  /** Most other requests to one node that are under way. Further ones wait: a session takes 64. */
+  peerRequestsMax: 48,
+
+  /** Bytes that a repair is given at a time. */
+  repairBytes: MIB,
+  /** Time until all segments are read for the first time, and from the end of such a round to the next. */
+  scrubFirstMs: 600_000,
+  scrubEveryMs: 24 * 3_600_000,
+
+  /** Compaction leaves newer records alone: producers may still send them again. */
+  repeatedMs: 300_000,
+  compactionBytes: COMPACTION_BYTES,
+}
+
+export type BrokerLimits = Readonly<typeof BROKER_LIMITS>
