@@ -38,6 +38,11 @@ export class BrokerMachine {
   isJournalDamaged = false
   /** Set once an old copy of its disk was put back. */
   wasPutBack = false
+  /** Tells its disks apart. An old copy of a disk is another one. */
+  volume = 0
+  #volumes = 0
+  /** Mounts the volume that is missing. Null: none is. */
+  #mount: (() => void) | null = null
   /** Copies of the disk from when its last two processes were registered. */
   #copies: readonly MemoryDisk[] = []
   /** Copy of the disk from when its last process was about to register. */
@@ -83,12 +88,37 @@ export class BrokerMachine {
 
   loseDisk(): void {
     this.#use(emptyDisk())
+    this.volume = ++this.#volumes
     this.logs.clear()
     this.unreadable.clear()
     this.hasServed = false
     this.isWhole = false
     this.#copies = []
     this.#unanswered = null
+  }
+
+  get lacksVolume(): boolean {
+    return this.#mount !== null
+  }
+
+  /** Leaves an empty folder in the place of the disk, which stays whole. The process must be gone. */
+  unmount(): void {
+    const { disk, volume, hasServed, isJournalDamaged } = this
+    const [logs, unreadable] = [[...this.logs], [...this.unreadable]]
+    this.loseDisk()
+    this.#mount = () => {
+      this.loseDisk()
+      this.#use(disk)
+      Object.assign(this, { volume, hasServed, isJournalDamaged })
+      for (const [key, log] of logs) this.logs.set(key, log)
+      for (const [path, range] of unreadable) this.unreadable.set(path, range)
+    }
+  }
+
+  /** Brings the disk back. It hides what was written meanwhile. The process must be gone. */
+  mount(): void {
+    this.#mount!()
+    this.#mount = null
   }
 
   /** Puts back a copy of the disk from before the last process was registered. Returns whether there is one. */

@@ -1,22 +1,29 @@
-import { KafkaApi } from '../../src/api/kafka/kafka-api.ts'
 import { STORAGE, storageSessionApi } from '../../src/api/rest/storage-api.ts'
 import type { StorageContext } from '../../src/api/rest/storage-context.ts'
-import { unreachable } from '../../src/base/assert.ts'
 import { Broker } from '../../src/broker/broker.ts'
 import { KeptLogs } from '../../src/broker/cleanup/kept-logs.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
 import type { Coordinators } from '../../src/coordinators/coordinators.ts'
 import { startCoordinators } from '../../src/coordinators/coordinators.ts'
+import type { LostTransaction } from '../../src/coordinators/transactions/lost-transactions.ts'
 import type { Clock } from '../../src/io/clock.ts'
 import type { ClusterKey } from '../../src/io/cluster-key.ts'
+import type { ClientSocket } from '../../src/io/request-connection.ts'
+import { RequestServer } from '../../src/io/request-server.ts'
+import type { Sockets } from '../../src/io/sockets.ts'
 import type { Image } from '../../src/metadata/image.ts'
+import { RecordRewriter } from '../../src/records/compaction/rewriter.ts'
 import type { PartitionLog } from '../../src/records/partition-log.ts'
 import { Records } from '../../src/records/records.ts'
+import { Exposition } from '../../src/server/metrics/exposition.ts'
+import type { KafkaServer } from '../../src/server/storage/kafka-server.ts'
+import { startKafkaServer } from '../../src/server/storage/kafka-server.ts'
 import { RecordsSpace } from '../../src/server/storage/records-space.ts'
 import type { BrokerEvents } from '../../src/storage-node/events.ts'
 import { LastRegistration } from '../../src/storage-node/last-registration.ts'
 import { MetadataClient } from '../../src/storage-node/metadata-client.ts'
 import { StorageNode } from '../../src/storage-node/storage-node.ts'
+import type { StartedProcess } from '../invariants/brokers-trust.ts'
 import { Violation } from '../invariants/violation.ts'
 import { ProcessLife } from '../world/process-life.ts'
 import type { Timeline } from '../world/timeline.ts'
@@ -27,7 +34,6 @@ import { type BrokerMachine, DATA_FOLDER, RECORDS_FOLDER } from './broker-machin
 import { EndpointTable } from './endpoint-table.ts'
 import { type FollowedLogsParts, followLogs, keyOfLog } from './followed-logs.ts'
 import type { BrokerPlan } from './plan.ts'
-import { produceAnswer, produceRequest } from './record-calls.ts'
 import { VirtualHttp } from './virtual-http.ts'
 import { type Offer, VirtualDialer } from './virtual-sessions.ts'
 import { WatchedCopy } from './watched-copy.ts'
@@ -45,36 +51,18 @@ export type BrokerProcessParts = {
   readonly observer: ReplicaObserver
   readonly checkLog: FollowedLogsParts['check']
   readonly replication: RecordEvents & ReplicationEvents
-  readonly started: (process: { readonly incarnationId: string; readonly foundAll: boolean }) => void
+  readonly started: (process: StartedProcess) => void
+  readonly transactionLost: (transaction: LostTransaction) => void
   readonly copied: (brokerId: number, version: number, hash: string) => void
   /** Called when the disk has failed, which ends the process. */
   readonly diskFailed: (error: unknown) => void
   readonly onBug: (error: unknown) => void
 }
 
-type Produced = { readonly key: string; readonly value: number; readonly acks: number }
-
-export const PRODUCE_PATH = '/produce'
 export const DELETE_PATH = '/delete-records'
-/** Takes any request of Kafka's protocol. */
-export const KAFKA_PATH = '/kafka'
-/** Small, so that coordinators rewrite their logs now and then. */
-const LOG_BYTES_MIN = 4 * 1024
 export const FREE_BYTES_MIN = 1_000_000
-const PRODUCE_TIMEOUT_MS = 2_500
-const CLIENT = { host: '', listener: '', isOpen: true, hold() {} }
-
-/** Small, so that a run comes through many parts of the journal, and many segments. */
-const RECORDS_OPTIONS = {
-  folder: RECORDS_FOLDER,
-  partBytesMin: 8 * 1024,
-  segmentBytes: 4 * 1024,
-  unsettledBytesMax: 16 * 1024,
-}
 /** Retention and compaction look so many times as often as in a real cluster: a run lasts half a minute. */
 const HASTE = 100
-/** Compaction leaves the records of the last five minutes alone, so producers date theirs back. */
-const AGE_MS = 3_600_000
 
 /** One run of a storage node, assembled as `server/storage/storage-server.ts` does it, on the virtual clock, disk and wire. */
 export class BrokerProcess implements Site {
@@ -93,10 +81,10 @@ export class BrokerProcess implements Site {
   broker: Broker | null = null
   #endpoints: EndpointTable<StorageContext> | null = null
   readonly #damagedAtStart = new Map<PartitionLog, string>()
-  #kafka: KafkaApi | null = null
+  #server: RequestServer | null = null
   coordinators: Coordinators | null = null
   /** Requests that have no answer yet. */
-  readonly unanswered = new Set<Request>()
+  readonly unanswered = new Set<unknown>()
   listens = false
   isStopping = false
 
@@ -136,27 +124,28 @@ export class BrokerProcess implements Site {
   async #start(): Promise<void> {
     const { onBug, wire, plan, key, started, replication: events } = this.#parts
     const { clock } = this
-    const records = await this.#recover()
+    const { records, keptLogs } = await this.#recover()
     const node = this.#newNode(records)
     this.records = records
     this.node = node
-    started({ incarnationId: node.incarnationId, foundAll: this.foundAll })
+    started({ incarnationId: node.incarnationId, foundAll: this.foundAll, volume: this.machine.volume })
 
     const broker = new Broker({
       place: node,
       records,
       clock,
       ages: hasty(clock),
-      limits: { lagMs: plan.lagMs },
+      limits: plan.limits.broker,
+      rewriter: new RecordRewriter(plan.limits.rewriter),
       events,
-      keptLogs: new KeptLogs({ disk: this.machine.disk, folder: RECORDS_FOLDER, records }),
+      keptLogs,
       dialer: new VirtualDialer(wire, this, plan.stuckMs),
       observer: held => this.#watched.changed(held),
     })
     this.broker = broker
     const coordinators = this.#startCoordinators(broker, node)
     this.coordinators = coordinators
-    this.#kafka = this.#newKafkaApi(broker, coordinators, node)
+    const kafka = await this.#startKafkaServer(broker, coordinators, node)
     const reserve = { folder: RECORDS_FOLDER, freeBytesMin: FREE_BYTES_MIN }
     new RecordsSpace(reserve, { disk: this.machine.disk, clock, log: () => {} }, broker)
 
@@ -170,7 +159,7 @@ export class BrokerProcess implements Site {
       groups: () => coordinators.groups,
       transactions: () => coordinators.transactions,
       lostTransactions: () => coordinators.lostTransactions,
-      records: () => unreachable('records over REST' as never),
+      records: () => kafka.records,
     }
     this.#endpoints = new EndpointTable('/api/v1/storage', STORAGE, context, onBug)
     const sessionApi = storageSessionApi(context, onBug)
@@ -236,32 +225,40 @@ export class BrokerProcess implements Site {
 
   #startCoordinators(broker: Broker, { controller }: StorageNode): Coordinators {
     return startCoordinators(
-      { groupDelayMs: 0, groupHeartbeatMs: 5_000, logBytesMin: LOG_BYTES_MIN },
+      { groupDelayMs: 0, groupHeartbeatMs: 5_000, ...this.#parts.plan.limits.coordinators },
       {
         broker,
         clock: this.clock,
         uuid: () => this.machine.chance.uuid(),
         allocateProducerIds: () => controller.allocateProducerIds(),
         createTopic: async () => {},
-        transactionLost: () => {},
+        transactionLost: this.#parts.transactionLost,
       },
     )
   }
 
-  #newKafkaApi(broker: Broker, coordinators: Coordinators, { controller }: StorageNode): KafkaApi {
-    const memory = { reserve: async () => () => {} }
-    const disk = { folder: 'records', space: () => ({ diskBytesTotal: 0, diskBytesFree: 0 }) }
-    return new KafkaApi(
+  #startKafkaServer(broker: Broker, coordinators: Coordinators, node: StorageNode): Promise<KafkaServer> {
+    const { plan, onBug } = this.#parts
+    const requestServer: Sockets['requestServer'] = (options, clock, handle) => {
+      this.#server = new RequestServer({ ...options, ...plan.limits.server }, clock, (request, ...more) =>
+        this.#watch(request, Promise.resolve(handle(request, ...more))),
+      )
+      return this.#server
+    }
+
+    return startKafkaServer(
+      { listeners: [], createsTopics: false },
       {
+        sockets: { requestServer },
+        clock: this.clock,
+        node,
         broker,
-        ...coordinators,
-        controller,
-        createsTopics: false,
-        memory,
-        disk,
+        coordinators,
+        disk: { folder: RECORDS_FOLDER, space: () => ({ diskBytesTotal: 0, diskBytesFree: 0 }) },
         quorum: async () => null,
+        onBug,
+        scrape: new Exposition(),
       },
-      this.#parts.onBug,
     )
   }
 
@@ -275,11 +272,12 @@ export class BrokerProcess implements Site {
     }
   }
 
-  async #recover(): Promise<Records> {
+  async #recover(): Promise<{ records: Records; keptLogs: KeptLogs }> {
     const { timeline, plan, onBug, diskFailed } = this.#parts
     const { machine } = this
     const { logs, id } = machine
-    const records = await Records.open(RECORDS_OPTIONS, {
+    const options = { ...plan.limits.records, folder: RECORDS_FOLDER }
+    const records = await Records.open(options, {
       disk: brokerDisk(machine, this.life, timeline, plan.diskMs),
       clock: this.clock,
       salt: id,
@@ -299,8 +297,9 @@ export class BrokerProcess implements Site {
 
     for (const log of records.logs) log.onDamaged = reason => void this.#damagedAtStart.set(log, reason)
     const isRegistered = () => this.copy.image.broker(id)?.brokerEpoch === this.node!.brokerEpoch
-    await followLogs(records, { brokerId: id, logs, isRegistered, check: this.#parts.checkLog })
-    return records
+    const keptLogs = new KeptLogs({ disk: machine.disk, folder: RECORDS_FOLDER, records })
+    await followLogs(records, { brokerId: id, logs, keptLogs, isRegistered, check: this.#parts.checkLog })
+    return { records, keptLogs }
   }
 
   /** Stops the process the way a service is stopped. */
@@ -315,6 +314,7 @@ export class BrokerProcess implements Site {
     await this.node!.stop()
     this.listens = false
     this.coordinators?.stop()
+    await this.#server?.close()
     await this.broker?.stop()
   }
 
@@ -331,21 +331,21 @@ export class BrokerProcess implements Site {
     })
   }
 
+  acceptClient(socket: ClientSocket): void {
+    this.#server!.accept(socket, '')
+  }
+
   serve(_from: number, request: Request): Promise<Answer> {
+    const isDeletion = request.path === DELETE_PATH
+    const answer = isDeletion
+      ? this.#deleteRecords(request.body as { key: string })
+      : this.#endpoints!.answer(request)
+    return this.#watch(request, answer)
+  }
+
+  #watch<T>(request: unknown, answer: Promise<T>): Promise<T> {
     this.unanswered.add(request)
-    return this.#serve(request).finally(() => this.unanswered.delete(request))
-  }
-
-  #serve(request: Request): Promise<Answer> {
-    if (request.path === KAFKA_PATH) return this.#answer(request.body as Buffer)
-    if (request.path === PRODUCE_PATH) return this.#produce(request.body as Produced)
-    if (request.path === DELETE_PATH) return this.#deleteRecords(request.body as { key: string })
-    return this.#endpoints!.answer(request)
-  }
-
-  async #answer(request: Buffer): Promise<Answer> {
-    const response = (await this.#kafka?.answer(request, CLIENT)) ?? null
-    return response === null ? { status: 503, body: null } : { status: 200, body: Buffer.concat(response) }
+    return answer.finally(() => this.unanswered.delete(request))
   }
 
   /** Deletes the older half of a partition's records, as retention does. */
@@ -355,18 +355,6 @@ export class BrokerProcess implements Site {
     if (held?.replica.isLeader !== true) return { status: 503, body: null }
     await held.deleteBefore(Math.ceil((held.start + held.highWatermark) / 2))
     return { status: 200, body: null }
-  }
-
-  async #produce({ key, value, acks }: Produced): Promise<Answer> {
-    const [topicId, partition] = key.split('/') as [string, string]
-    const topic = this.copy.image.topicById(topicId)
-    if (topic === undefined || this.#kafka === null) return { status: 503, body: null }
-    const record = { value, acks, timestamp: this.clock.epoch() - AGE_MS }
-    const request = produceRequest(topic.name, Number(partition), record, PRODUCE_TIMEOUT_MS)
-    const response = await this.#kafka.answer(request, CLIENT)
-    const { errorCode, baseOffset: offset } = produceAnswer(response!)
-    if (errorCode !== 0) return { status: 503, body: { errorCode } }
-    return { status: 200, body: { offset, epoch: this.machine.logs.get(key)!.records[offset]!.epoch } }
   }
 }
 

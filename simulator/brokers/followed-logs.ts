@@ -1,3 +1,4 @@
+import type { KeptLogs } from '../../src/broker/cleanup/kept-logs.ts'
 import type { PartitionLog } from '../../src/records/partition-log.ts'
 import type { Records } from '../../src/records/records.ts'
 import type { LogOwner } from '../../src/records/records-parts.ts'
@@ -12,6 +13,8 @@ export type FollowedLogsParts = {
   readonly brokerId: number
   /** The stored logs of the machine, by partition. */
   readonly logs: Map<string, StoredLog>
+  /** Logs that are set aside. They belong to no replica, and are not followed. */
+  readonly keptLogs: KeptLogs
   /** True if the process has metadata with its own registration. */
   readonly isRegistered: () => boolean
   /** Runs a check, and fails the run if it throws. */
@@ -23,6 +26,7 @@ export async function followLogs(records: Records, parts: FollowedLogsParts): Pr
   const { brokerId, logs, check } = parts
   const found = new Map<string, StoredLog>()
   for (const log of records.logs) {
+    if (parts.keptLogs.all.has(log)) continue
     const { key, stored } = followed(log, found, parts)
     await readInto(stored, log, logs.get(key))
   }
@@ -51,12 +55,18 @@ async function readInto(stored: StoredLog, log: PartitionLog, before = new Store
 }
 
 function followWholeLogs(records: Records, parts: FollowedLogsParts): void {
-  const { brokerId, logs, check, isRegistered } = parts
+  const { brokerId, logs, keptLogs, check, isRegistered } = parts
   const { create, delete: remove } = records
   records.create = (topicId, partition) => {
     const log = create.call(records, topicId, partition)
     followed(log, logs, parts)
     return log
+  }
+
+  const { add } = keptLogs
+  keptLogs.add = log => {
+    logs.delete(keyOfLog(log))
+    add.call(keptLogs, log)
   }
 
   records.delete = log => {

@@ -1,3 +1,4 @@
+import { RECORDS_ARE_HELD } from '../../src/metadata/features.ts'
 import type { Image } from '../../src/metadata/image.ts'
 import { countOf } from '../../src/metadata/replication.ts'
 import type { PartitionLog } from '../../src/records/partition-log.ts'
@@ -193,6 +194,7 @@ export class BrokerLiveness {
   /** Waits until the leader of each partition has taken a record. Leadership may still go back to the preferred replica meanwhile. */
   async writesEverywhere(): Promise<void> {
     const { records, timeline, operator } = this.#run
+    if (this.#run.brokerPlan.controller.foundingLevels!['metadata.version']! < RECORDS_ARE_HELD) return
     const acknowledged = new Set<string>()
     const end = timeline.now + WRITE_MS
     for (;;) {
@@ -204,9 +206,15 @@ export class BrokerLiveness {
       if (timeline.now > end) violated('B7', `in peace, ${lacking.map(keyOf)} take no records`)
       for (const partition of lacking)
         if (partition.leader !== null)
-          void records.produce(keyOf(partition), partition.leader).then(done => {
-            if (done) acknowledged.add(keyOf(partition))
-          })
+          void records
+            .produce({
+              topic: image!.topicById(partition.topicId)!.name,
+              partition,
+              leader: partition.leader,
+            })
+            .then(done => {
+              if (done) acknowledged.add(keyOf(partition))
+            })
       await this.#run.advance(timeline.now + WRITE_AGAIN_MS)
     }
   }

@@ -15,6 +15,8 @@ export type BrokerNemesisParts = Omit<DiskNemesisParts, 'when' | 'losePower'> & 
 }
 
 const FLICKER_MS_MAX = 80
+/** Longer than every delay of a run: tombstones and markers go, transactions time out, and replicas are replaced. */
+const ABSENCE_MS = 11_000
 const MOMENT_WAIT_MS = 2_000
 const MOMENT_LOOK_MS = 2
 
@@ -82,6 +84,15 @@ export class BrokerNemesis {
         return this.#stopTwice(machine, ms)
       case 'lostDisk':
         return this.#loseDisk(machine, ms)
+      case 'longAbsence':
+        if (
+          world.machines.some(({ downUntil }) => downUntil > world.cluster.timeline.now + world.plan.outageMs)
+        )
+          return
+        coverage.add('longAbsences')
+        return this.#kill(machine, ABSENCE_MS + ms)
+      case 'missingVolume':
+        return this.#unmount(world.plan.careful || chance.happens(0.7) ? [machine] : world.machines, ms)
       case 'cutFromController':
         return this.#cut(this.#between([machine.id], [world.controller?.nodeId ?? 1]), ms)
       case 'cutFromMetadata':
@@ -185,6 +196,23 @@ export class BrokerNemesis {
     coverage.add(isPutBack ? 'brokerDisksPutBack' : 'brokerDisksLost')
     if (!isPutBack) machine.loseDisk()
     this.#startLater(machine, ms)
+  }
+
+  /** Machines start without their volumes. A while later they start again, with them. */
+  #unmount(machines: readonly BrokerMachine[], ms: number): void {
+    const { world, coverage, chance } = this.#parts
+    for (const machine of machines.filter(one => !one.lacksVolume && this.#mayLoseDisk(one))) {
+      coverage.add('volumesUnmounted')
+      this.#losePower([machine], chance.exponential(ms / 4))
+      machine.unmount()
+      world.cluster.timeline.after(ms + chance.exponential(ms), () => {
+        // What was written meanwhile is lost with that.
+        if (this.#stopped || !this.#mayLoseDisk(machine)) return
+        this.#losePower([machine], chance.exponential(ms / 4))
+        machine.mount()
+        this.#parts.trace.note(machine.id, 'volume', () => 'is back')
+      })
+    }
   }
 
   /** Ends a process whose disk has failed. The next one finds a disk that works. */

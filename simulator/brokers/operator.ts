@@ -10,7 +10,7 @@ const TIMEOUT_MS = 5_000
 const PARTITIONS_MAX = 12
 const TOPICS_MAX = 4
 /** Compacted often, so that records without a value go within a run. */
-const COMPACTED = {
+export const COMPACTED = {
   'cleanup.policy': 'compact,delete',
   'delete.retention.ms': '500',
   'segment.ms': '1000',
@@ -28,8 +28,6 @@ export type OperatorParts = {
 /** People who ask the controller for things, over REST, whatever state the cluster is in. */
 export class Operator {
   readonly #parts: OperatorParts
-  /** Set when clients run. They need the existing topics, and internal topics have so many partitions that moves must not be held up. */
-  hasClients = false
   #topics = 0
   #stopped = false
 
@@ -102,8 +100,12 @@ export class Operator {
 
   async createTopic(): Promise<void> {
     const { chance, world } = this.#parts
-    if ((this.image?.topicCount ?? 0) >= TOPICS_MAX) return
-    const replicationFactor = Math.min(world.machines.length, chance.pick([2, 3, 3]))
+    const { spared } = this.#parts.workload
+    if ((this.image?.topicCount ?? 0) >= TOPICS_MAX + spared.size) return
+    const replicationFactor = Math.min(
+      world.machines.length,
+      chance.pick([world.plan.careful ? 2 : 1, 2, 3, 3]),
+    )
     const config = {
       ...chance.pick(CLEANUPS),
       'min.insync.replicas': String(Math.min(replicationFactor, world.plan.minIsr)),
@@ -124,7 +126,8 @@ export class Operator {
 
   async #deleteTopic(image: Image): Promise<void> {
     const name = this.#someTopic(image)
-    if (name !== null && image.topicCount > 1 && !this.hasClients) await this.ask('DELETE', `/topics/${name}`)
+    if (name !== null && image.topicCount > 1 && !this.#parts.workload.spared.has(name))
+      await this.ask('DELETE', `/topics/${name}`)
   }
 
   async #allowUnclean(image: Image): Promise<void> {
@@ -179,7 +182,8 @@ export class Operator {
   }
 
   async #throttle(): Promise<void> {
-    if (this.hasClients) return
+    // Internal topics have so many partitions that their moves must not be held up.
+    if (this.#parts.workload.spared.size > 0) return
     const { chance } = this.#parts
     await this.throttle(chance.pick([0, 1, 2, null]))
     const moveBytesPerSecond = chance.pick([200, 5_000, null, null])

@@ -5,14 +5,17 @@ import type { FaultKind } from '../nemesis/faults.ts'
 import type { Plan } from '../plan.ts'
 import { FIRST_BROKER } from './addresses.ts'
 import { BROKER_FAULT_KINDS, type BrokerFaultKind, DISK_FAULT_KINDS } from './fault-kinds.ts'
+import type { Limits } from './limits.ts'
+import { drawLimits } from './limits.ts'
 
 /** Plan for the storage nodes of a run, on top of the plan for its metadata nodes. */
 export type BrokerPlan = {
   readonly brokers: readonly { readonly id: number; readonly rack: string }[]
   readonly controller: Omit<ControllerOptions, 'nodeId' | 'url'>
   readonly heartbeatMs: number
-  /** A follower leaves the ISR when it has not been at the end of the log for this long. */
-  readonly lagMs: number
+  readonly limits: Limits
+  /** The clocks of storage nodes differ by up to this much. */
+  readonly skewMs: number
   /** A call to the disk takes up to this long. */
   readonly diskMs: number
   readonly faults: readonly BrokerFaultKind[]
@@ -21,6 +24,8 @@ export type BrokerPlan = {
   readonly lossPercent: number
   readonly stuckMs: number
   readonly producers: number
+  /** Most requests that a producer sends without waiting for an answer. */
+  readonly burstMax: number
   readonly thinkMs: number
   readonly adminEveryMs: number
   /** Set when unclean elections and forced removals happen: records may be lost with them. */
@@ -66,12 +71,13 @@ export function drawBrokerPlan(chance: Chance, count: number): BrokerPlan {
     controller: {
       sessionTimeoutMs,
       leaderBalanceDelayMs: chance.pick([0, 1_000, 5_000]),
-      foundingLevels: { 'metadata.version': chance.pick([1, 2, 3, NEWEST, NEWEST, NEWEST]) },
+      foundingLevels: { 'metadata.version': chance.happens(0.7) ? NEWEST : chance.between(1, NEWEST - 1) },
       moves: { recoveryDelayMs: chance.pick([0, 4_000, 10_000]) },
       movesMax: chance.pick([1, 3, 10]),
     },
     heartbeatMs: sessionTimeoutMs / chance.pick([4, 6]),
-    lagMs: chance.pick([400, 1_000]),
+    limits: drawLimits(chance.fork()),
+    skewMs: chance.pick([0, 100_000]),
     diskMs: chance.pick([0.2, 2, 10]),
     faults: drawn,
     faultEveryMs: chance.pick([300, 800, 2_000]),
@@ -79,6 +85,7 @@ export function drawBrokerPlan(chance: Chance, count: number): BrokerPlan {
     lossPercent: chance.pick([0, 0, 1, 5]),
     stuckMs: chance.pick([500, 2_000]),
     producers: chance.between(2, 5),
+    burstMax: chance.pick([1, 4, 12]),
     thinkMs: chance.pick([20, 60]),
     adminEveryMs: chance.pick([400, 1_500, 5_000]),
     allowsLoss,
@@ -98,7 +105,7 @@ export function calmer(plan: Plan, chance: Chance, nodes: number | null): Plan {
   return {
     ...plan,
     voters: size,
-    clocks,
+    clocks: chance.happens(0.5) ? clocks : clocks.map(clock => ({ ...clock, skewMs: 0 })),
     faults: chance.happens(0.3) ? [] : faults,
     faultEveryMs: plan.raft.electionTimeoutMs * chance.pick([10, 20, 40]),
     outageMs: plan.raft.electionTimeoutMs * chance.pick([2, 5]),

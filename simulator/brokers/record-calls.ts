@@ -31,8 +31,8 @@ export function produceRequest(
   return requestBytes(produce, PRODUCE_VERSION, { transactionalId: null, acks, timeoutMs, topics })
 }
 
-export function produceAnswer(pieces: readonly Buffer[]): { errorCode: number; baseOffset: number } {
-  return responseIn(produce, PRODUCE_VERSION, Buffer.concat(pieces)).topics[0]!.partitions[0]!
+export function produceAnswer(answer: Buffer): { errorCode: number; baseOffset: number } {
+  return responseIn(produce, PRODUCE_VERSION, answer).topics[0]!.partitions[0]!
 }
 
 /** A request of a consumer. */
@@ -48,7 +48,7 @@ export function fetchRequest(topicId: string, partition: number, fetchOffset: nu
   })
 }
 
-/** A request for the first offset since a time (epoch milliseconds). */
+/** A request for the first offset since a time (epoch milliseconds), or for the high watermark. */
 export function timeRequest(name: string, partitionIndex: number, timestamp: number): Buffer {
   const topics = [{ name, partitions: [{ partitionIndex, currentLeaderEpoch: -1, timestamp }] }]
   return requestBytes(listOffsets, LIST_OFFSETS_VERSION, {
@@ -57,6 +57,10 @@ export function timeRequest(name: string, partitionIndex: number, timestamp: num
     topics,
     timeoutMs: 0,
   })
+}
+
+export function offsetAnswer(answer: Buffer): { errorCode: number; offset: number } {
+  return responseIn(listOffsets, LIST_OFFSETS_VERSION, answer).topics[0]!.partitions[0]!
 }
 
 export function* fetchedBatches(answer: Buffer): Generator<Buffer> {

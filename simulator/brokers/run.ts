@@ -12,6 +12,7 @@ import { EndInvariants } from '../invariants/brokers-ends.ts'
 import { checkFencing } from '../invariants/brokers-fencing.ts'
 import { LogInvariants } from '../invariants/brokers-logs.ts'
 import { show } from '../invariants/brokers-names.ts'
+import { OrderInvariants } from '../invariants/brokers-order.ts'
 import { RecordInvariants } from '../invariants/brokers-records.ts'
 import { RetryInvariants } from '../invariants/brokers-retries.ts'
 import { Violation } from '../invariants/violation.ts'
@@ -77,8 +78,10 @@ export class BrokerRun extends Run {
     )
     this.#ends = new EndInvariants(this.recordInvariants)
 
+    const order = new OrderInvariants()
     const logs = new LogInvariants(
       this.recordInvariants,
+      order,
       counter => coverage.add(counter),
       () => this.world.machines.some(({ wasPutBack }) => wasPutBack),
     )
@@ -93,6 +96,7 @@ export class BrokerRun extends Run {
           this.#guarded(() => this.#retries.asked(from, to, this.timeline.now))
       },
       started: process => this.invariants.trust.started(process),
+      transactionLost: lost => this.trace.note(0, 'lost', () => JSON.stringify(lost)),
       copied: (brokerId, version, hash) =>
         this.#guarded(() => this.invariants.copied(brokerId, version, hash)),
       diskFailed: (machine, error) => {
@@ -110,6 +114,7 @@ export class BrokerRun extends Run {
       world,
       chance: chance.fork(),
       records: this.recordInvariants,
+      order,
       coverage,
     })
 
@@ -176,8 +181,13 @@ export class BrokerRun extends Run {
   }
 
   /** Creates a topic with three replicas, of which two must be in sync. */
-  protected createTopic(topicName: string, numPartitions: number): Promise<void> {
-    const body = { topicName, numPartitions, replicationFactor: 3, config: { 'min.insync.replicas': '2' } }
+  protected createTopic(topicName: string, numPartitions: number, config = {}): Promise<void> {
+    const body = {
+      topicName,
+      numPartitions,
+      replicationFactor: 3,
+      config: { ...config, 'min.insync.replicas': '2' },
+    }
     return this.askUntil('POST', '/topics', body, image => image.topic(topicName) !== undefined)
   }
 
@@ -342,7 +352,7 @@ export class BrokerRun extends Run {
       },
       deleted: note('deletes'),
       notDeleted: event => (hasStruck(event.error) ? note('deletes not')(event) : wrong(event)),
-      kept: wrong,
+      kept: event => (event.cause === 'givenUp' ? this.coverage.add('logsKept') : wrong(event)),
       givenUp: wrong,
       resolved: note('resolves'),
       follows: note('copies'),

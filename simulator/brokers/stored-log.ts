@@ -1,4 +1,6 @@
-import { headerOf, isControl } from '../../src/protocol/kafka/record-batch.ts'
+import type { EndMarker } from '../../src/protocol/kafka/end-marker.ts'
+import { readMarker } from '../../src/protocol/kafka/end-marker.ts'
+import { headerOf, isControl, isTransactional } from '../../src/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../src/protocol/kafka/records.ts'
 import type { PartitionLog } from '../../src/records/partition-log.ts'
 
@@ -12,6 +14,10 @@ export type StoredRecord = {
   readonly time?: number
   /** Id and epoch of its producer, and its number there; left out: the producer does not number its records. */
   readonly numbered?: { readonly producer: string; readonly sequence: number }
+  /** Id of its producer, if it was written in a transaction. */
+  readonly transactionOf?: number
+  /** Set for a marker, which has no key. */
+  readonly ends?: EndMarker
 }
 
 /** Stands for a record that was deleted or compacted away, and that nobody misses. */
@@ -77,6 +83,9 @@ export function storedIn(batch: Buffer): StoredRecord[] {
   const isNumbered = baseSequence >= 0 && !isControl(batch)
 
   const stored = new Array<StoredRecord>(lastOffset - baseOffset + 1).fill(DELETED)
+  const ends = isControl(batch) ? readMarker(batch) : null
+  if (ends !== null) return [{ epoch, key: '', value: ends.isCommitted ? 'commit' : 'abort', ends }]
+
   for (const { offset, key, value, timestamp: time } of recordsIn(batch))
     stored[offset - baseOffset] = {
       epoch,
@@ -84,6 +93,7 @@ export function storedIn(batch: Buffer): StoredRecord[] {
       key: key?.toString('latin1') ?? '',
       value: value?.toString('latin1') ?? '',
       ...(isNumbered ? { numbered: { producer, sequence: baseSequence + offset - baseOffset } } : {}),
+      ...(isTransactional(batch) ? { transactionOf: producerId } : {}),
     }
   return stored
 }

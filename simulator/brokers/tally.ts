@@ -29,6 +29,8 @@ function isrPaths(command: Command, before: Partition, now: Partition): BrokerCo
   if (command.type === 'UpdateISRCommand')
     paths.push(countOf(now.isr) > countOf(before.isr) ? 'isrExpansions' : 'isrShrinks')
   if (countOf(now.elr) > countOf(before.elr)) paths.push('elrJoined')
+  if (command.type === 'RegisterBrokerCommand' && (now.elr & ~(before.isr | before.elr)) !== 0)
+    paths.push('volumesRecognized')
   return paths
 }
 

@@ -1,3 +1,4 @@
+import type { ClientSocket } from '../../src/io/request-connection.ts'
 import type { Chance } from '../chance.ts'
 import type { Links } from '../world/links.ts'
 import type { ProcessLife } from '../world/process-life.ts'
@@ -11,6 +12,8 @@ export interface Site extends Caller {
   /** False while it starts: connections are refused. */
   readonly listens: boolean
   serve(from: number, request: Request): Promise<Answer>
+  /** Takes a connection of a Kafka client. Only storage nodes do. */
+  acceptClient?(socket: ClientSocket): void
 }
 
 export type Request = {
@@ -101,6 +104,18 @@ export class Wire {
         if (site.life.alive) back(() => settle(answer))
       })
     })
+  }
+
+  /** Returns a function that carries messages one way, in their order. After a lost one, none arrives. */
+  stream(from: number, to: number): (arrived: () => void) => void {
+    let lastArrival = 0
+    let isBroken = false
+    return arrived => {
+      isBroken ||= this.#isLost(from, to)
+      if (isBroken) return
+      lastArrival = Math.max(lastArrival, this.links.arrival(from, to, this.timeline.now))
+      this.timeline.at(lastArrival, arrived)
+    }
   }
 
   /** Carries a message one way: in time, late, or never. */

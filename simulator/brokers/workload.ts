@@ -1,12 +1,25 @@
 import type { Image } from '../../src/metadata/image.ts'
+import type { Partition } from '../../src/metadata/table/partition-table.ts'
+import { LATEST } from '../../src/protocol/kafka/apis/list-offsets.ts'
+import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { baseOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
 import type { Chance } from '../chance.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
+import type { OrderInvariants } from '../invariants/brokers-order.ts'
 import type { RecordInvariants } from '../invariants/brokers-records.ts'
 import { ProcessLife } from '../world/process-life.ts'
-import { DELETE_PATH, KAFKA_PATH, PRODUCE_PATH } from './broker-process.ts'
+import { DELETE_PATH } from './broker-process.ts'
 import type { BrokerCoverage } from './coverage.ts'
-import { fetchedBatches, fetchRequest, timeRequest } from './record-calls.ts'
+import type { KafkaConnection } from './kafka-connection.ts'
+import { KafkaConnections } from './kafka-connection.ts'
+import {
+  fetchedBatches,
+  fetchRequest,
+  offsetAnswer,
+  produceAnswer,
+  produceRequest,
+  timeRequest,
+} from './record-calls.ts'
 import { storedIn } from './stored-log.ts'
 import type { Answer, Caller, Request } from './wire.ts'
 import type { BrokerWorld } from './world.ts'
@@ -20,76 +33,106 @@ const DELETIONS = 0.01
 const READS = 0.2
 /** Probability that a client searches by time then. */
 const SEARCHES = 0.05
-/** Probability that another record is written then, with acks=1. A leader takes those also when it is alone, so that logs part more often. */
-const UNSAFE_WRITES = 0.25
+/** Probability that a producer sends more requests before it has an answer. */
+const BURSTS = 0.25
+/** Probability that a producer asks for the end of the log before it has an answer. */
+const READS_BEHIND = 0.2
 const ALL = -1
+/** With acks=0 or 1 a leader takes records also when it is alone, so that logs part more often. */
+const ACKS = [0, 1, 1, ALL]
+const PRODUCE_TIMEOUT_MS = 2_500
+/** Producers date their records back, so that these are old by the clock of every node. */
+const DATE = 1_700_000_000_000 - 3_600_000
+
+/** A partition, and the broker that a client takes for its leader. */
+export type Target = { readonly topic: string; readonly partition: Partition; readonly leader: number }
 
 export type WorkloadParts = {
   readonly world: BrokerWorld
   readonly chance: Chance
   readonly records: RecordInvariants
+  readonly order: OrderInvariants
   readonly coverage: BrokerCoverage
 }
 
-/** Producers and consumers. No two of their records have the same value. Each record goes to the broker that its producer takes for the leader. */
+/** Producers without idempotence, and consumers. No two of their records have the same value. Each record goes to the broker that its producer takes for the leader. */
 export class BrokerWorkload implements Caller {
   readonly nodeId = CLIENT
   readonly life = new ProcessLife()
   stopped = false
   readonly #parts: WorkloadParts
+  readonly #connections: KafkaConnections
+  /** Topics that other clients use. */
+  spared: ReadonlySet<string> = new Set()
   #values = 0
 
   constructor(parts: WorkloadParts) {
     this.#parts = parts
+    this.#connections = new KafkaConnections(parts.world.wire, this, parts.chance.fork())
   }
 
   start(): void {
     const { world, chance } = this.#parts
-    for (let i = 0; i < world.plan.producers; i++) this.#produceLater(chance.fork())
+    for (let i = 0; i < world.plan.producers; i++) this.#produceLater(`producer ${i}`, chance.fork())
   }
 
-  #produceLater(chance: Chance): void {
-    const { timeline } = this.#parts.world.cluster
-    timeline.after(chance.exponential(this.#parts.world.plan.thinkMs), () => {
+  #produceLater(name: string, chance: Chance): void {
+    const { cluster, plan } = this.#parts.world
+    cluster.timeline.after(chance.exponential(plan.thinkMs), () => {
       if (this.stopped) return
-      const partition = this.#somePartition(chance)
-      if (partition === null) return this.#produceLater(chance)
-      if (chance.happens(DELETIONS)) void this.#deleteRecords(partition.key, partition.leader)
-      if (chance.happens(READS)) void this.#consume(partition.key, partition.leader, chance)
-      if (chance.happens(SEARCHES)) this.#searchByTime(partition.key, partition.leader, chance)
-      if (chance.happens(UNSAFE_WRITES)) void this.#write(partition.key, partition.leader, ++this.#values, 1)
-      void this.produce(partition.key, partition.leader).then(() => this.#produceLater(chance))
+      const target = this.#somePartition(chance)
+      if (target === null) return this.#produceLater(name, chance)
+      if (chance.happens(DELETIONS)) void this.#deleteRecords(keyOf(target.partition), target.leader)
+      if (chance.happens(READS)) void this.#consume(target, chance)
+      if (chance.happens(SEARCHES)) this.#searchByTime(target, chance)
+      void this.#burst(target, this.#connections.to(target.leader, name), chance).then(() =>
+        this.#produceLater(name, chance),
+      )
     })
   }
 
+  /** Sends requests one behind the other, and waits only for the last record. */
+  async #burst(target: Target, connection: KafkaConnection, chance: Chance): Promise<void> {
+    const { world, order, coverage } = this.#parts
+    for (let left = chance.happens(BURSTS) ? chance.between(1, world.plan.burstMax) : 0; left > 0; left--) {
+      coverage.add('requestsPipelined')
+      void this.#write(target, connection, chance.pick(ACKS))
+    }
+
+    const written = this.#write(target, connection, ALL)
+    const behind = timeRequest(target.topic, target.partition.id, LATEST)
+    const read = chance.happens(READS_BEHIND) ? connection.ask(behind, TIMEOUT_MS) : null
+    const [offset, answer] = [await written, await read]
+    const end = answer === null ? null : offsetAnswer(answer)
+    const isKept = this.#parts.records.committedOf(keyOf(target.partition)) !== null
+    if (offset !== null && end?.errorCode === KAFKA_ERRORS.NONE && isKept)
+      order.readBehind(offset, end.offset)
+  }
+
   /** Reads the newest records of the leader, or any. */
-  async #consume(key: string, leader: number, chance: Chance): Promise<void> {
+  async #consume({ partition, leader }: Target, chance: Chance): Promise<void> {
     const { world, records, coverage } = this.#parts
-    const [topicId, partition] = key.split('/') as [string, string]
+    const key = keyOf(partition)
     const end = world.machine(leader).logs.get(key)?.records.length ?? 0
     const offset = chance.between(chance.pick([0, Math.max(0, end - 10)]), end)
 
-    const body = fetchRequest(topicId, Number(partition), offset)
-    const answer = await this.ask(leader, { method: 'POST', path: KAFKA_PATH, body }, TIMEOUT_MS)
-    if (answer?.status !== 200) return
+    const request = fetchRequest(partition.topicId, partition.id, offset)
+    const answer = await this.#connections.to(leader, 'consumer').ask(request, TIMEOUT_MS)
+    if (answer === null) return
 
-    for (const batch of fetchedBatches(answer.body as Buffer)) {
+    for (const batch of fetchedBatches(answer)) {
       coverage.add('batchesConsumed')
       for (const [i, record] of storedIn(batch).entries()) records.shown(key, baseOffsetOf(batch) + i, record)
     }
   }
 
   /** Asks for the time of some record, or one next to it. The checks of the log see the answer. */
-  #searchByTime(key: string, leader: number, chance: Chance): void {
-    const [topicId, partition] = key.split('/') as [string, string]
-    const { logs, process } = this.#parts.world.machine(leader)
-    const records = logs.get(key)?.records ?? []
-    const topic = process?.copy.image.topicById(topicId)
-    if (topic === undefined || records.length === 0) return
+  #searchByTime({ topic, partition, leader }: Target, chance: Chance): void {
+    const records = this.#parts.world.machine(leader).logs.get(keyOf(partition))?.records ?? []
+    if (records.length === 0) return
 
     const time = Math.max(0, (chance.pick(records).time ?? 0) + chance.between(-1, 1))
-    const body = timeRequest(topic.name, Number(partition), time)
-    void this.ask(leader, { method: 'POST', path: KAFKA_PATH, body }, TIMEOUT_MS)
+    void this.#connections.to(leader, 'consumer').ask(timeRequest(topic, partition.id, time), TIMEOUT_MS)
   }
 
   async #deleteRecords(key: string, leader: number): Promise<void> {
@@ -98,12 +141,13 @@ export class BrokerWorkload implements Caller {
   }
 
   /** Picks a partition, and its leader, from the metadata of some node, however old that is. */
-  #somePartition(chance: Chance): { key: string; leader: number } | null {
+  #somePartition(chance: Chance): Target | null {
     const image = this.#someImage(chance)
-    if (image === null || image.topicNames.length === 0) return null
-    const topic = image.topic(chance.pick(image.topicNames))!
-    const partition = image.partition(chance.pick(topic.rows))
-    return partition.leader === null ? null : { key: keyOf(partition), leader: partition.leader }
+    const names = image?.topicNames.filter(name => !this.spared.has(name)) ?? []
+    if (image === null || names.length === 0) return null
+    const topic = chance.pick(names)
+    const partition = image.partition(chance.pick(image.topic(topic)!.rows))
+    return partition.leader === null ? null : { topic, partition, leader: partition.leader }
   }
 
   #someImage(chance: Chance): Image | null {
@@ -114,22 +158,34 @@ export class BrokerWorkload implements Caller {
   }
 
   /** Writes a record. Resolves with whether it was acknowledged. */
-  async produce(key: string, leader: number): Promise<boolean> {
-    const { records, coverage } = this.#parts
-    const value = ++this.#values
-    const answer = await this.#write(key, leader, value, ALL)
-    if (answer?.status !== 200) {
-      coverage.add(answer === null ? 'recordsUnknown' : 'recordsRefused')
-      return false
-    }
-    const { offset, epoch } = answer.body as { offset: number; epoch: number }
-    coverage.add('recordsAcknowledged')
-    records.acknowledged(key, offset, { epoch, key: '', value: String(value) })
-    return true
+  async produce(target: Target): Promise<boolean> {
+    return (await this.#write(target, this.#connections.to(target.leader), ALL)) !== null
   }
 
-  #write(key: string, leader: number, value: number, acks: number): Promise<Answer | null> {
-    return this.ask(leader, { method: 'POST', path: PRODUCE_PATH, body: { key, value, acks } }, TIMEOUT_MS)
+  /** Resolves with the offset of the record. Null: it is not known to be committed. */
+  async #write(
+    { topic, partition }: Target,
+    connection: KafkaConnection,
+    acks: number,
+  ): Promise<number | null> {
+    const { world, records, order, coverage } = this.#parts
+    const value = ++this.#values
+    const timestamp = DATE + Math.floor(world.cluster.timeline.now)
+    const request = produceRequest(topic, partition.id, { value, acks, timestamp }, PRODUCE_TIMEOUT_MS)
+    order.sent(value, connection)
+    if (acks === 0) connection.send(request)
+    const answer = acks === 0 ? null : await connection.ask(request, TIMEOUT_MS)
+    if (acks !== ALL) return null
+
+    const produced = answer === null ? null : produceAnswer(answer)
+    if (produced?.errorCode !== KAFKA_ERRORS.NONE) {
+      coverage.add(produced === null ? 'recordsUnknown' : 'recordsRefused')
+      return null
+    }
+    coverage.add('recordsAcknowledged')
+    const record = { epoch: order.epochOf(value), key: '', value: String(value) }
+    records.acknowledged(keyOf(partition), produced.baseOffset, record)
+    return produced.baseOffset
   }
 
   /** Null: no answer came. */

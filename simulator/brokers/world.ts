@@ -24,6 +24,7 @@ export type WorldObserver = {
   /** Called for each request to a metadata node. */
   asked(from: number, to: number, request: Request): void
   readonly started: BrokerProcessParts['started']
+  readonly transactionLost: BrokerProcessParts['transactionLost']
   copied(brokerId: number, version: number, hash: string): void
   /** Called when the disk of a storage node has failed, and its process cannot go on. */
   diskFailed(machine: BrokerMachine, error: unknown): void
@@ -47,7 +48,7 @@ export class BrokerWorld {
     this.plan = plan
     this.#observer = observer
     this.machines = plan.brokers.map(({ id, rack }) => {
-      const clock = { skewMs: chance.between(0, 100_000), rate: 1, granularityMs: chance.pick([0, 0, 1]) }
+      const clock = { skewMs: chance.between(0, plan.skewMs), rate: 1, granularityMs: chance.pick([0, 0, 1]) }
       return new BrokerMachine(id, rack, new MachineClock(cluster.timeline, clock), chance.fork())
     })
 
@@ -125,6 +126,7 @@ export class BrokerWorld {
       checkLog,
       started,
       copied,
+      transactionLost: this.#observer.transactionLost,
       replication: replication(machine.id),
       diskFailed: error => this.#observer.diskFailed(machine, error),
       onBug,

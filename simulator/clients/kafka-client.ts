@@ -1,7 +1,8 @@
-import { INTERNAL_PARTITIONS, partitionOfId } from '../../src/metadata/internal-topics.ts'
+import { INTERNAL_PARTITIONS, INTERNAL_TOPICS, partitionOfId } from '../../src/metadata/internal-topics.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
+import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { KAFKA_PATH } from '../brokers/broker-process.ts'
+import { KafkaConnections } from '../brokers/kafka-connection.ts'
 import type { Caller } from '../brokers/wire.ts'
 import type { BrokerWorld } from '../brokers/world.ts'
 import type { Chance } from '../chance.ts'
@@ -57,6 +58,7 @@ export class KafkaClient implements Caller {
   readonly #world: BrokerWorld
   readonly #chance: Chance
   readonly #trace: Trace
+  readonly #connections: KafkaConnections
   readonly id: number
   /** Leaders as this client knows them. It never goes back to an older one, as Kafka's clients do not. */
   readonly #leaders = new Map<string, { readonly epoch: number; readonly leader: number | null }>()
@@ -68,6 +70,7 @@ export class KafkaClient implements Caller {
     this.#world = world
     this.#chance = chance
     this.#trace = trace
+    this.#connections = new KafkaConnections(world.wire, this, chance)
   }
 
   get #timeline(): Timeline {
@@ -111,11 +114,17 @@ export class KafkaClient implements Caller {
     const leader = this.#leaderOf(place)
     if (leader === null) return null
 
-    const body = requestBytes(api, version, request)
-    const answer = await this.#world.wire
-      .call(this, leader, { method: 'POST', path: KAFKA_PATH, body }, timeoutMs)
-      .catch(() => null)
-    const response = answer?.status === 200 ? responseIn(api, version, answer.body as Buffer) : null
+    // Kafka's clients, too, keep requests that wait apart from those to coordinators.
+    const purpose =
+      api.key === fetch.key
+        ? `${place.topic} ${place.partition}`
+        : INTERNAL_TOPICS.has(place.topic)
+          ? place.topic
+          : ''
+    const answer = await this.#connections
+      .to(leader, purpose)
+      .ask(requestBytes(api, version, request), timeoutMs)
+    const response = answer === null ? null : responseIn(api, version, answer)
 
     this.#trace.note(leader, api.name, () => `client ${this.id}: ${responseText(response)}`)
     if (response === null) this.unanswered += 1

@@ -8,10 +8,12 @@ import { produce } from '../../src/protocol/kafka/apis/produce.ts'
 import { txnOffsetCommit } from '../../src/protocol/kafka/apis/txn-offset-commit.ts'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { type InTransaction, TRANSACTIONAL } from '../../src/protocol/kafka/record-batch.ts'
+import type { KeyAndValue } from '../../src/protocol/kafka/records.ts'
 import { batchWith } from '../../src/protocol/kafka/records.ts'
 import type { Chance } from '../chance.ts'
 import type { Commit, OffsetInvariants } from '../invariants/groups-offsets.ts'
 import type { OutputInvariants } from '../invariants/outputs.ts'
+import { CHANGELOG, changeOf } from './changelog.ts'
 import { partitionsOf } from './committer.ts'
 import type { Read, Sink } from './consumer.ts'
 import { coordinatorOf, type KafkaClient, type Place } from './kafka-client.ts'
@@ -35,6 +37,8 @@ type Asked<A extends AnyApi> = [
   codeOf: (answer: ResponseOf<A>) => number,
 ]
 
+type Write = { readonly place: Place; readonly records: readonly KeyAndValue[] }
+
 export type PipelineParts = {
   readonly client: KafkaClient
   readonly chance: Chance
@@ -47,6 +51,7 @@ export type PipelineParts = {
   readonly input: string
   readonly output: string
   readonly outputPartitions: number
+  readonly hasChangelog: boolean
   readonly offsets: OffsetInvariants
   readonly outputs: OutputInvariants
 }
@@ -57,8 +62,8 @@ export class Pipeline implements Sink {
   #producer: InTransaction | null = null
   /** Set while it can go on with the producer that it has. */
   #isOpen = false
-  /** Sequence number of the next record, by partition. */
-  #sequences = new Map<number, number>()
+  /** Sequence number of the next record, by topic and partition. */
+  #sequences = new Map<string, number>()
 
   constructor(parts: PipelineParts) {
     this.#parts = parts
@@ -103,39 +108,52 @@ export class Pipeline implements Sink {
   }
 
   async #write(attempt: number, reads: readonly Read[]): Promise<boolean> {
-    const { outputPartitions, hasEpochs } = this.#parts
-    const records = reads.flatMap(read =>
-      read.records.map(({ value }) => ({ key: Buffer.from(String(attempt)), value })),
+    const { output, outputPartitions, hasEpochs, hasChangelog } = this.#parts
+    const values = reads.flatMap(({ records }) => records.map(({ value }) => Number(value)))
+    const writes: Write[] = Array.from(
+      Map.groupBy(values, value => value % outputPartitions),
+      ([partition, some]) => ({
+        place: { topic: output, partition },
+        records: some.map(value => ({
+          key: Buffer.from(String(attempt)),
+          value: Buffer.from(String(value)),
+        })),
+      }),
     )
-    const byPartition = Map.groupBy(records, ({ value }) => Number(value) % outputPartitions)
-    if (!hasEpochs && !(await this.#addPartitions([...byPartition.keys()]))) return false
-    const written = Array.from(byPartition, ([partition, some]) => this.#produce(partition, some))
-    return (await Promise.all(written)).every(isWritten => isWritten)
+    if (hasChangelog && values.length > 0)
+      writes.push({
+        place: { topic: CHANGELOG, partition: 0 },
+        records: values.map(value => changeOf(value, attempt)),
+      })
+
+    if (!hasEpochs && !(await this.#addPartitions(writes))) return false
+    return (await Promise.all(writes.map(write => this.#produce(write)))).every(isWritten => isWritten)
   }
 
-  #addPartitions(partitions: readonly number[]): Promise<boolean> {
-    const { transactionalId, output } = this.#parts
-    const topics = [{ name: output, partitions }]
+  #addPartitions(writes: readonly Write[]): Promise<boolean> {
+    const { transactionalId } = this.#parts
+    const topics = Array.from(
+      Map.groupBy(writes, ({ place }) => place.topic),
+      ([name, some]) => ({ name, partitions: some.map(({ place }) => place.partition) }),
+    )
     const request = { ...this.#producer!, transactionalId, topics, transactions: [] }
     return this.#succeeds(this.#coordinator, addPartitionsToTxn, 3, request, codeOfFirst)
   }
 
-  #produce(
-    partition: number,
-    records: readonly { readonly key: Buffer; readonly value: Buffer | null }[],
-  ): Promise<boolean> {
-    const { client, transactionalId, output, hasEpochs } = this.#parts
-    const baseSequence = this.#sequences.get(partition) ?? 0
-    this.#sequences.set(partition, baseSequence + records.length)
+  #produce({ place, records }: Write): Promise<boolean> {
+    const { client, transactionalId, hasEpochs } = this.#parts
+    const { topic, partition } = place
+    const baseSequence = this.#sequences.get(`${topic} ${partition}`) ?? 0
+    this.#sequences.set(`${topic} ${partition}`, baseSequence + records.length)
     const batch = batchWith(records, {
       timestamp: client.epoch,
       producer: this.#producer,
       baseSequence,
       attributes: TRANSACTIONAL,
     })
-    const topics = [{ name: output, partitions: [{ index: partition, records: batch }] }]
+    const topics = [{ name: topic, partitions: [{ index: partition, records: batch }] }]
     const request = { transactionalId, acks: ALL, timeoutMs: TIMEOUT_MS, topics }
-    return this.#succeeds({ topic: output, partition }, produce, hasEpochs ? 12 : 9, request, codeOfFirst)
+    return this.#succeeds(place, produce, hasEpochs ? 12 : 9, request, codeOfFirst)
   }
 
   /** Null: it is not known whether the commits belong to the transaction. */

@@ -1,3 +1,4 @@
+import { COMPACTED } from '../brokers/operator.ts'
 import type { Chance } from '../chance.ts'
 
 /** Plan for the clients of a run: their work and their faults. */
@@ -17,6 +18,12 @@ export type ClientPlan = {
   readonly hasEpochs: boolean
   /** Set when the process that replaces a member is the same member for its group (KIP-345). */
   readonly isStatic: boolean
+  /** Configuration of the changelog, to which transactions write records with keys, as those of Kafka Streams do. Null: there is none. */
+  readonly changelog: Readonly<Record<string, string>> | null
+  /** Idempotent producers that write to the changelog, too. */
+  readonly changelogWriters: number
+  /** Set when producers without idempotence write to other topics meanwhile. */
+  readonly hasPlainProducers: boolean
   readonly transactionMs: number
   readonly thinkMs: number
   /** Protocols of the groups' members: each process picks one. */
@@ -25,6 +32,8 @@ export type ClientPlan = {
   readonly silentMs: number
   readonly absentMs: number
 }
+
+const RETAINED = { 'retention.bytes': '3000' }
 
 export function drawClientPlan(chance: Chance): ClientPlan {
   return {
@@ -36,6 +45,9 @@ export function drawClientPlan(chance: Chance): ClientPlan {
     keepsIds: chance.happens(0.6),
     hasEpochs: chance.happens(0.5),
     isStatic: chance.happens(0.3),
+    changelog: chance.pick([null, RETAINED, COMPACTED, COMPACTED, { ...COMPACTED, ...RETAINED }]),
+    changelogWriters: chance.between(0, 2),
+    hasPlainProducers: chance.happens(0.3),
     transactionMs: chance.pick([2_000, 10_000]),
     protocols: chance.pick([['classic'], ['classic'], ['consumer'], ['classic', 'consumer']] as const),
     thinkMs: chance.pick([50, 150]),

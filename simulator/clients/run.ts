@@ -1,16 +1,25 @@
+import type { HeldPartition } from '../../src/broker/held-partition.ts'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS, TRANSACTIONS_TOPIC } from '../../src/metadata/internal-topics.ts'
 import { BrokerLiveness } from '../brokers/liveness.ts'
 import { type BrokerPlan, drawBrokerPlan, NEWEST } from '../brokers/plan.ts'
 import { BrokerRun } from '../brokers/run.ts'
+import type { StoredLog } from '../brokers/stored-log.ts'
 import type { Chance } from '../chance.ts'
+import { keyOf } from '../invariants/brokers-names.ts'
+import type { CommittedRecords } from '../invariants/brokers-outcomes.ts'
+import { checkAtRest, checkOutcomes } from '../invariants/brokers-outcomes.ts'
 import type { Plan } from '../plan.ts'
 import { type RunOptions, type RunResult, resultOf } from '../run.ts'
+import { CHANGELOG } from './changelog.ts'
 import { ClientLiveness } from './liveness.ts'
 import { type ClientPlan, drawClientPlan } from './plan.ts'
 import { ClientWorkload, INPUT, OUTPUT } from './workload.ts'
 
 /** High, because the internal topics have many partitions, most of them without a record. */
 const MOVES_MAX = 30
+const COMPARE_MS = 200
+/** Time for replicas to ask each other about their last doubts. */
+const REST_MS = 5_000
 const SEGMENT_BYTES = 256 * 1024
 
 /** Runs one seed with storage nodes and clients. */
@@ -57,9 +66,31 @@ export class ClientsRun extends BrokerRun {
     await this.createTopic(TRANSACTIONS_TOPIC, INTERNAL_PARTITIONS)
     await this.createTopic(INPUT, this.clientPlan.inputs)
     await this.createTopic(OUTPUT, this.clientPlan.outputs)
-    this.operator.hasClients = true
+    const { changelog, hasPlainProducers } = this.clientPlan
+    if (changelog !== null) await this.createTopic(CHANGELOG, 1, changelog)
+
+    this.records.spared = new Set(this.operator.image!.topicNames)
     this.operator.start()
     this.clients.start()
+    if (hasPlainProducers) this.records.start()
+    this.#compareLater()
+  }
+
+  #compareLater(): void {
+    this.timeline.after(COMPARE_MS, () => {
+      this.#eachReplica(checkOutcomes)
+      this.#compareLater()
+    })
+  }
+
+  /** Calls back with each replica that transactions write to. */
+  #eachReplica(check: (held: HeldPartition, log: StoredLog, committed: CommittedRecords) => void): void {
+    for (const { process, logs } of this.world.machines)
+      for (const held of process?.broker?.replicas ?? []) {
+        const { name = '' } = process!.copy.image.topicById(held.topicId) ?? {}
+        if (![OUTPUT, CHANGELOG].includes(name) || !held.hasLog || held.isTruncating) continue
+        check(held, logs.get(keyOf(held))!, this.recordInvariants.committedOf(keyOf(held))!)
+      }
   }
 
   protected override async peace(): Promise<void> {
@@ -68,5 +99,7 @@ export class ClientsRun extends BrokerRun {
     await liveness.comeRight()
     await liveness.disksHeal()
     await new ClientLiveness(this).play()
+    await this.advance(this.timeline.now + REST_MS)
+    this.#eachReplica((held, _, committed) => checkAtRest(held, committed))
   }
 }

@@ -1,9 +1,11 @@
+import type { KeyAndValue } from '../../src/protocol/kafka/records.ts'
 import type { BrokerWorld } from '../brokers/world.ts'
 import type { Chance } from '../chance.ts'
 import { GroupInvariants } from '../invariants/groups.ts'
 import { OffsetInvariants } from '../invariants/groups-offsets.ts'
 import { OutputInvariants } from '../invariants/outputs.ts'
 import type { Trace } from '../trace.ts'
+import { CHANGELOG, changeOf } from './changelog.ts'
 import { ClassicMember } from './classic-member.ts'
 import { Committer } from './committer.ts'
 import { Consumer, type Read, type Sink } from './consumer.ts'
@@ -56,7 +58,14 @@ export class ClientWorkload {
     const { world, chance, plan, coverage } = parts
 
     this.#offsets = new OffsetInvariants(this.#groups, () => coverage.add('commitsAnswered'))
-    this.#writers = Array.from({ length: plan.writers }, () => this.#newWriter())
+    this.#writers = [
+      ...Array.from({ length: plan.writers }, () =>
+        this.#newWriter(INPUT, plan.inputs, value => ({ key: null, value: Buffer.from(String(value)) })),
+      ),
+      ...Array.from({ length: plan.changelog === null ? 0 : plan.changelogWriters }, () =>
+        this.#newWriter(CHANGELOG, 1, changeOf),
+      ),
+    ]
     this.outputs = new OutputInvariants(coverage)
 
     this.readers = Array.from({ length: plan.readers }, (_, i) =>
@@ -91,15 +100,15 @@ export class ClientWorkload {
     for (const writer of this.#writers) writer.stopped = true
   }
 
-  #newWriter(): Writer {
+  #newWriter(topic: string, partitions: number, recordOf: (value: number) => KeyAndValue): Writer {
     const { chance, plan } = this.#parts
     return new Writer({
       client: this.newClient(),
       chance: chance.fork(),
-      topic: INPUT,
-      partitions: plan.inputs,
+      topic,
+      partitions,
       thinkMs: plan.thinkMs,
-      value: () => ++this.#values,
+      record: () => recordOf(++this.#values),
     })
   }
 
@@ -146,7 +155,7 @@ export class ClientWorkload {
   }
 
   #pipeline(client: KafkaClient, chance: Chance, transactionalId: string): Pipeline {
-    const { transactionMs: timeoutMs, hasEpochs, thinkMs, outputs } = this.#parts.plan
+    const { transactionMs: timeoutMs, hasEpochs, thinkMs, outputs, changelog } = this.#parts.plan
     return new Pipeline({
       client,
       chance,
@@ -158,6 +167,7 @@ export class ClientWorkload {
       input: INPUT,
       output: OUTPUT,
       outputPartitions: outputs,
+      hasChangelog: changelog !== null,
       offsets: this.#offsets,
       outputs: this.outputs,
     })

@@ -1,5 +1,6 @@
 import { produce } from '../../src/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import type { KeyAndValue } from '../../src/protocol/kafka/records.ts'
 import { batchWith } from '../../src/protocol/kafka/records.ts'
 import type { Chance } from '../chance.ts'
 import { violated } from '../invariants/violation.ts'
@@ -18,8 +19,8 @@ export type WriterParts = {
   readonly topic: string
   readonly partitions: number
   readonly thinkMs: number
-  /** Returns a value that no other record has. */
-  readonly value: () => number
+  /** Returns a record whose value no other has. */
+  readonly record: () => KeyAndValue
 }
 
 /** An idempotent producer (KIP-98). It sends each batch until it is acknowledged. */
@@ -48,13 +49,12 @@ export class Writer {
   }
 
   #nextBatch(partition: number): Buffer {
-    const { client, value } = this.#parts
+    const { client, record } = this.#parts
     const baseSequence = this.#sequences.get(partition) ?? 0
     this.#sequences.set(partition, baseSequence + 1)
 
     const producer = { producerId: FIRST_PRODUCER_ID + client.id, producerEpoch: 0 }
-    const record = { key: null, value: Buffer.from(String(value())) }
-    return batchWith([record], { timestamp: client.epoch, producer, baseSequence })
+    return batchWith([record()], { timestamp: client.epoch, producer, baseSequence })
   }
 
   /** Resolves with whether the batch was acknowledged. */

@@ -1,6 +1,9 @@
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from '../../src/protocol/kafka/record-batch.ts'
 import type { BrokerCounter } from '../brokers/coverage.ts'
 import { DELETED, type StoredLog, type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
+import type { OrderInvariants } from './brokers-order.ts'
+import type { CommittedRecords } from './brokers-outcomes.ts'
+import { outcomeOf } from './brokers-outcomes.ts'
 import type { RecordInvariants } from './brokers-records.ts'
 import { violated } from './violation.ts'
 
@@ -10,9 +13,10 @@ export type NamedLog = { readonly brokerId: number; readonly key: string; readon
 /** A record as its leader took it, and the one before it there. */
 type Written = { readonly record: StoredRecord; readonly before: StoredRecord }
 
-/** Checks each step of each partition log. The numbers are those of the table in docs/records.md. */
+/** Checks each step of each partition log. */
 export class LogInvariants {
   readonly #records: RecordInvariants
+  readonly #order: OrderInvariants
   /** Every record that any leader has taken, by partition, offset and epoch. */
   readonly #written = new Map<string, Written>()
   /** Partitions of which some replica has given out compacted batches. */
@@ -21,8 +25,14 @@ export class LogInvariants {
   /** True once an old copy of a disk was put back. Deleted keys may come back with it. */
   readonly #hasOldDisk: () => boolean
 
-  constructor(records: RecordInvariants, count: (counter: BrokerCounter) => void, hasOldDisk: () => boolean) {
+  constructor(
+    records: RecordInvariants,
+    order: OrderInvariants,
+    count: (counter: BrokerCounter) => void,
+    hasOldDisk: () => boolean,
+  ) {
     this.#records = records
+    this.#order = order
     this.#count = count
     this.#hasOldDisk = hasOldDisk
   }
@@ -34,7 +44,8 @@ export class LogInvariants {
     const fresh = storedIn(batch)
     if (base !== records.length) wrong('P6', log, `gives offset ${base} after ${records.length} records`)
     checkEpoch(log, fresh[0]!)
-    checkSequence(log, fresh[0]!)
+    checkSequence(log, fresh[0]!, this.#records.committedOf(log.key) ?? [])
+    this.#order.appends(fresh[0]!)
 
     for (const [i, record] of fresh.entries()) {
       const id = idOf(log, base + i, record)
@@ -64,10 +75,12 @@ export class LogInvariants {
     const committed = this.#records.committedOf(log.key)
     const key = committed?.[offset]?.record.key ?? ''
     if (key === '' || this.#hasOldDisk()) return
-    if (committed!.findLastIndex(({ record }) => record.key === key) > offset) return
+    if (outcomeOf(committed!, offset) === 'aborted' || isReplaced(committed!, offset)) return
 
     const { records, real } = log.stored
-    const older = records.slice(real!.start).findLast(record => record.key === key)
+    const older = records.findLast(
+      (record, at) => at >= real!.start && record.key === key && outcomeOf(committed!, at) === 'committed',
+    )
     if (older !== undefined && older.value !== '')
       wrong('P13', log, `keeps ${show(older)} for key ${key}, and never gets its tombstone at ${offset}`)
   }
@@ -97,15 +110,16 @@ export class LogInvariants {
     }
   }
 
-  /** Checks that a record which compaction has removed has a newer one with the same key, or had no value. */
+  /** Checks that a record which compaction has removed has a newer one with the same key, had no value, or does not count. */
   #checkReplaced(log: NamedLog, offset: number): void {
     this.#compacted.add(log.key)
     this.#count('compactedRecordsRead')
     const committed = this.#records.committedOf(log.key)
     if (committed === null) return
 
-    const { key, value } = committed[offset]?.record ?? {}
-    if (committed.findLastIndex(({ record }) => record.key === key) > offset) return
+    const { key, value, ends } = committed[offset]?.record ?? {}
+    if (ends !== undefined) return this.#count('markersRemoved')
+    if (outcomeOf(committed, offset) === 'aborted' || isReplaced(committed, offset)) return
     if (value !== '') wrong('P13', log, `lacks offset ${offset}, the newest record of key ${key}`)
   }
 
@@ -116,7 +130,10 @@ export class LogInvariants {
     for (const batch of batches)
       for (const [i, record] of storedIn(batch).entries()) compacted[baseOffsetOf(batch) + i] = record
 
-    const [before, after] = [records, compacted].map(all => valuesIn(all.slice(real!.start)))
+    const committed = this.#records.committedOf(log.key) ?? []
+    const counts = ({ transactionOf }: StoredRecord, at: number): boolean =>
+      at >= real!.start && (transactionOf === undefined || outcomeOf(committed, at) === 'committed')
+    const [before, after] = [records, compacted].map(all => valuesIn(all.filter(counts)))
     if (before !== after && !this.#hasOldDisk())
       wrong('P13', log, `has the values ${after} after a compaction, and had ${before}`)
 
@@ -187,10 +204,25 @@ function checkEpoch(log: NamedLog, { epoch }: StoredRecord): void {
   if (epoch < last) wrong('P7', log, `writes in epoch ${epoch} after ${last}`)
 }
 
-function checkSequence(log: NamedLog, { numbered }: StoredRecord): void {
+/** True if a later record with the same key counts. */
+function isReplaced(committed: CommittedRecords, offset: number): boolean {
+  const key = committed[offset]?.record.key
+  const newest = committed.findLastIndex(
+    ({ record }, at) => record.key === key && outcomeOf(committed, at) === 'committed',
+  )
+  return newest > offset
+}
+
+/** Records that compaction has removed count, too: their producer does not know of that. */
+function checkSequence(log: NamedLog, { numbered }: StoredRecord, committed: CommittedRecords): void {
   if (numbered === undefined) return
   const { producer, sequence } = numbered
-  const last = log.stored.records.findLast(record => record.numbered?.producer === producer)?.numbered
+  const { records, real } = log.stored
+  const written = (at: number) =>
+    records[at] === DELETED && at >= real!.start ? committed[at]?.record : records[at]
+  const last = written(
+    records.findLastIndex((_, at) => written(at)?.numbered?.producer === producer),
+  )?.numbered
   if (last !== undefined && sequence !== last.sequence + 1)
     wrong('P10', log, `takes sequence ${sequence} of producer ${producer} after ${last.sequence}`)
 }

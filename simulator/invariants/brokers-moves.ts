@@ -1,8 +1,10 @@
 import type { Command } from '../../src/metadata/command.ts'
+import { ALL_MOVES_KEEP_COPIES } from '../../src/metadata/features.ts'
 import type { Image } from '../../src/metadata/image.ts'
-import { countOf } from '../../src/metadata/replication.ts'
+import { countOf, membersOf } from '../../src/metadata/replication.ts'
 import type { Partition } from '../../src/metadata/table/partition-table.ts'
 import { show } from './brokers-names.ts'
+import { leastIsr } from './brokers-trust.ts'
 import { violated } from './violation.ts'
 
 type Changed = { readonly before: Partition | null; readonly now: Partition }
@@ -51,4 +53,16 @@ function copies(image: Image, { replicas, isr, leader, reassignment }: Partition
   if (leader === null) return false
   const awaited = (reassignment?.adding ?? 0) & ~isr
   return countOf(awaited) > 0 && replicas.some((id, i) => (awaited & (1 << i)) !== 0 && image.isActive(id))
+}
+
+/** Checks that a move which ends, or is given up, takes no replica away that is needed for `min.insync.replicas` (B13). */
+export function checkCopies(image: Image, command: Command, before: Partition, now: Partition): void {
+  if (image.cluster.features['metadata.version']! < ALL_MOVES_KEEP_COPIES) return
+  // A broker that leaves in the same command has no say any more.
+  const gone = membersOf(before.replicas, before.isr).filter(
+    id => !now.replicas.includes(id) && image.isActive(id),
+  )
+  const least = leastIsr(now, image.topicById(now.topicId)!.config)
+  if (gone.length > 0 && countOf(now.isr) < least)
+    violated('B13', `${command.type} takes ${gone} away, and leaves ${show(image, now)}`)
 }

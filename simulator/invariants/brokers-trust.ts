@@ -1,4 +1,5 @@
 import type { Command } from '../../src/metadata/command.ts'
+import { MISSING_DISKS_ARE_KEPT } from '../../src/metadata/features.ts'
 import type { Image } from '../../src/metadata/image.ts'
 import { membersOf } from '../../src/metadata/replication.ts'
 import type { Partition } from '../../src/metadata/table/partition-table.ts'
@@ -6,12 +7,23 @@ import { minInsyncReplicas, uncleanElectionAllowed } from '../../src/metadata/to
 import { keyOf, nameOf, show } from './brokers-names.ts'
 import { violated } from './violation.ts'
 
+/** `foundAll`: it has all records of the processes before it. `volume` tells the disks of its machine apart. */
+export type StartedProcess = {
+  readonly incarnationId: string
+  readonly foundAll: boolean
+  readonly volume: number
+}
+
+/** A disk that had all records of a partition when it went missing. */
+type Missing = { readonly brokerId: number; readonly volume: number }
+
 /**
  * Replicas that are known to hold every committed record of a partition. The rule is our own, apart from ISR and ELR:
  *
  * - An ISR that has its minimum size commits without the other replicas: from then on only its members count.
  * - An ISR below its minimum commits nothing: the replicas that counted before still do, and so do its members.
  * - A broker that comes back without proof of a clean stop, or is removed, counts no more.
+ * - It counts again if it returns with the disk that it had, and the partition has had no leader since.
  *
  * As long as there are replicas that count, only they may become the leader, unless somebody allowed an unclean election.
  * After an unclean election records may be missing, so the epoch of the new leader is noted.
@@ -25,9 +37,10 @@ export class Trust {
   readonly #epochs = new Map<number, number>()
   /** Incarnations that started with all records of the processes before them. */
   readonly #foundAll = new Set<string>()
-  readonly #registeredOnce = new Set<string>()
-  /** Brokers whose epoch was given to a late repeat of a registration. No disk may know that epoch, so the next process cannot prove anything. */
-  readonly #registeredLate = new Set<number>()
+  /** The disk of each incarnation, and of each broker as it is registered. */
+  readonly #volumes = new Map<string | number, number>()
+  /** The missing disks that each partition without a leader waits for. */
+  readonly #missing = new Map<string, readonly Missing[]>()
   readonly #lossy: (what: string) => void
 
   /** `lossy` is called when a leader is elected that is not known to hold all records, where there are any. */
@@ -41,8 +54,10 @@ export class Trust {
   }
 
   /** Notes a process that begins. The next process may go on with the same incarnation. */
-  started({ incarnationId, foundAll }: { readonly incarnationId: string; readonly foundAll: boolean }): void {
+  started({ incarnationId, foundAll, volume }: StartedProcess): void {
     if (foundAll) this.#foundAll.add(incarnationId)
+    else this.#foundAll.delete(incarnationId)
+    this.#volumes.set(incarnationId, volume)
   }
 
   /** Must be called before the partitions of the same command are checked. */
@@ -51,6 +66,11 @@ export class Trust {
     if (command.type !== 'UnregisterBrokerCommand') return
     this.#distrust(command.brokerId)
     this.#epochs.delete(command.brokerId)
+    for (const [key, disks] of this.#missing)
+      this.#missing.set(
+        key,
+        disks.filter(({ brokerId }) => brokerId !== command.brokerId),
+      )
   }
 
   #registered(
@@ -66,22 +86,25 @@ export class Trust {
     const before = this.#epochs.get(brokerId)
     this.#epochs.set(brokerId, brokerEpoch)
 
-    const isAnother = before !== undefined && before !== brokerEpoch
-    const again = this.#registeredOnce.has(incarnationId ?? '')
-    this.#registeredOnce.add(incarnationId ?? '')
-    if (isAnother)
-      this.#distrust(
-        brokerId,
-        damaged.map(({ topicId, partition: id }) => keyOf({ topicId, id })),
-      )
-    if (!isAnother) return
+    if (before === brokerEpoch) return
+    const [had, has] = [this.#volumes.get(brokerId)!, this.#volumes.get(incarnationId!)!]
+    this.#volumes.set(brokerId, has)
+    if (before === undefined) return
 
-    const wasLate = this.#registeredLate.delete(brokerId)
-    if (again) this.#registeredLate.add(brokerId)
-    if (previousBrokerEpoch === before) return
-    if (!again && !wasLate && this.#foundAll.has(incarnationId ?? ''))
+    const damagedKeys = damaged.map(({ topicId, partition: id }) => keyOf({ topicId, id }))
+    if (previousBrokerEpoch === before) return this.#distrust(brokerId, damagedKeys)
+    if (this.#foundAll.has(incarnationId!))
       violated('B8', `broker ${brokerId} counts as one that may have lost records, though it stopped cleanly`)
+
+    const remembers = image.cluster.features['metadata.version']! >= MISSING_DISKS_ARE_KEPT
+    for (const [key, trusted] of remembers ? this.#trusted : [])
+      if (trusted.includes(brokerId))
+        this.#missing.set(key, [...(this.#missing.get(key) ?? []), { brokerId, volume: had }])
     this.#distrust(brokerId)
+
+    for (const [key, disks] of previousBrokerEpoch === null ? [] : this.#missing)
+      if (disks.some(disk => disk.brokerId === brokerId && disk.volume === has) && !damagedKeys.includes(key))
+        this.#trusted.set(key, [...this.#trusted.get(key)!, brokerId])
   }
 
   #distrust(brokerId: number, keys = [...this.#trusted.keys()]): void {
@@ -118,6 +141,11 @@ export class Trust {
           'B6',
           `${command.type} has ${leader} lead ${nameOf(image, now)}, though ${trusted} hold all records`,
         )
+      if ((this.#missing.get(key) ?? []).length > 0 && !forced)
+        violated(
+          'B12',
+          `${command.type} has ${leader} lead ${nameOf(image, now)}, whose last copy is missing`,
+        )
       if (this.#committing.has(key)) {
         this.#lossyEpochs.set(key, leaderEpoch)
         this.#lossy(`${leader} comes to lead ${nameOf(image, now)} in epoch ${leaderEpoch}`)
@@ -125,6 +153,7 @@ export class Trust {
       trusted = [leader]
     }
 
+    if (leader !== null) this.#missing.delete(key)
     if (isr.length >= least) this.#committing.add(key)
     const known = isr.length >= least ? isr : [...new Set([...trusted, ...isr])]
     this.#trusted.set(key, known)
@@ -136,7 +165,10 @@ export class Trust {
 }
 
 /** Returns the fewest members with which an ISR commits anything. */
-function leastIsr({ replicas, reassignment }: Partition, config: Readonly<Record<string, string>>): number {
+export function leastIsr(
+  { replicas, reassignment }: Partition,
+  config: Readonly<Record<string, string>>,
+): number {
   const adding = reassignment === null ? 0 : membersOf(replicas, reassignment.adding).length
   return Math.min(minInsyncReplicas(config), replicas.length - adding)
 }

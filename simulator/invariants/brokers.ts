@@ -6,7 +6,7 @@ import { bitOf, membersOf } from '../../src/metadata/replication.ts'
 import type { Partition } from '../../src/metadata/table/partition-table.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { checkCompareAndSet, checkSpeaker } from './brokers-epochs.ts'
-import { MoveLimit } from './brokers-moves.ts'
+import { checkCopies, MoveLimit } from './brokers-moves.ts'
 import { keyOf, show } from './brokers-names.ts'
 import { Trust } from './brokers-trust.ts'
 import { violated } from './violation.ts'
@@ -126,6 +126,7 @@ export class BrokerInvariants {
     const key = keyOf(now)
     checkMembers(image, now)
     if (before !== null) checkEpochs(image, before, now)
+    if (before !== null) checkCopies(image, command, before, now)
     if (now.leader !== null) this.#checkLeader(key, now.leader, now.leaderEpoch)
     this.trust.partition(key, before, now, command, image)
     this.#partitions.set(key, now)

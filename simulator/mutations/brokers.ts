@@ -3,6 +3,7 @@ import { type Mutation, open } from './mutation.ts'
 const LEADERSHIP = 'src/metadata/leadership.ts'
 const REASSIGNMENT = 'src/metadata/reassignment.ts'
 const UPDATE_ISR = 'src/metadata/commands/update-isr.ts'
+const REGISTER = 'src/metadata/commands/register-broker.ts'
 const LIFECYCLE = 'src/controller/brokers/broker-lifecycle.ts'
 const REPLICA = 'src/partition/replica.ts'
 const RECORDS = 'src/records/records.ts'
@@ -332,4 +333,55 @@ export const BROKERS_BUGS: readonly Mutation[] = [
       { file: REPLICA, find: 'return isThis && image', replace: 'return image' },
     ],
   },
+  // Connections.
+  mutation(
+    'a request begins before the ones ahead of it are answered',
+    'src/io/request-order.ts',
+    'this.#isFree && (next.mayOverlap || this.#unanswered === 0)',
+    'this.#isFree',
+  ),
+  {
+    id: 'batches overtake each other while producers are held back',
+    bugClass: 'SYS',
+    brokers: 4,
+    // Either edit alone keeps the order.
+    edits: [
+      {
+        file: 'src/api/kafka/records/produce.ts',
+        find: 'if (capacity !== null) await capacity',
+        replace: 'tookEffect(); if (capacity !== null) await capacity',
+      },
+      {
+        file: 'src/records/segments/settler.ts',
+        find: 'if (this.#capacity === null && this.#bytes <=',
+        replace: 'if (this.#bytes <=',
+      },
+    ],
+  },
+  // Copies that must stay.
+  mutation(
+    'the controller gives up a move whose new replica is needed as a copy',
+    'src/metadata/commands/alter-replicas.ts',
+    "(cause === 'MANUAL' ? MOVES_KEEP_COPIES : ALL_MOVES_KEEP_COPIES)",
+    "(cause === 'MANUAL' ? MOVES_KEEP_COPIES : Infinity)",
+    5,
+  ),
+  mutation(
+    'an empty folder is taken for a new disk',
+    REGISTER,
+    'if (lacksDisk(image, before, command))',
+    'if (lacksDisk(image, before, command) && moment.time < 0)',
+  ),
+  mutation(
+    'a disk that returns is not known again',
+    REGISTER,
+    'const back = returningDisk(before, command)',
+    'const back = returningDisk({ ...before, missingDisks: [] }, command)',
+  ),
+  mutation(
+    'the late registration of a dead process displaces the live one',
+    REGISTER,
+    'if (replacesEpoch === undefined || replacesEpoch === brokerEpoch) return null',
+    'if (replacesEpoch !== null) return null',
+  ),
 ]

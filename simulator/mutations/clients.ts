@@ -1,6 +1,7 @@
 import { type Mutation, open } from './mutation.ts'
 
 const GROUP_SHARD = 'src/coordinators/groups/group-shard.ts'
+const REWRITER = 'src/records/compaction/rewriter.ts'
 const TRANSACTION_SHARD = 'src/coordinators/transactions/transaction-shard.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
@@ -121,5 +122,38 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'src/api/kafka/records/isolation.ts',
     "isolationLevel === READ_COMMITTED ? 'lastStableOffset' : 'highWatermark'",
     "'highWatermark'",
+  ),
+  // Compaction and repair.
+  {
+    id: 'compaction removes markers in its first pass',
+    bugClass: 'CLI',
+    brokers: 4,
+    clients: true,
+    // With the first edit alone, a replica that was away has doubts, and asks the others.
+    edits: [
+      {
+        file: REWRITER,
+        find: 'isMarker && (old.keepsHeader || next.base >= this.#outlived)',
+        replace: 'false',
+      },
+      { file: REWRITER, find: 'next.mayHideMarker ||= isMarker', replace: '' },
+      {
+        file: 'src/records/compaction/compaction.ts',
+        find: '(keepsProducers || isControl(batch))',
+        replace: '!isControl(batch)',
+      },
+    ],
+  },
+  mutation(
+    'compaction removes the last batch of a live producer',
+    'src/records/compaction/compaction.ts',
+    '(keepsProducers || isControl(batch))',
+    'isControl(batch)',
+  ),
+  mutation(
+    'a repair leaves transactions as they were known before',
+    'src/records/partition-log.ts',
+    'relearning?.apply()',
+    '',
   ),
 ]

@@ -8,6 +8,7 @@ import { type Affected, affectedBy } from '../metadata/affected.ts'
 import type { Change } from '../metadata/change.ts'
 import { ChangeRing } from '../metadata/change-ring.ts'
 import { type Command, decodeCommand } from '../metadata/command.ts'
+import { momentOf } from '../metadata/decision.ts'
 import { type FirstResult, IdempotencyKeys } from '../metadata/idempotency.ts'
 import { Image } from '../metadata/image.ts'
 import { type Applied, applyOnce } from '../metadata/metadata.ts'
@@ -98,7 +99,7 @@ export class MetadataState implements StateMachine {
 
   /** Adds a command to the history. If that fails, the node goes on: nothing depends on the history. */
   #tell(command: Command, changes: readonly Change[], affected: Affected, version: number): void {
-    const moment = { version, time: Math.max(this.image.time, command.time) }
+    const moment = momentOf(this.image, command.time, version)
     try {
       this.#history.add(entryOf(this.image, command, changes, affected, moment))
     } catch (error) {

@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../base/errors.ts'
 import type { Change } from './change.ts'
+import type { Image } from './image.ts'
 
 /** Reason why a command is refused. Nothing changes. */
 export type Rejection = {
@@ -27,8 +28,13 @@ export type Plan = PartResults & { readonly changes: readonly Change[] }
 /** Result of a command on an image. It depends on nothing but the arguments of `decide`. */
 export type Decision = Rejection | Plan
 
-/** Time and version at which a command is applied. */
-export type Moment = { readonly version: number; readonly time: number }
+/** Time and version at which a command is applied, and the level of `metadata.version` that is in force. */
+export type Moment = { readonly version: number; readonly time: number; readonly level: number }
+
+/** Returns the moment of a command that is applied to the image. Time never runs back. */
+export function momentOf(image: Image, time: number, version = image.version + 1): Moment {
+  return { version, time: Math.max(image.time, time), level: image.cluster.features['metadata.version']! }
+}
 
 export function reject(rejected: ErrorCode, message: string, details?: Rejection['details']): Rejection {
   return details === undefined ? { rejected, message } : { rejected, message, details }

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts'
 import { messageOf } from '../base/errors.ts'
 import { type Change, write } from './change.ts'
 import { type Command, decide } from './command.ts'
-import { type Decision, type Moment, type PartResults, partResultsOf, reject } from './decision.ts'
+import { type Decision, type Moment, momentOf, type PartResults, partResultsOf, reject } from './decision.ts'
 import { type FirstResult, type IdempotencyKeys, replay } from './idempotency.ts'
 import type { Image } from './image.ts'
 
@@ -23,7 +23,7 @@ export type Witness = (changes: readonly Change[]) => void
  * and time as they were: nodes that replay only the accepted commands come to the same image.
  */
 export function apply(image: Image, command: Command, index: number, witness?: Witness): Applied {
-  const moment: Moment = { version: index, time: Math.max(image.time, command.time) }
+  const moment = momentOf(image, command.time, index)
   const decision = decideSafely(image, command, moment)
   if ('rejected' in decision || decision.changes.length === 0) return decision
   witness?.(decision.changes)
@@ -61,10 +61,7 @@ function kept(applied: Applied): Pick<FirstResult, 'rejection' | keyof PartResul
 
 /** Returns what `command` would come to, without applying it. */
 export function preview(image: Image, command: Command): Applied {
-  return decideSafely(image, command, {
-    version: image.version + 1,
-    time: Math.max(image.time, command.time),
-  })
+  return decideSafely(image, command, momentOf(image, command.time))
 }
 
 /**

@@ -1,7 +1,7 @@
 import { type Broker, isActiveStatus } from '../broker.ts'
 import type { Change } from '../change.ts'
 import type { Moment } from '../decision.ts'
-import { ALL_MOVES_KEEP_COPIES, LOST_LEADERS_ARE_FORGOTTEN } from '../features.ts'
+import { ALL_MOVES_KEEP_COPIES, LOST_LEADERS_ARE_FORGOTTEN, MISSING_DISKS_ARE_KEPT } from '../features.ts'
 import type { Image } from '../image.ts'
 import { bitOf } from '../leadership.ts'
 import { beginMove, cancelMove, copiesLost, keepsData, originalReplicas } from '../reassignment.ts'
@@ -218,11 +218,13 @@ export function rulesOf(config: Readonly<Record<string, string>>, { isActive, is
  * Raises epochs as Kafka does. The leader epoch grows with every change of leader (also to none), and whenever a
  * replica is removed. The partition epoch grows with every change. Returns the same object if nothing changed.
  */
-export function revised(before: Partition, after: Replication, { time }: Moment): Partition {
+export function revised(before: Partition, after: Replication, { time, level }: Moment): Partition {
   if (sameReplication(before, after)) return before
 
+  // Without a leader nobody has to be fenced, and the unchanged epoch shows that a missing disk still has all records.
+  const fences = after.leader !== null || level < MISSING_DISKS_ARE_KEPT
   const newLeaderEpoch =
-    after.leader !== before.leader || before.replicas.some(id => !after.replicas.includes(id))
+    after.leader !== before.leader || (fences && before.replicas.some(id => !after.replicas.includes(id)))
   return {
     ...before,
     replicas: after.replicas,

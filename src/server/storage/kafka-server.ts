@@ -29,7 +29,7 @@ export type KafkaServerOptions = {
 
 export type KafkaParts = {
   readonly clock: Clock
-  readonly sockets: Sockets
+  readonly sockets: Pick<Sockets, 'requestServer'>
   readonly node: StorageNode
   readonly coordinators: Coordinators
   readonly broker: Broker

@@ -157,13 +157,14 @@ test(
 
 test(
   'the leader epoch grows with every change of leader and every lost replica, the partition epoch with any change',
-  inEachStep(({ before, after, loser, command }) => {
+  inEachStep(({ image, before, after, loser, command }) => {
     if (before === null) return assert.deepEqual([after.leaderEpoch, after.partitionEpoch], [0, 0])
     const leaders = after.leaderEpoch - before.leaderEpoch
     const changes = after.partitionEpoch - before.partitionEpoch
     assert.equal(changes > 0, !sameBesidesEpochs(before, after) || leaders > 0)
     assert(leaders <= changes, 'the leader epoch never grows faster than the partition epoch')
-    const removed = before.replicas.some(id => !after.replicas.includes(id))
+    const fences = after.leader !== null || image.cluster.features['metadata.version']! < 16
+    const removed = fences && before.replicas.some(id => !after.replicas.includes(id))
     // A process that may have lost records never goes on in the epoch of the process that wrote them.
     const restarted = loser !== null && after.leader === loser
     const recovered = command.type === 'RaiseLeaderEpochsCommand'

@@ -66,6 +66,20 @@ test('missing disk: a partition whose only copy is missing has no leader until t
   assert.equal(cluster.image.broker(1)!.strayLogs, undefined)
 })
 
+test('missing disk: is known again after a move was begun and cancelled meanwhile', () => {
+  const cluster = new Cluster()
+  const disk = cluster.startEmpty(1)
+  for (const replicas of [[2], null])
+    cluster.accept({
+      type: 'AlterReplicasCommand',
+      cause: 'MANUAL',
+      changes: [{ topic: 'one', partition: 0, replicas }],
+    })
+
+  cluster.start(1, disk)
+  assert.equal(cluster.led('one').leader, 1)
+})
+
 test('missing disk: below level 16 the partition is led again, and is empty', () => {
   const cluster = new Cluster(15)
   cluster.startEmpty(1)

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { type Change, changedRowsOf } from '../../../src/metadata/change.ts'
 import { type Command, decide } from '../../../src/metadata/command.ts'
 import type { Plan } from '../../../src/metadata/decision.ts'
+import { momentOf } from '../../../src/metadata/decision.ts'
 import type { Image } from '../../../src/metadata/image.ts'
 import { Overlay } from '../../../src/metadata/overlay.ts'
 import type { Partition } from '../../../src/metadata/table/partition-table.ts'
@@ -35,7 +36,7 @@ test('commands decided over each other come to what they come to when each is ap
       ({ brokerId }) => ({ ...machine.status(brokerId, 'OFFLINE'), time }) as Command,
     )
     const planned = commands.map(command => {
-      const { changes } = decide(overlay.image, command, { version: image.version + 1, time }) as Plan
+      const { changes } = decide(overlay.image, command, momentOf(image, time)) as Plan
       overlay.lay(changes)
       return changes
     })
@@ -56,7 +57,7 @@ test('brokers hold and lead what they would by then', () => {
   const time = image.time + 1
   const lost = image.brokers().find(({ brokerId }) => image.countsOf(brokerId).leaders > 0)!
   const command = { ...machine.status(lost.brokerId, 'OFFLINE'), time } as Command
-  const plan = decide(overlay.image, command, { version: image.version + 1, time }) as Plan
+  const plan = decide(overlay.image, command, momentOf(image, time)) as Plan
   overlay.lay(plan.changes)
   const ids = image.brokers().map(({ brokerId }) => brokerId)
   const planned = ids.map(id => overlay.image.countsOf(id))

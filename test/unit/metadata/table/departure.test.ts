@@ -12,6 +12,7 @@ import {
   rulesFor,
 } from '../../../../src/metadata/commands/partitions-of-broker.ts'
 import type { Moment } from '../../../../src/metadata/decision.ts'
+import { momentOf } from '../../../../src/metadata/decision.ts'
 import { Image } from '../../../../src/metadata/image.ts'
 import { Overlay } from '../../../../src/metadata/overlay.ts'
 import { settle, withoutReplica } from '../../../../src/metadata/replication.ts'
@@ -65,7 +66,7 @@ function* ways(image: Image, brokerId: number, moment: Moment): Generator<Way> {
 /** Returns the number of changed rows, and how many of them were changed together. */
 function compare(image: Image, brokerIds: readonly number[]): { changed: number; atOnce: number } {
   const counts = { changed: 0, atOnce: 0 }
-  const moment = { version: image.version + 1, time: image.time + 1 }
+  const moment = momentOf(image, image.time + 1)
   for (const brokerId of brokerIds) {
     for (const { name, fast, next, endsMoves } of ways(image, brokerId, moment)) {
       const changes = fast(image)
@@ -161,7 +162,7 @@ test('what was written at once is the image that the rows one by one lead to, st
     const [one, two] = [anyImage(new Chance(seed)), anyImage(new Chance(seed))]
     for (const brokerId of [1, 0, 3]) {
       const pin = one.capture()
-      const moment = { version: one.version + 1, time: one.time + 1 }
+      const moment = momentOf(one, one.time + 1)
       const broker: Broker = { ...one.broker(brokerId)!, status: 'OFFLINE' }
       const rows = two.rowsWithReplicaOn(brokerId)
       const single = changedPartitions(
@@ -185,7 +186,7 @@ test('a second loss that is only planned sees what the first would leave', () =>
   for (let seed = 1; seed <= COPIES; seed++) {
     const [planned, done] = [anyImage(new Chance(seed)), anyImage(new Chance(seed))]
     const overlay = new Overlay(planned)
-    const moment = { version: planned.version + 1, time: planned.time + 1 }
+    const moment = momentOf(planned, planned.time + 1)
     for (const brokerId of [1, 2, 0, 4]) {
       const broker: Broker = { ...done.broker(brokerId)!, status: 'OFFLINE' }
       const changes = brokerLeaves(overlay.image, broker, 'none', moment)

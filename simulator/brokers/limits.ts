@@ -1,0 +1,49 @@
+import { BROKER_LIMITS, type BrokerLimits } from '../../src/broker/limits.ts'
+import type { CoordinatorsOptions } from '../../src/coordinators/coordinators.ts'
+import type { RequestServerOptions } from '../../src/io/request-server.ts'
+import type { RewriterLimits } from '../../src/records/compaction/rewriter.ts'
+import type { RecordsOptions } from '../../src/records/records-parts.ts'
+import type { Chance } from '../chance.ts'
+
+/** Buffers, budgets, caps and delays of a storage node. They are so small that the light load of a run reaches them. */
+export type Limits = {
+  readonly records: Required<Omit<RecordsOptions, 'folder'>>
+  readonly broker: BrokerLimits
+  readonly rewriter: RewriterLimits
+  readonly server: Required<Pick<RequestServerOptions, 'memoryBytesMax' | 'connectionsMax'>>
+  readonly coordinators: Pick<CoordinatorsOptions, 'logBytesMin' | 'lostLookMs'>
+}
+
+const KIB = 1024
+
+export function drawLimits(chance: Chance): Limits {
+  return {
+    records: {
+      partBytesMin: chance.pick([2, 8, 8]) * KIB,
+      segmentBytes: chance.pick([0.5, 1, 4]) * KIB,
+      unsettledBytesMax: chance.pick([0.5, 2, 16]) * KIB,
+      roundBytesMax: chance.pick([1, KIB, 64 * KIB]),
+      pieceBytes: chance.pick([0.25, 1, 256]) * KIB,
+      openFilesMax: chance.pick([2, 8, 300]),
+    },
+    broker: {
+      lagMs: chance.pick([400, 1_000]),
+      isrChangesMax: chance.pick([1, 5, BROKER_LIMITS.isrChangesMax]),
+      fetchBytes: chance.pick([KIB, 8 * KIB, BROKER_LIMITS.fetchBytes]),
+      fetchPartitionBytes: chance.pick([300, 2 * KIB, BROKER_LIMITS.fetchPartitionBytes]),
+      fetchPartitionsMax: chance.pick([3, 20, BROKER_LIMITS.fetchPartitionsMax]),
+      peerRequestsMax: chance.pick([2, BROKER_LIMITS.peerRequestsMax]),
+      repairBytes: chance.pick([1, KIB, BROKER_LIMITS.repairBytes]),
+      scrubFirstMs: chance.pick([1_000, BROKER_LIMITS.scrubFirstMs]),
+      scrubEveryMs: 5_000,
+      repeatedMs: chance.pick([0, 0, 1_000]),
+      compactionBytes: chance.pick([1, KIB, BROKER_LIMITS.compactionBytes]),
+    },
+    rewriter: { keyBytesMax: chance.pick([KIB, 64 * KIB]), batchBytes: chance.pick([100, 256 * KIB]) },
+    server: {
+      memoryBytesMax: chance.pick([8, 32, 256 * KIB]) * KIB,
+      connectionsMax: chance.pick([24, 1_000]),
+    },
+    coordinators: { logBytesMin: chance.pick([1, 4]) * KIB, lostLookMs: chance.pick([300, 3_000]) },
+  }
+}
