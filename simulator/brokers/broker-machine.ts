@@ -47,6 +47,7 @@ export class BrokerMachine {
   #copies: readonly MemoryDisk[] = []
   /** Copy of the disk from when its last process was about to register. */
   #unanswered: MemoryDisk | null = null
+  #isAnswered = false
 
   constructor(id: number, rack: string, clock: MachineClock, chance: Chance) {
     this.id = id
@@ -75,11 +76,13 @@ export class BrokerMachine {
 
   /** A process is about to register. */
   registers(): void {
+    this.#isAnswered = false
     this.#unanswered = this.hasServed && !this.isJournalDamaged ? this.#disk.killed() : null
   }
 
   /** A process is registered, and about to serve. */
   registered(): void {
+    this.#isAnswered = true
     this.hasServed = true
     this.isWhole = true
     this.isJournalDamaged = false
@@ -127,7 +130,11 @@ export class BrokerMachine {
     if (copies.length === 0) return false
 
     const copy = this.chance.pick(copies)
+    const { volume } = this
+    // A process that got no answer to its registration has written nothing.
+    const isSame = copy === this.#unanswered && !this.#isAnswered
     this.loseDisk()
+    if (isSame) this.volume = volume
     this.#use(copy)
     this.wasPutBack = true
     this.hasServed = true

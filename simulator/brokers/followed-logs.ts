@@ -65,7 +65,7 @@ function followWholeLogs(records: Records, parts: FollowedLogsParts): void {
 
   const { add } = keptLogs
   keptLogs.add = log => {
-    logs.delete(keyOfLog(log))
+    if (logs.get(keyOfLog(log))?.real === log) logs.delete(keyOfLog(log))
     add.call(keptLogs, log)
   }
 

@@ -352,7 +352,11 @@ export class BrokerRun extends Run {
       },
       deleted: note('deletes'),
       notDeleted: event => (hasStruck(event.error) ? note('deletes not')(event) : wrong(event)),
-      kept: event => (event.cause === 'givenUp' ? this.coverage.add('logsKept') : wrong(event)),
+      kept: event => {
+        if (event.cause !== 'givenUp') wrong(event)
+        this.coverage.add('logsKept')
+        note('keeps')(event)
+      },
       givenUp: wrong,
       resolved: note('resolves'),
       follows: note('copies'),

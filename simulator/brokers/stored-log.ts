@@ -48,11 +48,10 @@ export class StoredLog {
     this.records.push(...storedIn(batch).slice(this.records.length - baseOffset))
   }
 
-  /** Takes the records that were lost from the batch of a repair. */
+  /** Takes the batch of a repair. Its replica may have compacted more than this one, or less. */
   fillIn(batch: Buffer): void {
     const { baseOffset } = headerOf(batch)
-    for (const [i, record] of storedIn(batch).entries())
-      if (this.records[baseOffset + i] === LOST) this.records[baseOffset + i] = record
+    for (const [i, record] of storedIn(batch).entries()) this.records[baseOffset + i] = record
   }
 
   /** Notes that the log begins at this offset: nobody misses a record before it. */
