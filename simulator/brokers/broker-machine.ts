@@ -3,6 +3,7 @@ import type { Chance } from '../chance.ts'
 import type { MachineClock } from '../world/virtual-clock.ts'
 import type { BrokerProcess } from './broker-process.ts'
 import type { StoredLog } from './stored-log.ts'
+import type { Request } from './wire.ts'
 
 export const DATA_FOLDER = '/data'
 export const RECORDS_FOLDER = '/data/records'
@@ -13,6 +14,10 @@ export class BrokerMachine {
   readonly rack: string
   readonly clock: MachineClock
   readonly chance: Chance
+  /** Retention and compaction look so many times as often as in a real cluster. Some machines fall behind the others. */
+  readonly haste: number
+  /** The last registrations that its processes have sent. The network may still deliver a repeat of each. */
+  registrations: readonly Request[] = []
   #disk = emptyDisk()
   /** Fault of the disk at present. It outlives the processes, and what is on the disk. */
   diskFault: Fault = () => {}
@@ -54,6 +59,7 @@ export class BrokerMachine {
     this.rack = rack
     this.clock = clock
     this.chance = chance
+    this.haste = chance.pick([100, 100, 100, 3])
     this.#use(this.#disk)
   }
 

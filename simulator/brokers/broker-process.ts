@@ -61,8 +61,6 @@ export type BrokerProcessParts = {
 
 export const DELETE_PATH = '/delete-records'
 export const FREE_BYTES_MIN = 1_000_000
-/** Retention and compaction look so many times as often as in a real cluster: a run lasts half a minute. */
-const HASTE = 100
 
 /** One run of a storage node, assembled as `server/storage/storage-server.ts` does it, on the virtual clock, disk and wire. */
 export class BrokerProcess implements Site {
@@ -134,7 +132,7 @@ export class BrokerProcess implements Site {
       place: node,
       records,
       clock,
-      ages: hasty(clock),
+      ages: hasty(clock, this.machine.haste),
       limits: plan.limits.broker,
       rewriter: new RecordRewriter(plan.limits.rewriter),
       events,
@@ -358,11 +356,11 @@ export class BrokerProcess implements Site {
   }
 }
 
-function hasty(clock: Clock): Clock {
+function hasty(clock: Clock, haste: number): Clock {
   return {
     monotonic: () => clock.monotonic(),
     epoch: () => clock.epoch(),
     afterPending: callback => clock.afterPending(callback),
-    timer: (ms, callback) => clock.timer(ms / HASTE, callback),
+    timer: (ms, callback) => clock.timer(ms / haste, callback),
   }
 }

@@ -37,6 +37,7 @@ export const BROKER_COUNTERS = {
   controllerAndBrokerLost: 'must',
   cleanShutdowns: 'must',
   registrationsProved: 'must',
+  registrationsLate: 'must',
   stoppedTwice: 'must',
   registrationsUnproved: 'must',
   fencedBySession: 'must',

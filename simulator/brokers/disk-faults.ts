@@ -50,7 +50,9 @@ export function damageRecords(
   const logs = join(folder, 'logs')
   const segments = disk.list(logs).flatMap(log => disk.list(join(logs, log)).map(name => ({ log, name })))
   if (segments.length === 0) return null
-  const { log, name } = chance.pick(segments)
+  // Few segments are compacted, and their repair is the hardest.
+  const compacted = segments.filter(({ name }) => /\.\d+\.log$/.test(name))
+  const { log, name } = chance.pick(compacted.length > 0 && chance.happens(0.5) ? compacted : segments)
   const path = join(logs, log, name)
   const batches = committedBatches(disk.readFile(path), committedEnd(log))
   if (batches.length === 0) return null

@@ -9,6 +9,7 @@ export const BROKER_FAULT_KINDS = [
   'cleanStop',
   'stopTwice',
   'longAbsence',
+  'lateRegistration',
   'lostDisk',
   'missingVolume',
   'cutFromController',

@@ -2,6 +2,7 @@ import type { TopicPartition } from '../../src/metadata/image.ts'
 import { originalReplicas } from '../../src/metadata/reassignment.ts'
 import type { Partition } from '../../src/metadata/table/partition-table.ts'
 import { Cuts, type Way } from '../nemesis/cuts.ts'
+import { ProcessLife } from '../world/process-life.ts'
 import type { BrokerMachine } from './broker-machine.ts'
 import { DiskNemesis, type DiskNemesisParts } from './disk-nemesis.ts'
 import type { BrokerFaultKind } from './fault-kinds.ts'
@@ -91,6 +92,8 @@ export class BrokerNemesis {
           return
         coverage.add('longAbsences')
         return this.#kill(machine, ABSENCE_MS + ms)
+      case 'lateRegistration':
+        return this.#registerLate(machine, ms)
       case 'missingVolume':
         return this.#unmount(world.plan.careful || chance.happens(0.7) ? [machine] : world.machines, ms)
       case 'cutFromController':
@@ -147,6 +150,20 @@ export class BrokerNemesis {
         coverage.add('stoppedTwice')
         world.stop(machine, () => this.#startLater(machine, ms))
       })
+    })
+  }
+
+  /** Kills the node. While it is away, a registration of an earlier process arrives once more. */
+  #registerLate(machine: BrokerMachine, ms: number): void {
+    const { world, coverage, chance } = this.#parts
+    if (machine.registrations.length === 0) return
+    const request = chance.pick(machine.registrations)
+    this.#kill(machine, ms)
+    world.cluster.timeline.after(ms * chance.fraction(), () => {
+      if (world.controller === null) return
+      coverage.add('registrationsLate')
+      const nobody = { nodeId: machine.id, life: new ProcessLife() }
+      world.wire.call(nobody, world.controller.nodeId, request, MOMENT_WAIT_MS).catch(() => {})
     })
   }
 

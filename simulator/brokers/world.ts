@@ -15,6 +15,8 @@ import type { BrokerPlan } from './plan.ts'
 import type { ReplicaObserver } from './watched-replicas.ts'
 import { type Request, type Site, Wire } from './wire.ts'
 
+const REGISTRATIONS_KEPT = 4
+
 export type WorldObserver = {
   readonly replicas: ReplicaObserver
   readonly checkLog: FollowedLogsParts['check']
@@ -86,7 +88,13 @@ export class BrokerWorld {
 
   opened(process: MetadataProcess): void {
     const { wire, plan } = this
-    const { controller: events, asked, bug } = this.#observer
+    const { controller: events, bug } = this.#observer
+    const asked: WorldObserver['asked'] = (from, to, request) => {
+      const machine = this.machines.find(({ id }) => id === from)
+      if (machine !== undefined && request.method === 'POST' && /\/brokers(\?|$)/.test(request.path))
+        machine.registrations = [...machine.registrations, request].slice(-REGISTRATIONS_KEPT)
+      this.#observer.asked(from, to, request)
+    }
     this.#desks.set(
       process,
       new ControllerDesk(process, { wire, plan, key: this.#key, events, asked, onBug: bug }),
