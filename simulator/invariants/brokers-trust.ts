@@ -41,6 +41,7 @@ export class Trust {
   readonly #volumes = new Map<string | number, number>()
   /** The missing disks that each partition without a leader waits for. */
   readonly #missing = new Map<string, readonly Missing[]>()
+  readonly #removed = new Set<number>()
   readonly #lossy: (what: string) => void
 
   /** `lossy` is called when a leader is elected that is not known to hold all records, where there are any. */
@@ -66,6 +67,7 @@ export class Trust {
     if (command.type !== 'UnregisterBrokerCommand') return
     this.#distrust(command.brokerId)
     this.#epochs.delete(command.brokerId)
+    this.#removed.add(command.brokerId)
     for (const [key, disks] of this.#missing)
       this.#missing.set(
         key,
@@ -93,7 +95,9 @@ export class Trust {
 
     const damagedKeys = damaged.map(({ topicId, partition: id }) => keyOf({ topicId, id }))
     if (previousBrokerEpoch === before) return this.#distrust(brokerId, damagedKeys)
-    if (this.#foundAll.has(incarnationId!))
+    // A broker that was removed has no replicas. A late registration may bring it back, and cost its next process the proof.
+    const hasReplicas = [...this.#trusted.values()].some(trusted => trusted.includes(brokerId))
+    if (this.#foundAll.has(incarnationId!) && (hasReplicas || !this.#removed.has(brokerId)))
       violated('B8', `broker ${brokerId} counts as one that may have lost records, though it stopped cleanly`)
 
     const remembers = image.cluster.features['metadata.version']! >= MISSING_DISKS_ARE_KEPT
