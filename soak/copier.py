@@ -5,13 +5,16 @@ import sys
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-group, name, source, target, servers = sys.argv[1:]
+group, name, source, target, latest, servers = sys.argv[1:]
 client = {"bootstrap.servers": servers, "log_level": 0}
 reader = {**client, "enable.auto.commit": False, "auto.offset.reset": "earliest"}
 # A process that takes the place of another one is the same member, for whose session nobody waits.
 member = {"group.instance.id": name, "session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
 # librdkafka may wait for ever for a coordinator that was killed (its issues 5456 and 5511). The signal ends this process, and another one begins.
 SECONDS_MAX = 10
+# A multiple of the source's partitions, so that the numbers of each key come in order.
+KEYS = 30
+ABORT_EVERY = 5
 
 
 def print_event(**event):
@@ -44,9 +47,19 @@ def copy(records):
     producer.begin_transaction()
     for record in records:
         producer.produce(target, record.value(), record.key())
+        # The padding makes segments fill.
+        producer.produce(latest, record.value(), str(int(record.value()) % KEYS), headers={"padding": " " * 10_000})
     ends = {(record.topic(), record.partition()): record.offset() + 1 for record in records}
     producer.send_offsets_to_transaction([TopicPartition(*place, end) for place, end in ends.items()], membership)
     producer.commit_transaction()
+
+
+def abort():
+    """Writes a record that nobody may see."""
+    producer.begin_transaction()
+    producer.produce(latest, "-1", str(count % KEYS))
+    producer.flush()
+    producer.abort_transaction()
 
 
 def commit(count):
@@ -72,6 +85,8 @@ while True:
     if not records:
         continue
     try:
+        if count % ABORT_EVERY == 0:
+            abort()
         copy(records)
     except KafkaException as error:
         print_event(failed=str(error))

@@ -10,6 +10,9 @@ import { partitionsOf } from './partitions.ts'
 /** The group of all copiers. */
 export const GROUP = 'copiers'
 
+/** `latest` is compacted. It gets the same numbers as `target`, under few keys. */
+export type CopierTopics = Readonly<Record<'source' | 'target' | 'latest', string>>
+
 /** Members of a group that copy records in transactions. Each is a process with an unmodified client, and is started again when it ends. */
 export class Copiers {
   /** Offsets that were committed, but are not there. */
@@ -18,11 +21,12 @@ export class Copiers {
   readonly failures: string[] = []
   readonly #running = new Map<string, ChildProcess>()
 
-  static async start(cluster: Cluster, count: number, source: string, target: string): Promise<Copiers> {
+  static async start(cluster: Cluster, count: number, topics: CopierTopics): Promise<Copiers> {
     if (!CONFLUENT.isInstalled()) throw new Error('confluent-kafka is not installed for python3')
     const copiers = new Copiers()
     const servers = await serversOf(cluster)
-    for (let i = 0; i < count; i++) copiers.#start(`copier-${i}`, [source, target, servers])
+    for (let i = 0; i < count; i++)
+      copiers.#start(`copier-${i}`, [topics.source, topics.target, topics.latest, servers])
     return copiers
   }
 
@@ -55,9 +59,13 @@ export class Copiers {
 /** Returns the numbers in a topic that a consumer of committed records sees. */
 export async function committedIn(cluster: Cluster, topic: string): Promise<number[]> {
   const { length } = await partitionsOf(cluster, topic)
-  const args = [script('read-committed.py'), await serversOf(cluster), topic, `${length}`]
-  const { stdout } = await promisify(execFile)('python3', args, { maxBuffer: 2 ** 28 })
-  return stdout.trim().split('\n').map(Number)
+  const printed = await python('read-committed.py', await serversOf(cluster), topic, `${length}`)
+  return printed.trim().split('\n').map(Number)
+}
+
+/** Runs a script of this folder. Returns what it prints. */
+export async function python(name: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)('python3', [script(name), ...args], { maxBuffer: 2 ** 28 })).stdout
 }
 
 export async function serversOf(cluster: Cluster): Promise<string> {

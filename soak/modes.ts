@@ -91,7 +91,7 @@ export const MODES: Readonly<Record<string, Mode>> = {
   },
   records: {
     purpose:
-      'storage nodes and controllers are killed, stopped, cut off, drained and wiped, and partitions move, while kafkajs and librdkafka write with acks=all',
+      'storage nodes and controllers are killed, stopped, cut off, drained and wiped, and partitions move, while kafkajs and librdkafka write with acks=all; before that, a producer is faster than the disks',
     options: {
       faults: {
         what: 'one after the other; by default each kind five times',
@@ -121,7 +121,7 @@ export const MODES: Readonly<Record<string, Mode>> = {
   },
   transactions: {
     purpose:
-      'the same faults as with records, while a group copies records in transactions; wants confluent-kafka for python3',
+      'the same faults as with records, while a group copies records in transactions, also into a compacted topic; wants confluent-kafka for python3',
     options: {
       faults: { what: 'one after the other', default: 50, least: 1, most: 100_000 },
       seed: SEED,

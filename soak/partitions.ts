@@ -10,14 +10,17 @@ const REPLICAS = 3
 /** Timeouts that are shorter than the longest fault: nodes that stand still are noticed. */
 const QUICK = ['--election-timeout-ms', '1000', '--session-timeout-ms', '6000', '--log-level', 'warn']
 
-/** Starts a cluster of three metadata nodes and four storage nodes, with these topics. */
-export async function startWithTopics(topics: readonly string[], losesPower = false): Promise<Cluster> {
+/** Starts a cluster of three metadata nodes and four storage nodes, with these topics and their configs. */
+export async function startWithTopics(
+  topics: Readonly<Record<string, object>>,
+  losesPower = false,
+): Promise<Cluster> {
   const cutOff = import.meta.resolve('./cut-off.ts')
   const disks = losesPower ? [import.meta.resolve('./volatile-disk.ts')] : []
-  const preloaded = { metadata: [cutOff], storage: [cutOff, ...disks] }
+  const preloaded = { metadata: [cutOff], storage: [cutOff, ...disks, import.meta.resolve('./strained.ts')] }
   const cluster = await startKafkaCluster(STORAGE_NODES, QUICK, 3, preloaded)
-  for (const topicName of topics) {
-    const body = { topicName, numPartitions: PARTITIONS, replicationFactor: REPLICAS }
+  for (const [topicName, config] of Object.entries(topics)) {
+    const body = { topicName, numPartitions: PARTITIONS, replicationFactor: REPLICAS, config }
     await cluster.write('POST', '/topics', body)
   }
   return cluster

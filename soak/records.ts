@@ -5,6 +5,7 @@ import { NumberWriter } from '../test/kafka/number-writer.ts'
 import { readAll } from '../test/kafka/read-all.ts'
 import { serversOf } from './copiers.ts'
 import { type StrikeOptions, strike } from './faults.ts'
+import { flood } from './flood.ts'
 import { leaderOf, PARTITIONS, partitionsOf, startWithTopics } from './partitions.ts'
 import { PipelinedWriter } from './pipelined-writer.ts'
 import type { Report } from './report.ts'
@@ -15,12 +16,13 @@ const TOPIC = 'soaked'
 export type RecordsOptions = StrikeOptions & { readonly clients: number; readonly losesPower: boolean }
 
 /**
- * Idempotent producers write numbers with acks=all. Meanwhile storage nodes and controllers are killed, stopped, drained and wiped, and
+ * First a producer writes faster than the disks. Then idempotent producers write numbers with acks=all. Meanwhile storage nodes and controllers are killed, stopped, drained and wiped, and
  * partitions move. In the end every acknowledged record must be there, once and in order, and no other.
  */
 export async function records(options: RecordsOptions): Promise<Report> {
   const { seed, clients, losesPower, tell } = options
-  await using cluster = await startWithTopics([TOPIC], losesPower)
+  await using cluster = await startWithTopics({ [TOPIC]: {} }, losesPower)
+  const flooded = CONFLUENT.isInstalled() ? await flood(cluster) : []
   const kafka = await patientClient(cluster)
   const step = clients + 1
   const plain = Array.from({ length: clients }, (_, i) => {
@@ -38,7 +40,7 @@ export async function records(options: RecordsOptions): Promise<Report> {
   await Promise.all(writers.map(writer => writer.stop()))
 
   tell('reading everything')
-  const violations = [...(pipelined?.failures ?? [])]
+  const violations = [...flooded, ...(pipelined?.failures ?? [])]
   let acknowledged = 0
   for (const { id } of await partitionsOf(cluster, TOPIC)) {
     const expected = writers.map(writer => writer.acknowledgedIn(id))

@@ -10,6 +10,15 @@ import type { Report } from './report.ts'
 
 const SOURCE = 'orders'
 const TARGET = 'bills'
+const LATEST = 'latest'
+/** As in copier.py. */
+const KEYS = 30
+const COMPACTED = {
+  'cleanup.policy': 'compact',
+  'segment.ms': 1_000,
+  'delete.retention.ms': 1_000,
+  'min.cleanable.dirty.ratio': 0.1,
+}
 /** Pause of the writers, which leaves time for the copiers. */
 const PAUSE_MS = 20
 
@@ -17,14 +26,14 @@ const PAUSE_MS = 20
 export type TransactionsOptions = StrikeOptions & { readonly clients: number }
 
 /**
- * A group copies records from one topic into another, its offsets in the same transactions, while nodes fail. In the end a consumer of
+ * A group copies records from one topic into another, its offsets in the same transactions, and into a compacted one, while nodes fail. In the end a consumer of
  * committed records must find every record exactly once. No partition may have two owners in one generation of the group.
  */
 export async function transactions(options: TransactionsOptions): Promise<Report> {
   const { seed, clients, tell } = options
-  await using cluster = await startWithTopics([SOURCE, TARGET])
+  await using cluster = await startWithTopics({ [SOURCE]: {}, [TARGET]: {}, [LATEST]: COMPACTED })
   const writers = await startWriters(cluster)
-  using copiers = await Copiers.start(cluster, clients, SOURCE, TARGET)
+  using copiers = await Copiers.start(cluster, clients, { source: SOURCE, target: TARGET, latest: LATEST })
   const owners = new Owners()
   const allCopied = () => copied(cluster, copiers, writers, owners)
   const goOn = async () => {
@@ -39,7 +48,9 @@ export async function transactions(options: TransactionsOptions): Promise<Report
   tell('reading everything')
   const ends = writers.map(({ acknowledged }) => acknowledged.length)
   const written = writers.flatMap(({ acknowledged }) => acknowledged)
+  const latest = await committedIn(cluster, LATEST)
   const violations = [
+    ...notLatest(written, latest),
     ...copiers.lost,
     ...owners.violations,
     ...notExactlyOnce(written, await committedIn(cluster, TARGET)),
@@ -47,7 +58,13 @@ export async function transactions(options: TransactionsOptions): Promise<Report
       ? []
       : [`the group has committed ${offsets}, and ${SOURCE} ends at ${ends}`]),
   ]
-  const figures = { seed, copied: written.length, failures: copiers.failures.length, faults }
+  const figures = {
+    seed,
+    copied: written.length,
+    compacted: written.length - latest.length,
+    failures: copiers.failures.length,
+    faults,
+  }
   return { figures, violations }
 }
 
@@ -101,5 +118,18 @@ export function notExactlyOnce(written: readonly number[], copied: readonly numb
   return [
     ...(missing.length === 0 ? [] : [`${missing.length} records are not copied, as ${missing[0]}`]),
     ...(more.length === 0 ? [] : [`${more.length} copies are too many, as of ${more[0]}`]),
+  ]
+}
+
+/** Returns how a compacted topic differs from what was written: it must end with the newest number of each key, and show no aborted one. */
+export function notLatest(written: readonly number[], shown: readonly number[]): string[] {
+  const byKey = (numbers: readonly number[]) => new Map(numbers.map(number => [number % KEYS, number]))
+  const found = byKey(shown)
+  const wrong = [...byKey(written)].filter(([key, number]) => found.get(key) !== number)
+  return [
+    ...(shown.some(number => number < 0) ? [`${LATEST} shows an aborted record`] : []),
+    ...wrong.map(
+      ([key, number]) => `${LATEST} has ${found.get(key)} for key ${key}, and ${number} is the newest`,
+    ),
   ]
 }

@@ -23,6 +23,7 @@ export const BROKER_LIMITS = {
   scrubFirstMs: 600_000,
   scrubEveryMs: 24 * 3_600_000,
 
+  compactEveryMs: 60_000,
   /** Compaction leaves newer records alone: producers may still send them again. */
   repeatedMs: 300_000,
   compactionBytes: COMPACTION_BYTES,

@@ -59,8 +59,8 @@ export class NodeProcess {
     ]
     // The same flags as with `dmq up`. Without them, each process would start itself again with them.
     const flags = [...HEAP_FLAGS, ...this.preloaded.map(module => `--import=${module}`)]
-    // Only this tree is compiled for the tests.
-    const compiled = release === main ? {} : { DMQ_COMPILED: '0' }
+    // Only this tree is compiled for the tests, and a preloaded module can change only the sources.
+    const compiled = release === main && this.preloaded.length === 0 ? {} : { DMQ_COMPILED: '0' }
 
     this.#child = spawn(process.execPath, [...flags, ...args], {
       // A node with a channel to this process, which is told so by DMQ_SUPERVISED, also ends when this process is killed.

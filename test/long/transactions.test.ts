@@ -10,6 +10,7 @@ test('a group copies records exactly once, and keeps its offsets, while storage 
   const tell = (line: string): void => t.diagnostic(line)
   // This seed begins with faults of a partition leader, a storage node and the controller: each is killed or stands
   // still.
-  const { violations } = await transactions({ faultsMax: 5, seed: 8, clients: 3, tell })
+  const { figures, violations } = await transactions({ faultsMax: 5, seed: 8, clients: 3, tell })
   assert.deepEqual(violations, [])
+  assert.ok((figures.compacted as number) > 0)
 })

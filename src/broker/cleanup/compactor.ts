@@ -11,15 +11,13 @@ import type { BrokerLimits } from '../limits.ts'
 import type { Place } from '../place.ts'
 import type { CompactedEnds } from './compacted-ends.ts'
 
-const EVERY_MS = 60_000
-
 /** Compaction works for 10 ms, and then rests for as long as it has worked. Clients need the disk and the cores, too. */
 const WORK_MS = 10
 
 export type CompactorParts = {
   readonly place: Place
   readonly clock: Clock
-  readonly limits: Pick<BrokerLimits, 'repeatedMs' | 'compactionBytes'>
+  readonly limits: Pick<BrokerLimits, 'compactEveryMs' | 'repeatedMs' | 'compactionBytes'>
   readonly records: Records
   readonly compactedEnds: CompactedEnds
   readonly held: () => Iterable<HeldPartition>
@@ -48,7 +46,7 @@ export class Compactor {
   }
 
   #lookLater(): Timer {
-    return this.#parts.clock.timer(EVERY_MS, () => {
+    return this.#parts.clock.timer(this.#parts.limits.compactEveryMs, () => {
       return this.look().finally(() => {
         if (!this.#isStopped) this.#timer = this.#lookLater()
       })

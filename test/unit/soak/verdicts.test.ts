@@ -5,7 +5,7 @@ import { readOptions } from '../../../soak/options.ts'
 import { Owners } from '../../../soak/owners.ts'
 import { electionsBetween } from '../../../soak/quorum.ts'
 import { RefusedWrites } from '../../../soak/refused-writes.ts'
-import { notExactlyOnce } from '../../../soak/transactions.ts'
+import { notExactlyOnce, notLatest } from '../../../soak/transactions.ts'
 
 /** Tests the checks that decide whether a long run passed: each must be able to fail. */
 const MIB = 2 ** 20
@@ -123,4 +123,10 @@ test('a partition has one owner in each generation, also after a restart of a st
   assert.deepEqual(owners.violations, [])
   see(2, 'a', [1])
   assert.deepEqual(owners.violations, ['t-1 in generation 2 belongs to static and to a'])
+})
+
+test('a compacted topic must end with the newest number of each key, and show no aborted record', () => {
+  assert.deepEqual(notLatest([1, 2, 31], [2, 31]), [])
+  assert.deepEqual(notLatest([1, 2, 31], [1, 2]), ['latest has 1 for key 1, and 31 is the newest'])
+  assert.deepEqual(notLatest([1], [-1, 1]), ['latest shows an aborted record'])
 })
