@@ -13,15 +13,15 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   // Groups.
   mutation(
     'offsets are answered before they are committed',
-    'src/coordinators/groups/group-log.ts',
-    'return end !== null && this.committed(group, records, end)',
-    'return end !== null && (void this.committed(group, records, end), true)',
+    GROUP_SHARD,
+    '((await this.#write(group, records)) ?? false)',
+    'this.#write(group, records) !== null',
   ),
   mutation(
     'members hear what they get before that is committed',
     'src/coordinators/groups/group-members.ts',
-    'const isKept = await log.write(kept, [groupRecord(kept.id, stored)])',
-    'const isKept = (void log.write(kept, [groupRecord(kept.id, stored)]), true)',
+    '(await write(kept, [groupRecord(kept.id, stored)])) ?? false',
+    'write(kept, [groupRecord(kept.id, stored)]) !== null',
   ),
   mutation(
     'a new coordinator reads only what it knows to be committed',
@@ -32,10 +32,10 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     if (!(await this.#isCommitted(end)))`,
   ),
   mutation(
-    'a coordinator of groups answers before it has read all',
-    GROUP_SHARD,
-    'return this.#isLoaded && !this.#logged.isOver',
-    'return !this.#logged.isOver',
+    'a coordinator answers before it has read all',
+    'src/coordinators/runtime/coordinator-log.ts',
+    'return this.#isLoaded && !this.#isOver',
+    'return !this.#isOver',
   ),
   mutation(
     'a partition goes on before the member that has it gives it up',

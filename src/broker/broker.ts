@@ -2,6 +2,7 @@ import { type Deferred, deferred } from '../base/deferred.ts'
 import { httpUrl } from '../base/node-address.ts'
 import type { Clock } from '../io/clock.ts'
 import type { Hello, Session, SessionDialer, SessionEvents } from '../io/session.ts'
+import type { Image } from '../metadata/image.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { Topic } from '../metadata/topic.ts'
 import type { Rewriter } from '../records/compaction/rewriter.ts'
@@ -176,10 +177,10 @@ export class Broker {
     return () => void this.#waiting.delete(wake)
   }
 
-  /** Resolves when this node has that version of the metadata, or after `ms`. */
-  async knows(version: number, ms: number): Promise<void> {
+  /** Resolves when the metadata of this node meets the condition, or after `ms`. */
+  async waitForMetadata(isMet: (image: Image) => boolean, ms: number): Promise<void> {
     const { clock, place } = this.#parts
-    for (const end = clock.monotonic() + ms; place.image.version < version && clock.monotonic() < end; )
+    for (const end = clock.monotonic() + ms; !isMet(place.image) && clock.monotonic() < end; )
       await new Promise<void>(resolve => {
         const stop = this.whenMetadata(() => {
           timer.cancel()

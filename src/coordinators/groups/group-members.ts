@@ -13,17 +13,20 @@ import type {
 import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'
 import type { ConsumerHeartbeat, HeartbeatAnswer } from '../../groups/consumer/messages.ts'
 import type { Clock } from '../../io/clock.ts'
+import type { GroupRecord } from '../../protocol/kafka/group-records.ts'
+import type { CoordinatorLog } from '../runtime/coordinator-log.ts'
 import type { ShardError } from '../runtime/shards.ts'
 import { joinAnswer, syncAnswer } from './classic-members.ts'
 import type { ClusterTopics } from './cluster-topics.ts'
 import { toClassicGroup, toConsumerGroup } from './converted-groups.ts'
-import type { GroupLog } from './group-log.ts'
-import type { Kept } from './kept-group.ts'
+import type { Kept, KeptGroup } from './kept-group.ts'
 import { consumerRecord, consumerTombstones } from './stored-consumer-groups.ts'
 import { groupRecord } from './stored-groups.ts'
 
 export type GroupMembersParts = {
-  readonly log: GroupLog
+  readonly log: Pick<CoordinatorLog<GroupRecord>, 'isOver' | 'whyNot'>
+  /** {@link CoordinatorLog.write} for the records of a group. */
+  readonly write: (group: KeptGroup, records: readonly GroupRecord[]) => Promise<boolean> | null
   readonly clock: Clock
   readonly topics: ClusterTopics
   readonly initialDelayMs: number
@@ -136,33 +139,33 @@ export class GroupMembers {
   /** Writes the changes of the group to its log. Resolves with whether these and all earlier changes are committed: the answer must wait for that. */
   #keep(kept: Kept, group: ConsumerGroup): Promise<boolean> {
     if (group.isClassic) return this.#becomeClassic(kept, group)
-    const { log, clock } = this.#parts
+    const { write, clock } = this.#parts
     const changes = group.takeChanges()
     // The group was a classic one until now. The record of the classic group is deleted.
     const replaced = kept.group === group ? [] : [groupRecord(kept.id, null)]
     const records = [...replaced, ...changes.map(change => consumerRecord(kept.id, change, clock.epoch()))]
-    const end = log.append(kept, records)
-    if (end === null) group.giveBack(changes)
+    const committing = write(kept, records)
+    if (committing === null) group.giveBack(changes)
     else kept.group = group
     this.#watch(kept)
-    return end === null ? Promise.resolve(false) : log.committed(kept, records, end)
+    return committing ?? Promise.resolve(false)
   }
 
   /** Turns the group into a classic one: no member of KIP-848 is left. */
   async #becomeClassic(kept: Kept, group: ConsumerGroup): Promise<boolean> {
-    const { log, clock, topics, initialDelayMs } = this.#parts
+    const { write, clock, topics, initialDelayMs } = this.#parts
     const stored = toClassicGroup(group, topics, clock.epoch())
     const records = [...consumerTombstones(kept.id, kept.written.consumer), groupRecord(kept.id, stored)]
 
-    const end = log.append(kept, records)
-    if (end === null) {
+    const committing = write(kept, records)
+    if (committing === null) {
       this.#watch(kept)
       return false
     }
 
     kept.group = Group.from(stored, initialDelayMs, this.#now)
     this.settle(kept)
-    return log.committed(kept, records, end)
+    return committing
   }
 
   // Both protocols.
@@ -181,8 +184,8 @@ export class GroupMembers {
   }
 
   async store(kept: Kept, group: Group, stored: StoredGroup): Promise<void> {
-    const { log } = this.#parts
-    const isKept = await log.write(kept, [groupRecord(kept.id, stored)])
+    const { log, write } = this.#parts
+    const isKept = (await write(kept, [groupRecord(kept.id, stored)])) ?? false
     if (log.isOver) return
     group.stored(stored, isKept, this.#now)
     // The group may be of the other kind by now.

@@ -14,11 +14,10 @@ import type { Clock } from '../../io/clock.ts'
 import type { EndMarker } from '../../protocol/kafka/end-marker.ts'
 import type { GroupRecord } from '../../protocol/kafka/group-records.ts'
 import type { InTransaction } from '../../protocol/kafka/record-batch.ts'
-import type { CoordinatorLog } from '../runtime/coordinator-log.ts'
+import type { CoordinatorLog, Entry, Written } from '../runtime/coordinator-log.ts'
 import type { Shard, ShardError } from '../runtime/shards.ts'
 import type { ClusterTopics } from './cluster-topics.ts'
 import { expiryOf, lastChangeOf } from './expired-offsets.ts'
-import { GroupLog } from './group-log.ts'
 import { GroupMembers } from './group-members.ts'
 import type { Kept, KeptGroup } from './kept-group.ts'
 import { PendingOffsets } from './pending-offsets.ts'
@@ -27,10 +26,12 @@ import {
   applyRecord,
   copyOf,
   groupRecord,
+  isNewOffset,
   isNothing,
   nothingWritten,
   offsetRecord,
   readGroups,
+  recordsOf,
   type WrittenGroup,
 } from './stored-groups.ts'
 
@@ -54,26 +55,23 @@ export class GroupShard implements Shard {
   readonly #parts: GroupShardParts
   readonly #groups = new Map<string, Kept>()
   readonly #pending = new PendingOffsets()
-  readonly #logged: GroupLog
   readonly #members: GroupMembers
   /** Resolves when the groups are known. */
   readonly loading: Promise<void>
-  #isLoaded = false
 
   constructor(parts: GroupShardParts) {
     this.#parts = parts
     this.log = parts.log
-    this.#logged = new GroupLog(parts.log, this.#pending, () => this.#groups.values())
     this.#members = new GroupMembers({
       ...parts,
-      log: this.#logged,
+      write: (kept, records) => this.#write(kept, records),
       changed: kept => this.#forgetIfNothing(kept),
     })
-    this.loading = this.#load()
-  }
-
-  get isLoaded(): boolean {
-    return this.#isLoaded && !this.#logged.isOver
+    this.loading = this.log.load({
+      load: entries => this.#load(entries),
+      snapshot: () => this.#snapshot(),
+      resigned: () => this.#resigned(),
+    })
   }
 
   get groups(): Iterable<KeptGroup> {
@@ -84,14 +82,37 @@ export class GroupShard implements Shard {
     return this.#groups.get(id)
   }
 
-  async #load(): Promise<void> {
-    const { log, clock } = this.#parts
-    const groups = await readGroups(log.read(), this.#pending)
+  async #load(entries: AsyncIterable<Entry<GroupRecord>>): Promise<void> {
+    const { clock } = this.#parts
+    const groups = await readGroups(entries, this.#pending)
     // Sessions begin anew now, however long this coordinator has read.
     const now = clock.monotonic()
     for (const [id, written] of groups)
       this.#members.settle(this.#keep(id, this.#groupOf(written, now), written))
-    this.#isLoaded = true
+  }
+
+  #snapshot(): Written<GroupRecord>[] {
+    const records = [...this.#groups.values()].flatMap(({ id, written }) => recordsOf(id, written))
+    return [{ records, transaction: null }, ...this.#pending.open]
+  }
+
+  /** Resolves with whether the records are committed in time; they may be later. */
+  async #commit(group: KeptGroup, records: readonly GroupRecord[]): Promise<boolean> {
+    return records.length === 0 || ((await this.#write(group, records)) ?? false)
+  }
+
+  /** {@link CoordinatorLog.write} */
+  #write(group: KeptGroup, records: readonly GroupRecord[]): Promise<boolean> | null {
+    const written = (): void => {
+      for (const record of records) {
+        if (isNewOffset(record, group.written)) this.#pending.overtaken(record)
+        applyRecord(record, group.written)
+      }
+    }
+    const committed = (): void => {
+      for (const record of records) applyRecord(record, group.committed)
+    }
+    return this.log.write({ records, transaction: null }, { written, committed })
   }
 
   #groupOf({ stored, consumer }: WrittenGroup, now: number): Group | ConsumerGroup {
@@ -122,9 +143,7 @@ export class GroupShard implements Shard {
     if (this.#groups.get(kept.id) === kept) this.#groups.delete(kept.id)
   }
 
-  /** Called when another node coordinates these groups. Clients that wait are told. */
-  resign(): void {
-    this.#logged.resign()
+  #resigned(): void {
     for (const { timer } of this.#groups.values()) timer?.cancel()
     this.#members.resign()
   }
@@ -170,9 +189,9 @@ export class GroupShard implements Shard {
     const kept = this.#of(id)
     const error = kept.group.commitFault(caller, this.#parts.clock.monotonic())
     const records = error === null ? offsets.map(each => offsetRecord(id, each, each)) : []
-    const isKept = await this.#logged.write(kept, records)
+    const isCommitted = await this.#commit(kept, records)
     this.#forgetIfNothing(kept)
-    return error ?? (isKept ? null : this.#logged.whyNot)
+    return error ?? (isCommitted ? null : this.log.whyNot)
   }
 
   /** Returns why a member may not ask for the group's offsets; null: it may. Partitions of an older epoch may belong to another member now. */
@@ -193,10 +212,8 @@ export class GroupShard implements Shard {
     if (error !== null) return error
     if (offsets.length === 0) return null
     const records = offsets.map(each => offsetRecord(id, each, each))
-    const end = this.#logged.isOver ? null : this.log.append({ records, transaction })
-    if (end === null) return this.#logged.whyNot
-    this.#pending.add(transaction, records)
-    return (await this.log.committed(end)) ? null : this.#logged.whyNot
+    const written = (): void => this.#pending.add(transaction, records)
+    return (await this.log.write({ records, transaction }, { written })) ? null : this.log.whyNot
   }
 
   #faultInTransaction(id: string, caller: Caller): GroupError | null {
@@ -213,15 +230,16 @@ export class GroupShard implements Shard {
 
   /** Ends a transaction in this partition. Resolves with whether that is committed by now. */
   async endTransaction(marker: EndMarker): Promise<boolean> {
-    const end = this.#logged.isOver ? null : this.log.appendMarker(marker)
-    if (end === null) return false
-    const records = this.#pending.end(marker)
-    for (const record of records) applyRecord(record, this.#of(record.key.group).written)
-    this.#logged.rewriteIfLarge()
-    return this.log.committed(end, () => {
+    let records: readonly GroupRecord[] = []
+    const written = (): void => {
+      records = this.#pending.end(marker)
+      for (const record of records) applyRecord(record, this.#of(record.key.group).written)
+    }
+    const committed = (): void => {
       for (const record of records) applyRecord(record, this.#of(record.key.group).committed)
       this.#pending.settled(records)
-    })
+    }
+    return (await this.log.write(marker, { written, committed })) ?? false
   }
 
   /** True if a transaction may still change how far the group has read there. */
@@ -233,12 +251,12 @@ export class GroupShard implements Shard {
   async forget(id: string, partitions: readonly TopicPartition[]): Promise<GroupError | null> {
     const kept = this.#of(id)
     const known = partitions.filter(each => kept.written.offsets.get(each) !== undefined)
-    const isKept = await this.#logged.write(
+    const isCommitted = await this.#commit(
       kept,
       known.map(each => offsetRecord(id, each, null)),
     )
     this.#forgetIfNothing(kept)
-    return isKept ? null : this.#logged.whyNot
+    return isCommitted ? null : this.log.whyNot
   }
 
   /** Deletes a group without members. A later group with the same name is another one. */
@@ -246,10 +264,9 @@ export class GroupShard implements Shard {
     const kept = this.#of(id)
     const offsets = Array.from(kept.written.offsets, each => offsetRecord(id, each, null))
     const records = [...offsets, ...consumerTombstones(id, kept.written.consumer), groupRecord(id, null)]
-    const end = this.#logged.append(kept, records)
-    if (end === null) return this.#logged.whyNot
-    this.#remove(kept)
-    return (await this.#logged.committed(kept, records, end)) ? null : this.#logged.whyNot
+    const committing = this.#write(kept, records)
+    if (committing !== null) this.#remove(kept)
+    return (await committing) ? null : this.log.whyNot
   }
 
   sweep(now: number): void {

@@ -29,7 +29,30 @@ export type RecordCodec<R> = {
 /** Records that are written together. `transaction`: they count only if it is committed. */
 export type Written<R> = { readonly records: readonly R[]; readonly transaction: InTransaction | null }
 
-/** One partition of an internal topic, as its leader writes and reads it in one leader epoch. */
+export type Entry<R> = Written<R> | EndMarker
+
+/** The state that a shard derives from its log. */
+export type ShardState<R> = {
+  /** Takes everything that earlier coordinators have answered, in its order. */
+  readonly load: (entries: AsyncIterable<Entry<R>>) => Promise<void>
+  /** Returns records that give the written state again. They replace a log that has grown large. */
+  readonly snapshot: () => readonly Written<R>[]
+  /** Called when another node coordinates. Clients that wait must be told. */
+  readonly resigned: () => void
+}
+
+/** The two effects of an entry. Later requests are judged by the written state, and clients see the committed one. */
+export type Effects = {
+  /** Called at once, if the entry was appended. */
+  readonly written?: () => void
+  /** Called when it is committed, however late. */
+  readonly committed?: () => void
+}
+
+/**
+ * The runtime of one shard: one partition of an internal topic, as its leader loads and writes it in one leader epoch.
+ * Groups and transactions differ only in their records and their state.
+ */
 export class CoordinatorLog<R> {
   readonly held: HeldPartition
   readonly epoch: number
@@ -39,6 +62,9 @@ export class CoordinatorLog<R> {
   #bytes: number
   #bytesMax: number
   readonly #bytesMin: number
+  #state: ShardState<R> | null = null
+  #isLoaded = false
+  #isOver = false
 
   /** `bytesMin`: the log is not rewritten before it has this many bytes. */
   constructor(held: HeldPartition, codec: RecordCodec<R>, clock: Clock, bytesMin = REWRITTEN_BYTES_MIN) {
@@ -56,8 +82,34 @@ export class CoordinatorLog<R> {
     return this.held.replica.isLeader && this.held.replica.epoch === this.epoch
   }
 
-  /** Reads everything that earlier leaders have answered, in its order. Throws if it cannot be read. */
-  async *read(): AsyncGenerator<Written<R> | EndMarker> {
+  /** True from the end of loading until the shard resigns. */
+  get isLoaded(): boolean {
+    return this.#isLoaded && !this.#isOver
+  }
+
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
+  /** The error for clients if nothing can be committed now. */
+  get whyNot(): 'NOT_COORDINATOR' | 'COORDINATOR_NOT_AVAILABLE' {
+    return this.#isOver ? 'NOT_COORDINATOR' : 'COORDINATOR_NOT_AVAILABLE'
+  }
+
+  /** Loads the state. Rejects if the log cannot be read. */
+  async load(state: ShardState<R>): Promise<void> {
+    this.#state = state
+    await state.load(this.#entries())
+    this.#isLoaded = true
+  }
+
+  /** Ends the shard. Nothing is written any more. */
+  resign(): void {
+    this.#isOver = true
+    this.#state?.resigned()
+  }
+
+  async *#entries(): AsyncGenerator<Entry<R>> {
     const { held } = this
     const { end } = held
     if (!(await this.#isCommitted(end))) throw new Error('another node leads the partition')
@@ -84,57 +136,59 @@ export class CoordinatorLog<R> {
     return { records: known, transaction: isTransactional(batch) ? headerOf(batch) : null }
   }
 
-  /** Returns the offset after the records; null: they cannot be committed now, or are too long. */
-  append({ records, transaction }: Written<R>): number | null {
-    if (records.length === 0) return this.held.end
-    const batch = batchWith(records.map(this.#codec.write), {
-      timestamp: this.#clock.epoch(),
-      producer: transaction,
-      attributes: transaction === null ? 0 : TRANSACTIONAL,
+  /**
+   * Appends an entry, and applies it as written and later as committed. Returns null if it cannot be appended now.
+   * Otherwise resolves with whether it is committed in time; after false it may still be committed. An entry without
+   * records waits for those before it.
+   */
+  write(entry: Entry<R>, { written, committed }: Effects = {}): Promise<boolean> | null {
+    const end = this.#append(entry)
+    if (end === null) return null
+    written?.()
+    if (this.#bytes >= this.#bytesMax) this.#rewrite()
+
+    const outcome = this.#isCommitted(end).then(isCommitted => {
+      if (isCommitted) committed?.()
+      return isCommitted
     })
-    return this.#append(batch)
+    return within(outcome, COMMIT_MS_MAX, this.#clock, false)
   }
 
-  /** Writes the end of a transaction. Returns the offset after the marker; null: as with {@link append}. */
-  appendMarker(marker: EndMarker): number | null {
-    return this.#append(markerBatch(marker, this.#clock.epoch()))
-  }
-
-  #append(batch: Buffer): number | null {
-    if (!this.isOurs || batch.length > BATCH_BYTES_MAX) return null
+  /** Returns the offset after the entry; null: it cannot be committed now, or is too long. */
+  #append(entry: Entry<R>): number | null {
+    if (this.#isOver || !this.isOurs) return null
+    if ('records' in entry && entry.records.length === 0) return this.held.end
+    const batch = this.#batchOf(entry)
+    if (batch.length > BATCH_BYTES_MAX) return null
     const result = this.held.appendAsLeader(batch)
     if (result.kind !== 'appended') return null
     this.#bytes += batch.length
     return result.endOffset
   }
 
-  /** True: the log has much more than it needs. A log that grows for ever would take ever longer to read. */
-  get isLarge(): boolean {
-    return this.#bytes >= this.#bytesMax
+  #batchOf(entry: Entry<R>): Buffer {
+    const timestamp = this.#clock.epoch()
+    if (!('records' in entry)) return markerBatch(entry, timestamp)
+    const { records, transaction: producer } = entry
+    return batchWith(records.map(this.#codec.write), {
+      timestamp,
+      producer,
+      attributes: producer === null ? 0 : TRANSACTIONAL,
+    })
   }
 
-  /** Writes these records. Once they are committed, everything before them is deleted. */
-  rewrite(all: readonly Written<R>[]): void {
+  /** Writes the whole state, and deletes everything before it once that is committed. Else loading would take ever longer. */
+  #rewrite(): void {
     const from = this.held.end
     const before = this.#bytes
-    const ends = all.filter(({ records }) => records.length > 0).map(written => this.append(written))
-    const isWritten = !ends.includes(null)
+    const entries = this.#state!.snapshot()
+    const isWritten = !entries.map(entry => this.#append(entry)).includes(null)
     this.#bytesMax = isWritten ? Math.max(this.#bytesMin, 3 * (this.#bytes - before)) : 2 * this.#bytes
     if (!isWritten) return
     this.#bytes -= before
     void this.#isCommitted(this.held.end).then(isCommitted => {
       if (isCommitted && this.isOurs) void this.held.deleteBefore(from)
     })
-  }
-
-  /** Resolves with whether everything before the offset is committed by now. `kept` is called when it is, however late. */
-  async committed(offset: number | null, kept: () => void = () => {}): Promise<boolean> {
-    if (offset === null) return false
-    const committed = this.#isCommitted(offset).then(isCommitted => {
-      if (isCommitted) kept()
-      return isCommitted
-    })
-    return within(committed, COMMIT_MS_MAX, this.#clock, false)
   }
 
   #isCommitted(offset: number): Promise<boolean> {

@@ -2,6 +2,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
 import { type Clock, type Timer, within } from '../../io/clock.ts'
 import { partitionOfId } from '../../metadata/internal-topics.ts'
+import type { CoordinatorLog } from './coordinator-log.ts'
 
 const SWEEP_MS = 600_000
 /** Longest time that a client waits for a shard to load. Then it is told so, and asks again. */
@@ -10,14 +11,11 @@ const CREATE_MS_MAX = 2_000
 
 /** Everything that one partition of an internal topic keeps, at the node that leads it. */
 export interface Shard {
-  readonly log: { readonly held: HeldPartition; readonly isOurs: boolean }
+  readonly log: Pick<CoordinatorLog<never>, 'held' | 'isOurs' | 'isLoaded' | 'resign'>
   /** Resolves when the shard knows everything that the partition keeps. */
   readonly loading: Promise<void>
-  readonly isLoaded: boolean
   /** Forgets what nobody needs any more. `now`: epoch milliseconds, by which things are old. */
   sweep(now: number): void
-  /** Called when another node leads the partition. Clients that wait are told. */
-  resign(): void
 }
 
 export type ShardsParts<S> = {
@@ -59,17 +57,9 @@ export class Shards<S extends Shard> {
 
   /** Creates the topic, and waits a moment until this node knows of it. */
   async createTopic(): Promise<void> {
-    const { broker, clock, createTopic } = this.#parts
+    const { broker, createTopic } = this.#parts
     await createTopic()
-    const end = clock.monotonic() + CREATE_MS_MAX
-    while (this.#partitionCount === 0 && clock.monotonic() < end)
-      await new Promise<void>(resolve => {
-        const stop = broker.whenMetadata(resolve)
-        clock.timer(CREATE_MS_MAX, () => {
-          stop()
-          resolve()
-        })
-      })
+    await broker.waitForMetadata(() => this.#partitionCount > 0, CREATE_MS_MAX)
   }
 
   /** Returns the shard that keeps this id, or why it cannot be asked here. Waits a moment for one that is being loaded. */
@@ -82,7 +72,7 @@ export class Shards<S extends Shard> {
   async shardAt(partition: number): Promise<S | ShardError> {
     const shard = this.#at(partition)
     if (shard === null) return 'NOT_COORDINATOR'
-    if (shard.isLoaded) return shard
+    if (shard.log.isLoaded) return shard
     return (await this.#isLoaded([shard])) ? shard : 'COORDINATOR_LOAD_IN_PROGRESS'
   }
 
@@ -100,7 +90,7 @@ export class Shards<S extends Shard> {
 
   /** The shards that are loaded now. */
   get loaded(): readonly S[] {
-    return [...this.#shards.values()].filter(({ isLoaded }) => isLoaded)
+    return [...this.#shards.values()].filter(({ log }) => log.isLoaded)
   }
 
   #all(): S[] {
@@ -111,7 +101,7 @@ export class Shards<S extends Shard> {
   async #isLoaded(shards: readonly S[]): Promise<boolean> {
     const loading = Promise.all(shards.map(({ loading }) => loading))
     await within<unknown>(loading, LOAD_MS_MAX, this.#parts.clock, null).catch(() => {})
-    return shards.every(({ isLoaded }) => isLoaded)
+    return shards.every(({ log }) => log.isLoaded)
   }
 
   /** Null: another node leads the partition. */
@@ -120,7 +110,7 @@ export class Shards<S extends Shard> {
     const known = this.#shards.get(partition)
     if (known !== undefined && known.log.held === held && known.log.isOurs) return known
 
-    known?.resign()
+    known?.log.resign()
     this.#shards.delete(partition)
     if (held === null) return null
 
@@ -155,7 +145,7 @@ export class Shards<S extends Shard> {
     return this.#parts.clock.timer(SWEEP_MS, () => {
       const { clock, broker } = this.#parts
       const now = clock.epoch() - broker.place.clockAheadMs
-      for (const shard of this.#shards.values()) if (shard.isLoaded) shard.sweep(now)
+      for (const shard of this.#shards.values()) if (shard.log.isLoaded) shard.sweep(now)
       this.#sweep = this.#sweepLater()
     })
   }
@@ -163,6 +153,6 @@ export class Shards<S extends Shard> {
   stop(): void {
     this.#isStopped = true
     this.#sweep.cancel()
-    for (const shard of this.#shards.values()) shard.resign()
+    for (const shard of this.#shards.values()) shard.log.resign()
   }
 }

@@ -19,7 +19,7 @@ import {
   writeFault,
 } from '../../transactions/transaction.ts'
 import type { ProducerIds } from '../producer-ids.ts'
-import type { CoordinatorLog } from '../runtime/coordinator-log.ts'
+import type { CoordinatorLog, Entry, Written } from '../runtime/coordinator-log.ts'
 import type { Shard } from '../runtime/shards.ts'
 import type { MarkerSender } from './marker-sender.ts'
 import { transactionOf, transactionRecord } from './stored-transactions.ts'
@@ -66,17 +66,15 @@ export class TransactionShard implements Shard {
   readonly #parts: TransactionShardParts
   readonly #all = new Map<string, Kept>()
   readonly loading: Promise<void>
-  #isLoaded = false
-  #isOver = false
 
   constructor(parts: TransactionShardParts) {
     this.#parts = parts
     this.log = parts.log
-    this.loading = this.#load()
-  }
-
-  get isLoaded(): boolean {
-    return this.#isLoaded && !this.#isOver
+    this.loading = this.log.load({
+      load: entries => this.#load(entries),
+      snapshot: () => this.#snapshot(),
+      resigned: () => this.#resigned(),
+    })
   }
 
   /** Yields all transactions, with their ids. */
@@ -89,19 +87,17 @@ export class TransactionShard implements Shard {
     return this.#all.get(id)?.transaction ?? null
   }
 
-  async #load(): Promise<void> {
-    for await (const one of this.log.read())
+  async #load(entries: AsyncIterable<Entry<TransactionRecord>>): Promise<void> {
+    for await (const one of entries)
       for (const { transactionalId: id, value } of 'records' in one ? one.records : []) {
         const transaction = value && transactionOf(value)
         if (transaction === null) this.#all.delete(id)
         else this.#all.set(id, newKept(id, transaction))
       }
-    this.#isLoaded = true
     for (const kept of this.#all.values()) this.#goOn(kept)
   }
 
-  resign(): void {
-    this.#isOver = true
+  #resigned(): void {
     for (const kept of this.#all.values()) {
       kept.timer?.cancel()
       wake(kept)
@@ -185,7 +181,7 @@ export class TransactionShard implements Shard {
   }
 
   async #decideNow(id: string, decide: Decide): Promise<Transaction | TransactionFault> {
-    if (this.#isOver) return 'NOT_COORDINATOR'
+    if (this.log.isOver) return 'NOT_COORDINATOR'
     const kept = this.#all.get(id) ?? newKept(id, null)
     const { transaction, written } = kept
     if (written !== transaction) return 'CONCURRENT_TRANSACTIONS'
@@ -194,7 +190,7 @@ export class TransactionShard implements Shard {
     if (typeof next === 'string' || next === transaction) return next
     const keeping = this.#keep(kept, next)
     if (keeping !== null && (await keeping)) return next
-    return this.#isOver ? 'NOT_COORDINATOR' : 'COORDINATOR_NOT_AVAILABLE'
+    return this.log.whyNot
   }
 
   /**
@@ -202,22 +198,25 @@ export class TransactionShard implements Shard {
    * if nothing was written.
    */
   #keep(kept: Kept, next: Transaction): Promise<boolean> | null {
-    const records = [transactionRecord(kept.id, next)]
-    const end = this.#isOver ? null : this.log.append({ records, transaction: null })
-    if (end === null) return null
-    this.#all.set(kept.id, kept)
-    kept.written = next
-    if (this.log.isLarge) this.#rewrite()
-    return this.log.committed(end, () => {
-      kept.transaction = next
-      this.#goOn(kept)
-      wake(kept)
-    })
+    return this.log.write(
+      { records: [transactionRecord(kept.id, next)], transaction: null },
+      {
+        written: () => {
+          this.#all.set(kept.id, kept)
+          kept.written = next
+        },
+        committed: () => {
+          kept.transaction = next
+          this.#goOn(kept)
+          wake(kept)
+        },
+      },
+    )
   }
 
-  #rewrite(): void {
+  #snapshot(): Written<TransactionRecord>[] {
     const records = Array.from(this.#all.values(), ({ id, written }) => transactionRecord(id, written))
-    this.log.rewrite([{ records, transaction: null }])
+    return [{ records, transaction: null }]
   }
 
   // Work without a request.
@@ -227,7 +226,7 @@ export class TransactionShard implements Shard {
     const { state, startedAt, timeoutMs } = kept.transaction!
     kept.timer?.cancel()
     kept.timer = null
-    if (this.#isOver) return
+    if (this.log.isOver) return
     if (isEnding(kept.transaction!)) void this.#finish(kept)
     // The time left is never longer than the producer has asked for, even if the clock was changed.
     const leftMs = Math.min(startedAt + timeoutMs - clock.epoch(), timeoutMs)
@@ -237,7 +236,7 @@ export class TransactionShard implements Shard {
   #abortLater(kept: Kept, ms: number): void {
     kept.timer = this.#parts.clock.timer(ms, () => {
       void this.#decide(kept.id, (known, now) => known && abortedByUs(known, now)).then(outcome => {
-        if (outcome === 'COORDINATOR_NOT_AVAILABLE' && !this.#isOver) this.#abortLater(kept, RETRY_MS)
+        if (outcome === 'COORDINATOR_NOT_AVAILABLE' && !this.log.isOver) this.#abortLater(kept, RETRY_MS)
       })
     })
   }
@@ -252,8 +251,8 @@ export class TransactionShard implements Shard {
       coordinatorEpoch: this.log.epoch,
       isCommitted: state === 'PrepareCommit',
     }
-    await markers.send(marker, partitions, () => this.#isOver)
-    while (!this.#isOver && this.#keep(kept, completed(kept.transaction!, clock.epoch())) === null)
+    await markers.send(marker, partitions, () => this.log.isOver)
+    while (!this.log.isOver && this.#keep(kept, completed(kept.transaction!, clock.epoch())) === null)
       await sleep(clock, RETRY_MS)
   }
 
@@ -263,8 +262,8 @@ export class TransactionShard implements Shard {
     for (const { id, transaction, written } of this.#all.values()) {
       const isIdle = transaction === written && transaction!.changedAt < before
       if (!isIdle || transaction!.state === 'Ongoing' || isEnding(transaction!)) continue
-      if (this.log.append({ records: [transactionRecord(id, null)], transaction: null }) === null) return
-      this.#all.delete(id)
+      const tombstone = { records: [transactionRecord(id, null)], transaction: null }
+      if (this.log.write(tombstone, { written: () => this.#all.delete(id) }) === null) return
     }
   }
 }

@@ -187,7 +187,8 @@ test('a coordinator does not load a log with a gap', async () => {
   const codec = { write: () => assert.fail('nothing is written'), read: () => null }
 
   const log = new CoordinatorLog(replicas.held(1), codec, nodeClock)
-  await assert.rejects(Array.fromAsync(log.read()), DamagedRecords)
+  const load = async (entries: AsyncIterable<unknown>) => void (await Array.fromAsync(entries))
+  await assert.rejects(log.load({ load, snapshot: () => [], resigned() {} }), DamagedRecords)
 })
 
 test('records of an aborted transaction that come back into a gap are known to be aborted', async () => {

@@ -40,7 +40,7 @@ export async function changeAnswered<Body>(
     ;({ failure, version, body } = await controller.change(request))
   }
   if (failure !== null) return { outcome: outcomeOf(failure), body: null }
-  await broker.knows(version, KNOWN_MS)
+  await broker.waitForMetadata(image => image.version >= version, KNOWN_MS)
   return { outcome: DONE, body: body as Body }
 }
 

@@ -13,17 +13,25 @@ type Wanted = {
 }
 type WantedTopic = { readonly name: string; readonly partitions: readonly Wanted[] }
 
+export type CheckedOffsets = {
+  /** The valid offsets of the request. */
+  readonly offsets: readonly (TopicPartition & CommittedOffset)[]
+  /** Returns the answer for each partition, given the error code of the valid ones. */
+  readonly answer: (
+    errorCode: number,
+  ) => { name: string; partitions: { partitionIndex: number; errorCode: number }[] }[]
+}
+
 /**
- * Commits or refuses each partition by itself. `commit` takes all valid ones, and resolves with an error code.
+ * Checks each partition of a commit by itself.
  *
  * @param retentionMs Time for which the offsets are kept; negative: as the broker is configured. Only old clients say it.
  */
-export async function commitTopics(
+export function checkOffsets(
   broker: Broker,
   topics: readonly WantedTopic[],
-  commit: (offsets: readonly (TopicPartition & CommittedOffset)[]) => Promise<number>,
   retentionMs = -1,
-) {
+): CheckedOffsets {
   refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
 
   const faults = topics.map(({ name, partitions }) => partitions.map(each => faultOf(broker, name, each)))
@@ -31,7 +39,7 @@ export async function commitTopics(
   const { image } = broker.place
   const time = broker.ages.epoch()
   const expiry = retentionMs < 0 ? {} : { expiresAt: time + retentionMs }
-  const sound = topics.flatMap(({ name: topic, partitions }, i) =>
+  const offsets = topics.flatMap(({ name: topic, partitions }, i) =>
     partitions
       .filter((_, j) => faults[i]![j] === KAFKA_ERRORS.NONE)
       .map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
@@ -45,15 +53,16 @@ export async function commitTopics(
         ...expiry,
       })),
   )
-  const outcome = await commit(sound)
 
-  return topics.map(({ name, partitions }, i) => ({
-    name,
-    partitions: partitions.map(({ partitionIndex }, j) => ({
-      partitionIndex,
-      errorCode: faults[i]![j] === KAFKA_ERRORS.NONE ? outcome : faults[i]![j]!,
-    })),
-  }))
+  const answer = (outcome: number) =>
+    topics.map(({ name, partitions }, i) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }, j) => ({
+        partitionIndex,
+        errorCode: faults[i]![j] === KAFKA_ERRORS.NONE ? outcome : faults[i]![j]!,
+      })),
+    }))
+  return { offsets, answer }
 }
 
 function faultOf(broker: Broker, topic: string, { partitionIndex, committedMetadata }: Wanted): number {

@@ -9,6 +9,6 @@ export const handleHeartbeat = handler(groupHeartbeat, ({ groups }, request) => 
   const shard = groups.shardNow(groupId)
   if (typeof shard === 'string') return { throttleTimeMs: 0, errorCode: groupCodeOf(shard) }
   // All members count as alive while groups are being loaded.
-  const error = shard.isLoaded ? shard.heartbeat(groupId, { memberId, instanceId, generation }) : null
+  const error = shard.log.isLoaded ? shard.heartbeat(groupId, { memberId, instanceId, generation }) : null
   return { throttleTimeMs: 0, errorCode: groupCodeOf(error) }
 })

@@ -43,7 +43,10 @@ test('while there is no controller a change waits for the next one, for some sec
       return { failure: code && { code, message: 'why' }, version: 1 }
     },
   }
-  const context = { controller, broker: { clock, knows: async () => {} } } as unknown as KafkaContext
+  const context = {
+    controller,
+    broker: { clock, waitForMetadata: async () => {} },
+  } as unknown as KafkaContext
   const request = { method: 'POST', path: '/topics' } as const
   const [done] = await Promise.all([change(context, request), clock.pass(1_000)])
   assert.deepEqual(done, DONE)
@@ -63,7 +66,10 @@ test('a change goes to the next controller when the last one refuses connections
     typeof ControllerRequests
   >[0]
   const controller = new ControllerRequests(parts)
-  const context = { controller, broker: { clock, knows: async () => {} } } as unknown as KafkaContext
+  const context = {
+    controller,
+    broker: { clock, waitForMetadata: async () => {} },
+  } as unknown as KafkaContext
   const [done] = await Promise.all([change(context, { method: 'POST', path: '/topics' }), clock.pass(1_000)])
   assert.deepEqual(done, DONE)
 })

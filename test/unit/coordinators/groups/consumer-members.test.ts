@@ -136,7 +136,7 @@ test('who is in no group is refused, and leaves none', async () => {
 
 test('a group that cannot be kept leaves nothing', async () => {
   const { shard } = await coordinator()
-  mock.method(shard.log, 'append', () => null)
+  mock.method(shard.log, 'write', () => null)
   assert.equal(await shard.consumerHeartbeat('g', heartbeat('a', 0)), 'COORDINATOR_NOT_AVAILABLE')
   assert.deepEqual([...shard.groups], [])
 })

@@ -60,7 +60,7 @@ export class Coordinator {
 
   /** Makes another node the leader. It reads the log, and each read takes `readMs`. */
   async next(readMs = 0): Promise<void> {
-    this.shard.resign()
+    this.shard.log.resign()
     this.machine.setStatus(1, 'OFFLINE')
     this.machine.setStatus(1, 'ONLINE')
 

@@ -80,7 +80,7 @@ test('whoever waits hears that another node coordinates the group', async () => 
   const one = await Coordinator.start()
   await one.joined('g')
   const waits = one.joined('g', { newMemberId: 'b' }).catch(() => 'nobody answers for the group')
-  one.shard.resign()
+  one.shard.log.resign()
   assert.equal(await waits, 'nobody answers for the group')
   assert.equal(await one.commit('another', 1), 'NOT_COORDINATOR')
 })
@@ -238,7 +238,7 @@ test('an offset that is repeated, since the log is written anew, does not replac
   await one.commit('g', 1)
   await one.shard.commitInTransaction('g', NOBODY, PRODUCER, [committed(9)])
   // Another node takes over when the log has been rewritten this far.
-  one.shard.log.append({ records: [offsetRecord('g', committed(1), committed(1))], transaction: null })
+  void one.shard.log.write({ records: [offsetRecord('g', committed(1), committed(1))], transaction: null })
   await one.next()
   await one.shard.endTransaction({ ...PRODUCER, isCommitted: true, coordinatorEpoch: 0 })
   assert.deepEqual(one.offsets, { g: 9 })

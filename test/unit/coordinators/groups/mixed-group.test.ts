@@ -72,8 +72,9 @@ class Mixed {
   /** Refuses all writes while the disk is full. */
   #watchSpace(): void {
     const { log } = this.one.shard
-    const { append } = log
-    log.append = written => (this.#isFull && written.records.length > 0 ? null : append.call(log, written))
+    const { write } = log
+    log.write = (entry, effects) =>
+      this.#isFull && 'records' in entry && entry.records.length > 0 ? null : write.call(log, entry, effects)
   }
 
   async act(does: string, id: Id): Promise<void> {

@@ -48,7 +48,7 @@ class Coordinators {
 
   async keep(transaction: Transaction): Promise<void> {
     const log = this.#log()
-    await log.committed(log.append({ records: [transactionRecord(ID, transaction)], transaction: null }))
+    await log.write({ records: [transactionRecord(ID, transaction)], transaction: null })
   }
 
   /** Makes the next node the leader. `reaches`: whether partitions answer it. */
