@@ -1,4 +1,4 @@
-# Alert rules for Prometheus (rule_files). Each says what it means and what to do first; docs/operations.md has the rest.
+# Alert rules for Prometheus (rule_files). Each says what it means and what to do first; docs/operating/troubleshooting.md has the rest.
 # They read metrics of one cluster: with several in one Prometheus, give each a job of its own and group by it.
 groups:
   - name: dmq-quorum

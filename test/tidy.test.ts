@@ -2,9 +2,6 @@ import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { test } from 'node:test'
-import { ERRORS } from '../src/base/errors.ts'
-import { LOG_EVENTS } from '../src/base/log-events.ts'
-import { OPTIONS, type OptionSpec } from '../src/server/options/options.ts'
 
 const root = dirname(import.meta.dirname)
 const files = globSync('src/**/*.ts', { cwd: root }).sort()
@@ -89,50 +86,6 @@ test('names say what things are', () => {
     assert.match(file, /^src\/[a-z0-9/-]+\.ts$/, `${file} is not in kebab case`)
     assert.doesNotMatch(file, /(utils?|helpers?|common|manager|impl)\b/, file)
   }
-})
-
-test('docs/errors.md lists the rows of the error table', () => {
-  const page = readFileSync(join(root, 'docs/errors.md'), 'utf8')
-  const listed = [...page.matchAll(/^\| `(\w+)` \| (\d+) \| (-?\d+) \| (yes|no) \| (.*) \|$/gm)].map(match =>
-    match.slice(1, 6),
-  )
-  const rows = Object.entries(ERRORS).map(([code, { status, kafka, retriable, meaning }]) => [
-    code,
-    String(status),
-    String(kafka),
-    retriable ? 'yes' : 'no',
-    meaning,
-  ])
-  assert.deepEqual(listed, rows)
-})
-
-test('docs/options.md lists the options', () => {
-  const page = readFileSync(join(root, 'docs/options.md'), 'utf8')
-  const listed = [...page.matchAll(/^\| `([\w.-]+)` \| `--([\w-]+)` \| `(\w+)` \| (.*?) \| (.*) \|$/gm)].map(
-    match => match.slice(1, 6),
-  )
-  const rows = (Object.values(OPTIONS) as OptionSpec[]).map(({ key, flag, env, default: value, purpose }) => [
-    key,
-    flag,
-    env,
-    value === undefined ? '' : String(value),
-    purpose,
-  ])
-  assert.deepEqual(listed, rows)
-})
-
-test('the page of log events lists the rows of their table', () => {
-  const page = readFileSync(join(root, 'docs/reference/log-events.md'), 'utf8')
-  const listed = [...page.matchAll(/^\| `([\w.-]+)` \| (.*?) \| (\w+) \| (.*) \|$/gm)].map(match =>
-    match.slice(1, 5),
-  )
-  const rows = Object.entries(LOG_EVENTS).map(([name, { levels, nodes, meaning }]) => [
-    name,
-    levels,
-    nodes,
-    meaning,
-  ])
-  assert.deepEqual(listed, rows)
 })
 
 test('no test of a room prepares anything for all tests of its process, which are those of the whole room', () => {

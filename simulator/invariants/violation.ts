@@ -1,4 +1,4 @@
-/** Thrown when something happened that may never happen. `invariant` is its number in the reference (I1 to I22), or a test case (T34). */
+/** Thrown when something happened that may never happen. `invariant` is its name in docs/internals/invariants.md. */
 export class Violation extends Error {
   override name = 'Violation'
   readonly invariant: string

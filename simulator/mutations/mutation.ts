@@ -1,4 +1,4 @@
-/** A bug put in on purpose: one that real systems had, as numbered in the reference (section 3.4). */
+/** A bug put in on purpose: one that real systems had. */
 export type Mutation = {
   readonly id: string
   readonly bugClass: string

@@ -13,7 +13,7 @@ Exits with 1 if a bug escapes, or cannot be planted because the code has changed
 Usage: npm run mutate -- [OPTION ...] [PART ...]
 
   PART       only bugs whose case and name contain it, or another PART, such as "T19 " or "snapshot" (default: all)
-  --table    the result as tables in Markdown, as docs/raft.md has them, on standard output: of consensus, of the whole system
+  --table    the result as tables in Markdown, on standard output: of consensus, of the whole system
   --json     the result as JSON on standard output
   --help     this text
 

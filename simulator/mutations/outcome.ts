@@ -37,7 +37,7 @@ export function summaryOf(outcomes: readonly Outcome[]): string {
   return `${caught.length} of ${run.length} planted bugs were caught${open === 0 ? '' : `, ${open} open`}`
 }
 
-/** Returns tables as docs/raft.md has them. Bugs of the whole system have a table of their own, and so have bugs that clients suffer from. */
+/** Returns tables in Markdown. Bugs of the whole system have a table of their own, and so have bugs that clients suffer from. */
 export function tablesOf(outcomes: readonly Outcome[], seedsMax: number): string {
   const kindOf = ({ mutation: { brokers, clients } }: Outcome): string =>
     `${brokers !== undefined} ${clients}`

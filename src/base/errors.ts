@@ -14,7 +14,7 @@ function row(status: number, kafka: number, retriable: boolean, meaning: string)
 
 /**
  * Every failure that a user, an operator or another node can be told about: one row each.
- * `docs/errors.md` lists the same rows; a test compares them.
+ * `docs/reference/errors.md` lists the same rows; a test compares them.
  */
 export const ERRORS = {
   INVALID_REQUEST: row(400, 42, false, 'The request is malformed.'),
@@ -68,7 +68,7 @@ export const ERRORS = {
   COORDINATOR_NOT_AVAILABLE: row(503, 15, true, 'Nobody coordinates the group or the transaction now.'),
   RECORDS_UNREADABLE: row(503, 56, true, 'The leader of the partition cannot read its records.'),
   STORAGE_FULL: row(503, 56, true, 'The disk of the controller is nearly full.'),
-  OVERLOADED: row(503, 89, true, 'Too many writes wait for their commit.'),
+  OVERLOADED: row(503, 89, true, 'Too many requests of this kind are under way.'),
   COMMIT_TIMEOUT: row(504, 7, true, 'Not committed in time: the outcome is unknown.'),
   VERSION_TIMEOUT: row(504, 7, true, 'The node did not reach that version in time.'),
 } as const satisfies Record<string, ErrorRow>

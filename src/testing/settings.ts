@@ -10,7 +10,7 @@ export type Settings = { readonly flags: Config; readonly shared: Config }
 const USUAL: Config = { 'group.min.session.timeout.ms': '1' }
 const NEAREST_MAX = 5
 
-/** Takes Kafka's names, and the keys that `docs/options.md` has for options. */
+/** Takes Kafka's names, and the keys that `docs/reference/options.md` has for options. */
 export function settingsOf(config: Config): Settings {
   const options = Object.values(OPTIONS)
   const flags: Record<string, string> = {}
@@ -36,5 +36,5 @@ function nearest(key: string): string {
   const inCommon = (name: string): number => wordsOf(name).filter(word => wanted.has(word)).length
   const near = names.filter(name => inCommon(name) > wanted.size / 2)
   const first = near.sort((a, b) => inCommon(b) - inCommon(a)).slice(0, NEAREST_MAX)
-  return first.length === 0 ? 'docs/options.md has a list' : `similar ones are ${first.join(', ')}`
+  return first.length === 0 ? 'docs/reference/options.md has a list' : `similar ones are ${first.join(', ')}`
 }

@@ -8,7 +8,7 @@ export type ClusterOptions = {
   readonly topics?: Readonly<Record<string, number | TopicOptions>>
   /** Number of controllers: 1, 3 or 5. With more than one, another takes over when the controller fails. Default: 1. */
   readonly controllers?: number
-  /** Configs of all brokers by Kafka's names, and options by the keys of `docs/options.md`. */
+  /** Configs of all brokers by Kafka's names, and options by the keys of `docs/reference/options.md`. */
   readonly config?: Readonly<Record<string, string>>
 }
 

@@ -9,9 +9,9 @@ export type Row = {
   readonly help: string
 }
 
-/** Reads the rows of docs/metrics.md, or of one section with all its subsections. */
+/** Reads the rows of docs/reference/metrics.md, or of one section with all its subsections. */
 export function documented(section?: string): Row[] {
-  const page = readFileSync(join(root, 'docs/metrics.md'), 'utf8')
+  const page = readFileSync(join(root, 'docs/reference/metrics.md'), 'utf8')
   const parts = page.split(/^## /m)
   const text = section === undefined ? page : (parts.find(part => part.startsWith(`${section}\n`)) ?? '')
 

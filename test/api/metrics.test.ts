@@ -60,7 +60,7 @@ function assertDocumented(families: Map<string, Family>, rows: readonly Row[]): 
   assert.deepEqual(served, expected)
 }
 
-test('every process serves what docs/metrics.md lists, and nothing else', async () => {
+test('every process serves what docs/reference/metrics.md lists, and nothing else', async () => {
   await createTopic('listed', 1)
   await ask('GET', `${controller.url}/nothing-here`)
   for (const node of cluster.metadata)

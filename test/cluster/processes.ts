@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer, type Server } from 'node:net'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -390,24 +390,31 @@ export async function dmq(urls: readonly string[], ...args: string[]): Promise<s
 
 /** Returns ports that were free a moment ago. No other test gets them while this process lives. */
 export async function freePorts(count: number): Promise<number[]> {
-  const servers: Server[] = []
-  while (servers.length < count) {
+  const ports: number[] = []
+  while (ports.length < count) ports.push(...(await freePortsInRow(1)))
+  return ports
+}
+
+/** The same, with numbers that follow each other. */
+export async function freePortsInRow(count: number): Promise<number[]> {
+  for (;;) {
     // The system hands out ports above this range to any process that asks, so one could be taken before we use it. `fetch` refuses to
     // call some lower ports: the highest of those is 10080.
-    const port = randomInt(10_081, 32_000)
-    if (!(await claim(port))) continue
-
-    const server = createServer().listen(port, 'localhost')
-    const isFree = await once(server, 'listening').then(
-      () => true,
-      () => false,
-    )
-    if (isFree) servers.push(server)
+    const first = randomInt(10_081, 32_000)
+    const ports = Array.from({ length: count }, (_, i) => first + i)
+    if ((await Promise.all(ports.map(isOurs))).every(Boolean)) return ports
   }
+}
 
-  const ports = servers.map(server => (server.address() as { port: number }).port)
-  await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))))
-  return ports
+async function isOurs(port: number): Promise<boolean> {
+  if (!(await claim(port))) return false
+  const server = createServer().listen(port, 'localhost')
+  const isFree = await once(server, 'listening').then(
+    () => true,
+    () => false,
+  )
+  if (isFree) await new Promise(resolve => server.close(resolve))
+  return isFree
 }
 
 /**

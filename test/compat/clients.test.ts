@@ -13,8 +13,8 @@ import { unlessInstalled } from './installed.ts'
 /** Makes values long and alike: librdkafka compresses a batch only if that makes it smaller. */
 const PADDING = '-'.repeat(500)
 
-test('docs/kafka.md says what is tested with each client', () => {
-  const page = readFileSync(join(root, 'docs', 'kafka.md'), 'utf8')
+test('docs/using/clients.md says what is tested with each client', () => {
+  const page = readFileSync(join(root, 'docs', 'using', 'clients.md'), 'utf8')
   const rows = CLIENTS.map(({ name, codecs, hasAdmin, groups }) => {
     const cells = [name, codecs.join(', '), hasAdmin ? 'yes' : 'no', groups.join(', ') || 'no']
     return `| ${cells.join(' | ')} |\n`

@@ -53,7 +53,7 @@ export const CONFLUENT: ClientSpec = {
   groups: ['classic', 'consumer'],
 }
 
-/** Clients, and what they can do. docs/kafka.md has the same table. `.ci/clients` installs those that are no packages of npm. */
+/** Clients, and what they can do. docs/using/clients.md has the same table. `.ci/clients` installs those that are no packages of npm. */
 export const CLIENTS: readonly ClientSpec[] = [
   {
     name: 'kcat',

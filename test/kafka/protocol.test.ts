@@ -372,7 +372,7 @@ describe("what Kafka's clients rely on, byte for byte", () => {
     assert.deepEqual(await shorten('compacted', 1), [44, -1])
   })
 
-  test('what docs/metrics.md lists is served, and counts', async () => {
+  test('what docs/reference/metrics.md lists is served, and counts', async () => {
     await createTopic(cluster, 'measured')
     const [node] = cluster.storage
     const written = async () => sampleOf(await scrape(node!), 'dmq_records_written_bytes_total')!

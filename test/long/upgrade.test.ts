@@ -1,4 +1,4 @@
-// Follows "Upgrading" of docs/operations.md, from the last release whose storage nodes hold no records.
+// Follows docs/operating/upgrading.md, from the last release whose storage nodes hold no records.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

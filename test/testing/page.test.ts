@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 
 const root = join(import.meta.dirname, '..', '..')
-const page = readFileSync(join(root, 'docs', 'testing.md'), 'utf8')
+const page = readFileSync(join(root, 'docs', 'using', 'testing.md'), 'utf8')
 const [service, itsTest, ...others] = Array.from(page.matchAll(/```js\n(.*?)```/gs), match => match[1]!)
 
 test('the first example of the page is the one that is run with the packed package', () => {

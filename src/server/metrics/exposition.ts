@@ -3,7 +3,7 @@ import type { Histogram } from '../../base/histogram.ts'
 
 export type Labels = Readonly<Record<string, string | number>>
 
-/** Names the metric and says what it is; `docs/metrics.md` has the same words. */
+/** Names the metric and says what it is; `docs/reference/metrics.md` has the same words. */
 export type Metric = { readonly name: string; readonly help: string; readonly labels?: readonly string[] }
 
 /** Tells one value of a metric. */

@@ -19,7 +19,7 @@ const NEW = 'the-key-from-now-on-0123456789'
 const file = join(home, 'cluster.key')
 
 /** Commands of the page that write the key file, one for each step. */
-const page = readFileSync(join(import.meta.dirname, '../../../docs/operations.md'), 'utf8')
+const page = readFileSync(join(import.meta.dirname, '../../../docs/operating/security.md'), 'utf8')
 const steps = [...page.matchAll(/^(.* cluster\.key) +# \d\. /gm)].map(([, command]) => command!)
 
 for (const end of ['', '\n', '\n\n'])

@@ -108,7 +108,7 @@ test('leaderships are counted once a term, and timed while this node has one', (
   assert.deepEqual([watch.changes, watch.leadingMs], [3, 0])
 })
 
-test('a mirror and session links tell what docs/metrics.md says of them', async () => {
+test('a mirror and session links tell what docs/reference/metrics.md says of them', async () => {
   const exposition = new Exposition()
   mirrorMetrics(exposition, { lag: () => ({ versions: 12, ms: 3_500, connected: false }) })
   sessionLinkMetrics(exposition, { status: () => ({ open: 2, opened: 5, closed: 3 }) })

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { MUTATIONS } from '../../../simulator/mutations/all.ts'
 import { HELP, readOptions } from '../../../simulator/mutations/options.ts'
@@ -53,9 +51,8 @@ test('the help names every option', () => {
   for (const option of ['--table', '--json', '--help']) assert(HELP.includes(option))
 })
 
-test('the table has the form of the page, and the bugs of the whole system are another', () => {
+test('the bugs of the whole system have a table of their own', () => {
   const head = '| planted | case | caught by | seeds |\n|---|---|---|---|\n'
-  assert(readFileSync(join(import.meta.dirname, '../../../docs/raft.md'), 'utf8').includes(head))
   assert.equal(
     tablesOf([caught, open, escaped, ofSystem], 300),
     `${head}| a bug | T1 | I3 | 4 |\n| a gap | T3 | not within 300 seeds; by \`test/gap.test.ts\` | |\n| a mole | T2 | not within 300 seeds | |\n\n${head}| a leak | SYS | I3 | 4 |\n`,

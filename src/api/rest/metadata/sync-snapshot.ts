@@ -15,7 +15,7 @@ export const syncSnapshot = metadataEndpoint({
   schema: {
     summary: 'The whole metadata at one version, as a stream of checksummed pieces.',
     description:
-      'docs/sync.md tells the form. The version stands still while it is read, whatever is written meanwhile.',
+      'docs/internals/sync.md tells the form. The version stands still while it is read, whatever is written meanwhile.',
     querystring: SnapshotQuery,
     response: { 200: { description: 'head, pieces, end', content: { [BYTES]: { schema: Type.String() } } } },
   },

@@ -6,7 +6,7 @@ export const metrics = operationsEndpoint({
   method: 'GET',
   path: '/metrics',
   schema: {
-    summary: 'Numbers of this process for Prometheus; docs/metrics.md lists them.',
+    summary: 'Numbers of this process for Prometheus; docs/reference/metrics.md lists them.',
     response: {
       200: { description: 'text format 0.0.4', content: { 'text/plain': { schema: { type: 'string' } } } },
     },
