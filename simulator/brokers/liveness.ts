@@ -220,11 +220,11 @@ export class BrokerLiveness {
   }
 }
 
-/** A new leader may have records that all other replicas have deleted already. Nobody can give those back. */
+/** A log without other replicas cannot be repaired. */
 function canBeRepaired(log: PartitionLog, all: readonly PartitionLog[]): boolean {
   if (!log.isDamaged) return false
   const others = all.filter(
     other => other !== log && other.topicId === log.topicId && other.partition === log.partition,
   )
-  return others.length === 0 || others.some(({ start }) => start <= log.start)
+  return others.length > 0
 }

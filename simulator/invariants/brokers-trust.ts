@@ -42,6 +42,8 @@ export class Trust {
   /** The missing disks that each partition without a leader waits for. */
   readonly #missing = new Map<string, readonly Missing[]>()
   readonly #removed = new Set<number>()
+  readonly #registeredOnce = new Set<string>()
+  readonly #registeredLate = new Set<number>()
   readonly #lossy: (what: string) => void
 
   /** `lossy` is called when a leader is elected that is not known to hold all records, where there are any. */
@@ -89,6 +91,12 @@ export class Trust {
     this.#epochs.set(brokerId, brokerEpoch)
 
     if (before === brokerEpoch) return
+    const remembers = image.cluster.features['metadata.version']! >= MISSING_DISKS_ARE_KEPT
+    const isExcused = this.#registeredLate.delete(brokerId)
+    // Below that level only the controller refuses a late registration, and it misses one that races with the next.
+    if (!remembers && this.#registeredOnce.has(incarnationId!)) this.#registeredLate.add(brokerId)
+    this.#registeredOnce.add(incarnationId!)
+
     const [had, has] = [this.#volumes.get(brokerId)!, this.#volumes.get(incarnationId!)!]
     this.#volumes.set(brokerId, has)
     if (before === undefined) return
@@ -97,10 +105,10 @@ export class Trust {
     if (previousBrokerEpoch === before) return this.#distrust(brokerId, damagedKeys)
     // A broker that was removed has no replicas. A late registration may bring it back, and cost its next process the proof.
     const hasReplicas = [...this.#trusted.values()].some(trusted => trusted.includes(brokerId))
-    if (this.#foundAll.has(incarnationId!) && (hasReplicas || !this.#removed.has(brokerId)))
+    const isLate = isExcused || this.#registeredLate.has(brokerId)
+    if (this.#foundAll.has(incarnationId!) && !isLate && (hasReplicas || !this.#removed.has(brokerId)))
       violated('B8', `broker ${brokerId} counts as one that may have lost records, though it stopped cleanly`)
 
-    const remembers = image.cluster.features['metadata.version']! >= MISSING_DISKS_ARE_KEPT
     for (const [key, trusted] of remembers ? this.#trusted : [])
       if (trusted.includes(brokerId))
         this.#missing.set(key, [...(this.#missing.get(key) ?? []), { brokerId, volume: had }])

@@ -113,6 +113,13 @@ export class PeerRecords {
     return offsets.filter(one => one >= baseOffset && one <= lastOffset)
   }
 
+  /** Resolves with the log start offset of another replica; null: it does not answer. */
+  async startOf(brokerId: number, held: HeldPartition): Promise<number | null> {
+    // No log has this offset, so the answer names its start.
+    const refusal = await this.#read(brokerId, held, -1).catch((error: unknown) => error)
+    return refusal instanceof NotAtPeer ? refusal.to : null
+  }
+
   /** Reads sound batches that follow each other, from the one with this offset on: at least one. */
   async #read(
     brokerId: number,

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../io/clock.ts'
+import { membersOf } from '../../metadata/replication.ts'
 import type { Gap } from '../../records/gaps.ts'
 import type { Records } from '../../records/records.ts'
 import type { RecordEvents } from '../events.ts'
@@ -62,11 +63,30 @@ export class Repairer {
       if (this.#isStopped || this.#parts.held(held.topicId, held.id) !== held) continue
       this.#parts.records.closeGaps(held.log)
       for (const range of rangesToMend(this.#parts.place.image, held)) await this.#repair(held, range)
+      if (held.log.isDamaged && (await this.#deleteAsOthers(held))) this.#due.add(held)
       if (held.log.isDamaged) this.#unrepaired.add(held)
     }
     this.#isWorking = false
 
     this.#tryAgainLater()
+  }
+
+  /**
+   * A new leader may have records that its predecessor deleted. No other replica can give these back, and nobody
+   * needs them: so it deletes as far as an in-sync replica has. Resolves with whether it did.
+   */
+  async #deleteAsOthers(held: HeldPartition): Promise<boolean> {
+    const { place, peerRecords } = this.#parts
+    const { isLeader, epoch, partition } = held.replica
+    if (!isLeader) return false
+    const others = membersOf(partition.replicas, partition.isr).filter(id => id !== place.brokerId)
+    const starts = await Promise.all(others.map(id => peerRecords.startOf(id, held)))
+
+    const start = Math.min(held.highWatermark, Math.max(0, ...starts.filter(one => one !== null)))
+    const stillLeads = !this.#isStopped && held.replica.isLeader && held.replica.epoch === epoch
+    if (!stillLeads || start <= held.start) return false
+    await held.deleteBefore(start)
+    return true
   }
 
   #tryAgainLater(): void {

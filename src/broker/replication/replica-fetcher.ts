@@ -51,6 +51,8 @@ type Followed = {
   readonly held: HeldPartition
   epoch: number
   told: { readonly epoch: number; readonly offset: number }
+  /** Set while a timer waits to name it again. */
+  isRetrying?: boolean
 }
 
 type Answer = ReturnType<typeof readAnswer>
@@ -272,7 +274,11 @@ export class ReplicaFetcher implements Fetcher {
   #askAgain(followed: Followed, reason: string): void {
     const { topicId, id } = followed.held
     this.#parts.events.notCopied({ leaderId: this.#leaderId, topicId, partition: id, reason })
+    // A timer for each error would add one more loop of requests, for as long as the fault lasts.
+    if (followed.isRetrying) return
+    followed.isRetrying = true
     this.#parts.clock.timer(AGAIN_MS, () => {
+      followed.isRetrying = false
       if (this.#followed.get(topicId, id) === followed) this.#name(followed)
     })
   }

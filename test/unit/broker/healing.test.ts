@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { nodeClock } from '../../../src/io/node-clock.ts'
 import { decompressed } from '../../../src/protocol/kafka/compression.ts'
 import { batchWith, recordsIn } from '../../../src/protocol/kafka/records.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
@@ -159,6 +160,59 @@ test('a leader is repaired although its followers wait for the damaged records, 
     () => !log.isDamaged,
   )
   assert.deepEqual(await contentOf(log), whole)
+})
+
+/** Starts a leader whose first records are damaged. */
+async function damagedLeader(brokers: Brokers, beforeDamage: () => Promise<unknown>): Promise<PartitionLog> {
+  const disk = new MemoryDisk()
+  brokers.createTopic('t')
+  await brokers.start(1, asyncDisk(disk))
+  await brokers.start(2)
+  for (let i = 0; i < BATCHES; i++) appendTo(brokers.held(1), batchOf({ payload: 'x'.repeat(900) }))
+  await committed(brokers)
+  await brokers.start(1)
+  await beforeDamage()
+  disk.damage(
+    `/data/logs/${disk.list('/data/logs')[0]}/${segmentName(0)}`,
+    bytes => void bytes.fill(0, 400, 450),
+  )
+  return brokers.held(1).log
+}
+
+test('repair: a leader deletes damaged records that an in-sync replica has deleted already', async () => {
+  await using brokers = new Brokers()
+  const log = await damagedLeader(brokers, () => brokers.held(2).deleteBefore(30))
+  await log.check(pause)
+  await until(
+    () => 'the damage is gone',
+    () => !log.isDamaged,
+  )
+  assert.deepEqual([log.start, log.end], [30, BATCHES])
+})
+
+test('a follower that gets many errors for a partition asks again with one timer', async t => {
+  await using brokers = new Brokers()
+  await damagedLeader(brokers, () => brokers.stop(2))
+  const waiting = new Set<() => void>()
+  const { timer } = nodeClock
+  t.mock.method(nodeClock, 'timer', (ms: number, callback: () => void) => {
+    if (ms !== 1_000) return timer(ms, callback)
+    waiting.add(callback)
+    return { cancel: () => void waiting.delete(callback) }
+  })
+
+  brokers.setStatus(2, 'ONLINE')
+  await brokers.start(2, asyncDisk(new MemoryDisk()))
+  const errors = () => brokers.faults.filter(fault => fault === 'error code 56').length
+  for (let count = 1; count <= 5; count++) {
+    await until(
+      () => `the follower has got ${count} errors: ${brokers.faults}`,
+      () => errors() >= count,
+    )
+    // It names the partition again, as it does after any work on it.
+    brokers.held(2).fetcher!.synced(brokers.held(2))
+  }
+  assert.equal(waiting.size, 1)
 })
 
 test('a log that cannot be repaired yet is tried again, whatever else is repaired meanwhile', async () => {
