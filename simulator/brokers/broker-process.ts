@@ -126,7 +126,12 @@ export class BrokerProcess implements Site {
     const node = this.#newNode(records)
     this.records = records
     this.node = node
-    started({ incarnationId: node.incarnationId, foundAll: this.foundAll, volume: this.machine.volume })
+    started({
+      brokerId: this.nodeId,
+      incarnationId: node.incarnationId,
+      foundAll: this.foundAll,
+      volume: this.machine.volume,
+    })
 
     const broker = new Broker({
       place: node,

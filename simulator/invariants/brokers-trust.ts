@@ -9,6 +9,7 @@ import { violated } from './violation.ts'
 
 /** `foundAll`: it has all records of the processes before it. `volume` tells the disks of its machine apart. */
 export type StartedProcess = {
+  readonly brokerId: number
   readonly incarnationId: string
   readonly foundAll: boolean
   readonly volume: number
@@ -39,6 +40,8 @@ export class Trust {
   readonly #foundAll = new Set<string>()
   /** The disk of each incarnation, and of each broker as it is registered. */
   readonly #volumes = new Map<string | number, number>()
+  /** The disk on which each broker was started last. */
+  readonly #newestVolumes = new Map<number, number>()
   /** The missing disks that each partition without a leader waits for. */
   readonly #missing = new Map<string, readonly Missing[]>()
   readonly #removed = new Set<number>()
@@ -57,10 +60,11 @@ export class Trust {
   }
 
   /** Notes a process that begins. The next process may go on with the same incarnation. */
-  started({ incarnationId, foundAll, volume }: StartedProcess): void {
+  started({ brokerId, incarnationId, foundAll, volume }: StartedProcess): void {
     if (foundAll) this.#foundAll.add(incarnationId)
     else this.#foundAll.delete(incarnationId)
     this.#volumes.set(incarnationId, volume)
+    this.#newestVolumes.set(brokerId, volume)
   }
 
   /** Must be called before the partitions of the same command are checked. */
@@ -97,7 +101,9 @@ export class Trust {
     if (!remembers && this.#registeredOnce.has(incarnationId!)) this.#registeredLate.add(brokerId)
     this.#registeredOnce.add(incarnationId!)
 
-    const [had, has] = [this.#volumes.get(brokerId)!, this.#volumes.get(incarnationId!)!]
+    const had = this.#volumes.get(brokerId)!
+    // A process that finds its disk to be an old copy takes a new incarnation.
+    const has = this.#volumes.get(incarnationId!) ?? this.#newestVolumes.get(brokerId)!
     this.#volumes.set(brokerId, has)
     if (before === undefined) return
 
