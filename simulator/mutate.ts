@@ -85,12 +85,13 @@ function simulate(
   if (brokers !== undefined) args.push('--brokers', String(brokers))
   if (clients) args.push('--clients')
 
-  const { stdout } = spawnSync(process.execPath, args, {
+  const { stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: folder,
     encoding: 'utf8',
     maxBuffer: OUTPUT_BYTES_MAX,
   })
 
+  if (stdout === '') throw new Error(`the simulator ended without a result:\n${stderr}`)
   const { failures } = JSON.parse(stdout) as { failures: RunResult[] }
   const first = failures.toSorted((a, b) => a.seed - b.seed)[0]
   if (first === undefined) return { caught: null, seeds: SEEDS_MAX }

@@ -105,7 +105,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'offsets count before their transaction is committed',
     GROUP_SHARD,
     'this.#pending.add(transaction, records)',
-    'for (const record of records) applyRecord(record, this.#of(id).committed)',
+    'records.forEach(record => applyRecord(record, this.#of(id).committed))',
   ),
   // Shows only if a partition goes to another member while the silent one before it can still commit: 40 seeds had no such case.
   open(

@@ -6,7 +6,7 @@ import { assertSound, type Seed } from './sound.ts'
 
 /** Seeds of the corpora that take less than a second: this part of the simulator runs in every test run. For more: npm run test-long, npm run simulate. */
 const SHORT = [6, 46, 70, 74]
-const SHORT_WITH_BROKERS = [1, 16, 53]
+const SHORT_WITH_BROKERS = [17]
 
 for (const { seed, nodes, why } of CORPUS.filter(({ seed }) => SHORT.includes(seed)))
   test(`seed ${seed}: ${why}`, async () => void (await assertSound({ seed, nodes })))
