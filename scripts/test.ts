@@ -1,6 +1,6 @@
 // npm test: all tests except the long ones.
 // npm run test-long: the long ones, which kill, cut off and restart whole clusters for minutes, or try thousands of random histories.
-// npm test -- FILE ...: only these files. Cluster tests start real processes and often wait for them, so files run three at a time on
+// npm test -- FILE ...: only these files. Cluster tests start real processes and often wait for them, so several files run at a time on
 // the two cores that they are made for. The tests of one room share a process (`rooms.ts`).
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
 // speed.
@@ -16,6 +16,10 @@ process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '..', 'node_modules
 await Promise.all([bundleProgram(), bundleTesting()])
 process.env.DMQ_COMPILED = '1'
 const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
+/** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
+const SHORT_RUN = { concurrency: 5, timeoutMs: 180_000 }
+const LONG_RUN = { concurrency: 3, timeoutMs: 1_200_000 }
+
 const [first, ...rest] = process.argv.slice(2)
 const files =
   first === undefined
@@ -23,12 +27,13 @@ const files =
     : first === '--long'
       ? globSync(LONG).sort()
       : [first, ...rest]
+const { concurrency, timeoutMs } = files.some(file => /\blong\b/.test(file)) ? LONG_RUN : SHORT_RUN
 runAll([
   [
     'node',
     '--test',
-    '--test-concurrency=3',
-    '--test-timeout=1800000',
+    `--test-concurrency=${concurrency}`,
+    `--test-timeout=${timeoutMs}`,
     '--import=./scripts/test-process.ts',
     ...files,
   ] as [string, ...string[]],

@@ -4,10 +4,8 @@ import { type Cluster, type NodeProcess, until } from '../test/cluster/processes
 import { allInSync, leaderOf, PARTITIONS, partitionsOf } from './partitions.ts'
 
 export type StrikeOptions = {
-  /** Length of the run. Left out: as long as all faults take. */
-  readonly seconds?: number
-  /** The run ends after this many faults, if that is earlier. */
-  readonly faultsMax?: number
+  /** The run ends after this many faults. */
+  readonly faultsMax: number
   readonly seed: number
   readonly tell: (line: string) => void
 }
@@ -150,14 +148,13 @@ async function stoodStill(node: NodeProcess, chance: Chance): Promise<void> {
 export async function strike(
   target: Target,
   goOn: () => Promise<unknown>,
-  { seconds = Number.POSITIVE_INFINITY, faultsMax = Number.POSITIVE_INFINITY, seed, tell }: StrikeOptions,
+  { faultsMax, seed, tell }: StrikeOptions,
 ): Promise<Record<string, number>> {
   const chance = new Chance(seed)
   const done = new Map<string, number>()
-  const end = performance.now() + seconds * 1_000
   let left: Fault[] = []
 
-  for (let count = 0; count < faultsMax && performance.now() < end; count++) {
+  for (let count = 0; count < faultsMax; count++) {
     // Every fault comes once before one comes again.
     if (left.length === 0) left = [...FAULTS]
     const [fault] = left.splice(chance.between(0, left.length - 1), 1) as [Fault]

@@ -156,7 +156,7 @@ const PAUSE_MS = 10
 const PAUSE_MS_MAX = 150
 
 /** Limit for any wait. Only a wait that would never end takes so long; a slow machine must not look like one. */
-const WAIT_MS = 300_000
+const WAIT_MS = 150_000
 
 /**
  * Calls `attempt` again and again until it returns something: events can only be polled over HTTP. An attempt that throws because it

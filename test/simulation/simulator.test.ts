@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BROKER_CORPUS } from '../../simulator/brokers/corpus.ts'
+import { runClientsSeed } from '../../simulator/clients/run.ts'
 import { CORPUS } from '../../simulator/corpus.ts'
 import { assertSound, type Seed } from './sound.ts'
 
@@ -26,3 +27,8 @@ async function isOneRun(seed: Seed): Promise<void> {
 test('one seed is one run, to the last byte', () => isOneRun({ seed: 18, nodes: null }))
 
 test('one seed of the whole system is one run', () => isOneRun({ seed: 151, nodes: null, brokers: 4 }))
+
+test('a seed with consumer groups and transactions is sound', async () => {
+  const { failure } = await runClientsSeed({ seed: 2, nodes: null, brokers: 4, write: null })
+  assert.equal(failure, null, failure?.text)
+})

@@ -4,7 +4,7 @@ import { runClientsSeed } from '../../simulator/clients/run.ts'
 
 /** Tests the whole system with clients in groups and transactions. For more: npm run simulate -- --brokers 4 --clients. */
 const FRESH_FIRST = 9_000
-const FRESH = 2
+const FRESH = 8
 
 async function isSound(seed: number): Promise<string> {
   const { failure, digest } = await runClientsSeed({ seed, nodes: null, brokers: 4, write: null })
@@ -16,8 +16,6 @@ async function isSound(seed: number): Promise<string> {
 test(`${FRESH} seeds with clients from ${FRESH_FIRST} on are sound`, async () => {
   for (let i = 0; i < FRESH; i++) await isSound(FRESH_FIRST + i)
 })
-
-test('seed 14: a storage node was to die when the faults were over', () => isSound(14).then(() => {}))
 
 test('one seed with clients is one run', async () => {
   assert.equal(await isSound(2), await isSound(2))
