@@ -1,4 +1,5 @@
 // Installs Apache Kafka with its tools into .dmq/, for tests and benchmarks that use it. Needs Java 17 and Maven.
-import { installKafka } from './kafka.ts'
+import { installConnect, installKafka } from './kafka.ts'
 
 installKafka()
+installConnect()

@@ -1,5 +1,5 @@
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -10,17 +10,11 @@ export const KAFKA_LIBRARY = join('.dmq', `kafka-${VERSION}`)
 const HOST = '127.0.0.1'
 const MEMORY = '-Xmx512m'
 
-/** Small programs that people run beside Kafka. Each is one jar, which runs on the libraries of the newer release. */
-const PROGRAMS_VERSION = '4.0.0'
+/** Kafka Connect with its file connectors and MirrorMaker 2. They are clients, and have libraries of their own. */
+const CONNECT_VERSION = '4.0.0'
+const CONNECT_LIBRARY = join('.dmq', `connect-${CONNECT_VERSION}`)
 const WITHOUT_LIBRARIES =
   '<exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>'
-
-const DEPENDENCIES = [
-  ...['kafka_2.13', 'kafka-tools', 'kafka-streams'].map(name => dependency(name, VERSION)),
-  ...['kafka-streams-examples', 'connect-file'].map(name =>
-    dependency(name, PROGRAMS_VERSION, WITHOUT_LIBRARIES),
-  ),
-].join('')
 
 function dependency(name: string, version: string, more = ''): string {
   return `<dependency><groupId>org.apache.kafka</groupId><artifactId>${name}</artifactId><version>${version}</version>${more}</dependency>`
@@ -28,26 +22,41 @@ function dependency(name: string, version: string, more = ''): string {
 
 /** Installs Apache Kafka with its tools from Maven Central, once. Throws if Java or Maven is missing. */
 export function installKafka(): void {
-  const done = join(KAFKA_LIBRARY, 'done')
-  if (existsSync(done) && readFileSync(done, 'utf8') === DEPENDENCIES) return
-  mkdirSync(KAFKA_LIBRARY, { recursive: true })
+  install(KAFKA_LIBRARY, [
+    ...['kafka_2.13', 'kafka-tools', 'kafka-streams'].map(name => dependency(name, VERSION)),
+    dependency('kafka-streams-examples', CONNECT_VERSION, WITHOUT_LIBRARIES),
+  ])
+}
+
+export function installConnect(): void {
+  install(
+    CONNECT_LIBRARY,
+    ['connect-runtime', 'connect-file', 'connect-mirror'].map(name => dependency(name, CONNECT_VERSION)),
+  )
+}
+
+function install(library: string, dependencies: readonly string[]): void {
+  const done = join(library, 'done')
+  const list = dependencies.join('')
+  if (existsSync(done) && readFileSync(done, 'utf8') === list) return
+  rmSync(library, { recursive: true, force: true })
+  mkdirSync(library, { recursive: true })
 
   const head =
     '<modelVersion>4.0.0</modelVersion><groupId>dmq</groupId><artifactId>bench</artifactId><version>1</version>'
-  const dependencies = `<dependencies>${DEPENDENCIES}</dependencies>`
-  writeFileSync(join(KAFKA_LIBRARY, 'pom.xml'), `<project>${head}${dependencies}</project>`)
+  writeFileSync(join(library, 'pom.xml'), `<project>${head}<dependencies>${list}</dependencies></project>`)
 
   const args = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=.', '-DincludeScope=runtime']
-  const { status } = spawnSync('mvn', args, { cwd: KAFKA_LIBRARY, stdio: 'inherit' })
+  const { status } = spawnSync('mvn', args, { cwd: library, stdio: 'inherit' })
   if (status !== 0)
     throw new Error('Kafka cannot be installed: Java 17 and Maven are needed, and Maven Central')
-  writeFileSync(done, DEPENDENCIES)
+  writeFileSync(done, list)
 }
 
 /** Starts a class of Kafka that goes on until it is killed. */
 export function spawnKafka(className: string, args: readonly string[]): ChildProcess {
-  const command = [MEMORY, '-cp', `${KAFKA_LIBRARY}/*`, className, ...args]
-  return spawn('java', command, { stdio: 'ignore' })
+  const library = className.startsWith('org.apache.kafka.connect.') ? CONNECT_LIBRARY : KAFKA_LIBRARY
+  return spawn('java', [MEMORY, '-cp', `${library}/*`, className, ...args], { stdio: 'ignore' })
 }
 
 /** Runs a class of Kafka with `input` on its standard input. Resolves with its output. */

@@ -28,7 +28,7 @@ describe("Apache Kafka's own command line tools", unlessInstalled(APACHE_KAFKA),
 
   const tool = (name: string, ...args: string[]): Promise<string> =>
     runKafka(`org.apache.kafka.tools.${name}`, [...servers, ...args])
-  const configs = (...args: string[]) => runKafka('kafka.admin.ConfigCommand', [...servers, ...args])
+  const configs = (...args: string[]) => tool('ConfigCommand', ...args)
   const create = (topic: string, partitions: number) =>
     tool(
       'TopicCommand',
@@ -109,7 +109,7 @@ describe("Apache Kafka's own command line tools", unlessInstalled(APACHE_KAFKA),
     const read = await tool(
       'consumer.ConsoleConsumer',
       ...['--topic', 'news', '--group', 'newer', '--from-beginning', '--max-messages', '3'],
-      ...['--consumer-property', 'group.protocol=consumer'],
+      ...['--command-property', 'group.protocol=consumer'],
     )
     assert.deepEqual(read.trim().split('\n').sort(), ['one', 'three', 'two'])
     const groups = await tool('consumer.group.ConsumerGroupCommand', '--list', '--type')

@@ -129,11 +129,14 @@ describe('pipelines of Apache Kafka, as they are', unlessInstalled(APACHE_KAFKA)
       connector('Source', { file: source, topic: 'lines' }),
       connector('Sink', { file: sink, topics: 'lines' }),
     ]
-    for (const one of made)
-      await until(
-        `${one.name} is made`,
-        async () => (await connect('POST', '/connectors', one))?.status === 201,
-      )
+    for (const one of made) {
+      // 409: the worker has not joined its group yet.
+      const answer = await until(`${one.name} is answered`, async () => {
+        const answer = await connect('POST', '/connectors', one)
+        return answer !== null && ![404, 409].includes(answer.status) && answer
+      })
+      assert.equal(answer.status, 201, await answer.text())
+    }
 
     const copied = (content: string) =>
       until('the file is copied', async () => existsSync(sink) && readFileSync(sink, 'utf8') === content)

@@ -366,6 +366,7 @@ const AMONG_NODES = [
 /** Requests that this node passes on to storage nodes. */
 const OF_STORAGE_NODES = [
   `GET ${M}/topics/{name}/logs`,
+  `POST ${M}/topics/{name}/partitions/{id}/lost-transactions/{firstOffset}`,
   `GET ${M}/reassignments/copies`,
   `GET ${M}/explain/group/{groupId}`,
   ...['consumer-groups', 'transactions', 'consumer-groups/{groupId}', 'transactions/{transactionalId}'].map(
