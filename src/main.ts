@@ -1,6 +1,8 @@
 import { CommanderError } from 'commander'
 import { messageOf } from './base/errors.ts'
+import { printable } from './base/printable.ts'
 import { failureJson } from './cli/failure.ts'
+import { printJson, printText } from './cli/output.ts'
 import { RequestFailed } from './cli/rest-client.ts'
 import { createProgram } from './program.ts'
 import { NODE_COMMANDS } from './server/commands.ts'
@@ -21,10 +23,10 @@ try {
   await program.parseAsync(process.argv)
 } catch (error) {
   if (error instanceof CommanderError && error.exitCode === 0) process.exit(EXIT.ok)
-  if (asJson) process.stderr.write(failureJson(error))
+  if (asJson) printJson(failureJson(error), process.stderr)
   if (error instanceof CommanderError) process.exit(EXIT.usage)
   if (asJson) process.exit(EXIT.failed)
   if (!(error instanceof RequestFailed)) die(error)
-  process.stderr.write(`dmq: ${error.code}: ${messageOf(error)}\n`)
+  printText(printable(`dmq: ${error.code}: ${messageOf(error)}`), process.stderr)
   process.exit(EXIT.failed)
 }

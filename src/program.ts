@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { addClusterCommands } from './cli/cli.ts'
-import { withoutValue } from './cli/failure.ts'
+import { usageError } from './cli/failure.ts'
 import { addServerCommands } from './server/commands.ts'
 import { readClusterKey } from './server/options/cluster-key.ts'
 import { VERSION } from './server/version.ts'
@@ -12,7 +12,7 @@ export function createProgram({ asJson = false } = {}): Command {
     .version(VERSION)
     .showHelpAfterError('(add --help for what is possible)')
     .configureOutput(
-      asJson ? { writeErr: () => {} } : { outputError: (text, write) => write(withoutValue(text)) },
+      asJson ? { writeErr: () => {} } : { outputError: (text, write) => write(usageError(text)) },
     )
     .exitOverride()
   addServerCommands(program)

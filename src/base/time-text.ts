@@ -1,3 +1,5 @@
+import { DmqError } from './errors.ts'
+
 const FORM = /^(\d{4}-\d\d-\d\d)([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d))?$/
 
 /**
@@ -11,4 +13,32 @@ export function timeIn(text: string): number | null {
   if (Number.isNaN(midnight) || !new Date(midnight).toISOString().startsWith(day!)) return null
   const time = Date.parse(text)
   return Number.isNaN(time) ? null : time
+}
+
+const YEAR_2001 = 1e12
+const YEAR_2100 = 4_102_444_800_000
+
+/** A number that was given as an offset, read as a time. `isCertain`: it counts milliseconds, as the times of records do. */
+export type TimeReading = { readonly time: number; readonly isCertain: boolean }
+
+/** Reads a number as seconds or milliseconds since 1970, or as digits such as 20261224. Null: it looks like no time. */
+export function timeLike(number: number): TimeReading | null {
+  const [, year, month, day, hour = '00', minute = '00', second = '00'] =
+    /^(20\d\d)(\d\d)(\d\d)(?:(\d\d)(\d\d)(\d\d)?)?$/.exec(`${number}`) ?? []
+  const byDigits = timeIn(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
+  const time = byDigits ?? [number, number * 1_000].find(ms => ms >= YEAR_2001 && ms < YEAR_2100)
+  return time === undefined ? null : { time, isCertain: time === number }
+}
+
+/**
+ * Returns the time that a number means where an offset or a time may stand. Null: it is an offset, since a partition
+ * reaches it, or since it looks like no time. Throws if it could mean either. `end`: the largest end offset.
+ */
+export function timeMeantBy(number: number, end: number): number | null {
+  const reading = number > end ? timeLike(number) : null
+  if (reading === null || reading.isCertain) return reading?.time ?? null
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `${number} is beyond the last offset (${end}), and may be a time: give ${new Date(reading.time).toISOString().replace('.000', '')} for that, or latest for the end`,
+  )
 }

@@ -96,7 +96,7 @@ export class Broker {
     const followed = (held: HeldPartition): void => this.#isrs.progressed(held)
     const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
     const hasSpace = (): boolean => this.writeFault === null
-    this.#replicas = new Replicas({ ...parts, fetcherOf, changed, followed, damaged })
+    this.#replicas = new Replicas({ ...parts, ages, fetcherOf, changed, followed, damaged })
 
     this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
     this.#retention = new Retention({ place, clock: ages, held: () => this.#replicas.all })

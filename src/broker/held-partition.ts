@@ -1,4 +1,5 @@
 import { owned } from '../base/bytes.ts'
+import type { Clock } from '../io/clock.ts'
 import type { Image } from '../metadata/image.ts'
 import { awaitedReplicas } from '../metadata/reassignment.ts'
 import { countOf } from '../metadata/replication.ts'
@@ -16,6 +17,7 @@ import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
 import type { SegmentLimits } from '../records/segments/segment-file.ts'
 import { Transactions } from '../records/transactions.ts'
+import { Arrivals } from './arrivals.ts'
 import type { ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
 import { NO_RECORDS, readLog, searchLog } from './partition-reads.ts'
 import type { Place } from './place.ts'
@@ -53,6 +55,8 @@ export type AppendOptions = {
 export type HeldPartitionParts = {
   readonly records: Records
   readonly brokerId: number
+  /** Clock by which records grow old. */
+  readonly ages: Pick<Clock, 'monotonic'>
   /** Called when the log was truncated to where it is the same as its leader's. */
   readonly truncated: () => void
   /** Called when records on the disk are damaged. */
@@ -83,6 +87,8 @@ export class HeldPartition implements LogEnds {
   /** Brings records from the leader; null: this node leads, or nobody does. */
   fetcher: Fetcher | null = null
   #isTruncating = false
+  /** Only a leader with records has them. */
+  #arrivals: Arrivals | null = null
 
   /** `log` null: there has been no record yet. */
   constructor(parts: HeldPartitionParts, partition: Partition, log: PartitionLog | null) {
@@ -173,6 +179,7 @@ export class HeldPartition implements LogEnds {
     this.#config = image.configOf(image.topicById(partition.topicId)!)
     if (this.#log !== null) this.#log.limits = segmentLimits(this.#config)
     if (isLeader && !this.replica.isLeader) this.#giveUp()
+    if (!isLeader && this.replica.isLeader && this.end > this.start) this.#noteArrival()
     if (isLeader || this.replica.isLeader) this.#parts.observer?.(this)
     this.#advance()
     this.#deletedEverywhere()
@@ -186,6 +193,7 @@ export class HeldPartition implements LogEnds {
   }
 
   #giveUp(): void {
+    this.#arrivals = null
     this.#starts.clear()
     this.#deleted.giveUp()
     this.#synced.giveUp()
@@ -275,8 +283,19 @@ export class HeldPartition implements LogEnds {
     const { log, replica } = this
     log.beginEpoch(replica.epoch)
     const offset = log.append(owned(batch), replica.epoch, header)
+    this.#noteArrival()
     this.#tellFollowers()
     return offset
+  }
+
+  #noteArrival(): void {
+    this.#arrivals ??= new Arrivals()
+    this.#arrivals.note(this.end, this.#parts.ages.monotonic())
+  }
+
+  /** Returns the milliseconds for which this leader has had a record at least, whatever its timestamp says. */
+  heldForMs(offset: number): number {
+    return Math.floor(this.#arrivals?.ageOf(offset, this.#parts.ages.monotonic()) ?? 0)
   }
 
   /** Calls back when everything before this offset is synced here, or this node leads no more. */

@@ -22,7 +22,12 @@ export async function ageBehind(held: HeldPartition, offset: number, now: number
     if (found.kind === 'outOfRange' || found.batches.length === 0) return 0
     for (const batch of found.batches) {
       const counts = !isControl(batch) && !held.transactions.isAborted(batch) && headerOf(batch).count > 0
-      if (counts) return Math.max(0, now - (await timeFrom(batch, next)))
+      if (counts) {
+        // A timestamp may be missing, or lie in the future. The record waits all the same.
+        const time = await timeFrom(batch, next)
+        const first = Math.max(next, headerOf(batch).baseOffset)
+        return Math.max(1, held.heldForMs(first), time < 0 ? 0 : now - time)
+      }
       next = lastOffsetOf(batch) + 1
     }
   }

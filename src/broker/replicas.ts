@@ -18,6 +18,7 @@ export type ReplicasParts = {
   readonly records: Records
   readonly keptLogs: KeptLogs
   readonly clock: Clock
+  readonly ages: Clock
   readonly events: RecordEvents
   /** Returns the fetcher that copies records from this leader. */
   readonly fetcherOf: (leaderId: number) => ReplicaFetcher
@@ -138,13 +139,13 @@ export class Replicas {
 
   #hold(partition: Partition): HeldPartition {
     const { topicId, id } = partition
-    const { records, place, damaged, observer } = this.#parts
+    const { records, place, ages, damaged, observer } = this.#parts
     const log = this.#found.get(topicId, id) ?? null
     this.#found.delete(topicId, id)
 
     const truncated = (): void => this.#lookAgain(topicId, id)
     const held = new HeldPartition(
-      { records, brokerId: place.brokerId, truncated, damaged, observer },
+      { records, brokerId: place.brokerId, ages, truncated, damaged, observer },
       partition,
       log,
     )

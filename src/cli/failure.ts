@@ -1,5 +1,6 @@
 import { CommanderError } from 'commander'
 import { isExplained, messageOf } from '../base/errors.ts'
+import { printableLines } from '../base/printable.ts'
 import type { ErrorView } from './remedies.ts'
 import { RequestFailed } from './rest-client.ts'
 
@@ -19,7 +20,7 @@ export function failureOf(error: unknown): ErrorView {
 
 /** Returns the error as one line of JSON. So a program can find it even if notes were printed before. */
 export function failureJson(error: unknown): string {
-  return `${JSON.stringify({ error: failureOf(error) })}\n`
+  return JSON.stringify({ error: failureOf(error) })
 }
 
 /** Explains a wrong command line. A command group that was called without a command shows only its help. */
@@ -28,7 +29,12 @@ function usageText({ code, message }: CommanderError): string {
   return withoutValue(message).replace(/^error: /, '')
 }
 
+/** Returns the parser's complaint as people see it. */
+export function usageError(text: string): string {
+  return printableLines(withoutValue(text))
+}
+
 /** Leaves the value out of an error about an unknown option: `--cluster-kye=…` would show a secret. */
-export function withoutValue(usageError: string): string {
-  return usageError.replace(/(unknown option '[^=']*)=.*'/, "$1'")
+function withoutValue(text: string): string {
+  return text.replace(/(unknown option '[^=']*)=.*'/, "$1'")
 }

@@ -4,7 +4,7 @@ export type TopicPartition = { readonly topic: string; readonly partition: numbe
 
 /** `orders-3`: partition 3 of topic orders. Topic names may hold dashes; the number after the last one is the partition. */
 export function partitionName(text: string): TopicPartition {
-  const match = /^(.+)-(\d{1,9})$/.exec(text)
+  const match = /^(.+)-(\d{1,9})$/.exec(text.trim())
   if (match === null)
     throw new InvalidArgumentError(
       `${JSON.stringify(text)} is no partition; topic and number are expected, as orders-3.`,
@@ -19,7 +19,7 @@ export function partitionNames(text: string, before: readonly TopicPartition[] =
 
 /** `101,102,103` */
 export function brokerList(text: string): number[] {
-  if (!/^\d{1,10}(,\d{1,10})*$/.test(text))
+  if (!/^\s*\d{1,10}(\s*,\s*\d{1,10})*\s*$/.test(text))
     throw new InvalidArgumentError(`${JSON.stringify(text)} is no list of brokers; 101,102,103 is expected.`)
   return text.split(',').map(Number)
 }

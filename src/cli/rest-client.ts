@@ -32,9 +32,16 @@ const ATTEMPT_TIMEOUT_MS = 5_000
 export class RestClient {
   readonly #http = new HttpClient()
   readonly #timeoutMs: number
+  readonly #prepare: (answer: unknown) => unknown
   #urls: string[]
 
-  constructor(bootstrap: readonly string[], timeoutMs: number) {
+  /** `prepare` is applied to the body of every answer. */
+  constructor(
+    bootstrap: readonly string[],
+    timeoutMs: number,
+    prepare = (answer: unknown): unknown => answer,
+  ) {
+    this.#prepare = prepare
     this.#urls = [...bootstrap]
     this.#timeoutMs = timeoutMs
   }
@@ -70,15 +77,16 @@ export class RestClient {
     return { failed }
   }
 
-  #sendTo(url: string, { method, path, body, headers }: RestRequest): Promise<HttpAnswer> {
+  async #sendTo(url: string, { method, path, body, headers }: RestRequest): Promise<HttpAnswer> {
     const text = body === undefined ? undefined : JSON.stringify(body)
-    return this.#http.send({
+    const answer = await this.#http.send({
       method,
       url: `${url}${path}`,
       timeoutMs: Math.max(ATTEMPT_TIMEOUT_MS, this.#timeoutMs),
       ...(text === undefined ? {} : { body: text }),
       headers: { ...headers?.(method, path, text ?? '') },
     })
+    return { ...answer, body: this.#prepare(answer.body) }
   }
 
   #refused({ status, headers, body }: HttpAnswer): RequestFailed {

@@ -1,8 +1,14 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
+import { printable, printableValue } from '../base/printable.ts'
 import { readServices } from '../io/services.ts'
+import { duration } from './arguments.ts'
+import { printJson, printText } from './output.ts'
 import { RestClient } from './rest-client.ts'
 
 export const DEFAULT_BOOTSTRAP = 'http://localhost:9091,http://localhost:9092,http://localhost:9093'
+
+/** The storage nodes of `dmq up`. */
+const DEFAULT_STORAGE = ['http://localhost:8081', 'http://localhost:8082', 'http://localhost:8083']
 
 /** Everything that a command needs to talk to a cluster, and to the user or a program that reads the output. */
 export type Session = {
@@ -10,6 +16,8 @@ export type Session = {
   readonly print: (value: unknown, forPeople: () => string) => void
   /** Prints something that must be known about the answer, on the standard error output. */
   readonly note: (code: string, message: string) => void
+  /** Addresses at which storage nodes may be, for when no metadata node tells. */
+  readonly storageUrls: readonly string[]
   /** Time for which to try. */
   readonly timeoutMs: number
 }
@@ -27,31 +35,37 @@ export function clusterOptions(command: Command): Command {
       'take the metadata nodes from this services.json instead (DMQ_SERVICES)',
       process.env.DMQ_SERVICES || undefined,
     )
-    .option('--timeout <ms>', 'how long to try, over a failover as well', wholeNumber, 10_000)
+    .option(
+      '--timeout <ms>',
+      'how long to try, over a failover as well: 30s, or milliseconds',
+      duration,
+      10_000,
+    )
     .option('--json', 'print JSON')
 }
 
 /** Runs one command with a client, and closes it. */
 export async function inSession(command: Command, work: (session: Session) => Promise<void>): Promise<void> {
   const { timeout, json } = command.optsWithGlobals<{ timeout: number; json?: boolean }>()
-  const client = new RestClient(metadataUrls(command), timeout)
-  const print: Session['print'] = (value, forPeople) => {
-    process.stdout.write(`${json === true ? JSON.stringify(value, null, 2) : forPeople()}\n`)
-  }
-  const note: Session['note'] = (code, message) => {
-    const text = json === true ? JSON.stringify({ note: { code, message } }) : `dmq: ${message}`
-    process.stderr.write(`${text}\n`)
-  }
+  const { urls, storageUrls } = nodesToAsk(command)
+  // Answers hold text from clients. It is escaped before any command puts it into lines and columns.
+  const client = new RestClient(urls, timeout, json === true ? answer => answer : printableValue)
+  const print: Session['print'] = (value, forPeople) =>
+    json === true ? printJson(JSON.stringify(value, null, 2)) : printText(forPeople())
+  const note: Session['note'] = (code, message) =>
+    json === true
+      ? printJson(JSON.stringify({ note: { code, message } }), process.stderr)
+      : printText(`dmq: ${printable(message)}`, process.stderr)
 
   try {
-    await work({ client, print, note, timeoutMs: timeout })
+    await work({ client, print, note, storageUrls, timeoutMs: timeout })
   } finally {
     client.close()
   }
 }
 
-/** Returns the metadata nodes to ask. An option on the command line goes before the environment: else a command would reach another cluster. */
-function metadataUrls(command: Command): string[] {
+/** Returns the metadata nodes to ask, and what is known of storage nodes. An option on the command line goes before the environment: else a command would reach another cluster. */
+function nodesToAsk(command: Command): { urls: string[]; storageUrls: string[] } {
   const { bootstrap, services } = command.optsWithGlobals<{ bootstrap: string; services?: string }>()
   const namesNodes = isTyped(command, 'bootstrap')
   if (namesNodes && isTyped(command, 'services'))
@@ -59,8 +73,13 @@ function metadataUrls(command: Command): string[] {
       'error: -b, --bootstrap and --services both name the metadata nodes to ask. Leave one of them out.',
     )
 
-  if (services !== undefined && !namesNodes) return readServices(services).metadata.map(({ url }) => url)
-  return bootstrap.split(',').map(text => nodeUrl(text.trim()) ?? noAddress(command, text))
+  if (services !== undefined && !namesNodes) {
+    const { metadata, storage } = readServices(services)
+    return { urls: metadata.map(({ url }) => url), storageUrls: storage.map(({ url }) => url) }
+  }
+  const addresses = bootstrap.replace(/^[\s,]+|[\s,]+$/g, '').split(/[\s,]+/)
+  const urls = addresses.map(text => nodeUrl(text) ?? noAddress(command, text))
+  return { urls, storageUrls: bootstrap === DEFAULT_BOOTSTRAP ? DEFAULT_STORAGE : urls }
 }
 
 /** Returns whether an option stands on the command line. Otherwise its value is from the environment, or its default. */
@@ -71,7 +90,8 @@ export function isTyped(command: Command, option: string): boolean {
 /** Reads `http://host:9091`, or `host:9091` for short; null: it is neither. */
 export function nodeUrl(text: string): string | null {
   const url = /^(\[[\da-f:.]+\]|[\w.-]+):\d{1,5}\/?$/i.test(text) ? `http://${text}` : text
-  return /^https?:\/\//.test(url) && URL.canParse(url) ? url.replace(/\/$/, '') : null
+  const isUrl = /^https?:\/\//i.test(url) && URL.canParse(url)
+  return isUrl ? url.replace(/\/$/, '').replace(/^\w+/, scheme => scheme.toLowerCase()) : null
 }
 
 /** Reports a wrong address. The option's own check cannot do it: it never sees the value of DMQ_BOOTSTRAP. */
@@ -79,9 +99,4 @@ function noAddress(command: Command, text: string): never {
   return command.error(
     `error: -b, --bootstrap (DMQ_BOOTSTRAP): ${JSON.stringify(text)} is no address of a metadata node; http://host:9091 or host:9091 is expected, several with commas.`,
   )
-}
-
-export function wholeNumber(text: string): number {
-  if (/^\d{1,15}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError('a whole number is expected.')
 }

@@ -1,9 +1,12 @@
 import type { ProducerIdBlock } from '../protocol/rest/producer-id-schemas.ts'
 
+/** The next block is asked for when so few ids are left. */
+const RESERVE = 500
+
 /** Gives each idempotent producer an id of its own, from blocks that the controller gives out. */
 export class ProducerIds {
   readonly #allocate: () => Promise<ProducerIdBlock | null>
-  #next = 0
+  readonly #blocks: { first: number; count: number }[] = []
   #left = 0
   #allocating: Promise<void> | null = null
 
@@ -12,22 +15,27 @@ export class ProducerIds {
     this.#allocate = allocate
   }
 
+  /** Asks for a block before it is needed, so that producers can start while there is no controller. */
+  stockUp(): void {
+    if (this.#left < RESERVE) this.#allocating ??= this.#fill()
+  }
+
   /** Returns a new id. Null: there is none now; the producer asks again. */
   async next(): Promise<number | null> {
-    if (this.#left === 0) {
-      this.#allocating ??= this.#fill()
-      await this.#allocating
-    }
-    if (this.#left === 0) return null
+    this.stockUp()
+    if (this.#left === 0) await this.#allocating
+    const block = this.#blocks[0]
+    if (block === undefined) return null
     this.#left -= 1
-    return this.#next++
+    if (--block.count === 0) this.#blocks.shift()
+    return block.first++
   }
 
   async #fill(): Promise<void> {
     const block = await this.#allocate().catch(() => null)
     this.#allocating = null
     if (block === null) return
-    this.#next = block.first
-    this.#left = block.count
+    this.#blocks.push({ first: block.first, count: block.count })
+    this.#left += block.count
   }
 }

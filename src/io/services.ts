@@ -1,6 +1,9 @@
-import { readFileSync } from 'node:fs'
-import { FatalError, lineOf } from '../base/errors.ts'
+import { FatalError, lineOf, messageOf } from '../base/errors.ts'
+import { linesOfJson } from '../base/json-places.ts'
 import { addressOf, hostFault, httpUrl, type NodeAddress, plainHost } from '../base/node-address.ts'
+import type { Measure } from '../base/units.ts'
+import { amountIn } from '../base/units.ts'
+import { readTextFile } from './text-file.ts'
 
 /** One process of the cluster, as `services.json` names it. */
 export type Service = {
@@ -24,20 +27,52 @@ export type Services = {
 
 type Json = Record<string, unknown>
 
-/** Reads `services.json` in either of its two shapes. Every mistake stops the start with one clear line. */
-export function readServices(path: string): Services {
-  return parseServices(jsonIn(path), path)
+/** A mistake at a place of the file, such as `services.json: storage-services[0].port`. */
+function mistake(at: string, text: string): FatalError {
+  return new FatalError(`${at}: ${text}`, { cause: at })
 }
 
-function jsonIn(path: string): unknown {
+/** Reads `services.json` in either of its two shapes. Every mistake stops the start with one clear line. `warn` hears of what looks like a slip. */
+export function readServices(path: string, warn: (text: string) => void = () => {}): Services {
+  const unreadable = (how: string): FatalError =>
+    new FatalError(`${path}: ${how}. Name the file with --services or DMQ_SERVICES.`)
+  let text: string
   try {
-    return JSON.parse(readFileSync(path, 'utf8'))
+    text = readTextFile(path)
   } catch (error) {
-    const how = error instanceof SyntaxError ? 'is no JSON' : 'cannot be read'
-    // The parser quotes the file, which may be the key file by mistake.
-    const cause = lineOf(error).replace(/^Unexpected token .*/s, 'a character stands where JSON has none')
-    throw new FatalError(`${path}: ${how} (${cause}). Name the file with --services or DMQ_SERVICES.`)
+    throw unreadable(`cannot be read (${lineOf(error)})`)
   }
+
+  const places = linesOfJson(text)
+  if ('cause' in places) throw unreadable(`is no JSON (line ${places.line}: ${places.cause})`)
+  for (const { line, cause } of places.repeated)
+    warn(`${path}: line ${line}: ${cause}, and only the later one counts`)
+  try {
+    const services = parseServices(JSON.parse(text), path)
+    for (const slip of rackSlips(services.storage)) warn(`${path}: ${slip}`)
+    return services
+  } catch (error) {
+    const place = `${(error as Error).cause}`.slice(`${path}: `.length)
+    const line = place === '' ? undefined : (places.lines.get(place) ?? places.lines.get(`services.${place}`))
+    throw line === undefined ? error : new FatalError(`${messageOf(error)} (line ${line})`)
+  }
+}
+
+function rackSlips(storage: readonly Service[]): string[] {
+  const racks = [...new Set(storage.flatMap(({ rack }) => rack ?? []))]
+  const alike = Map.groupBy(racks, rack => rack.toLowerCase().replace(/[\s_-]/g, '')).values()
+  const without = storage.filter(({ rack }) => rack === null).map(({ id }) => id)
+  return [
+    ...[...alike]
+      .filter(names => names.length > 1)
+      .map(
+        names =>
+          `racks ${names.map(name => JSON.stringify(name)).join(' and ')} look alike, and count as different racks`,
+      ),
+    ...(racks.length > 0 && without.length > 0
+      ? [`some storage nodes have a rack, and these have none: ${without.join(', ')}`]
+      : []),
+  ]
 }
 
 export function parseServices(json: unknown, path: string): Services {
@@ -48,8 +83,8 @@ export function parseServices(json: unknown, path: string): Services {
     ? ['metadata-services', 'storage-services']
     : ['metadataServices', 'storageServices']
 
-  onlyKeys(root, nested ? ['services', 'controller'] : [metadataKey, storageKey, 'controller'], path)
-  onlyKeys(lists, nested ? [metadataKey, storageKey] : [metadataKey, storageKey, 'controller'], path)
+  onlyKeys(root, nested ? ['services', 'controller'] : [metadataKey, storageKey, 'controller'], path, ': ')
+  if (nested) onlyKeys(lists, [metadataKey, storageKey], path, ': ')
 
   const metadata = serviceList(lists[metadataKey], 'pairedStorageServiceId', `${path}: ${metadataKey}`)
   const storage = serviceList(lists[storageKey] ?? [], 'pairedMetadataServiceId', `${path}: ${storageKey}`)
@@ -64,12 +99,10 @@ export function parseServices(json: unknown, path: string): Services {
 }
 
 function serviceList(value: unknown, pairKey: string, at: string): Service[] {
-  if (!Array.isArray(value))
-    throw new FatalError(`${at}: expected a list of services, got ${JSON.stringify(value)}`)
+  if (!Array.isArray(value)) throw mistake(at, `expected a list of services, got ${JSON.stringify(value)}`)
   const services = value.map((item, i) => service(item, pairKey, `${at}[${i}]`))
   for (const [i, { id }] of services.entries()) {
-    if (services.findIndex(other => other.id === id) !== i)
-      throw new FatalError(`${at}: id ${id} is there twice`)
+    if (services.findIndex(other => other.id === id) !== i) throw mistake(at, `id ${id} is there twice`)
   }
   return services
 }
@@ -81,7 +114,8 @@ function service(value: unknown, pairKey: string, at: string): Service {
 
   const id = wholeNumber(item.id, `${at}.id`, 0, 2 ** 31 - 1)
   const { host, port } = address(item, at)
-  const rack = item.rack === undefined ? null : text(item.rack, `${at}.rack`)
+  const rack =
+    item.rack == null ? null : text(typeof item.rack === 'number' ? `${item.rack}` : item.rack, `${at}.rack`)
   const pairedId =
     item[pairKey] === undefined ? null : wholeNumber(item[pairKey], `${at}.${pairKey}`, 0, 2 ** 31 - 1)
   const listeners = listenerKeys.filter(key => item[key] !== undefined)
@@ -93,7 +127,7 @@ function service(value: unknown, pairKey: string, at: string): Service {
     url: httpUrl(host, port),
     rack,
     pairedId,
-    ...Object.fromEntries(listeners.map(key => [key, text(item[key], `${at}.${key}`)])),
+    ...Object.fromEntries(listeners.map(key => [key, text(joined(item[key]), `${at}.${key}`)])),
   }
 }
 
@@ -105,8 +139,7 @@ function address(item: Json, at: string): NodeAddress {
   }
 
   if (item.url === undefined) {
-    if (given.host === null || given.port === null)
-      throw new FatalError(`${at}: expected url, or host and port`)
+    if (given.host === null || given.port === null) throw mistake(at, `expected url, or host and port`)
     return { host: given.host, port: given.port }
   }
 
@@ -114,8 +147,9 @@ function address(item: Json, at: string): NodeAddress {
   // URL writes hosts in lower case; upper case means nothing in them.
   const hostDiffers = given.host !== null && given.host.toLowerCase() !== url.host
   if (hostDiffers || (given.port !== null && given.port !== url.port)) {
-    throw new FatalError(
-      `${at}: url says ${url.host}:${url.port}, host and port say ${given.host ?? url.host}:${given.port ?? url.port}`,
+    throw mistake(
+      at,
+      `url says ${url.host}:${url.port}, host and port say ${given.host ?? url.host}:${given.port ?? url.port}`,
     )
   }
   return url
@@ -124,19 +158,19 @@ function address(item: Json, at: string): NodeAddress {
 function hostOf(given: string, at: string): string {
   const fault = hostFault(given)
   if (fault === null) return plainHost(given)
-  throw new FatalError(`${at}: ${JSON.stringify(given)} ${fault}`)
+  throw mistake(at, `${JSON.stringify(given)} ${fault}`)
 }
 
 function parseUrl(given: string, at: string): NodeAddress {
   const address = addressOf(given)
   if (address !== null) return address
-  throw new FatalError(`${at}: ${JSON.stringify(given)} is not of the form http://host:port`)
+  throw mistake(at, `${JSON.stringify(given)} is not of the form http://host:port`)
 }
 
 function checkPairs(from: readonly Service[], to: readonly Service[], at: string, other: string): void {
   for (const { id, pairedId } of from) {
     if (pairedId === null || to.some(service => service.id === pairedId)) continue
-    throw new FatalError(`${at}: service ${id} is paired with ${pairedId}, which ${other} does not have`)
+    throw mistake(at, `service ${id} is paired with ${pairedId}, which ${other} does not have`)
   }
 }
 
@@ -153,26 +187,41 @@ function electionTimeout(value: unknown, at: string): number | null {
   const controller = object(value, at)
   onlyKeys(controller, ['electionTimeoutMs'], at)
   if (controller.electionTimeoutMs === undefined) return null
-  return wholeNumber(controller.electionTimeoutMs, `${at}.electionTimeoutMs`, 50, 600_000)
+  return wholeNumber(controller.electionTimeoutMs, `${at}.electionTimeoutMs`, 50, 600_000, 'ms')
 }
 
 function object(value: unknown, at: string): Json {
   if (value !== null && typeof value === 'object' && !Array.isArray(value)) return value as Json
-  throw new FatalError(`${at}: expected an object, got ${JSON.stringify(value)}`)
+  throw mistake(at, `expected an object, got ${JSON.stringify(value)}`)
 }
 
-function onlyKeys(value: Json, keys: readonly string[], at: string): void {
+/** `joint` stands between the place and the name of a key. */
+function onlyKeys(value: Json, keys: readonly string[], at: string, joint = '.'): void {
   const unknown = Object.keys(value).find(key => !keys.includes(key))
-  if (unknown !== undefined)
-    throw new FatalError(`${at}: unknown key ${JSON.stringify(unknown)}; expected ${keys.join(', ')}`)
+  if (unknown === undefined) return
+  const message = `${at}: unknown key ${JSON.stringify(unknown)}; expected ${keys.join(', ')}`
+  throw new FatalError(message, { cause: `${at}${joint}${unknown}` })
+}
+
+function joined(value: unknown): unknown {
+  return Array.isArray(value) && value.every(one => typeof one === 'string') ? value.join() : value
 }
 
 function text(value: unknown, at: string): string {
-  if (typeof value === 'string' && value.length > 0) return value
-  throw new FatalError(`${at}: expected a text, got ${JSON.stringify(value)}`)
+  if (typeof value !== 'string' || value.trim() === '')
+    throw mistake(at, `expected a text, got ${JSON.stringify(value)}`)
+  if (value.includes('\ufffd')) throw mistake(at, 'has bytes that are not UTF-8; save the file as UTF-8')
+  return value.trim()
 }
 
-function wholeNumber(value: unknown, at: string, min: number, max: number): number {
+function wholeNumber(
+  given: unknown,
+  at: string,
+  min: number,
+  max: number,
+  measure: Measure | null = null,
+): number {
+  const value = typeof given === 'string' ? Number(amountIn(given, measure) ?? Number.NaN) : given
   if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value
-  throw new FatalError(`${at}: expected a whole number from ${min} to ${max}, got ${JSON.stringify(value)}`)
+  throw mistake(at, `expected a whole number from ${min} to ${max}, got ${JSON.stringify(given)}`)
 }

@@ -1,6 +1,7 @@
 import { FatalError } from '../base/errors.ts'
 import type { Credentials, PostgresAddress } from '../io/postgres-url.ts'
 import { isPostgresUrl, postgresAddress } from '../io/postgres-url.ts'
+import { withHome } from '../io/text-file.ts'
 
 /** Address of the mirror. `shown` is for people, and has no password. */
 export type MirrorAddress =
@@ -28,5 +29,5 @@ function sqliteAddress(path: string): MirrorAddress {
     throw new FatalError(
       'the mirror in SQLite needs a file: sqlite:PATH, as in sqlite:/var/lib/dmq/mirror.db',
     )
-  return { kind: 'sqlite', path, shown: `sqlite:${path}` }
+  return { kind: 'sqlite', path: withHome(path), shown: `sqlite:${path}` }
 }

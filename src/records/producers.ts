@@ -2,7 +2,7 @@ import type { EndMarker } from '../protocol/kafka/end-marker.ts'
 import type { BatchHeader } from '../protocol/kafka/record-batch.ts'
 
 /** Number of batches that are remembered for each producer: clients have no more under way. Kafka's number. */
-const BATCHES_KEPT = 5
+export const BATCHES_KEPT = 5
 /** A producer that wrote nothing for this long is forgotten: one day, as in Kafka. */
 export const EXPIRY_MS = 24 * 3_600_000
 /**

@@ -1,7 +1,10 @@
 import { type Command, Option } from 'commander'
-import { wholeNumber } from '../cli/session.ts'
+import { printableValue } from '../base/printable.ts'
+import { wholeNumber } from '../cli/arguments.ts'
+import { printJson, printText } from '../cli/output.ts'
 import { nodeDisk } from '../io/node-disk.ts'
 import { nodeWorld } from '../io/node-world.ts'
+import { withHome } from '../io/text-file.ts'
 import { collectBuffersRarely, keepHeapTight } from './heap-flags.ts'
 import { OPTIONS, type OptionSpec, type Options } from './options/options.ts'
 import { readOptions } from './options/read-options.ts'
@@ -37,7 +40,8 @@ export function addServerCommands(program: Command): void {
 
   const log = program.command('log').description('look into the logs of stopped nodes')
   log
-    .command('dump <folder>')
+    .command('dump')
+    .argument('<folder>', 'the data directory of the node', withHome)
     .description(
       'print the Raft log of a stopped metadata node, or the partition logs of a storage node, as JSON lines',
     )
@@ -58,7 +62,7 @@ type DumpFlags = { readonly logStore: string; readonly partition?: string; reado
 async function dump(folder: string, flags: DumpFlags): Promise<void> {
   const { logStore, partition, records } = flags
   const { identityIn } = await import('./offline/stopped-node.ts')
-  const tell = (line: object): void => void process.stdout.write(`${JSON.stringify(line)}\n`)
+  const tell = (line: object): void => printJson(JSON.stringify(line))
   if (identityIn(nodeDisk, folder).kind === 'metadata') {
     const { dumpLog } = await import('./offline/log-dump.ts')
     return dumpLog(nodeDisk, { folder, logStore }, tell)
@@ -79,9 +83,10 @@ type RecoveryFlags = {
 }
 
 function recovery(program: Command): void {
-  const several = (path: string, before: readonly string[]): string[] => [...before, path]
+  const several = (path: string, before: readonly string[]): string[] => [...before, withHome(path)]
   program
-    .command('recover <folder>')
+    .command('recover')
+    .argument('<folder>', 'the data directory of the voter', withHome)
     .description(
       'make a stopped voter, whose majority is lost for good, a cluster of its own; tells first what that means',
     )
@@ -110,8 +115,8 @@ function recovery(program: Command): void {
       const recovering = recover(nodeDisk, nodeWorld.random, place, options)
       const recovery = await recovering.finally(() => giveToOwner(folder))
 
-      const text = json === true ? JSON.stringify(recovery, null, 2) : recoveryText(recovery)
-      process.stdout.write(`${text}\n`)
+      if (json === true) printJson(JSON.stringify(recovery, null, 2))
+      else printText(recoveryText(printableValue(recovery)))
     })
 }
 
@@ -141,7 +146,7 @@ function node(
         env: process.env,
         file: command.opts<{ config?: string }>().config ?? null,
       })
-      for (const warning of warnings) process.stderr.write(`dmq: ${warning}\n`)
+      for (const warning of warnings) printText(`dmq: ${warning}`, process.stderr)
       stopOnSignals(await start(options))
     })
 }

@@ -1,10 +1,12 @@
 import { join } from 'node:path'
 import { FatalError } from '../base/errors.ts'
+import { printText } from '../cli/output.ts'
 import type { ClusterKey } from '../io/cluster-key.ts'
 import { type DiskSpace, diskSpace } from '../io/disk-space.ts'
 import { LockFile } from '../io/lock-file.ts'
 import { closeToOthers } from '../io/node-disk.ts'
 import { readServices, type Service, type Services } from '../io/services.ts'
+import { withHome } from '../io/text-file.ts'
 import type { World } from '../io/world.ts'
 import { type Identity, openIdentity } from './identity.ts'
 import { createLogger, type Log } from './log/logger.ts'
@@ -31,14 +33,16 @@ export function setUpNode(
   options: Options,
   { disk, random }: Pick<World, 'disk' | 'random'>,
 ): NodeSetup {
-  const services = readServices(options.services ?? 'services.json')
+  const services = readServices(options.services ?? 'services.json', warning =>
+    printText(`dmq: ${warning}`, process.stderr),
+  )
   const self = ownService(kind, services[kind], options.nodeId)
   const key = requireClusterKey(options.clusterKeyFile, options.clusterKey)
   const name = `${kind}-${self.id}`
   const log = createLogger({ node: name, level: options.logLevel!, format: options.logFormat! })
   warnOfCommentProofs(key, log)
 
-  const folder = options.dataDir ?? join('.dmq', name)
+  const folder = withHome(options.dataDir ?? join('.dmq', name))
   const lock = LockFile.acquire(disk, folder)
   const identity = openIdentity(disk, random, folder, kind, self.id)
   closeToOthers(folder)

@@ -1,4 +1,5 @@
 import { isExplained, messageOf } from '../base/errors.ts'
+import { printableLines } from '../base/printable.ts'
 
 /** Exit codes of every `dmq` process and command. */
 export const EXIT = { ok: 0, failed: 1, usage: 2 } as const
@@ -13,7 +14,7 @@ export type Server = {
 /** Ends the process with one clear line; a bug also shows its stack. */
 export function die(error: unknown): never {
   const text = isExplained(error) ? messageOf(error) : ((error as Error).stack ?? messageOf(error))
-  process.stderr.write(`dmq: ${text}\n`)
+  process.stderr.write(`dmq: ${printableLines(text)}\n`)
   process.exit(EXIT.failed)
 }
 

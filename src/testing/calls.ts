@@ -1,10 +1,19 @@
 import { Gate } from './gate.ts'
 import { Nodes } from './nodes.ts'
 import { Progress } from './progress.ts'
+import { reachOf } from './reach.ts'
 import { settingsOf } from './settings.ts'
 import { Topics } from './topics.ts'
 import { topicsOf } from './topics-of.ts'
-import type { ApiName, ClusterOptions, Failure, NewRecord, TopicOptions, Within } from './types.ts'
+import type {
+  ApiName,
+  ClusterOptions,
+  Failure,
+  NewRecord,
+  ResetOptions,
+  TopicOptions,
+  Within,
+} from './types.ts'
 
 /** Clients that have just disconnected may seem to be there for this long. */
 const LEAVING_MS = 50
@@ -15,21 +24,18 @@ export class Calls {
   readonly #nodes: Nodes
   readonly #topics: Topics
   readonly #progress: Progress
-  /** Configs of all brokers. */
-  readonly #config: Readonly<Record<string, string>>
+  /** Configs of all brokers, and the topics that the cluster began with. */
+  readonly #first: Required<Pick<ClusterOptions, 'config' | 'topics'>>
 
-  static async start({
-    brokers = 1,
-    controllers = 1,
-    topics = {},
-    config = {},
-  }: ClusterOptions): Promise<Calls> {
+  static async start(options: ClusterOptions): Promise<Calls> {
+    const { brokers = 1, controllers = 1, topics = {}, config = {} } = options
     const gate = new Gate()
     const { flags, shared } = settingsOf(config)
-    const calls = new Calls(gate, await Nodes.start({ brokers, controllers, flags }, gate), shared)
+    const nodes = await Nodes.start({ brokers, controllers, flags, reach: reachOf(options) }, gate)
+    const calls = new Calls(gate, nodes, { config: shared, topics })
     try {
       await calls.#topics.configure(shared)
-      for (const [name, spec] of topicsOf(topics)) await calls.createTopic(name, spec)
+      await calls.#createFirstTopics()
       return calls
     } catch (error) {
       await calls.stop()
@@ -37,17 +43,27 @@ export class Calls {
     }
   }
 
-  private constructor(gate: Gate, nodes: Nodes, config: Readonly<Record<string, string>>) {
-    this.#config = config
+  private constructor(gate: Gate, nodes: Nodes, first: Required<Pick<ClusterOptions, 'config' | 'topics'>>) {
+    this.#first = first
     this.#gate = gate
     this.#nodes = nodes
     this.#topics = new Topics(nodes)
-    this.#progress = new Progress(nodes)
+    this.#progress = new Progress(nodes, gate.fetches)
   }
+
+  async #createFirstTopics(): Promise<void> {
+    for (const [name, spec] of topicsOf(this.#first.topics)) await this.createTopic(name, spec)
+  }
+
+  restUrl = () => this.#nodes.controllerUrl
+
+  logs = () => this.#nodes.logs.all
 
   addresses = () => this.#nodes.addresses
 
   createTopic = (name: string, spec: TopicOptions) => this.#topics.create(name, spec)
+
+  deleteTopic = (name: string) => this.#topics.delete(name)
 
   produce = (topic: string, records: readonly NewRecord[]) => this.#topics.produce(topic, records)
 
@@ -55,6 +71,11 @@ export class Calls {
     this.#topics.records(topic, query)
 
   consumed = (group: string, within: Within) => this.#progress.consumed(group, within)
+
+  assigned = (group: string, query: Within & { readonly members?: number }) =>
+    this.#progress.assigned(group, query)
+
+  committed = (group: string) => this.#progress.committed(group)
 
   settled = (within: Within) => this.#progress.settled(within)
 
@@ -84,13 +105,14 @@ export class Calls {
 
   advance = (ms: number) => this.#progress.advance(ms, memberId => this.#gate.hasMember(memberId))
 
-  async reset(): Promise<void> {
+  async reset({ keepTopics = false }: ResetOptions): Promise<void> {
     this.#heal()
     await this.#nodes.startKilled()
     await this.#nodes.allActive()
     await this.#topics.deleteAll()
     await this.#topics.deleteQuotas()
-    await this.#topics.configure(this.#config)
+    await this.#topics.configure(this.#first.config)
+    if (keepTopics) await this.#createFirstTopics()
   }
 
   #heal(): void {

@@ -1,14 +1,17 @@
+import { audibly } from './audibly.ts'
 import type { RemoteCluster } from './clusters.ts'
 import { checked } from './shapes.ts'
 import type {
   ApiName,
   Broker,
   Cluster,
+  CommittedOffset,
   Failure,
   Fault,
   NewRecord,
   Node,
   Position,
+  ResetOptions,
   SeenRequest,
   StoredRecord,
   TopicOptions,
@@ -18,10 +21,12 @@ import type {
 /** The test's end of a cluster that runs in another thread. */
 export class ClusterHandle implements Cluster {
   readonly brokers: string[]
+  readonly restUrl: string
   readonly #remote: RemoteCluster
   #stopping: Promise<void> | null = null
 
-  constructor(remote: RemoteCluster, brokers: readonly string[]) {
+  constructor(remote: RemoteCluster, brokers: readonly string[], restUrl: string) {
+    this.restUrl = restUrl
     this.#remote = remote
     this.brokers = [...brokers]
   }
@@ -35,16 +40,36 @@ export class ClusterHandle implements Cluster {
     return this.#remote.call('produce', topic, records)
   }
 
+  deleteTopic(name: string): Promise<void> {
+    return this.#remote.call('deleteTopic', name)
+  }
+
   async records(topic: string, query: Within & { readonly atLeast?: number } = {}): Promise<StoredRecord[]> {
-    return this.#remote.call('records', topic, checked('query', query))
+    const found = await audibly(checked('query', query), within =>
+      this.#remote.call('records', topic, within),
+    )
+    // Tests compare whole records with what they expect, which was written before there was this field.
+    return found.map(record => Object.defineProperty(record, 'headerList', { enumerable: false }))
   }
 
   async consumed(group: string, within: Within = {}): Promise<void> {
-    return this.#remote.call('consumed', group, checked('wait', within))
+    return audibly(checked('wait', within), within => this.#remote.call('consumed', group, within))
+  }
+
+  async assigned(group: string, query: Within & { readonly members?: number } = {}): Promise<void> {
+    return audibly(checked('assignment', query), within => this.#remote.call('assigned', group, within))
+  }
+
+  committed(group: string): Promise<CommittedOffset[]> {
+    return this.#remote.call('committed', group)
+  }
+
+  logs(): Promise<string[]> {
+    return this.#remote.call('logs')
   }
 
   async settled(within: Within = {}): Promise<void> {
-    return this.#remote.call('settled', checked('wait', within))
+    return audibly(checked('wait', within), within => this.#remote.call('settled', within))
   }
 
   broker(id: number): Broker {
@@ -92,8 +117,11 @@ export class ClusterHandle implements Cluster {
     return this.#remote.call('advance', checked('time', { ms }).ms)
   }
 
-  reset(): Promise<void> {
-    return this.#remote.call('reset')
+  async reset(options: ResetOptions = {}): Promise<void> {
+    // `beforeEach(cluster.reset.bind(cluster))` passes the context of the test runner, which is no mistake.
+    const isOurs =
+      typeof options === 'object' && options !== null && Object.keys(options).some(key => /topics/i.test(key))
+    return this.#remote.call('reset', isOurs ? checked('reset', options) : {})
   }
 
   stop(): Promise<void> {

@@ -1,6 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { type Answer, CLOSE } from '../api/kafka/handler.ts'
 import { API_NAMES, type KafkaGate, type SeenRequest as Request } from '../api/kafka/kafka-api.ts'
+import type { RequestOf } from '../protocol/kafka/apis/api.ts'
+import type { fetch } from '../protocol/kafka/apis/fetch.ts'
+import { Fetches } from './fetches.ts'
 import { ERROR_CODES, REFUSALS, withoutTopics } from './refusals.ts'
 import type { ApiName, Failure, SeenRequest } from './types.ts'
 
@@ -20,6 +23,7 @@ type Client = Request['client']
 
 /** Sees each request of the cluster's clients, and makes those fail that a test has asked for. */
 export class Gate {
+  readonly fetches = new Fetches()
   readonly #faults = new Map<number, Fault>()
   /** Client ids, by connection. */
   readonly #clients = new Map<Client, string>()
@@ -48,10 +52,22 @@ export class Gate {
     const { memberId } = body as { memberId?: string }
     if (memberId) this.#members.set(memberId, client)
     if (clientId !== null) this.#clients.set(client, clientId)
+    if (request.api === 'Fetch') this.#noteFetch(request, nameOf)
     const seen = seenOf(request, nameOf)
     this.#seen.push(seen)
     if (this.#seen.length > SEEN_MAX) this.#seen = this.#seen.slice(-SEEN_MAX / 2)
     return seen
+  }
+
+  #noteFetch({ client, clientId, body }: Request, nameOf: (topicId: string) => string | undefined): void {
+    for (const { name, topicId, partitions } of (body as RequestOf<typeof fetch>).topics)
+      for (const { partition, fetchOffset } of partitions)
+        this.fetches.note(
+          client,
+          clientId,
+          { topic: name || (nameOf(topicId) ?? ''), partition },
+          fetchOffset,
+        )
   }
 
   #hit(meets: (fault: Fault) => boolean): Failure | undefined {
@@ -124,6 +140,7 @@ export class Gate {
     for (const fault of this.#faults.keys()) this.heal(fault)
     this.#faults.clear()
     this.#seen = []
+    this.fetches.clear()
     for (const client of this.#clients.keys()) if (!client.isOpen) this.#clients.delete(client)
     for (const [id, client] of this.#members) if (!client.isOpen) this.#members.delete(id)
   }

@@ -32,5 +32,5 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     clusters = reach()
     return clusters.start(options)
   })
-  return new ClusterHandle(cluster, await cluster.call('addresses'))
+  return new ClusterHandle(cluster, await cluster.call('addresses'), await cluster.call('restUrl'))
 }

@@ -1,3 +1,4 @@
+import { printable } from '../base/printable.ts'
 import type { StoredRecord } from './types.ts'
 
 const SHOWN_MAX = 10
@@ -6,6 +7,6 @@ const SHOWN_MAX = 10
 export function listed(records: readonly StoredRecord[], which: 'first' | 'last' = 'first'): string {
   const shown = which === 'first' ? records.slice(0, SHOWN_MAX) : records.slice(-SHOWN_MAX)
   return shown
-    .map(({ partition, offset, key, value }) => `\n  ${partition}/${offset} ${key}: ${value}`)
+    .map(({ partition, offset, key, value }) => `\n  ${printable(`${partition}/${offset} ${key}: ${value}`)}`)
     .join('')
 }

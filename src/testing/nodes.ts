@@ -1,4 +1,4 @@
-import { httpUrl } from '../base/node-address.ts'
+import { hostPort, httpUrl } from '../base/node-address.ts'
 import type { HeldPartition } from '../broker/held-partition.ts'
 import { ClusterKey } from '../io/cluster-key.ts'
 import { nodeRandom } from '../io/node-random.ts'
@@ -10,13 +10,15 @@ import { Ages } from './ages.ts'
 import { ClusterNode, type Common } from './cluster-node.ts'
 import { atFreePorts, HOST } from './free-ports.ts'
 import type { Gate } from './gate.ts'
+import { LogLines } from './log-lines.ts'
 import { Network } from './network.ts'
+import type { Reach } from './reach.ts'
+import { listenerFlags, reachOf } from './reach.ts'
 import { PATIENCE_MS, until } from './until.ts'
 
 const FIRST_BROKER = 1
 /** First id of a controller. Brokers are 1, 2, 3. */
 const FIRST_CONTROLLER = 1_001
-const LOG_LINES_MAX = 200
 
 const CONTROLLER_FLAGS = { 'leader-balance-delay-ms': '1000', 'session-timeout-ms': '1000' }
 /** Short timeouts for a single controller: nobody else votes, so it need not wait. */
@@ -31,7 +33,12 @@ const BROKER_FLAGS = {
 type Flags = Readonly<Record<string, string>>
 
 /** Numbers of nodes, and more options for all brokers. */
-export type Size = { readonly brokers: number; readonly controllers: number; readonly flags: Flags }
+export type Size = {
+  readonly brokers: number
+  readonly controllers: number
+  readonly flags: Flags
+  readonly reach?: Reach
+}
 
 /** A size, and more options for all controllers. */
 type Layout = Size & { readonly controllerFlags?: Flags }
@@ -39,6 +46,7 @@ type Layout = Size & { readonly controllerFlags?: Flags }
 /** All nodes of a cluster, in this process. */
 export class Nodes {
   readonly ages = new Ages()
+  readonly logs = new LogLines()
   readonly #network = new Network()
   readonly #metadata: readonly ClusterNode<MetadataServer>[]
   readonly #storage: readonly ClusterNode<StorageServer>[]
@@ -46,7 +54,6 @@ export class Nodes {
   readonly #ports = new Map<number, number>()
   readonly #layout: Layout
   #known: Image | null = null
-  #lastLogLines: string[] = []
 
   /** Starts all nodes. Resolves when every broker serves. */
   static start(layout: Layout, gate: Gate): Promise<Nodes> {
@@ -82,11 +89,7 @@ export class Nodes {
       key: new ClusterKey(nodeRandom.uuid()),
       network: this.#network,
       ages: this.ages,
-      log: (node, text) => {
-        this.#lastLogLines.push(`${node}: ${text}`)
-        if (this.#lastLogLines.length > LOG_LINES_MAX)
-          this.#lastLogLines = this.#lastLogLines.slice(-LOG_LINES_MAX / 2)
-      },
+      log: (node, text) => this.logs.add(`${node}: ${text}`),
     }
 
     this.#metadata = metadata.map(self => new ClusterNode('metadata', self, common, startMetadataServer))
@@ -109,7 +112,11 @@ export class Nodes {
 
   /** Addresses for Kafka's clients. */
   get addresses(): readonly string[] {
-    return this.brokerIds.map(id => `${HOST}:${this.#ports.get(id)}`)
+    return this.brokerIds.map(id => hostPort(this.#reach.advertisedHost, this.#ports.get(id)!))
+  }
+
+  get #reach(): Reach {
+    return this.#layout.reach ?? reachOf({})
   }
 
   get #all(): readonly ClusterNode<MetadataServer | StorageServer>[] {
@@ -142,7 +149,7 @@ export class Nodes {
       ...BROKER_FLAGS,
       ...this.#layout.flags,
       'node-id': String(id),
-      'kafka-port': String(this.#ports.get(id) ?? 0),
+      ...listenerFlags(this.#reach, this.#ports.get(id) ?? 0),
     })
     this.#ports.set(id, node.server!.kafka.listeners[0]!.port)
 
@@ -248,9 +255,8 @@ export class Nodes {
     return this.#metadata[0]!.self.url
   }
 
-  /** Last events, for people who wonder why nothing happens. */
   get lastLogLines(): string {
-    return `Last in the cluster:\n${this.#lastLogLines.slice(-20).join('\n')}`
+    return this.logs.last
   }
 
   /** Stops brokers first: they take leave of the controller. */

@@ -1,23 +1,23 @@
-import { Buffer } from 'node:buffer'
 import { INTERNAL_TOPICS } from '../metadata/internal-topics.ts'
 import type { GroupView } from '../protocol/rest/group-schemas.ts'
-import type {
-  Content as ContentLine,
-  ReadLine,
-  RecordLine,
-  WrittenLine,
-} from '../protocol/rest/record-schemas.ts'
+import { namedPath } from '../protocol/rest/named-path.ts'
+import { bytesOf, contentOf as lineOf } from '../protocol/rest/record-line.ts'
+import type { ReadLine, RecordLine, WrittenLine } from '../protocol/rest/record-schemas.ts'
 import type { ClusterSummary } from '../protocol/rest/schemas.ts'
 import { atFreePorts } from './free-ports.ts'
+import { inOrder, LATE_JOIN, partitionsOf, whyUnassigned } from './group-progress.ts'
 import { listed } from './listed.ts'
 import { ProcessNodes } from './process-nodes.ts'
+import { reachOf } from './reach.ts'
 import { settingsOf } from './settings.ts'
+import { contentOf, storedRecord } from './stored-records.ts'
 import { topicsOf } from './topics-of.ts'
 import type {
   ClusterOptions,
-  Content,
+  CommittedOffset,
   NewRecord,
   Position,
+  ResetOptions,
   StoredRecord,
   TopicOptions,
   Within,
@@ -32,24 +32,23 @@ const REPLICAS = 3
  */
 export class ProcessCalls {
   readonly #nodes: ProcessNodes
+  readonly #firstTopics: NonNullable<ClusterOptions['topics']>
 
   static start(options: ClusterOptions): Promise<ProcessCalls> {
     const { brokers = 1, controllers = 1 } = options
     return atFreePorts(controllers + 2 * brokers, ports => ProcessCalls.#startAt(ports, options))
   }
 
-  static async #startAt(
-    ports: readonly number[],
-    { brokers = 1, controllers = 1, topics = {}, config = {} }: ClusterOptions,
-  ): Promise<ProcessCalls> {
+  static async #startAt(ports: readonly number[], options: ClusterOptions): Promise<ProcessCalls> {
+    const { brokers = 1, controllers = 1, topics = {}, config = {} } = options
     const { flags, shared } = settingsOf(config)
-    const nodes = ProcessNodes.start(ports, { brokers, controllers, flags })
-    const calls = new ProcessCalls(nodes)
+    const nodes = ProcessNodes.start(ports, { brokers, controllers, flags, reach: reachOf(options) })
+    const calls = new ProcessCalls(nodes, topics)
 
     try {
       await calls.#ready()
       await calls.#known(await calls.#controller('PATCH', '/configs', { config: shared }))
-      for (const [name, spec] of topicsOf(topics)) await calls.createTopic(name, spec)
+      await calls.#createFirstTopics()
       return calls
     } catch (error) {
       await nodes.stop()
@@ -57,8 +56,13 @@ export class ProcessCalls {
     }
   }
 
-  private constructor(nodes: ProcessNodes) {
+  private constructor(nodes: ProcessNodes, topics: NonNullable<ClusterOptions['topics']>) {
     this.#nodes = nodes
+    this.#firstTopics = topics
+  }
+
+  async #createFirstTopics(): Promise<void> {
+    for (const [name, spec] of topicsOf(this.#firstTopics)) await this.createTopic(name, spec)
   }
 
   async #ready(): Promise<void> {
@@ -75,7 +79,15 @@ export class ProcessCalls {
 
   addresses = () => this.#nodes.addresses
 
+  restUrl = () => this.#nodes.controllerUrl
+
+  logs = () => this.#nodes.logs.all
+
   // Topics.
+
+  async deleteTopic(name: string): Promise<void> {
+    await this.#known(await this.#controller('DELETE', `/topics/${encodeURIComponent(name)}?force=true`))
+  }
 
   async createTopic(
     topicName: string,
@@ -138,12 +150,11 @@ export class ProcessCalls {
   }
 
   async produce(topic: string, records: readonly NewRecord[]): Promise<Position[]> {
-    const lines = records.map(({ key, value, headers = {}, ...where }) => ({
-      ...where,
-      key: lineOf(key),
-      value: lineOf(value),
-      headers: Object.entries(headers).map(([name, content]) => ({ name, value: lineOf(content) })),
-    }))
+    const lines = records.map(record => {
+      const { key, value, headers } = contentOf(record)
+      const named = headers.map(({ name, value }) => ({ name, value: lineOf(value) }))
+      return { ...record, key: lineOf(key), value: lineOf(value), headers: named }
+    })
     const body = lines.map(line => JSON.stringify(line)).join('\n')
     const { status, text } = await answer('POST', this.#records(topic), body)
     if (status !== 200) throw new Error(status === 0 ? text : JSON.parse(text).error.message)
@@ -157,7 +168,7 @@ export class ProcessCalls {
     const { status, text } = await answer('GET', this.#records(topic, `?limit=1000000000${query}`))
     if (status !== 200) throw new Error(status === 0 ? text : JSON.parse(text).error.message)
     const lines = linesIn<ReadLine>(text).filter(line => 'offset' in line)
-    return lines.map(storedRecord).sort(byPlace)
+    return lines.map(recordIn).sort(byPlace)
   }
 
   records(
@@ -182,9 +193,8 @@ export class ProcessCalls {
     let left: readonly string[] | null = null
     await until(
       async () => {
-        const url = `${this.#nodes.controllerUrl}/api/v1/metadata/consumer-groups/${encodeURIComponent(group)}`
-        const { status, text } = await answer('GET', url)
-        if (status === 200) left = await this.#left(JSON.parse(text))
+        const view = await this.#group(group)
+        if (view) left = await this.#left(view)
         return left?.length === 0 || null
       },
       withinMs,
@@ -195,11 +205,41 @@ export class ProcessCalls {
     )
   }
 
+  /** Undefined: there is no such group. Null: nobody can tell now. */
+  async #group(id: string): Promise<GroupView | undefined | null> {
+    const path = namedPath('/api/v1/metadata/consumer-groups', id)
+    const { status, text } = await answer('GET', `${this.#nodes.controllerUrl}${path}`)
+    return status === 200 ? JSON.parse(text) : status === 404 ? undefined : null
+  }
+
+  /** Fetches cannot be seen from outside the nodes. So the members may still be looking for their positions. */
+  async assigned(
+    id: string,
+    { members = 1, withinMs = WITHIN_MS }: Within & { readonly members?: number },
+  ): Promise<void> {
+    let why: string | null = null
+    await until(
+      async () => {
+        why = whyUnassigned((await this.#group(id)) ?? undefined, members)
+        return why === null || null
+      },
+      withinMs,
+      () => `group ${id} does not read all its partitions: ${why}. ${this.#nodes.lastLogLines}`,
+    )
+  }
+
+  async committed(id: string): Promise<CommittedOffset[]> {
+    const view = await until(
+      () => this.#group(id),
+      WITHIN_MS,
+      () => `no broker coordinates group ${id}. ${this.#nodes.lastLogLines}`,
+    )
+    return inOrder(view?.offsets ?? [])
+  }
+
   /** Returns what the group has not committed, in each partition that it has, or had. Null: it never had one. */
   async #left({ members, offsets }: GroupView): Promise<string[] | null> {
-    const assigned = members.flatMap(({ assignment }) =>
-      assignment.flatMap(({ topic, partitions }) => partitions.map(partition => ({ topic, partition }))),
-    )
+    const assigned = members.flatMap(partitionsOf)
     const all = new Map([...assigned, ...offsets].map(one => [`${one.topic}-${one.partition}`, one]))
     if (all.size === 0) return null
 
@@ -209,7 +249,10 @@ export class ProcessCalls {
       const records = await this.#read(topic, `&partition=${partition}&from=${from}`)
       return records.length === 0 ? [] : `${records.length} records of ${name}${listed(records)}`
     })
-    return (await Promise.all(left)).flat()
+    const lines = (await Promise.all(left)).flat()
+    return lines.length > 0 && offsets.length === 0
+      ? [...lines, `It has committed nothing. ${LATE_JOIN}`]
+      : lines
   }
 
   /** Returns what each topic holds, for people. */
@@ -264,12 +307,12 @@ export class ProcessCalls {
 
   resume = (nodeId: number) => this.#nodes.setPaused(nodeId, false)
 
-  async reset(): Promise<void> {
+  async reset({ keepTopics = false }: ResetOptions): Promise<void> {
     this.#nodes.wake()
     await this.#ready()
     const { topics } = JSON.parse((await this.#controller('GET', '/topics')).text)
-    for (const { topicName } of topics)
-      await this.#known(await this.#controller('DELETE', `/topics/${topicName}?force=true`))
+    for (const { topicName } of topics) await this.deleteTopic(topicName)
+    if (keepTopics) await this.#createFirstTopics()
   }
 
   async stop(): Promise<readonly string[]> {
@@ -306,35 +349,15 @@ function linesIn<Line>(text: string): Line[] {
   return lines.map(line => JSON.parse(line) as Line)
 }
 
-function lineOf(content: Content = null): ContentLine {
-  return content === null || typeof content === 'string'
-    ? content
-    : { base64: Buffer.from(content).toString('base64') }
-}
-
-function bytesOf(content: ContentLine): Uint8Array | null {
-  if (content === null) return null
-  return new Uint8Array(
-    typeof content === 'string' ? Buffer.from(content) : Buffer.from(content.base64, 'base64'),
-  )
-}
-
-function textOf(content: ContentLine): string | null {
-  const bytes = bytesOf(content)
-  return bytes === null ? null : new TextDecoder().decode(bytes)
-}
-
-function storedRecord({ partition, offset, timestamp, key, value, headers }: RecordLine): StoredRecord {
-  return {
-    partition,
+function recordIn({ partition, key, value, headers, offset, timestamp }: RecordLine): StoredRecord {
+  const named = headers.map(({ name, value }) => ({ name, value: bytesOf(value) }))
+  return storedRecord(partition, {
     offset,
     timestamp,
-    key: textOf(key),
-    value: textOf(value),
-    headers: Object.fromEntries(headers.map(header => [header.name, textOf(header.value) ?? ''])),
-    keyBytes: bytesOf(key),
-    valueBytes: bytesOf(value),
-  }
+    key: bytesOf(key),
+    value: bytesOf(value),
+    headers: named,
+  })
 }
 
 function byPlace(a: Position, b: Position): number {

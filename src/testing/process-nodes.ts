@@ -3,8 +3,13 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { hostPort } from '../base/node-address.ts'
 import { HOST } from './free-ports.ts'
+import { LogLines } from './log-lines.ts'
 import type { Size } from './nodes.ts'
+import type { Reach } from './reach.ts'
+import { listenerFlags, reachOf } from './reach.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dmq.mjs')
 const KEY = 'the key of a cluster inside a test'
@@ -33,7 +38,8 @@ export class ProcessNodes {
   readonly #brokers: readonly Node[]
   /** Ports of brokers for Kafka's clients. */
   readonly #kafkaPorts: readonly number[]
-  #output = ''
+  readonly #reach: Reach
+  readonly logs = new LogLines()
 
   /** Starts all nodes. `ports`: one for each controller, and two for each broker. */
   static start(ports: readonly number[], size: Size): ProcessNodes {
@@ -42,7 +48,8 @@ export class ProcessNodes {
     return nodes
   }
 
-  private constructor(ports: readonly number[], { brokers, controllers, flags }: Size) {
+  private constructor(ports: readonly number[], { brokers, controllers, flags, reach = reachOf({}) }: Size) {
+    this.#reach = reach
     this.#folder = mkdtempSync(join(tmpdir(), 'dmq-testing-'))
     this.#kafkaPorts = ports.slice(controllers + brokers)
     const service = (id: number, port: number) => ({ id, host: HOST, port })
@@ -58,10 +65,13 @@ export class ProcessNodes {
       return { id, port, args: [kind, ...where, ...common, ...args], process: null, isPaused: false }
     }
     this.#controllers = metadata.map(({ id, port }) => node('metadata', id, port, CONTROLLER_FLAGS))
-    const more = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value])
-    this.#brokers = storage.map(({ id, port }, i) =>
-      node('storage', id, port, [...BROKER_FLAGS, ...more, '--kafka-port', String(this.#kafkaPorts[i])]),
-    )
+    this.#brokers = storage.map(({ id, port }, i) => {
+      const more = Object.entries({ ...flags, ...listenerFlags(reach, this.#kafkaPorts[i]!) })
+      return node('storage', id, port, [
+        ...BROKER_FLAGS,
+        ...more.flatMap(([flag, value]) => [`--${flag}`, value]),
+      ])
+    })
   }
 
   #run(node: Node): void {
@@ -71,9 +81,7 @@ export class ProcessNodes {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
     for (const stream of [child.stdout!, child.stderr!])
-      stream.on('data', chunk => {
-        this.#output = (this.#output + chunk).slice(-10_000)
-      })
+      createInterface(stream).on('line', line => this.logs.add(line))
     node.process = child
     node.isPaused = false
   }
@@ -89,7 +97,7 @@ export class ProcessNodes {
   }
 
   get addresses(): readonly string[] {
-    return this.#kafkaPorts.map(port => `${HOST}:${port}`)
+    return this.#kafkaPorts.map(port => hostPort(this.#reach.advertisedHost, port))
   }
 
   /** Address of a metadata node that answers. It knows which one leads. */
@@ -110,9 +118,8 @@ export class ProcessNodes {
     return awake.map(({ port }) => `http://${HOST}:${port}`)
   }
 
-  /** Last output of the nodes. */
   get lastLogLines(): string {
-    return `Last in the cluster:\n${this.#output.split('\n').slice(-20).join('\n')}`
+    return this.logs.last
   }
 
   get #all(): readonly Node[] {

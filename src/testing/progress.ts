@@ -1,24 +1,33 @@
 import type { GroupView } from '../coordinators/groups/group-view.ts'
 import type { KeptGroup } from '../coordinators/groups/kept-group.ts'
 import type { TopicPartition } from '../groups/offsets.ts'
-import { INTERNAL_TOPICS } from '../metadata/internal-topics.ts'
+import { GROUPS_TOPIC, INTERNAL_TOPICS } from '../metadata/internal-topics.ts'
 import { membersOf } from '../metadata/replication.ts'
+import type { Fetches } from './fetches.ts'
+import { readerKey } from './fetches.ts'
+import { inOrder, LATE_JOIN, partitionsOf, whyUnassigned } from './group-progress.ts'
 import { listed } from './listed.ts'
 import type { Nodes } from './nodes.ts'
 import { storedRecords } from './stored-records.ts'
-import type { StoredRecord, Within } from './types.ts'
+import type { CommittedOffset, StoredRecord, Within } from './types.ts'
 import { until, WITHIN_MS } from './until.ts'
 
 type Seen = KeptGroup & { readonly view: GroupView }
 
 /** Something that a group has not done yet, with the records that it has not committed. */
-type Left = { readonly what: string; readonly records?: readonly StoredRecord[] }
+type Left = {
+  readonly what: string
+  readonly records?: readonly StoredRecord[]
+  readonly isSkipped?: boolean
+}
 
 /** Waits for consumers, and for the cluster. */
 export class Progress {
   readonly #nodes: Nodes
+  readonly #fetches: Fetches
 
-  constructor(nodes: Nodes) {
+  constructor(nodes: Nodes, fetches: Fetches) {
+    this.#fetches = fetches
     this.#nodes = nodes
   }
 
@@ -38,8 +47,65 @@ export class Progress {
         // A group without records to commit may have had the wrong topics. So all topics are shown.
         const hasRecords = left.some(({ records }) => records !== undefined)
         const all = hasRecords ? [] : await this.#contents()
-        return `group ${id} is not done: ${[...lines, ...all].join('\n')}\nGroups: ${known.join(', ') || 'none'}. ${this.#nodes.lastLogLines}`
+        const cause = left.some(({ isSkipped }) => isSkipped)
+          ? [`It joined too late for them. ${LATE_JOIN}`]
+          : []
+        return `group ${id} is not done: ${[...lines, ...cause, ...all].join('\n')}\nGroups: ${known.join(', ') || 'none'}. ${this.#nodes.lastLogLines}`
       },
+    )
+  }
+
+  /** Waits until the group has shared out its partitions, and each of them is being fetched. */
+  async assigned(
+    id: string,
+    { members = 1, withinMs = WITHIN_MS }: Within & { readonly members?: number },
+  ): Promise<void> {
+    let why: string | null = null
+    await until(
+      async () => {
+        const groups = await this.#groups()
+        const view = groups.find(each => each.id === id)?.view
+        why = whyUnassigned(view, members) ?? this.#whyUnread(view!, groups)
+        return why === null || null
+      },
+      withinMs,
+      () => `group ${id} does not read all its partitions: ${why}. ${this.#nodes.lastLogLines}`,
+    )
+  }
+
+  /** A fetch names no group. So a client id must have as many connections that fetch a partition as it has members that own it. */
+  #whyUnread({ members }: GroupView, groups: readonly Seen[]): string | null {
+    const keysOf = (member: GroupView['members'][number]): string[] =>
+      partitionsOf(member).map(place => readerKey(member.clientId, place))
+    const owners = Map.groupBy(
+      groups.flatMap(({ view }) => view.members.flatMap(keysOf)),
+      key => key,
+    )
+    for (const member of members)
+      for (const place of partitionsOf(member))
+        if (
+          this.#fetches.beginnings(member.clientId, place).length <
+          owners.get(readerKey(member.clientId, place))!.length
+        )
+          return `${member.clientId} has ${place.topic}-${place.partition}, and has not fetched it yet`
+    return null
+  }
+
+  async committed(id: string): Promise<CommittedOffset[]> {
+    // While a coordinator loads its groups, none would seem to have committed anything.
+    return until(
+      async () => {
+        if (this.#nodes.image.topic(GROUPS_TOPIC) === undefined) return []
+        for (const { coordinators } of this.#nodes.running) {
+          const shard = await coordinators.groups.shardOf(id)
+          if (typeof shard === 'string') continue
+          const kept = shard.group(id)
+          return kept === undefined ? [] : inOrder(coordinators.groups.offsetsOf(kept))
+        }
+        return null
+      },
+      WITHIN_MS,
+      () => `no broker coordinates group ${id}. ${this.#nodes.lastLogLines}`,
     )
   }
 
@@ -102,7 +168,11 @@ export class Progress {
         if (held === null) return { what: `${name} has no leader` }
         // Ends of transactions may lie behind the last record. Nobody commits them.
         const records = await storedRecords(held, committed.offsets.get(one)?.offset)
-        return records.length === 0 ? [] : { what: `${records.length} records of ${name}`, records }
+        if (records.length === 0) return []
+        const beginnings = view.members.flatMap(({ clientId }) => this.#fetches.beginnings(clientId, one))
+        const isSkipped =
+          beginnings.some(offset => offset > records[0]!.offset) && committed.offsets.get(one) === undefined
+        return { what: `${records.length} records of ${name}`, records, isSkipped }
       })
 
     return [

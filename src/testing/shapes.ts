@@ -1,5 +1,5 @@
 import { inspect, types } from 'node:util'
-import type { ClusterOptions, Failure, NewRecord, TopicOptions, Within } from './types.ts'
+import type { ClusterOptions, Failure, NewRecord, ResetOptions, TopicOptions, Within } from './types.ts'
 
 /** A condition for a value. `expected` says it to people. */
 type Rule = { readonly expected: string; readonly fits: (value: unknown) => boolean }
@@ -17,6 +17,17 @@ const MS: Rule = {
   fits: value => Number.isFinite(value) && (value as number) >= 0,
 }
 const TEXTS = named('texts', isText)
+const HOST: Rule = {
+  expected: 'a name or an address, without a port',
+  fits: value => isText(value) && /^([\w.-]+|[\da-f.]*:[\da-f.]*:[\da-f:.]*)$/i.test(value as string),
+}
+const HEADERS: Rule = {
+  expected: 'texts or bytes by name, or a list of { name, value }',
+  fits: value =>
+    Array.isArray(value)
+      ? value.every(one => isText(one?.name) && isContent(one.value))
+      : named('', isContent).fits(value),
+}
 const DROP: Rule = { expected: "'before' or 'after'", fits: value => value === 'before' || value === 'after' }
 
 /** Shapes of what a test may give. Programs in JavaScript may give anything, and a wrong name would be as good as none. */
@@ -29,12 +40,14 @@ const SHAPES = {
     topics: named('numbers of partitions, or options', value => isWhole(value) || isObject(value)),
     controllers: { expected: '1, 3 or 5', fits: value => [1, 3, 5].includes(value as number) },
     config: TEXTS,
+    host: HOST,
+    advertisedHost: HOST,
   } satisfies Shape<ClusterOptions>,
   topic: { partitions: WHOLE, replicas: WHOLE, config: TEXTS } satisfies Shape<TopicOptions>,
   record: {
     key: CONTENT,
     value: CONTENT,
-    headers: named('texts or bytes', isContent),
+    headers: HEADERS,
     partition: WHOLE,
     timestamp: WHOLE,
   } satisfies Shape<NewRecord>,
@@ -47,6 +60,10 @@ const SHAPES = {
     drop: DROP,
   } satisfies Shape<Failure>,
   query: { atLeast: WHOLE, withinMs: MS } satisfies Shape<Within & { atLeast?: number }>,
+  assignment: { members: WHOLE, withinMs: MS } satisfies Shape<Within & { members?: number }>,
+  reset: {
+    keepTopics: { expected: 'true or false', fits: value => typeof value === 'boolean' },
+  } satisfies Shape<ResetOptions>,
   wait: { withinMs: MS } satisfies Shape<Within>,
   time: { ms: MS },
 }

@@ -39,7 +39,7 @@ export async function storedRecords(held: HeldPartition, from = held.start): Pro
   return found
 }
 
-function storedRecord(
+export function storedRecord(
   partition: number,
   { offset, timestamp, key, value, headers }: ReadRecord,
 ): StoredRecord {
@@ -50,18 +50,26 @@ function storedRecord(
     key: key?.toString() ?? null,
     value: value?.toString() ?? null,
     headers: Object.fromEntries(headers.map(({ name, value }) => [name, value?.toString() ?? ''])),
+    headerList: headers.map(({ name, value }) => ({
+      name,
+      value: value?.toString() ?? null,
+      valueBytes: value && Uint8Array.from(value),
+    })),
     keyBytes: key && Uint8Array.from(key),
     valueBytes: value && Uint8Array.from(value),
   }
 }
 
-export function contentOf({ key = null, value = null, headers = {} }: NewRecord): KeyAndValue {
+export function contentOf({ key = null, value = null, headers = {} }: NewRecord): Required<KeyAndValue> {
+  const list = isList(headers) ? headers : Object.entries(headers).map(([name, value]) => ({ name, value }))
   return {
     key: bytesOf(key),
     value: bytesOf(value),
-    headers: Object.entries(headers).map(([name, value]) => ({ name, value: bytesOf(value) })),
+    headers: list.map(({ name, value }) => ({ name, value: bytesOf(value) })),
   }
 }
+
+const isList = Array.isArray as (value: unknown) => value is readonly unknown[]
 
 function bytesOf(content: Content): Buffer | null {
   return content === null ? null : Buffer.from(content as string)

@@ -1,5 +1,6 @@
 import { validatorFor } from '../api/http/validation.ts'
 import { checkBatch, limitsOf, stampTimes } from '../api/kafka/records/batch-faults.ts'
+import { configTexts } from '../api/rest/config-texts.ts'
 import { topicRequest } from '../api/rest/metadata/create-topic.ts'
 import { assert } from '../base/assert.ts'
 import { type DmqError, ERRORS } from '../base/errors.ts'
@@ -42,9 +43,12 @@ export class Topics {
     for (let partition = 0; partition < partitions; partition++) await this.#led(name, partition, true)
   }
 
+  async delete(name: string): Promise<void> {
+    await this.#change(({ topics }) => topics.delete(name, true, OWN_WRITE))
+  }
+
   async deleteAll(): Promise<void> {
-    const names = this.#nodes.image.topicNames
-    await Promise.all(names.map(name => this.#change(({ topics }) => topics.delete(name, true, OWN_WRITE))))
+    await Promise.all(this.#nodes.image.topicNames.map(name => this.delete(name)))
   }
 
   async deleteQuotas(): Promise<void> {
@@ -60,7 +64,7 @@ export class Topics {
   async configure(config: Readonly<Record<string, string>>): Promise<void> {
     const before = this.#nodes.image.cluster.config ?? {}
     const others = Object.keys(before).filter(name => !(name in config))
-    const change = { ...Object.fromEntries(others.map(name => [name, null])), ...config }
+    const change = { ...Object.fromEntries(others.map(name => [name, null])), ...configTexts(config) }
     if (Object.entries(change).every(([name, value]) => before[name] === value)) return
     await this.#change(({ proposer }) =>
       proposer.submit(OWN_WRITE, () => ({ type: 'ChangeClusterConfigCommand', config: change })),

@@ -10,6 +10,10 @@ export type ClusterOptions = {
   readonly controllers?: number
   /** Configs of all brokers by Kafka's names, and options by the keys of `docs/reference/options.md`. */
   readonly config?: Readonly<Record<string, string>>
+  /** Address at which brokers listen for clients, such as `0.0.0.0` for a service in a container. Default: `127.0.0.1`. */
+  readonly host?: string
+  /** Name by which clients reach the brokers. Default: `host`, or an address of this machine if that stands for all. */
+  readonly advertisedHost?: string
 }
 
 export type TopicOptions = {
@@ -27,7 +31,10 @@ export type NewRecord = {
   /** Decides the partition, as Kafka's clients do it. */
   readonly key?: Content
   readonly value?: Content
-  readonly headers?: Readonly<Record<string, string | Uint8Array>>
+  /** By name, or as a list, in which a name may come twice. */
+  readonly headers?:
+    | Readonly<Record<string, string | Uint8Array>>
+    | readonly { readonly name: string; readonly value: Content }[]
   readonly partition?: number
   /** Epoch milliseconds. */
   readonly timestamp?: number
@@ -39,9 +46,26 @@ export type StoredRecord = Position & {
   readonly timestamp: number
   readonly key: string | null
   readonly value: string | null
+  /** As text. Of a name that comes twice, the last one. */
   readonly headers: Readonly<Record<string, string>>
+  /** All headers in their order. It is not enumerable: comparisons of whole records leave it out. */
+  readonly headerList: readonly StoredHeader[]
   readonly keyBytes: Uint8Array | null
   readonly valueBytes: Uint8Array | null
+}
+
+export type StoredHeader = {
+  readonly name: string
+  readonly value: string | null
+  readonly valueBytes: Uint8Array | null
+}
+
+/** The offset from which a group would go on reading a partition. */
+export type CommittedOffset = Position & { readonly topic: string }
+
+export type ResetOptions = {
+  /** True: the topics of `startCluster({ topics })` are there again, empty, and as they were first configured. */
+  readonly keepTopics?: boolean
 }
 
 /** Time to wait, in milliseconds. Default: 10,000. */
@@ -207,8 +231,12 @@ export type SeenRequest = {
 export interface Cluster extends AsyncDisposable {
   /** Addresses for any Kafka client. */
   readonly brokers: string[]
+  /** Address of the REST API, as `dmq -b` takes it. */
+  readonly restUrl: string
   /** Resolves when every partition can be written. */
   createTopic(name: string, options?: TopicOptions): Promise<void>
+  /** Resolves when no broker knows the topic any more. */
+  deleteTopic(name: string): Promise<void>
   /** Writes records as a producer with acks=all. Resolves with their positions. */
   produce(topic: string, ...records: NewRecord[]): Promise<Position[]>
   /**
@@ -218,6 +246,12 @@ export interface Cluster extends AsyncDisposable {
   records(topic: string, query?: Within & { readonly atLeast?: number }): Promise<StoredRecord[]>
   /** Waits until the group has committed everything that its topics hold. The group need not exist yet. */
   consumed(group: string, within?: Within): Promise<void>
+  /** Waits until the group has `members` (default: 1) or more, and they read all their partitions. What is written from then on reaches them. */
+  assigned(group: string, query?: Within & { readonly members?: number }): Promise<void>
+  /** Returns what the group has committed, in the order of topics and partitions. Empty if there is no such group. */
+  committed(group: string): Promise<CommittedOffset[]>
+  /** Returns the last lines that the nodes have logged, the newest last. */
+  logs(): Promise<string[]>
   /** Waits until partitions have leaders, replicas are in sync, and groups are stable. */
   settled(within?: Within): Promise<void>
   /** Takes the broker's id: 1, 2, 3. */
@@ -237,7 +271,7 @@ export interface Cluster extends AsyncDisposable {
    */
   advance(ms: number): Promise<void>
   /** Resets the cluster as if just started: no topics, no groups, no faults. */
-  reset(): Promise<void>
+  reset(options?: ResetOptions): Promise<void>
   /** Stops the cluster. A second call does no harm. A warning names clients that are still connected. */
   stop(): Promise<void>
 }

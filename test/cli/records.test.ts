@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,27 +10,16 @@ import { sealedBatch } from '../../src/protocol/kafka/records.ts'
 import { answers, root, until } from '../cluster/processes.ts'
 import { createTopic, InnerCluster, kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { RawClient } from '../kafka/raw-client.ts'
+import { runDmq } from './run.ts'
 
 /** Tests the commands that write and read records at a terminal. */
 let cluster: InnerCluster
 
-type Run = { readonly code: number; readonly out: string; readonly err: string }
-
-const program = join(root, 'bin', 'dmq.mjs')
-const environment = () => ({ ...process.env, DMQ_BOOTSTRAP: cluster.url, NO_COLOR: '1' })
-
-function run(input: string, ...args: readonly string[]): Promise<Run> {
-  return new Promise(resolve => {
-    const child = execFile(process.execPath, [program, ...args], { env: environment() }, (error, out, err) =>
-      resolve({ code: error === null ? 0 : Number(error.code), out, err }),
-    )
-    child.stdin!.end(input)
-  })
-}
+const run = (input: string, ...args: readonly string[]) => runDmq(cluster.url, input, args)
 
 function start(...args: readonly string[]): ChildProcess {
-  return spawn(process.execPath, [program, ...args], {
-    env: environment(),
+  return spawn(process.execPath, [join(root, 'bin', 'dmq.mjs'), ...args], {
+    env: { ...process.env, DMQ_BOOTSTRAP: cluster.url },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
 }
@@ -83,7 +72,7 @@ test('what is read can be written elsewhere; the newest, and those with a text, 
 
 test('only \\n ends a record that is written', async () => {
   for (const topic of ['lines', 'lines-again']) await createTopic(cluster, topic)
-  const text = 'one\u2028\u2029record\r\nanother\n'
+  const text = 'one\u2028\u2029rec\rord\nanother\n'
   assert.match((await run(text, 'produce', 'lines')).out, /^2 records/)
   const { out: json } = await run('', 'consume', 'lines', '--json')
   assert.match((await run(json, 'produce', 'lines-again', '--json')).out, /"written": 2/)

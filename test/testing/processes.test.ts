@@ -41,7 +41,17 @@ test('the same interface, with processes that are really killed', async () => {
   await consumer.connect()
   await consumer.subscribe({ topics: ['orders'], fromBeginning: true })
   await consumer.run({ eachMessage: async () => {} })
+  await cluster.assigned('billing', { withinMs })
   await cluster.consumed('billing', { withinMs })
+  assert.deepEqual(
+    (await cluster.committed('billing')).map(({ offset }) => offset),
+    [1, 1],
+  )
+  assert.deepEqual(
+    first!.headerList.map(({ name }) => name),
+    ['by'],
+  )
+  assert.ok((await cluster.logs()).some(line => line.includes('orders')))
   await consumer.disconnect()
   await cluster.produce('orders', { key: 'o-2', value: 'later', partition: 1 })
   await assert.rejects(
@@ -58,8 +68,8 @@ test('the same interface, with processes that are really killed', async () => {
   await (await cluster.controller()).kill()
   await cluster.createTopic('bills')
 
-  await cluster.reset()
-  await cluster.createTopic('orders')
+  await cluster.deleteTopic('bills')
+  await cluster.reset({ keepTopics: true })
   assert.deepEqual(await cluster.records('orders'), [])
 })
 

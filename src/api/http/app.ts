@@ -1,6 +1,7 @@
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { DmqError, ERRORS, FatalError, messageOf } from '../../base/errors.ts'
 import { plainHost } from '../../base/node-address.ts'
+import { HEAD_BYTES_MAX, SEGMENT_LENGTH_MAX } from '../../protocol/rest/named-path.ts'
 import { answerInTurn } from './answer-turns.ts'
 import { ConnectionBound } from './connection-bound.ts'
 import { foreignPageFault } from './foreign-pages.ts'
@@ -55,7 +56,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
 
   const app = fastify({
     bodyLimit: BODY_BYTES_MAX,
-    routerOptions: { maxParamLength: 1_000 },
+    routerOptions: { maxParamLength: SEGMENT_LENGTH_MAX },
     keepAliveTimeout: 75_000,
     requestTimeout: 60_000,
     // For clients that do not read their answers; Node waits twice as long if they have begun to. Those that send half a request
@@ -65,6 +66,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
     http: {
       // Checked below: Node's own answer has no body.
       requireHostHeader: false,
+      maxHeaderSize: HEAD_BYTES_MAX,
       // Clients of many languages offer HTTP/2 with every first request.
       shouldUpgradeCallback: ({ url }) => options.upgradePaths?.includes(url ?? '') === true,
     },

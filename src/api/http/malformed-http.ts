@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ERRORS } from '../../base/errors.ts'
+import { HEAD_BYTES_MAX } from '../../protocol/rest/named-path.ts'
 import { bodyOf, type Problem } from './problem.ts'
 
 type Socket = FastifyRequest['raw']['socket']
@@ -54,7 +55,10 @@ function isAwaited(response: Response | undefined): boolean {
 
 function problemOf({ code, reason, message }: ClientError): Problem {
   if (code === 'HPE_HEADER_OVERFLOW')
-    return { code: 'INVALID_REQUEST', message: 'the request line and the headers are over 16 KiB' }
+    return {
+      code: 'INVALID_REQUEST',
+      message: `the request line and the headers are over ${HEAD_BYTES_MAX / 1024} KiB`,
+    }
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT')
     return { code: 'INVALID_REQUEST', message: 'the request did not arrive in time' }
   return { code: 'INVALID_REQUEST', message: `this is not HTTP/1.1: ${reason ?? message}` }

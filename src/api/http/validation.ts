@@ -8,6 +8,8 @@ import { type Fault, faultIn, type Schema } from './schema-fault.ts'
 export function validatorFor(schema: object, part: string): (data: unknown) => true | { error: DmqError } {
   const properties = part === 'body' ? {} : ((schema as Schema).properties ?? {})
   return data => {
+    // Bytes are checked by the endpoint that asked for them.
+    if (Buffer.isBuffer(data)) return true
     for (const [name, { type }] of Object.entries(properties)) readText(data as Texts, name, type)
     const fault = faultIn(schema as Schema, data)
     return fault === null || { error: errorOf(fault, part) }

@@ -1,43 +1,42 @@
 import { sleep } from '../../io/clock.ts'
 import { produce } from '../../protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
+import type { InTransaction } from '../../protocol/kafka/record-batch.ts'
 import { batchWith, type NewRecord } from '../../protocol/kafka/records.ts'
+import { PASSING_ERRORS } from '../../protocol/rest/record-schemas.ts'
 import type { LeaderClient } from '../kafka/leader-client.ts'
+import type { BatchFault } from '../kafka/records/batch-faults.ts'
 
 const ALL = -1
 const COMMIT_MS = 5_000
 const PATIENCE_MS = 30_000
+/** A caller with a ticket can go on at another node, and should hear soon that this one gets nowhere. */
+const TICKET_PATIENCE_MS = 2_000
 const RETRY_MS = 100
 
-/** Errors after which the same batch may be sent again: if it was written, it is recognised. */
-const PASSING: ReadonlySet<number> = new Set([
-  KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER,
-  KAFKA_ERRORS.NOT_ENOUGH_REPLICAS,
-  KAFKA_ERRORS.REQUEST_TIMED_OUT,
-])
+const PASSING: ReadonlySet<number> = new Set(PASSING_ERRORS.map(name => KAFKA_ERRORS[name]))
 
 /** The offset of the first record, or why there is none. */
-export type Written =
-  | { readonly baseOffset: number }
-  | { readonly errorCode: number; readonly message: string | null }
+export type Written = { readonly baseOffset: number } | BatchFault
 
-export type WriterParts = {
+export type Destination = {
   readonly client: LeaderClient
   readonly topic: string
   readonly partition: number
-  /** Resolves with a producer id that no other writer has; null: there is none now. */
-  readonly newProducerId: () => Promise<number | null>
 }
 
 /** Writes batches to one partition, one after the other, and each once, however often it has to be sent. */
 export class PartitionWriter {
-  readonly #parts: WriterParts
+  readonly #to: Destination
+  readonly #newProducerId: () => Promise<number | null>
   #producerId: number | null = null
   #sequence = 0
   #last: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: WriterParts) {
-    this.#parts = parts
+  /** `newProducerId` resolves with an id that no other writer has; null: there is none now. */
+  constructor(to: Destination, newProducerId: () => Promise<number | null>) {
+    this.#to = to
+    this.#newProducerId = newProducerId
   }
 
   write(records: readonly NewRecord[]): Promise<Written> {
@@ -47,46 +46,66 @@ export class PartitionWriter {
   }
 
   async #write(records: readonly NewRecord[]): Promise<Written> {
-    const { clock } = this.#parts.client.broker
-    this.#producerId ??= await this.#newProducerId()
+    if (this.#producerId === null) {
+      this.#sequence = 0
+      this.#producerId = await this.#newProducerId()
+    }
     if (this.#producerId === null) return unavailable('no controller has an id for this producer now')
 
     const producer = { producerId: this.#producerId, producerEpoch: 0 }
-    const batch = batchWith(records, { timestamp: clock.epoch(), producer, baseSequence: this.#sequence })
-
-    for (const end = clock.monotonic() + PATIENCE_MS; ; ) {
-      const written = await this.#send(batch)
-      if ('baseOffset' in written) {
-        this.#sequence = (this.#sequence + records.length) % 2 ** 31
-        return written
-      }
-      if (PASSING.has(written.errorCode) && clock.monotonic() < end) {
-        await sleep(clock, RETRY_MS)
-        continue
-      }
-
-      // The batch may be written or not: numbers begin anew, with another producer id.
-      this.#producerId = null
-      return written
-    }
+    const written = await deliver(this.#to, records, { producer, baseSequence: this.#sequence }, PATIENCE_MS)
+    // After an error the batch may be written or not: numbers begin anew, with another producer id.
+    if ('errorCode' in written) this.#producerId = null
+    this.#sequence = (this.#sequence + records.length) % 2 ** 31
+    return written
   }
+}
 
-  async #newProducerId(): Promise<number | null> {
-    this.#sequence = 0
-    return this.#parts.newProducerId()
+/** Writes all batches of one epoch of a producer. Those after an error are not sent, and have the same error. */
+export async function writeInOrder(
+  to: Destination,
+  producer: InTransaction,
+  batches: readonly (readonly NewRecord[])[],
+): Promise<Written[]> {
+  const results: Written[] = []
+  let baseSequence = 0
+  for (const records of batches) {
+    const last = results.at(-1)
+    const hasFailed = last !== undefined && 'errorCode' in last
+    results.push(
+      hasFailed ? last : await deliver(to, records, { producer, baseSequence }, TICKET_PATIENCE_MS),
+    )
+    baseSequence += records.length
   }
+  return results
+}
 
-  async #send(records: Buffer): Promise<Written> {
-    const { client, topic, partition: index } = this.#parts
-    const leader = client.leaderOf(topic, index)
-    const topics = [{ name: topic, partitions: [{ index, records }] }]
-    const request = { transactionalId: null, acks: ALL, timeoutMs: COMMIT_MS, topics }
-    const answer = leader === null ? null : await client.ask(leader, produce, 9, request)
-    const outcome = answer?.topics[0]?.partitions[0]
-    if (outcome === undefined) return unavailable(`nobody leads partition ${index} of ${topic} now`)
-    const { errorCode, errorMessage: message, baseOffset } = outcome
-    return errorCode === KAFKA_ERRORS.NONE ? { baseOffset } : { errorCode, message }
+/** Sends a batch until it is written or refused, or until patience is over. */
+async function deliver(
+  to: Destination,
+  records: readonly NewRecord[],
+  numbers: { readonly producer: InTransaction; readonly baseSequence: number },
+  patienceMs: number,
+): Promise<Written> {
+  const { clock } = to.client.broker
+  const batch = batchWith(records, { ...numbers, timestamp: clock.epoch() })
+  for (const end = clock.monotonic() + patienceMs; ; await sleep(clock, RETRY_MS)) {
+    const written = await send(to, batch)
+    if ('baseOffset' in written || !PASSING.has(written.errorCode) || clock.monotonic() >= end) return written
   }
+}
+
+async function send({ client, topic, partition: index }: Destination, records: Buffer): Promise<Written> {
+  const leader = client.leaderOf(topic, index)
+  const topics = [{ name: topic, partitions: [{ index, records }] }]
+  const request = { transactionalId: null, acks: ALL, timeoutMs: COMMIT_MS, topics }
+  const answer = leader === null ? null : await client.ask(leader, produce, 9, request)
+  const outcome = answer?.topics[0]?.partitions[0]
+  if (outcome === undefined) return unavailable(`nobody leads partition ${index} of ${topic} now`)
+  const { errorCode, errorMessage, baseOffset } = outcome
+  return errorCode === KAFKA_ERRORS.NONE
+    ? { baseOffset }
+    : { errorCode, message: errorMessage ?? 'the record is refused' }
 }
 
 function unavailable(message: string): Written {

@@ -1,7 +1,6 @@
-import { isUtf8 } from 'node:buffer'
-import Value from 'typebox/value'
 import type { NewRecord } from '../../protocol/kafka/records.ts'
-import { type Content, NewRecordLine, type RecordLine } from '../../protocol/rest/record-schemas.ts'
+import { bytesOf, contentOf } from '../../protocol/rest/record-line.ts'
+import type { NewRecordLine, RecordLine } from '../../protocol/rest/record-schemas.ts'
 import type { TopicRecord } from './partition-cursor.ts'
 
 export function recordLine(record: TopicRecord): RecordLine {
@@ -17,18 +16,11 @@ export function recordLine(record: TopicRecord): RecordLine {
   }
 }
 
-function contentOf(bytes: Buffer | null): Content {
-  if (bytes === null) return null
-  return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') }
-}
+/** A record that is to be written, and the partition that its line names. */
+export type AddressedRecord = NewRecord & { readonly partition?: number }
 
-/** Returns the record of a line, or a text that says what is wrong with the line. */
-export function recordOf(line: string): (NewRecord & { readonly partition?: number }) | string {
-  const parsed = parsedLine(line)
-  if (!Value.Check(NewRecordLine, parsed))
-    return 'a record is expected, as {"key":"o-1","value":"text","headers":[{"name":"n","value":"text"}]}; a text may also be {"base64":"..."} or null'
-
-  const { key = null, value = null, headers = [], partition, offset, timestamp } = parsed
+export function recordOf(line: NewRecordLine): AddressedRecord {
+  const { key = null, value = null, headers = [], partition, offset, timestamp } = line
   return {
     key: bytesOf(key),
     value: bytesOf(value),
@@ -37,17 +29,4 @@ export function recordOf(line: string): (NewRecord & { readonly partition?: numb
     ...(partition === undefined || offset !== undefined ? {} : { partition }),
     ...(timestamp === undefined ? {} : { timestamp }),
   }
-}
-
-function parsedLine(line: string): unknown {
-  try {
-    return JSON.parse(line)
-  } catch {
-    return undefined
-  }
-}
-
-function bytesOf(content: Content): Buffer | null {
-  if (content === null) return null
-  return typeof content === 'string' ? Buffer.from(content) : Buffer.from(content.base64, 'base64')
 }

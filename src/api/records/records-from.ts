@@ -1,5 +1,5 @@
 import { DmqError } from '../../base/errors.ts'
-import { timeIn } from '../../base/time-text.ts'
+import { timeIn, timeMeantBy } from '../../base/time-text.ts'
 import { READ_COMMITTED } from '../../protocol/kafka/apis/fetch.ts'
 import { EARLIEST, LATEST, listOffsets } from '../../protocol/kafka/apis/list-offsets.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
@@ -18,15 +18,32 @@ export type From =
 const EXPECTED =
   'earliest, latest, an offset, -10 for the ten newest, a time as 2026-12-24T18:00:00Z, or offsets by partition as 0:17,1:5'
 
-/** Reads `earliest`, `latest`, an offset, `-10` for the ten newest, a time as 2026-12-24T18:00:00Z, or offsets by partition as `0:17,1:5`. */
-export function fromOf(text: string): From {
-  if (text === 'earliest' || text === 'latest') return { kind: text }
+/** Reads one of the forms of {@link EXPECTED}. `partitions`: those that are to be read. */
+export function fromOf(given: string, partitions: readonly number[]): From {
+  const text = given.trim()
+  const word = text.toLowerCase()
+  if (word === 'earliest' || word === 'latest') return { kind: word }
   if (/^-\d{1,6}$/.test(text)) return { kind: 'newest', count: -Number(text) }
   if (/^\d{1,15}$/.test(text)) return { kind: 'offset', at: Number(text) }
-  if (/^\d{1,7}:\d{1,15}(,\d{1,7}:\d{1,15})*$/.test(text)) return { kind: 'offsets', by: offsetsIn(text) }
   const time = timeIn(text)
   if (time !== null) return { kind: 'time', at: time }
-  throw new DmqError('INVALID_REQUEST', `from is ${JSON.stringify(text)}; expected ${EXPECTED}`)
+
+  const refusal = (why: string): DmqError =>
+    new DmqError('INVALID_REQUEST', `from is ${JSON.stringify(given)}${why}`)
+  if (!/^\d{1,7}:\d{1,15}(,\d{1,7}:\d{1,15})*$/.test(text)) throw refusal(`; expected ${EXPECTED}`)
+  const by = offsetsIn(text)
+  if (isTimeOfDay(text, partitions))
+    throw refusal(
+      ', which may be a time of day or an offset of a partition. Give a time with its day and zone, as 2026-12-24T10:30:00Z, or name the partition too',
+    )
+  if (!partitions.some(partition => by.has(partition))) throw refusal(', and names no partition that is read')
+  return { kind: 'offsets', by }
+}
+
+/** A `next` looks like this only where its partition alone is read, or was the only one of its topic. */
+function isTimeOfDay(text: string, partitions: readonly number[]): boolean {
+  const isNext = [0, partitions.length === 1 ? partitions[0] : 0].some(one => text.startsWith(`${one}:`))
+  return /^([01]?\d|2[0-4]):[0-5]\d$/.test(text) && !isNext
 }
 
 function offsetsIn(text: string): Map<number, number> {
@@ -49,11 +66,12 @@ export async function rangesFrom(
   from: From,
 ): Promise<Range[]> {
   const offsetsAt = (timestamp: number) => offsetsOf(client, topic, partitions, timestamp)
-  const [firsts, ends, since] = await Promise.all([
-    offsetsAt(EARLIEST),
-    offsetsAt(LATEST),
-    from.kind === 'time' ? offsetsAt(from.at) : null,
-  ])
+  const [firsts, ends] = await Promise.all([offsetsAt(EARLIEST), offsetsAt(LATEST)])
+  const time = timeOf(
+    from,
+    [...ends.values()].reduce((a, b) => Math.max(a, b), 0),
+  )
+  const since = time === null ? null : await offsetsAt(time)
 
   return partitions.map(partition => {
     const [first, end] = [firsts.get(partition)!, ends.get(partition)!]
@@ -63,6 +81,12 @@ export async function rangesFrom(
     const start = found < 0 ? end : Math.min(Math.max(found, first), end)
     return { partition, start, end, isWhole: start === first }
   })
+}
+
+function timeOf(from: From, end: number): number | null {
+  if (from.kind === 'offset') return timeMeantBy(from.at, end)
+  // Negative times are orders in Kafka's protocol.
+  return from.kind === 'time' ? Math.max(0, from.at) : null
 }
 
 function startOf(from: Exclude<From, { kind: 'offsets' }>, first: number, end: number): number {

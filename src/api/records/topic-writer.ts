@@ -1,22 +1,21 @@
+import { DmqError } from '../../base/errors.ts'
+import { produce } from '../../protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
-import { partitionOfKey } from '../../protocol/kafka/partitioner.ts'
-import { contentBytes, type NewRecord } from '../../protocol/kafka/records.ts'
 import type { WrittenLine } from '../../protocol/rest/record-schemas.ts'
 import type { LeaderClient } from '../kafka/leader-client.ts'
-import { PartitionWriter } from './partition-writer.ts'
-import { recordOf } from './record-lines.ts'
+import { type BatchFault, limitsOf } from '../kafka/records/batch-faults.ts'
+import { PartitionWriter, type Written, writeInOrder } from './partition-writer.ts'
+import { type PlannedBatch, planWrite, type WritePlan, type WriteRules } from './write-plan.ts'
+import { hasSuccessor, type Ticket } from './write-ticket.ts'
 
-/** Limit for the bytes of a batch, before it is written: most topics take a megabyte. */
+/** Batches stay below this even where a topic takes larger ones: consumers fetch a megabyte of a partition at a time. */
 const BATCH_BYTES = 900_000
-const RECORD_OVERHEAD = 100
-
-type Placed = { readonly line: number; readonly partition: number; readonly record: NewRecord }
 
 /** Writes records that come as lines of JSON, wherever the leaders of their partitions are. */
 export class TopicWriter {
   readonly #client: LeaderClient
   readonly #newProducerId: () => Promise<number | null>
-  /** Writers by topic id and partition. */
+  /** Writers for requests without a ticket, by topic id and partition. */
   readonly #writers = new Map<string, PartitionWriter>()
   /** Records without a key: each request brings them to the next partition. */
   #turn = 0
@@ -26,85 +25,100 @@ export class TopicWriter {
     this.#newProducerId = newProducerId
   }
 
-  /** Resolves with one line for each record, in their order. */
-  async write(topic: string, lines: readonly string[]): Promise<WrittenLine[]> {
-    const { id, rows } = this.#client.broker.place.image.topic(topic)!
-    const written: WrittenLine[] = []
-    const placed = lines.flatMap((text, line) => {
-      const where = this.#place(text, rows.length)
-      if (typeof where !== 'string') return { line, ...where }
-      written[line] = { error: { code: 'INVALID_REQUEST', message: where } }
-      return []
+  /** Writes every good line. Resolves with one result for each line that is not blank, in their order. */
+  write(topic: string, body: Buffer): Promise<WrittenLine[]> {
+    const { id } = this.#client.broker.place.image.topic(topic)!
+    const plan = planWrite(body, { ...this.#rulesOf(topic), turn: this.#turn++, isRepeatable: false })
+    return carryOut(plan, (partition, batches) => {
+      const writer = this.#writer(topic, id, partition)
+      return Promise.all(batches.map(({ records }) => writer.write(records)))
     })
-    this.#turn += 1
+  }
 
-    const batches = [...Map.groupBy(placed, ({ partition }) => partition)].flatMap(([, some]) =>
-      batchesOf(some),
+  /** Writes the first lines once, however often it is asked. Resolves with results for those that it took, and for a bad line at which it stopped. */
+  writeOnce(topic: string, body: Buffer, ticket: Ticket): Promise<WrittenLine[]> {
+    const { partitions, batchBytes, producerId, producerEpoch } = ticket
+    const turn = producerId + producerEpoch
+    const plan = planWrite(body, {
+      ...this.#rulesOf(topic),
+      partitions,
+      batchBytes,
+      turn,
+      isRepeatable: true,
+    })
+    return carryOut(plan, (partition, batches) =>
+      writeInOrder(
+        { client: this.#client, topic, partition },
+        ticket,
+        batches.map(({ records }) => records),
+      ),
     )
-    await Promise.all(batches.map(batch => this.#writeBatch(topic, id, batch, written)))
-    return written
   }
 
-  /** Returns a record with its partition, or a text that says what is wrong with the line. */
-  #place(text: string, count: number): Omit<Placed, 'line'> | string {
-    const record = recordOf(text)
-    if (typeof record === 'string') return record
-    const partition = this.#partitionFor(record, count)
-    return partition < count
-      ? { partition, record }
-      : `there is no partition ${partition}: the topic has ${count}, from 0 on`
+  async firstTicket(topic: string): Promise<Ticket> {
+    const { partitions, batchBytes } = this.#rulesOf(topic)
+    const producerId = await this.#newProducerId()
+    if (producerId !== null) return { producerId, producerEpoch: 0, partitions, batchBytes }
+    throw new DmqError(
+      'COORDINATOR_NOT_AVAILABLE',
+      'this node has no producer id left, and no controller gives it more now',
+    )
   }
 
-  #partitionFor({ partition, key }: NewRecord & { readonly partition?: number }, count: number): number {
-    return partition ?? (key === null ? this.#turn % count : partitionOfKey(key, count))
+  /** Null: a first ticket has to follow. */
+  ticketAfter(topic: string, ticket: Ticket): Ticket | null {
+    const { partitions, batchBytes } = this.#rulesOf(topic)
+    return hasSuccessor(ticket)
+      ? { ...ticket, producerEpoch: ticket.producerEpoch + 1, partitions, batchBytes }
+      : null
   }
 
-  async #writeBatch(
-    topic: string,
-    topicId: string,
-    batch: readonly Placed[],
-    written: WrittenLine[],
-  ): Promise<void> {
-    const { partition } = batch[0]!
-    const outcome = await this.#writer(topic, topicId, partition).write(batch.map(({ record }) => record))
-    for (const [i, { line }] of batch.entries())
-      written[line] =
-        'baseOffset' in outcome
-          ? { partition, offset: outcome.baseOffset + i }
-          : {
-              error: { code: nameOf(outcome.errorCode), message: outcome.message ?? 'the record is refused' },
-            }
+  #rulesOf(name: string): Omit<WriteRules, 'turn' | 'isRepeatable'> {
+    const { place, ages } = this.#client.broker
+    const topic = place.image.topic(name)!
+    const limits = limitsOf(place.image.configOf(topic))
+    return {
+      partitions: topic.rows.length,
+      batchBytes: Math.min(BATCH_BYTES, limits.bytesMax),
+      limits: { ...limits, version: produce.versions.max, now: ages.epoch(), isInTransaction: false },
+    }
   }
 
   #writer(topic: string, topicId: string, partition: number): PartitionWriter {
     const name = `${topicId} ${partition}`
-    const parts = { client: this.#client, topic, partition, newProducerId: this.#newProducerId }
-    const writer = this.#writers.get(name) ?? new PartitionWriter(parts)
+    const writer =
+      this.#writers.get(name) ??
+      new PartitionWriter({ client: this.#client, topic, partition }, this.#newProducerId)
     this.#writers.set(name, writer)
     return writer
   }
 }
 
-function nameOf(errorCode: number): string {
-  return Object.entries(KAFKA_ERRORS).find(([, code]) => code === errorCode)?.[0] ?? `KAFKA_${errorCode}`
+/** `write` resolves with a result for each batch of a partition. */
+async function carryOut(
+  { batches, refused }: WritePlan,
+  write: (partition: number, batches: readonly PlannedBatch[]) => Promise<Written[]>,
+): Promise<WrittenLine[]> {
+  // By line number. Blank lines leave holes.
+  const results: WrittenLine[] = []
+  for (const fault of refused) results[fault.line] = errorLine(fault, fault.line)
+
+  const writing = Array.from(batches, async ([partition, queue]) => {
+    for (const [i, outcome] of (await write(partition, queue)).entries())
+      for (const [delta, line] of queue[i]!.lines.entries())
+        results[line] =
+          'baseOffset' in outcome
+            ? { partition, offset: outcome.baseOffset + delta }
+            : errorLine(outcome, line)
+  })
+  await Promise.all(writing)
+  return results.flat()
 }
 
-/** Makes batches of records in their order, each as large as topics take it. */
-function batchesOf(placed: readonly Placed[]): Placed[][] {
-  const batches: Placed[][] = []
-  let bytes = Number.POSITIVE_INFINITY
-  for (const one of placed) {
-    const size = sizeOf(one.record)
-    if (bytes + size > BATCH_BYTES) {
-      batches.push([])
-      bytes = 0
-    }
-    batches.at(-1)!.push(one)
-    bytes += size
-  }
-  return batches
+function errorLine({ errorCode, message }: BatchFault, line: number): WrittenLine {
+  return { error: { code: ERROR_NAMES.get(errorCode) ?? `KAFKA_${errorCode}`, message, line } }
 }
 
-function sizeOf(record: NewRecord): number {
-  return RECORD_OVERHEAD + contentBytes(record)
-}
+const ERROR_NAMES: ReadonlyMap<number, string> = new Map(
+  Object.entries(KAFKA_ERRORS).map(([name, code]) => [code, name]),
+)

@@ -75,7 +75,7 @@ export async function storageApi(
   await app.register(
     async scope => {
       keepRawJson(scope)
-      scope.addContentTypeParser(LINES, { parseAs: 'string' }, (_, body, done) => done(null, body))
+      scope.addContentTypeParser(LINES, { parseAs: 'buffer' }, (_, body, done) => done(null, body))
       mount(scope, STORAGE, context, answers)
     },
     { prefix: '/api/v1/storage' },

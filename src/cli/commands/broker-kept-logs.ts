@@ -3,8 +3,9 @@ import { httpUrl } from '../../base/node-address.ts'
 import { sizeText } from '../../base/size-text.ts'
 import type { KeptLogList } from '../../protocol/rest/log-schemas.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
+import { wholeNumber } from '../arguments.ts'
 import { RestClient } from '../rest-client.ts'
-import { clusterOptions, inSession, wholeNumber } from '../session.ts'
+import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
 /** A storage node answers when it has deleted all files. */

@@ -22,11 +22,11 @@ export function config(program: Command): void {
     })
 
   clusterOptions(group.command('set'))
-    .argument('<configs...>', "such as log.retention.ms=86400000, by Kafka's names for brokers", entry)
+    .argument('<configs...>', "such as log.retention.ms=1d, by Kafka's names for brokers", entry)
     .description('set configs, which count at once. Topics that have a config of their own keep it')
     .addHelpText(
       'after',
-      '\nExamples:\n  dmq config set log.retention.ms=86400000\n  dmq config set num.partitions=6 group.min.session.timeout.ms=1000',
+      '\nExamples:\n  dmq config set log.retention.ms=1d\n  dmq config set num.partitions=6 group.min.session.timeout.ms=1000',
     )
     .action(change)
 
@@ -46,9 +46,8 @@ async function change(config: Changes, _options: object, command: Command): Prom
 
 function entry(text: string, before: Changes = {}): Changes {
   const match = /^([^=]+)=(.+)$/.exec(text)
-  if (match === null)
-    throw new InvalidArgumentError('Expected NAME=VALUE, such as log.retention.ms=86400000.')
-  return { ...before, [match[1]!]: match[2]! }
+  if (match === null) throw new InvalidArgumentError('Expected NAME=VALUE, such as log.retention.ms=1d.')
+  return { ...before, [match[1]!.trim()]: match[2]! }
 }
 
 function name(text: string, before: Changes = {}): Changes {

@@ -1,8 +1,11 @@
 import { type Command, Option } from 'commander'
+import { printable } from '../../base/printable.ts'
 import type { Content, RecordLine } from '../../protocol/rest/record-schemas.ts'
+import { wholeNumber } from '../arguments.ts'
+import { printJson, printText } from '../output.ts'
 import { Rate } from '../rate.ts'
-import { type RecordQuery, RecordStream } from '../record-stream.ts'
-import { clusterOptions, inSession, wholeNumber } from '../session.ts'
+import { type RecordQuery, RecordStream } from '../records/record-stream.ts'
+import { clusterOptions, inSession } from '../session.ts'
 import { timeText } from '../views.ts'
 
 type ConsumeOptions = {
@@ -25,7 +28,7 @@ export function consume(program: Command): void {
     .description('show the records of a topic, of all partitions, the oldest first')
     .option(
       '--from <place>',
-      'earliest, latest, an offset, -10 for the ten newest, or a time as 2026-12-24T18:00:00Z (default: earliest; with --follow: latest)',
+      'earliest, latest, an offset, -10 for the ten newest, or a time as 2026-12-24T18:00:00Z or in epoch milliseconds (default: earliest; with --follow: latest)',
     )
     .option('-p, --partition <n>', 'this one alone', wholeNumber)
     .option('-n, --limit <n>', 'end after so many', wholeNumber)
@@ -42,10 +45,12 @@ export function consume(program: Command): void {
     .addHelpText('after', EXPLANATION)
     .action(async (topic: string, options: ConsumeOptions, command: Command) => {
       const { json = false, values = false } = command.optsWithGlobals<ConsumeOptions>()
-      const format = json ? JSON.stringify : values ? valueText : recordText
+      if (json && values)
+        command.error('error: --json and --values are two forms of output. Leave one of them out.')
+      const show = json ? showJson : values ? showValue : showRecord
       await inSession(command, async session => {
         const records = new RecordStream(session, topic, queryOf(options)).records()
-        await print(options.newestFirst ? reversed(records) : records, format)
+        await print(options.newestFirst ? reversed(records) : records, show)
       })
     })
 }
@@ -78,15 +83,12 @@ async function* reversed(records: AsyncIterable<RecordLine>): AsyncGenerator<Rec
   yield* (await Array.fromAsync(records)).reverse()
 }
 
-async function print(
-  records: AsyncIterable<RecordLine>,
-  format: (record: RecordLine) => string,
-): Promise<void> {
+async function print(records: AsyncIterable<RecordLine>, show: (record: RecordLine) => void): Promise<void> {
   const rate = new Rate()
   try {
     for await (const record of records) {
       if (process.stdout.isTTY) rate.hide()
-      process.stdout.write(`${format(record)}\n`)
+      show(record)
       rate.add(1)
     }
   } finally {
@@ -94,15 +96,21 @@ async function print(
   }
 }
 
-function valueText({ value }: RecordLine): string {
-  return textOf(value)
+function showJson(record: RecordLine): void {
+  printJson(JSON.stringify(record))
 }
 
-function recordText({ partition, offset, timestamp, key, value, headers, unreadable }: RecordLine): string {
+/** A pipe gets the value as it is. */
+function showValue({ value }: RecordLine): void {
+  const text = textOf(value)
+  process.stdout.write(`${process.stdout.isTTY ? printable(text) : text}\n`)
+}
+
+function showRecord({ partition, offset, timestamp, key, value, headers, unreadable }: RecordLine): void {
   const named = headers.map(({ name, value }) => `${name}=${textOf(value)}`).join(' ')
   const content = unreadable === undefined ? textOf(value) : `(nobody can read this batch: ${unreadable})`
   const columns = [timeText(timestamp), `${partition}/${offset}`, textOf(key), content, named]
-  return columns.filter((text, i) => i < 4 || text !== '').join('  ')
+  printText(printable(columns.filter((text, i) => i < 4 || text !== '').join('  ')))
 }
 
 /** Shows text as it is, other bytes in hexadecimal, and null as `-`. */

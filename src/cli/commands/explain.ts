@@ -1,8 +1,10 @@
 import type { Command } from 'commander'
 import type { FindingsView, FindingView } from '../../protocol/rest/history-schemas.ts'
+import { namedPath } from '../../protocol/rest/named-path.ts'
+import { typedName, wholeNumber, withName } from '../arguments.ts'
 import { readAtController } from '../controller-read.ts'
 import { partitionName, type TopicPartition } from '../partition-name.ts'
-import { clusterOptions, inSession, type Session, wholeNumber } from '../session.ts'
+import { clusterOptions, inSession, type Session } from '../session.ts'
 import { timeText } from '../views.ts'
 
 const EXPLAIN = '/api/v1/metadata/explain'
@@ -33,13 +35,13 @@ export function explain(program: Command): void {
       })
     })
 
-  clusterOptions(group.command('group'))
-    .argument('<group>')
+  withName(clusterOptions(group.command('group')), '<group>')
     .description('why a consumer group stands still, or lags behind')
     .addHelpText('after', '\nExample:\n  dmq explain group billing')
-    .action(async (groupId: string, _options: object, command: Command) => {
+    .action(async (_name: string, _options: object, command: Command) => {
+      const groupId = typedName(command)
       await inSession(command, async session => {
-        const path = `${EXPLAIN}/group/${encodeURIComponent(groupId)}`
+        const path = namedPath(`${EXPLAIN}/group`, groupId)
         show(session, await session.client.send<FindingsView>({ method: 'GET', path }))
       })
     })

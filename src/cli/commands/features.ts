@@ -1,7 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import type { FeaturesSchema } from '../../protocol/rest/feature-schemas.ts'
-import { clusterOptions, inSession, wholeNumber } from '../session.ts'
+import { wholeNumber } from '../arguments.ts'
+import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
 const PATH = '/api/v1/metadata/features'

@@ -1,6 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander'
+import { printable } from '../../base/printable.ts'
 import { timeIn } from '../../base/time-text.ts'
 import type { GroupList, GroupView, ResetAnswer, ResetBody } from '../../protocol/rest/group-schemas.ts'
+import { namedPath } from '../../protocol/rest/named-path.ts'
+import { typedName, withName } from '../arguments.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { sheet, table } from '../table.ts'
@@ -13,10 +16,6 @@ type ResetOptions = {
   readonly shift?: number
   readonly topic?: readonly string[]
   readonly yes?: boolean
-}
-
-function pathOf(groupId: string): string {
-  return `${PATH}/${encodeURIComponent(groupId)}`
 }
 
 export function group(program: Command): void {
@@ -34,35 +33,38 @@ export function group(program: Command): void {
       })
     })
 
-  clusterOptions(group.command('describe'))
-    .argument('<group>')
+  withName(clusterOptions(group.command('describe')), '<group>')
     .description('show the members of a group, what each partition lacks, and for how long')
     .addHelpText('after', '\nExample:\n  dmq group describe billing')
-    .action(async (groupId: string, _options: object, command: Command) => {
+    .action(async (_name: string, _options: object, command: Command) => {
+      const groupId = typedName(command)
       await inSession(command, async ({ client, print }) => {
-        const view = await client.send<GroupView>({ method: 'GET', path: pathOf(groupId) })
+        const view = await client.send<GroupView>({ method: 'GET', path: namedPath(PATH, groupId) })
         print(view, () => groupText(view))
       })
     })
 
   reset(group)
 
-  clusterOptions(group.command('delete'))
-    .argument('<group>')
+  withName(clusterOptions(group.command('delete')), '<group>')
     .description('forget a group without members, and what it has committed')
     .addHelpText('after', '\nExample:\n  dmq group delete billing')
-    .action(async (groupId: string, _options: object, command: Command) => {
+    .action(async (_name: string, _options: object, command: Command) => {
+      const groupId = typedName(command)
       await inSession(command, async ({ client, print }) => {
-        await client.send({ method: 'DELETE', path: pathOf(groupId) })
-        print({ deleted: groupId }, () => `group ${groupId} is deleted`)
+        await client.send({ method: 'DELETE', path: namedPath(PATH, groupId) })
+        print({ deleted: groupId }, () => `group ${printable(groupId)} is deleted`)
       })
     })
 }
 
 function reset(group: Command): void {
-  clusterOptions(group.command('reset-offsets'))
-    .argument('<group>')
-    .option('--to <place>', 'earliest, latest, an offset, or a time as 2026-12-24T18:00:00Z', placeOf)
+  withName(clusterOptions(group.command('reset-offsets')), '<group>')
+    .option(
+      '--to <place>',
+      'earliest, latest, an offset, or a time as 2026-12-24T18:00:00Z or in epoch milliseconds',
+      placeOf,
+    )
     .option('--shift <n>', 'so many records on from there, or from what is committed; -10: ten back', shiftOf)
     .option('--topic <topic...>', 'these topics, if not all that the group has read')
     .option('--yes', 'do it')
@@ -71,7 +73,8 @@ function reset(group: Command): void {
       'after',
       '\nExamples:\n  dmq group reset-offsets billing --to earliest\n  dmq group reset-offsets billing --to 2026-12-24T18:00:00Z --topic orders --yes\n  dmq group reset-offsets billing --shift -10 --yes',
     )
-    .action(async (groupId: string, { to, shift, topic, yes }: ResetOptions, command: Command) => {
+    .action(async (_name: string, { to, shift, topic, yes }: ResetOptions, command: Command) => {
+      const groupId = typedName(command)
       if (to === undefined && shift === undefined) command.error('error: --to or --shift says where to go on')
 
       const body: ResetBody = {
@@ -82,7 +85,7 @@ function reset(group: Command): void {
       }
 
       await inSession(command, async ({ client, print }) => {
-        const path = `${pathOf(groupId)}/offsets`
+        const path = namedPath(PATH, groupId, '/offsets')
         const answer = await client.send<ResetAnswer>({ method: 'POST', path, body })
         const note = yes === true ? '' : '\n\nnothing was changed; the same command with --yes does it'
         print(answer.offsets, () => `${resetText(answer)}${note}`)
@@ -90,8 +93,9 @@ function reset(group: Command): void {
     })
 }
 
-function placeOf(text: string): string | number {
-  if (['earliest', 'latest'].includes(text)) return text
+function placeOf(given: string): string | number {
+  const text = given.trim()
+  if (/^(earliest|latest)$/i.test(text)) return text.toLowerCase()
   if (/^\d{1,15}$/.test(text)) return Number(text)
   const time = timeIn(text)
   if (time === null)

@@ -1,8 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import { counted } from '../../base/counted.ts'
+import { timeLike } from '../../base/time-text.ts'
 import type { HistorySchema } from '../../protocol/rest/history-schemas.ts'
-import { clusterOptions, inSession, type Session, wholeNumber } from '../session.ts'
+import { wholeNumber } from '../arguments.ts'
+import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
 import { timeText } from '../views.ts'
 
@@ -17,8 +19,8 @@ export function history(program: Command): void {
     .description('show what changed, at which version, when, and by which request')
     .option('-t, --topic <name>', 'only what changed this topic, with its partitions')
     .option('-B, --broker <id>', 'only what changed this broker, or its part in partitions', wholeNumber)
-    .option('--from <version>', 'from this version on, all of it; else the newest', wholeNumber)
-    .option('--to <version>', 'up to this version', wholeNumber)
+    .option('--from <version>', 'from this version on, all of it; else the newest', version)
+    .option('--to <version>', 'up to this version', version)
     .option('-n, --limit <n>', 'so many of the newest, at most 1000', pageSize, 50)
     .addHelpText(
       'after',
@@ -33,6 +35,14 @@ export function history(program: Command): void {
         session.print(entries, () => historyTable(entries, filtered))
       })
     })
+}
+
+function version(text: string): number {
+  const number = wholeNumber(text)
+  if (timeLike(number)?.isCertain !== true) return number
+  throw new InvalidArgumentError(
+    'it looks like a time; a version is expected, as the first column of dmq history has it.',
+  )
 }
 
 function pageSize(text: string): number {

@@ -1,56 +1,61 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../base/counted.ts'
-import { HttpClient } from '../../io/http-client.ts'
-import { LINES, type NewRecordLine, type WrittenLine } from '../../protocol/rest/record-schemas.ts'
-import { Rate } from '../rate.ts'
+import { messageOf } from '../../base/errors.ts'
+import { wholeNumber } from '../arguments.ts'
+import { lineGroups } from '../records/input-lines.ts'
+import { type Header, jsonLines, type LineForm, plainLines } from '../records/line-records.ts'
+import { LineWriter } from '../records/line-writer.ts'
+import { RecordSender } from '../records/record-sender.ts'
 import { RequestFailed } from '../rest-client.ts'
-import { clusterOptions, inSession, wholeNumber } from '../session.ts'
-import { storageNodeUrls } from '../storage-nodes.ts'
-import { textLines } from '../text-lines.ts'
+import { clusterOptions, inSession } from '../session.ts'
 
-type Header = { readonly name: string; readonly value: string }
-type ProduceOptions = {
-  readonly value?: string
-  readonly key?: string
-  readonly keySeparator?: string
-  readonly header: readonly Header[]
-  readonly partition?: number
-  readonly json?: boolean
-}
-
-/** Limits for the records, and the characters, of one request. */
-const RECORDS = 5_000
-const CHARACTERS = 1_000_000
-const TIMEOUT_MS = 60_000
+type ProduceOptions = LineForm & { readonly value?: string; readonly json?: boolean }
 
 export function produce(program: Command): void {
   clusterOptions(program.command('produce <topic>'))
     .description('write records to a topic: the lines of the standard input, or one value')
-    .option('--value <text>', 'write this alone, and read no input')
-    .option('-k, --key <text>', 'the key of all records')
-    .option('--key-separator <text>', 'each line begins with a key, up to this')
+    .option('--value <text>', 'write this alone, and read no input', wholeText)
+    .option(
+      '-k, --key <text>',
+      'the key of all records; with --key-separator, of the lines without one',
+      wholeText,
+    )
+    .option('--key-separator <text>', 'each line begins with a key, up to this', separatorOf)
     .option('-H, --header <name=value>', 'a header; may be repeated', headerOf, [])
     .option('-p, --partition <n>', 'else keys decide, as with all Kafka clients', wholeNumber)
-    .addHelpText(
-      'after',
-      '\nA line ends with \\n, and with no other character.\nWith --json each line is a record, as dmq consume --json prints it.\n\nExamples:\n  dmq produce orders --key o-1 --value \'{"sum":12}\'\n  cat orders.txt | dmq produce orders --key-separator :\n  dmq consume orders --json | dmq produce copies --json',
+    .option(
+      '--keep-bytes',
+      'keep a byte order mark at the start, and \\r at the ends of lines; take UTF-16 as bytes',
     )
-    .action(async (topic: string, options: ProduceOptions, command: Command) => {
-      const { json = false } = command.optsWithGlobals<ProduceOptions>()
-      await inSession(command, async session => {
-        const [node] = await storageNodeUrls(session)
-        const url = `${node}/api/v1/storage/records/${encodeURIComponent(topic)}`
-        const writer = new Writer(url)
-        const isPiped = json && options.value === undefined
+    .addHelpText('after', EXPLANATION)
+    .action(async (topic: string, _options: object, command: Command) => {
+      const options = command.optsWithGlobals<ProduceOptions>()
+      const { value, json = false, keySeparator, keepBytes = false } = options
+      const readsJson = json && value === undefined
+      if (readsJson && (keySeparator !== undefined || keepBytes))
+        command.error(
+          `error: ${keepBytes ? '--keep-bytes' : '--key-separator'} is for plain lines, and with --json each line is JSON`,
+        )
 
+      await inSession(command, async session => {
+        const sender = new RecordSender(session, topic)
+        const told = new Set<string>()
+        const doubt = (text: string): void => {
+          if (!told.has(text)) session.note('DOUBTFUL_LINE', text)
+          told.add(text)
+        }
+        const read = readsJson
+          ? jsonLines(options, doubt)
+          : plainLines({ ...options, keepBytes: keepBytes || value !== undefined }, doubt)
+        const writer = new LineWriter(sender, read)
         try {
-          for await (const line of input(options))
-            await writer.add(isPiped ? line : JSON.stringify(recordOf(line, options)))
-          await writer.flush()
+          // An unknown topic is told at once, and not when the first line comes.
+          await sender.open()
+          if (value === undefined) await writeInput(writer)
+          else await writer.write([Buffer.from(value)])
         } finally {
           writer.close()
         }
-
         session.print(
           { written: writer.written },
           () => `${counted(writer.written, 'record')} written to ${topic}`,
@@ -59,81 +64,56 @@ export function produce(program: Command): void {
     })
 }
 
+const EXPLANATION = `
+A line ends with \\n or \\r\\n, and keeps its bytes, whatever their encoding. With --json each line is a record, as
+dmq consume --json prints it. Writing stops at a line that is refused.
+
+Examples:
+  dmq produce orders --key o-1 --value '{"sum":12}'
+  cat orders.txt | dmq produce orders --key-separator :
+  tail -f app.log | dmq produce logs
+  dmq consume orders --json | dmq produce copies --json`
+
+/** Writes the standard input. After a signal it writes what it has read; after a second one it waits no more. */
+async function writeInput(writer: LineWriter): Promise<void> {
+  const interrupted = new RequestFailed('INTERRUPTED', 'stopped by a signal')
+  const stop = new AbortController()
+  const givenUp = Promise.withResolvers<never>()
+  const onSignal = (): void => (stop.signal.aborted ? givenUp.reject(interrupted) : stop.abort())
+  const writeAll = async (): Promise<void> => {
+    for await (const lines of lineGroups(process.stdin, stop.signal)) await writer.write(lines)
+    if (stop.signal.aborted) throw interrupted
+  }
+
+  // Without a terminal, SIGHUP is ignored already.
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'].filter(signal => process.listenerCount(signal) === 0)
+  for (const signal of signals) process.on(signal, onSignal)
+  try {
+    await Promise.race([writeAll(), givenUp.promise])
+  } catch (error) {
+    throw writer.withProgress(
+      error instanceof RequestFailed
+        ? error
+        : new RequestFailed('FAILED', `the input cannot be read: ${messageOf(error)}`),
+    )
+  } finally {
+    for (const signal of signals) process.off(signal, onSignal)
+  }
+}
+
+/** Node puts U+FFFD in the place of bytes of an argument that are not UTF-8. */
+function wholeText(text: string): string {
+  if (!text.includes('\ufffd')) return text
+  throw new InvalidArgumentError('it has bytes that are not UTF-8. The standard input takes any bytes.')
+}
+
+function separatorOf(text: string): string {
+  if (text === '') throw new InvalidArgumentError('at least one character is expected.')
+  return wholeText(text)
+}
+
 function headerOf(text: string, before: readonly Header[]): Header[] {
-  const at = text.indexOf('=')
+  const at = wholeText(text).indexOf('=')
   if (at < 1) throw new InvalidArgumentError('name=value is expected.')
   return [...before, { name: text.slice(0, at), value: text.slice(at + 1) }]
-}
-
-async function* input({ value }: ProduceOptions): AsyncGenerator<string> {
-  if (value !== undefined) yield value
-  else yield* textLines(process.stdin)
-}
-
-function recordOf(
-  line: string,
-  { key = null, keySeparator, header, partition }: { key?: string | null } & Omit<ProduceOptions, 'key'>,
-): NewRecordLine {
-  const at = keySeparator === undefined ? -1 : line.indexOf(keySeparator)
-  const record =
-    at < 0 ? { key, value: line } : { key: line.slice(0, at), value: line.slice(at + keySeparator!.length) }
-  return { ...record, headers: [...header], ...(partition === undefined ? {} : { partition }) }
-}
-
-/** Sends lines in groups, and tells people how fast it goes. */
-class Writer {
-  readonly #http = new HttpClient()
-  readonly #url: string
-  readonly #rate = new Rate()
-  #lines: string[] = []
-  #characters = 0
-  written = 0
-
-  constructor(url: string) {
-    this.#url = url
-  }
-
-  async add(line: string): Promise<void> {
-    this.#lines.push(line)
-    this.#characters += line.length
-    if (this.#lines.length >= RECORDS || this.#characters >= CHARACTERS) await this.flush()
-  }
-
-  async flush(): Promise<void> {
-    if (this.#lines.length === 0) return
-    const body = this.#lines.join('\n')
-    this.#lines = []
-    this.#characters = 0
-
-    const headers = { 'content-type': LINES }
-    const request = { method: 'POST', url: this.#url, body, headers, timeoutMs: TIMEOUT_MS } as const
-    const { status, body: answer } = await this.#http.send(request)
-    if (status !== 200) throw failed((answer as Failed).error)
-
-    // An answer of a single line is parsed already: it is JSON by itself.
-    const lines = typeof answer === 'string' ? answer.trim().split('\n').map(parsed) : [answer as WrittenLine]
-    const fault = lines.find(line => 'error' in line)
-    const written = lines.filter(line => !('error' in line)).length
-    this.written += written
-    this.#rate.add(written)
-    if (fault !== undefined && 'error' in fault) throw failed(fault.error, this.written)
-  }
-
-  close(): void {
-    this.#rate.end()
-    this.#http.close()
-  }
-}
-
-type Failed = { readonly error: { readonly code: string; readonly message: string } }
-
-function parsed(line: string): WrittenLine {
-  return JSON.parse(line) as WrittenLine
-}
-
-function failed({ code, message }: Failed['error'], written = 0): RequestFailed {
-  return new RequestFailed(
-    code,
-    written === 0 ? message : `${message} (${counted(written, 'record')} written before)`,
-  )
 }

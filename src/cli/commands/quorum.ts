@@ -3,9 +3,10 @@ import { counted } from '../../base/counted.ts'
 import { plainHost } from '../../base/node-address.ts'
 import type { ClusterKey } from '../../io/cluster-key.ts'
 import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
+import { wholeNumber } from '../arguments.ts'
 import { lastKnown, leaderView, noControllerText, pause, proofs, STATUS } from '../quorum-read.ts'
 import { RequestFailed, RestClient, type RestRequest } from '../rest-client.ts'
-import { clusterOptions, inSession, isTyped, type Session, wholeNumber } from '../session.ts'
+import { clusterOptions, inSession, isTyped, type Session } from '../session.ts'
 import { sheet, table } from '../table.ts'
 
 type ReadKey = (file: string | null, secret: string | null) => ClusterKey | null

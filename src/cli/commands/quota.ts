@@ -1,5 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander'
+import type { Measure } from '../../base/units.ts'
+import { measureOf } from '../../base/units.ts'
 import type { QuotasView } from '../../protocol/rest/quota-schemas.ts'
+import { amount } from '../arguments.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -31,7 +34,7 @@ export function quota(program: Command): void {
     .description('set limits: bytes per second, and the percentage of the time of a storage node')
     .addHelpText(
       'after',
-      '\nExamples:\n  dmq quota set --client reports consumer_byte_rate=10485760\n  dmq quota set --client-defaults request_percentage=50    # each client without a quota of its own',
+      '\nExamples:\n  dmq quota set --client reports consumer_byte_rate=10MB\n  dmq quota set --client-defaults request_percentage=50    # each client without a quota of its own',
     )
 
   const remove = group
@@ -68,12 +71,17 @@ function entityOf({ client, clientDefaults, user, userDefaults }: Whose) {
 }
 
 function limit(text: string, before: Limits = {}): Limits {
-  const [name, value, ...rest] = text.split('=')
-  const number = Number(value)
-  if (number > 0 && rest.length === 0) return { ...before, [name!]: number }
+  const [, name, value] = /^\s*(\w+)\s*=\s*(.+?)\s*$/.exec(text) ?? []
+  const number = name === undefined ? 0 : limitIn(value!, measureOf(name))
+  if (number > 0 && Number.isFinite(number)) return { ...before, [name!]: number }
   throw new InvalidArgumentError(
     `Expected NAME=NUMBER, such as producer_byte_rate=1048576. The names are ${LIMITS}.`,
   )
+}
+
+function limitIn(text: string, measure: Measure | null): number {
+  if (/^(\d+\.?\d*|\.\d+)(e\+?\d+)?$/i.test(text)) return Number(text)
+  return measure === null ? Number(text.replace(/\s*%$/, '')) : amount(text, measure)
 }
 
 function noLimit(name: string, before: Limits = {}): Limits {

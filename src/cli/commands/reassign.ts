@@ -9,10 +9,11 @@ import type {
   ReassignmentsAnswer,
 } from '../../protocol/rest/move-schemas.ts'
 import type { TopicView } from '../../protocol/rest/schemas.ts'
+import { amount, wholeNumber } from '../arguments.ts'
 import { brokerList, partitionName, partitionNames, type TopicPartition } from '../partition-name.ts'
 import { inOurWords } from '../remedies.ts'
 import { RequestFailed } from '../rest-client.ts'
-import { clusterOptions, inSession, type Session, wholeNumber } from '../session.ts'
+import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
 import { timeText } from '../views.ts'
 
@@ -102,7 +103,7 @@ function throttle(group: Command): void {
     )
     .addHelpText(
       'after',
-      '\nExamples:\n  dmq reassign throttle\n  dmq reassign throttle 5\n  dmq reassign throttle 0    # moves that have begun go on\n  dmq reassign throttle --reset\n  dmq reassign throttle --bytes-per-second 50000000',
+      '\nExamples:\n  dmq reassign throttle\n  dmq reassign throttle 5\n  dmq reassign throttle 0    # moves that have begun go on\n  dmq reassign throttle --reset\n  dmq reassign throttle --bytes-per-second 50MB',
     )
     .action(async (n: number | undefined, options: Limits, command: Command) => {
       if (n !== undefined && options.reset === true)
@@ -129,8 +130,8 @@ function limitsOf(n: number | undefined, { reset, bytesPerSecond }: Limits) {
 }
 
 function rate(text: string): number | 'none' {
-  if (text === 'none') return text
-  const bytes = wholeNumber(text)
+  if (text.toLowerCase() === 'none') return 'none'
+  const bytes = amount(text, 'bytes/s')
   if (bytes > 0) return bytes
   throw new InvalidArgumentError('more than 0 is expected, or none. dmq reassign throttle 0 pauses moves.')
 }

@@ -4,8 +4,9 @@ import { sizeText } from '../../base/size-text.ts'
 import type { ConfigsView } from '../../protocol/rest/config-schemas.ts'
 import type { TopicLogs } from '../../protocol/rest/log-schemas.ts'
 import type { TopicView } from '../../protocol/rest/schemas.ts'
+import { wholeNumber } from '../arguments.ts'
 import type { RestClient } from '../rest-client.ts'
-import { clusterOptions, inSession, wholeNumber } from '../session.ts'
+import { clusterOptions, inSession } from '../session.ts'
 import { sheet, table } from '../table.ts'
 import { timeText } from '../views.ts'
 import { damage } from './topic-damage.ts'
@@ -273,7 +274,7 @@ export function configEntry(
 ): Record<string, string | null> {
   const match = /^([^=]+)=(.*)$/.exec(text)
   if (match === null) throw new InvalidArgumentError('key=value is expected.')
-  return { ...before, [match[1]!]: match[2] === '' ? null : match[2]! }
+  return { ...before, [match[1]!.trim()]: match[2] === '' ? null : match[2]! }
 }
 
 export function assignments(text: string): number[][] {

@@ -1,5 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { printable } from '../../base/printable.ts'
+import { namedPath } from '../../protocol/rest/named-path.ts'
 import type { TransactionList, TransactionView } from '../../protocol/rest/transaction-schemas.ts'
+import { typedName, withName } from '../arguments.ts'
 import type { TopicPartition } from '../partition-name.ts'
 import { partitionName } from '../partition-name.ts'
 import { clusterOptions, inSession } from '../session.ts'
@@ -8,10 +11,6 @@ import { sheet, table } from '../table.ts'
 import { timeText } from '../views.ts'
 
 const PATH = '/api/v1/metadata/transactions'
-
-function pathOf(transactionalId: string): string {
-  return `${PATH}/${encodeURIComponent(transactionalId)}`
-}
 
 export function transaction(program: Command): void {
   const group = program.command('transaction').description('transactions: which are open, and since when')
@@ -31,25 +30,25 @@ export function transaction(program: Command): void {
       })
     })
 
-  clusterOptions(group.command('describe'))
-    .argument('<transactional id>')
+  withName(clusterOptions(group.command('describe')), '<transactional id>')
     .description('show a producer, and the partitions of its open transaction')
     .addHelpText('after', '\nExample:\n  dmq transaction describe billing')
-    .action(async (id: string, _options: object, command: Command) => {
+    .action(async (_name: string, _options: object, command: Command) => {
+      const id = typedName(command)
       await inSession(command, async ({ client, print }) => {
-        const view = await client.send<TransactionView>({ method: 'GET', path: pathOf(id) })
+        const view = await client.send<TransactionView>({ method: 'GET', path: namedPath(PATH, id) })
         print(view, () => transactionText(view))
       })
     })
 
-  clusterOptions(group.command('abort'))
-    .argument('<transactional id>')
+  withName(clusterOptions(group.command('abort')), '<transactional id>')
     .description('end an open transaction; its producer is fenced, and has to begin anew')
     .addHelpText('after', '\nExample:\n  dmq transaction abort billing')
-    .action(async (id: string, _options: object, command: Command) => {
+    .action(async (_name: string, _options: object, command: Command) => {
+      const id = typedName(command)
       await inSession(command, async ({ client, print }) => {
-        await client.send({ method: 'DELETE', path: pathOf(id) })
-        print({ aborted: id }, () => `${id} has no open transaction any more`)
+        await client.send({ method: 'DELETE', path: namedPath(PATH, id) })
+        print({ aborted: id }, () => `${printable(id)} has no open transaction any more`)
       })
     })
 

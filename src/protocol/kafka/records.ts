@@ -26,7 +26,7 @@ const HEADER_OVERHEAD = 10
 /** Returns the length of key, value and headers together. */
 export function contentBytes({ key, value, headers = [] }: KeyAndValue): number {
   const named = headers.reduce(
-    (sum, header) => sum + HEADER_OVERHEAD + header.name.length + (header.value?.length ?? 0),
+    (sum, header) => sum + HEADER_OVERHEAD + Buffer.byteLength(header.name) + (header.value?.length ?? 0),
     0,
   )
   return (key?.length ?? 0) + (value?.length ?? 0) + named

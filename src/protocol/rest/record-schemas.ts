@@ -82,20 +82,34 @@ export type ReadLine = RecordLine | ReadingLine | { readonly error: { code: stri
  * A record that is to be written. Lines that were read can be written again: if a line has an `offset`, its key decides the partition, and its
  * `partition` does not count.
  */
-export const NewRecordLine = Type.Object(
-  {
-    partition: Type.Optional(Type.Integer({ minimum: 0 })),
-    offset: Type.Optional(Type.Integer()),
-    timestamp: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
-    key: Type.Optional(Content),
-    value: Type.Optional(Content),
-    headers: Type.Optional(Headers),
-  },
-  closed,
-)
-export type NewRecordLine = Static<typeof NewRecordLine>
+export type NewRecordLine = Partial<Omit<RecordLine, 'unreadable'>>
 
-/** Result for each record, in their order. */
+/** Limit for the body of a request that writes. */
+export const WRITE_BYTES_MAX = 8 * 1024 * 1024
+
+/** Header of an answer, with the ticket for the next request. */
+export const NEXT_TICKET = 'x-next-ticket'
+
+export const WriteQuery = Type.Object({
+  ticket: Type.Optional(
+    Type.String({
+      maxLength: 100,
+      description:
+        '`new` without lines asks for the first ticket; each answer has the next one in X-Next-Ticket. A request that is sent again with its ticket, to any node, is written once',
+    }),
+  ),
+})
+
+/** Result for each record, in their order. `line` counts from 1, blank lines too. */
 export type WrittenLine =
   | { readonly partition: number; readonly offset: number }
-  | { readonly error: { readonly code: string; readonly message: string } }
+  | { readonly error: { readonly code: string; readonly message: string; readonly line: number } }
+
+/** Errors of a line that may pass. Its record may be written or not; a repeat with the same ticket is safe. */
+export const PASSING_ERRORS = [
+  'NOT_LEADER_OR_FOLLOWER',
+  'NOT_ENOUGH_REPLICAS',
+  'REQUEST_TIMED_OUT',
+  // The leader has not heard of a new topic or partition yet.
+  'UNKNOWN_TOPIC_OR_PARTITION',
+] as const

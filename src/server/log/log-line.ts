@@ -1,4 +1,5 @@
 import { styleText } from 'node:util'
+import { printable } from '../../base/printable.ts'
 
 type Style = Parameters<typeof styleText>[0]
 type Line = { time: number; level: number; node: string; event: string; msg: string }
@@ -34,5 +35,5 @@ export function readableLine(json: string, colours: boolean): string {
   const clock = new Date(time).toISOString().slice(11)
   const mark =
     level >= PINO_ERROR ? paint('red', '✖') : level >= PINO_WARN ? paint('yellow', '!') : paint(style, symbol)
-  return `${paint('gray', clock)}  ${node.padEnd(12)} ${mark} ${msg}`
+  return `${paint('gray', clock)}  ${node.padEnd(12)} ${mark} ${printable(msg)}`
 }

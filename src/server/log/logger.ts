@@ -1,6 +1,7 @@
 import { pino } from 'pino'
 import { counted } from '../../base/counted.ts'
 import type { LogEvent } from '../../base/log-events.ts'
+import { printableLines } from '../../base/printable.ts'
 import { readableLine } from './log-line.ts'
 import { LogOutput } from './log-output.ts'
 
@@ -23,7 +24,9 @@ export function createLogger({ node, level, format }: LoggerOptions): Log {
   const output = new LogOutput(stdout)
   const story = format === 'story' || (format === 'auto' && stdout.isTTY === true)
   const colours = stdout.isTTY === true || process.env.FORCE_COLOR === '1'
-  const write = (line: string): void => output.write(story ? `${readableLine(line, colours)}\n` : line)
+  const asJson = stdout.isTTY === true ? printableLines : (line: string) => line
+  const write = (line: string): void =>
+    output.write(story ? `${readableLine(line, colours)}\n` : asJson(line))
   const logger = pino({ level, base: { node }, timestamp: pino.stdTimeFunctions.epochTime }, { write })
 
   let dropped = 0

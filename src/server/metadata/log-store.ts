@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { FatalError } from '../../base/errors.ts'
 import { rowCodec } from '../../consensus/entry-codec.ts'
 import { nodeClock } from '../../io/node-clock.ts'
+import { withHome } from '../../io/text-file.ts'
 import type { Log } from '../../raft-log/raft-log.ts'
 import { SqlLog } from '../../raft-log/sql/sql-log.ts'
 
@@ -18,7 +20,10 @@ export function logStore(store: string, folder: string, nodeUuid: string): (() =
     case 'sqlite':
       return async () => {
         const { SqliteTable } = await import('../../raft-log/sql/sqlite-table.ts')
-        return SqlLog.open({ ...open, table: new SqliteTable(resolve(folder, rest.join(':')), nodeUuid) })
+        return SqlLog.open({
+          ...open,
+          table: new SqliteTable(resolve(folder, inFolder(folder, rest.join(':'))), nodeUuid),
+        })
       }
     case 'postgres':
     case 'postgresql':
@@ -32,4 +37,9 @@ export function logStore(store: string, folder: string, nodeUuid: string): (() =
         `log.store is "segments", "sqlite:PATH" or "postgres://…"; ${/^\w{1,12}$/.test(scheme) ? `something that begins with ${JSON.stringify(scheme)}` : 'something else'} was given`,
       )
   }
+}
+
+/** An earlier release took `~` for a folder in the data directory. A log that is there stays there. */
+function inFolder(folder: string, path: string): string {
+  return existsSync(resolve(folder, path)) ? path : withHome(path)
 }

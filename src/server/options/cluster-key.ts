@@ -1,9 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { counted } from '../../base/counted.ts'
 import { FatalError, messageOf } from '../../base/errors.ts'
 import { refusePlaceholder } from '../../base/placeholder.ts'
 import { ClusterKey } from '../../io/cluster-key.ts'
+import { readTextFile } from '../../io/text-file.ts'
 import type { Log } from '../log/logger.ts'
 import type { Options } from './options.ts'
 
@@ -23,7 +24,7 @@ export function readClusterKey(file: string | null, secret: string | null): Clus
   if (file === null) return existsSync(LOCAL_KEY_FILE) ? readClusterKey(LOCAL_KEY_FILE, null) : null
   let content: string
   try {
-    content = readFileSync(file, 'utf8').trim()
+    content = readTextFile(file).trim()
   } catch (error) {
     throw new FatalError(unreadableText(file, error))
   }
@@ -67,15 +68,17 @@ function isComment(line: string): boolean {
 }
 
 function checked(text: string, what: string, isComment: (line: string) => boolean): ClusterKey {
-  const lines = text.split(/\r?\n/).filter(line => line.trim() !== '')
-  const secrets = lines.filter(line => !isComment(line))
+  // In a key of random bytes, \r alone is no end of a line.
+  const ends = text.includes('\ufffd') ? /\r?\n/ : /[\r\n]/
+  const lines = text.split(ends).filter(line => line.trim() !== '')
+  const secrets = lines.filter(line => !isComment(line)).map(line => line.trim())
   if (secrets.length === 0 && lines.length > 0)
     throw new FatalError(
       `${what} has only comments; a line with at least ${CHARACTERS_MIN} characters is needed`,
     )
   for (const secret of secrets) refusePlaceholder(secret, what)
 
-  const shortest = Math.min(text.trim().length, ...secrets.map(secret => secret.trim().length))
+  const shortest = Math.min(text.trim().length, ...secrets.map(secret => secret.length))
   if (shortest >= CHARACTERS_MIN) return new ClusterKey(...secrets).withComments(lines.filter(isComment))
   throw new FatalError(
     `${what} has ${counted(shortest, 'character')}; at least ${CHARACTERS_MIN} are needed in each line`,

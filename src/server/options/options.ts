@@ -12,6 +12,10 @@ export type OptionSpec = {
   readonly default?: string | number
   /** Set when the value is never shown, not even if it is wrong. */
   readonly secret?: true
+  /** Set when the text has several parts with commas between them. A file may give them as a list. */
+  readonly list?: true
+  /** Set when blank space around the text is a part of it. */
+  readonly verbatim?: true
   readonly purpose: string
   /** True: `--help` leaves the option out. Only tests need another value than the default. */
   readonly hidden?: true
@@ -57,12 +61,14 @@ export const OPTIONS = {
     'allowed-hosts',
     'text',
     'further names that clients may call this node by, with commas between them, such as that of a load balancer',
+    { list: true },
   ),
   dataDir: spec(
     'data.dir',
     'data-dir',
     'text',
     'folder for the data of this node (default: .dmq/<kind>-<id>)',
+    { verbatim: true },
   ),
   clusterKeyFile: spec(
     'cluster.key-file',
@@ -116,7 +122,7 @@ export const OPTIONS = {
     'datasource-password',
     'text',
     'password of that user; better given by environment or file than as a flag',
-    { secret: true },
+    { secret: true, verbatim: true },
   ),
   mirrorHistoryDays: spec(
     'mirror.history-days',
@@ -200,14 +206,14 @@ export const OPTIONS = {
     'listeners',
     'text',
     'the same with names, as in Kafka: NAME://host:port, with commas between them; a client is told the addresses of the listener that it asks',
-    { env: 'KAFKA_LISTENERS' },
+    { env: 'KAFKA_LISTENERS', list: true },
   ),
   advertisedListeners: spec(
     'advertised.listeners',
     'advertised-listeners',
     'text',
     'where clients reach those listeners, in the same form, if not where the node listens',
-    { env: 'KAFKA_ADVERTISED_LISTENERS' },
+    { env: 'KAFKA_ADVERTISED_LISTENERS', list: true },
   ),
   groupDelayMs: spec(
     'group.initial-rebalance-delay-ms',

@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import type { YAMLMap } from 'yaml'
 import { FatalError, lineOf } from '../../base/errors.ts'
+import { readTextFile } from '../../io/text-file.ts'
 
 const require = createRequire(import.meta.url)
 
@@ -19,11 +20,25 @@ const CAUSES: Readonly<Record<string, string>> = {
   TAG_RESOLVE_FAILED: 'a value begins with !; put it in quotes',
 }
 
+/** One value of a file. Nested keys are joined by dots. */
+export type YamlEntry = {
+  readonly key: string
+  readonly line: number
+  readonly value: unknown
+  /** The value as it is written, where YAML has made a number or a boolean of it. */
+  readonly source: string | null
+}
+
 /** Reads a YAML file of keys and values. The parser is loaded only for that: it would cost every start 20 ms. */
-export function readYaml(file: string): object {
-  const { parseDocument, visit, LineCounter } = require('yaml') as typeof import('yaml')
+export function readYaml(file: string): YamlEntry[] {
+  const { parseDocument, visit, LineCounter, isAlias, isMap, isScalar, isNode } =
+    require('yaml') as typeof import('yaml')
   const lineCounter = new LineCounter()
-  const document = parseDocument(textIn(file), { lineCounter, prettyErrors: false, logLevel: 'error' })
+  const document = parseDocument(textIn(file).replace(/\r(?!\n)/g, '\n'), {
+    lineCounter,
+    prettyErrors: false,
+    logLevel: 'error',
+  })
   const wrong = (position: number, code: string): FatalError => {
     const cause = CAUSES[code] ?? 'this is not YAML; put values with special characters in quotes'
     return new FatalError(
@@ -43,11 +58,25 @@ export function readYaml(file: string): object {
   })
 
   const value = contentOf(document, file) ?? {}
-  if (typeof value === 'object' && !Array.isArray(value)) return value
-  const given = Array.isArray(value) ? 'a list' : 'a single value'
-  throw new FatalError(
-    `${file}: expected keys with values, got ${given}. Lines are "key: value", with a colon and a space`,
-  )
+  if (typeof value !== 'object' || Array.isArray(value)) {
+    const given = Array.isArray(value) ? 'a list' : 'a single value'
+    throw new FatalError(
+      `${file}: expected keys with values, got ${given}. Lines are "key: value", with a colon and a space`,
+    )
+  }
+
+  /** An alias can make a value contain itself: such a value is not opened again. */
+  function entriesIn(map: YAMLMap, prefix: string, outer: readonly unknown[]): YamlEntry[] {
+    return map.items.flatMap(pair => {
+      const key = `${prefix}${pair.key}`
+      const inner = isAlias(pair.value) ? pair.value.resolve(document) : pair.value
+      if (isMap(inner) && !outer.includes(inner)) return entriesIn(inner, `${key}.`, [...outer, inner])
+      const { line } = lineCounter.linePos((isNode(pair.key) && pair.key.range?.[0]) || 0)
+      const value = isMap(inner) ? {} : isNode(inner) ? inner.toJS(document) : null
+      return { key, line, value, source: isScalar(inner) && value !== null ? (inner.source ?? null) : null }
+    })
+  }
+  return isMap(document.contents) ? entriesIn(document.contents, '', [document.contents]) : []
 }
 
 function contentOf(document: { toJS(): unknown }, file: string): unknown {
@@ -60,7 +89,7 @@ function contentOf(document: { toJS(): unknown }, file: string): unknown {
 
 function textIn(file: string): string {
   try {
-    return readFileSync(file, 'utf8')
+    return readTextFile(file)
   } catch (error) {
     throw new FatalError(`${file}: cannot be read as YAML (${lineOf(error)})`)
   }

@@ -15,6 +15,7 @@ import type { HttpClient } from '../../io/http-client.ts'
 import { CONTROLLER_SESSION, REPLICATION_SESSION } from '../../io/session.ts'
 import type { SessionNetwork } from '../../io/session-network.ts'
 import type { World } from '../../io/world.ts'
+import { PRODUCER_IDS_ARE_GIVEN } from '../../metadata/features.ts'
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
 import type { LogOwner, RecordsEvents } from '../../records/records-parts.ts'
@@ -146,7 +147,11 @@ export async function startStorageServer(
   node.start({
     listeners: () => kafka.listeners,
     respond: (name, body) => sessionApi.answer(name, body, null),
-    changed: () => broker.metadataChanged(),
+    changed() {
+      broker.metadataChanged()
+      const level = node.image.cluster.features['metadata.version']!
+      if (node.serves && level >= PRODUCER_IDS_ARE_GIVEN) coordinators.producerIds.stockUp()
+    },
     recordsFault: () => space.fault,
   })
 

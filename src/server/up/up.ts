@@ -4,10 +4,12 @@ import { dirname, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import type { Static } from 'typebox'
 import { FatalError, messageOf } from '../../base/errors.ts'
+import { wholeNumber } from '../../cli/arguments.ts'
 import { RestClient } from '../../cli/rest-client.ts'
-import { DEFAULT_BOOTSTRAP, wholeNumber } from '../../cli/session.ts'
+import { DEFAULT_BOOTSTRAP } from '../../cli/session.ts'
 import { HttpClient } from '../../io/http-client.ts'
 import { parseServices, type Service, type Services } from '../../io/services.ts'
+import { withHome } from '../../io/text-file.ts'
 import type { MirrorAddress } from '../../mirror/address.ts'
 import { mirrorAddress } from '../../mirror/address.ts'
 import type { FeaturesSchema } from '../../protocol/rest/feature-schemas.ts'
@@ -53,7 +55,7 @@ export function up(program: Command): void {
     .option('--metadata-port <port>', 'port of the first metadata node', wholeNumber, 9091)
     .option('--storage-port <port>', 'port of the first storage node', wholeNumber, 8081)
     .option('--kafka-port <port>', "port of the first storage node for Kafka's clients", wholeNumber, 19092)
-    .option('--folder <folder>', 'where data is kept for the next start', '.dmq')
+    .option('--folder <folder>', 'where data is kept for the next start', withHome, '.dmq')
     .option(
       '--mirror <url>',
       'mirror the metadata for SQL: sqlite:PATH or postgres://user:password@host/database',

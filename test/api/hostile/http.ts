@@ -17,8 +17,8 @@ const NOT_HTTP: Readonly<Record<string, string>> = {
   'a zero byte in a header': 'GET /health/live HTTP/1.1\r\nHost: x\r\nX: a\x00b\r\n\r\n',
   'bytes over 127 in the path': 'GET /caf\xc3\xa9 HTTP/1.1\r\nHost: x\r\n\r\n',
   'no Host': 'GET /health/live HTTP/1.1\r\n\r\n',
-  'a URL of 20,000 characters': requestText('GET', `/${'x'.repeat(20_000)}`),
-  'a header of 20,000 characters': requestText('GET', '/health/live', { 'X-Long': 'x'.repeat(20_000) }),
+  'a URL of 120,000 characters': requestText('GET', `/${'x'.repeat(120_000)}`),
+  'a header of 120,000 characters': requestText('GET', '/health/live', { 'X-Long': 'x'.repeat(120_000) }),
   'a thousand headers': requestText(
     'GET',
     '/health/live',

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HeldPartition } from '../../../src/broker/held-partition.ts'
 import type { Place } from '../../../src/broker/place.ts'
+import { FakeClock } from '../consensus/fake-clock.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
@@ -61,7 +62,7 @@ test('who is proposed for the ISR may lead next: records are deleted when it has
   machine.setStatus(2, 'ONLINE')
   const { image } = machine
   const { records } = await openRecords(new MemoryDisk())
-  const parts = { records, brokerId: 1, truncated() {}, damaged() {} }
+  const parts = { records, brokerId: 1, ages: new FakeClock(), truncated() {}, damaged() {} }
   const leader = new HeldPartition(parts, image.partition(0), null)
   leader.follow(image.partition(0), image, true, 0)
   appendTo(leader, batchOf({ count: 5 }))

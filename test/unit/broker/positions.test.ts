@@ -5,6 +5,7 @@ import { ageBehind } from '../../../src/broker/positions.ts'
 import { markerBatch } from '../../../src/protocol/kafka/end-marker.ts'
 import { TRANSACTIONAL } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
+import { FakeClock } from '../consensus/fake-clock.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { Machine } from '../metadata/machine.ts'
 import { openRecords } from '../records/store.ts'
@@ -13,12 +14,13 @@ import { appendTo } from './brokers.ts'
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
 const RECORD = { key: null, value: Buffer.from('x') }
 const NOW = 1_000
+const clock = new FakeClock()
 
 async function leaderOf(...batches: readonly Buffer[]): Promise<HeldPartition> {
   const { image } = new Machine().withBrokers(1).withTopic('t', [[1]])
   const { records } = await openRecords(new MemoryDisk())
   const held = new HeldPartition(
-    { records, brokerId: 1, truncated() {}, damaged() {} },
+    { records, brokerId: 1, ages: clock, truncated() {}, damaged() {} },
     image.partition(0),
     null,
   )
@@ -48,4 +50,12 @@ test('a consumer is not behind because of the end of a transaction, or of record
   assert.deepEqual([await ageBehind(held, 0, NOW), await ageBehind(held, 1, NOW)], [900, 0])
   const more = await leaderOf(inTransaction(100), end(true), ...aborted, inTransaction(400))
   assert.equal(await ageBehind(more, 1, NOW), 600)
+})
+
+test('a timestamp in the future, or none, hides no lag: the leader knows how long it has had the record', async () => {
+  const held = await leaderOf(...[NOW + 3_600_000, -1].map(timestamp => batchWith([RECORD], { timestamp })))
+  const ages = () => Promise.all([0, 1, 2].map(offset => ageBehind(held, offset, NOW)))
+  assert.deepEqual(await ages(), [1, 1, 0])
+  await clock.pass(90_000)
+  assert.deepEqual(await ages(), [90_000, 90_000, 0])
 })

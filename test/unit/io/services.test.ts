@@ -125,7 +125,7 @@ const MISTAKES: readonly (readonly [string, unknown, RegExp])[] = [
     /unknown key "pairedMetadataServiceId"/,
   ],
   ['no id', { metadataServices: [{ host: 'h', port: 1 }] }, /\[0\]\.id: expected a whole number/],
-  ['an id that is text', { metadataServices: [{ id: '1', host: 'h', port: 1 }] }, /\.id: .* got "1"/],
+  ['an id that is text', { metadataServices: [{ id: 'one', host: 'h', port: 1 }] }, /\.id: .* got "one"/],
   ['a negative id', { metadataServices: [node(-1, 1)] }, /\.id: .* got -1/],
   ['an id too large', { metadataServices: [node(2 ** 31, 1)] }, /\.id: .* to 2147483647/],
   ['half an id', { metadataServices: [node(1.5, 1)] }, /\.id: .* got 1\.5/],
@@ -140,8 +140,8 @@ const MISTAKES: readonly (readonly [string, unknown, RegExp])[] = [
   ['no host', { metadataServices: [{ id: 1, port: 1 }] }, /expected url, or host and port/],
   [
     'a port that is text',
-    { metadataServices: [{ id: 1, host: 'h', port: '1' }] },
-    /\.port: expected a whole number from 1 to 65535, got "1"/,
+    { metadataServices: [{ id: 1, host: 'h', port: 'http' }] },
+    /\.port: expected a whole number from 1 to 65535, got "http"/,
   ],
   ['port 0', { metadataServices: [node(1, 0)] }, /\.port: expected/],
   ['port 65536', { metadataServices: [node(1, 65_536)] }, /\.port: expected/],
@@ -186,7 +186,7 @@ const MISTAKES: readonly (readonly [string, unknown, RegExp])[] = [
   ],
   [
     'a pair that is text',
-    { metadataServices: one, storageServices: [node(5, 2, { pairedMetadataServiceId: '1' })] },
+    { metadataServices: one, storageServices: [node(5, 2, { pairedMetadataServiceId: 'first' })] },
     /\.pairedMetadataServiceId: expected a whole number/,
   ],
   [
@@ -238,4 +238,70 @@ test('what a url says besides host and port is a mistake', () => {
 test('host and url agree when they differ in case alone', () => {
   const service = { id: 1, host: 'Node-1', port: 1, url: 'http://Node-1:1' }
   assert.equal(parseServices({ metadataServices: [service] }, 'services.json').metadata[0]!.port, 1)
+})
+
+const CLEAN = `{
+  "metadataServices": [{ "id": 1, "host": "meta", "port": 9091 }],
+  "storageServices": [
+    { "id": 101, "host": "a", "port": 8081, "rack": "r1", "listeners": "A://:1,B://:2" },
+    { "id": 102, "host": "b", "port": 8081, "rack": "2" }
+  ]
+}
+`
+
+function saved(content: string | Buffer) {
+  const file = join(home, 'saved.json')
+  writeFileSync(file, content)
+  const warnings: string[] = []
+  return { services: readServices(file, text => warnings.push(text.slice(file.length + 2))), warnings }
+}
+
+test('a file as editors save it, and as people type it, gives what the clean one gives', () => {
+  const forms = {
+    bom: `\ufeff${CLEAN}`,
+    crlf: CLEAN.replaceAll('\n', '\r\n'),
+    'UTF-16': Buffer.from(`\ufeff${CLEAN}`, 'utf16le'),
+    'UTF-16 without a mark': Buffer.from(CLEAN, 'utf16le'),
+    'UTF-16, big end first': Buffer.from(`\ufeff${CLEAN}`, 'utf16le').swap16(),
+    'numbers in quotes': CLEAN.replace('9091', '"9091"').replace('101', '" 101"'),
+    'blank space': CLEAN.replace('"r1"', '" r1\\t"').replace('"meta"', '"meta "'),
+    'a rack as a number': CLEAN.replace('"2" }', '2 }'),
+    'a list': CLEAN.replace('"A://:1,B://:2"', '["A://:1", "B://:2"]'),
+  }
+  const expected = saved(CLEAN)
+  assert.deepEqual(
+    expected.services.storage.map(({ rack }) => rack),
+    ['r1', '2'],
+  )
+  for (const [name, content] of Object.entries(forms)) assert.deepEqual(saved(content), expected, name)
+})
+
+test('what is no JSON, or no cluster, is told with its line and its cause', () => {
+  const cases: [string | Buffer, RegExp][] = [
+    [CLEAN.replace('  "storage', '  // nodes\n  "storage'), /is no JSON \(line 3: JSON has no comments\)/],
+    [CLEAN.replace('"2" }', '"2" },'), /line 5: no comma stands before \]/],
+    [CLEAN.replace('"a"', '“a”'), /line 4: texts stand in plain double quotes/],
+    [CLEAN.replace('  "storage', '\u00a0 "storage'), /line 3: a blank that is no plain space/],
+    [CLEAN.replace('}],', '}]'), /line 3: expected a comma or \}/],
+    [CLEAN.slice(0, -3), /line 6: the file ends too early/],
+    ['', /line 1: the file ends too early/],
+    [CLEAN + CLEAN, /line 8: expected the end of the file/],
+    ['['.repeat(100_000), /nested too deeply/],
+    [CLEAN.replace('102', '-1'), /storageServices\[1\]\.id: expected .* \(line 5\)$/],
+    [CLEAN.replace('"rack": "2"', '"Rack": "2"'), /unknown key "Rack".* \(line 5\)$/],
+    [Buffer.from(CLEAN.replace('r1', 'Köln'), 'latin1'), /rack: has bytes that are not UTF-8.* \(line 4\)$/],
+  ]
+  for (const [content, expected] of cases) assertMistake(() => saved(content), expected)
+})
+
+test('what looks like a slip is taken, with a warning', () => {
+  assert.deepEqual(saved(CLEAN.replace('"2" }', '"R1" }')).warnings, [
+    'racks "r1" and "R1" look alike, and count as different racks',
+  ])
+  assert.deepEqual(saved(CLEAN.replace(', "rack": "2"', '')).warnings, [
+    'some storage nodes have a rack, and these have none: 102',
+  ])
+  assert.deepEqual(saved(CLEAN.replace('"2" }', '"2",\n"port": 8082 }')).warnings, [
+    'line 6: the key stands in line 5 too, and only the later one counts',
+  ])
 })

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { ClusterKey } from '../../../src/io/cluster-key.ts'
+import { authorize, ClusterKey } from '../../../src/io/cluster-key.ts'
 import {
   readClusterKey,
   reloadClusterKey,
@@ -91,4 +91,14 @@ test('cluster key: one that is given as the name of its file is not printed', ()
     () => readClusterKey(NEW, null),
     (error: Error) => /looks like a key/.test(error.message) && !error.message.includes(NEW),
   )
+})
+
+test('blank space around a key, and any line ends, change no key', () => {
+  const [first, second] = ['first-key-0123456789', 'second-key-0123456789']
+  const proofOf = (text: string) => {
+    const key = readClusterKey(null, text)!
+    return [key.count, authorize(key, 1, { method: 'GET', path: '/', body: '' })]
+  }
+  for (const between of [' \n ', '\r', '\t\r\n'])
+    assert.deepEqual(proofOf(first + between + second), proofOf(`${first}\n${second}`))
 })

@@ -110,8 +110,8 @@ test('a value that is not legal is named with its source', () => {
     if (spec.type === 'text') continue
     const wrong =
       spec.type === 'integer'
-        ? ['x', '1.5', '1e3', '0x10', '-1', '99999999999999999999', ' ']
-        : ['nothing', 'INFO']
+        ? ['x', '1.5', '1e3', '0x10', '-1', '99999999999999999999', '1,000', '5 parsecs']
+        : ['nothing', 'info,warn']
     for (const value of wrong) {
       assertMistake({ flags: { [spec.flag]: value } }, new RegExp(`^--${spec.flag}: expected .*got "`))
       assertMistake({ env: { [spec.env]: value } }, new RegExp(`^environment variable ${spec.env}: expected`))
@@ -139,16 +139,20 @@ test('a value of the wrong kind in a file is named with its key', () => {
   assertMistake({ yaml: 'kraft: {node-id: true}' }, /kraft\.node-id: expected a whole number/)
   assertMistake({ yaml: 'kraft: {node-id: 1.5}' }, /kraft\.node-id: expected a whole number/)
   assertMistake({ yaml: 'kraft: {node-id: .inf}' }, /kraft\.node-id: expected a whole number/)
-  assertMistake({ yaml: 'data: {dir: 5}' }, /data\.dir: expected a text, got 5/)
-  assertMistake({ yaml: 'data: {dir: }' }, /data\.dir: expected a text, got null/)
+  assertMistake({ yaml: 'data: {dir: }' }, /data\.dir: expected a text, got nothing \(line 1\)/)
   assertMistake({ yaml: 'log: {level: [info]}' }, /log\.level: expected a text, got/)
   assertMistake({ flags: { 'data-dir': '' } }, /--data-dir: expected a text/)
 })
 
 test('a secret of the wrong kind is not repeated', () => {
   for (const key of ['cluster.key', 'spring.datasource.password']) {
-    const file = { yaml: `${key}: 123456` }
-    assertMistake(file, new RegExp(`${key.replaceAll('.', '\\.')}: expected a text, got a number; quote it$`))
+    const file = { yaml: `${key}: [123456]` }
+    assertMistake(
+      file,
+      new RegExp(
+        `${key.replaceAll('.', '\\.')}: expected a text, got a list or a map; quote it \\(line 1\\)$`,
+      ),
+    )
     assert.throws(
       () => read(file),
       ({ message }: Error) => !message.includes('123456'),
@@ -263,5 +267,52 @@ test('no error about a YAML file repeats a secret in it', () => {
   assertMistake(
     { yaml: 'log.level: info\ncluster.key: @x' },
     /line 2: a value begins with a character that YAML reserves/,
+  )
+})
+
+test('options are taken as people type them', () => {
+  const cases: [Sources, OptionName, unknown][] = [
+    [{ yaml: 'auto.create.topics.enable: true' }, 'autoCreateTopics', 'true'],
+    [{ yaml: 'auto.create.topics.enable: Yes' }, 'autoCreateTopics', 'true'],
+    [{ env: { AUTO_CREATE_TOPICS_ENABLE: 'OFF\r' } }, 'autoCreateTopics', 'false'],
+    [{ yaml: 'Log:\r\n  Level: WARNING\r\n' }, 'logLevel', 'warn'],
+    [{ yaml: '\ufeffkraft:\n  nodeId: 3' }, 'nodeId', 3],
+    [{ yaml: 'kraft:\n  # node-id: 3\nlog.level: debug' }, 'logLevel', 'debug'],
+    [{ yaml: 'listeners:\n  - A://:1\n  - B://:2' }, 'listeners', 'A://:1,B://:2'],
+    [{ yaml: 'cluster.key: 00123456789012345678901e5' }, 'clusterKey', '00123456789012345678901e5'],
+    [{ yaml: 'spring.datasource.password: 0x1F' }, 'datasourcePassword', '0x1F'],
+    [{ flags: { 'session-timeout-ms': '1m30s' } }, 'sessionTimeoutMs', 90_000],
+    [{ yaml: 'log.min-free-bytes: 1.5 GiB' }, 'freeBytesMin', 1.5 * 2 ** 30],
+    [{ env: { MIRROR_HISTORY_DAYS: '2w' } }, 'mirrorHistoryDays', 14],
+    [{ env: { SERVER_HOST: ' 0.0.0.0\r' } }, 'host', '0.0.0.0'],
+    [{ env: { KRAFT_NODE_ID: '\r' } }, 'nodeId', null],
+  ]
+  for (const [sources, name, value] of cases) {
+    const { options, warnings } = read(sources)
+    assert.deepEqual([options[name], warnings], [value, []], JSON.stringify(sources))
+  }
+})
+
+test('what looks like a slip is told with its line', () => {
+  const warningOf = (sources: Sources) => read(sources).warnings.join()
+  assert.match(
+    warningOf({ yaml: 'log.level: warn\nlog:\n  level: debug' }),
+    /log\.level stands in lines 1 and 3/,
+  )
+  assert.match(warningOf({ yaml: '\ndata.dir: $HOME/dmq' }), /data\.dir: names a variable.*\(line 2\)/)
+  assert.match(warningOf({ env: { DATA_DIR: '"/data"' } }), /DATA_DIR: stands in quotes/)
+  assert.match(
+    warningOf({ env: { SPRING_DATASOURCE_PASSWORD: 'abc\r' } }),
+    /PASSWORD: begins or ends with blank space/,
+  )
+  assertMistake({ yaml: '\nnode-id: 1' }, /unknown key node-id; in a file it is kraft\.node-id \(line 2\)/)
+  assertMistake({ yaml: 'log.min-free-bytes: 50M' }, /MB, GB.*MiB, GiB.*got "50M" \(line 1\)/)
+})
+
+test('old line ends are read, and a blank from a web page is named', () => {
+  assert.equal(read({ yaml: 'log:\r  level: warn\r' }).options.logLevel, 'warn')
+  assertMistake(
+    { yaml: 'log\u00a0:\n  level: warn' },
+    /a blank that is no plain space stands in or beside the key log/,
   )
 })

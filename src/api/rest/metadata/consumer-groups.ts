@@ -1,5 +1,5 @@
 import { DmqError } from '../../../base/errors.ts'
-import { timeIn } from '../../../base/time-text.ts'
+import { timeIn, timeMeantBy } from '../../../base/time-text.ts'
 import { GROUPS_TOPIC } from '../../../metadata/internal-topics.ts'
 import {
   type GroupAnswer,
@@ -11,6 +11,7 @@ import {
   ResetAnswer,
   ResetBody,
 } from '../../../protocol/rest/group-schemas.ts'
+import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import { Answer } from '../../http/answer.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { askAll, askCoordinator, askLeaders, askStorage, type Coordinated } from './storage-requests.ts'
@@ -41,9 +42,10 @@ export const describeGroup = metadataEndpoint({
   schema: {
     summary: 'A consumer group: its members, what it has committed, and how far it lags behind.',
     params: GroupParams,
+    querystring: NameQuery,
     response: { 200: GroupView },
   },
-  handle: (context, { params: { groupId } }) => groupWithLag(context, groupId),
+  handle: (context, { params, query }) => groupWithLag(context, nameIn(params.groupId, query)),
 })
 
 /** Returns a group as its coordinator knows it, with its lag on each partition. Throws UNKNOWN_GROUP. */
@@ -71,10 +73,12 @@ export const resetGroup = metadataEndpoint({
   schema: {
     summary: 'Sets from where a group without members goes on. `dryRun` tells, and changes nothing.',
     params: GroupParams,
+    querystring: NameQuery,
     body: ResetBody,
     response: { 200: ResetAnswer },
   },
-  async handle(context, { params: { groupId }, body }): Promise<ResetAnswer> {
+  async handle(context, { params, query, body }): Promise<ResetAnswer> {
+    const groupId = nameIn(params.groupId, query)
     const { offsets } = await groupOf(context, groupId)
     const wanted = body.topics?.flatMap(topic => partitionsOf(context, topic)) ?? offsets
     const before = new Map(offsets.map(each => [nameOf(each), each.offset]))
@@ -108,6 +112,10 @@ async function resetPlan(
     })),
   )
 
+  const end = [...found.values()].reduce((last, at) => Math.max(last, at.end), 0)
+  const time = typeof to === 'number' && found.size > 0 ? timeMeantBy(to, end) : null
+  if (time !== null) return resetPlan(context, { to: new Date(time).toISOString(), shift }, wanted, before)
+
   return wanted.map(({ topic, partition }) => {
     const name = nameOf({ topic, partition })
     const at = found.get(name)
@@ -132,9 +140,11 @@ export const deleteGroup = metadataEndpoint({
   schema: {
     summary: 'Forgets a consumer group that has no members, with all that it has committed.',
     params: GroupParams,
+    querystring: NameQuery,
     response: { 204: { type: 'null', description: 'deleted' } },
   },
-  async handle(context, { params: { groupId } }) {
+  async handle(context, { params, query }) {
+    const groupId = nameIn(params.groupId, query)
     await askCoordinator(context, coordinated(groupId), 'DELETE')
     return new Answer(204)
   },
@@ -149,7 +159,7 @@ function placeOf(to: string): Place {
   const time = timeIn(to)
   if (time === null)
     throw new DmqError('INVALID_REQUEST', `${to} is no time; expected one as 2026-12-24T18:00:00Z`)
-  return time
+  return Math.max(0, time)
 }
 
 function partitionsOf({ metadata: { image } }: Context, topic: string): TopicPartition[] {
@@ -167,7 +177,7 @@ function coordinated(groupId: string): Coordinated {
     topic: GROUPS_TOPIC,
     id: groupId,
     unknown: { code: 'UNKNOWN_GROUP', what: `consumer group ${groupId}` },
-    path: `/consumer-groups/${encodeURIComponent(groupId)}`,
+    collection: '/consumer-groups',
   }
 }
 

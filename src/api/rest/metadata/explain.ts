@@ -9,6 +9,7 @@ import type { Broker } from '../../../metadata/broker.ts'
 import type { TopicPartition } from '../../../metadata/image.ts'
 import { GroupParams } from '../../../protocol/rest/group-schemas.ts'
 import { ExplainPartitionParams, FindingsSchema } from '../../../protocol/rest/history-schemas.ts'
+import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import { BrokerParams, ReadQuery } from '../../../protocol/rest/schemas.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { groupWithLag } from './consumer-groups.ts'
@@ -74,9 +75,11 @@ export const explainAGroup = metadataEndpoint({
   schema: {
     summary: 'Why a consumer group stands still or lags.',
     params: GroupParams,
+    querystring: NameQuery,
     response: { 200: FindingsSchema },
   },
-  async handle(context, { params: { groupId } }) {
+  async handle(context, { params, query }) {
+    const groupId = nameIn(params.groupId, query)
     const group = await groupWithLag(context, groupId)
     const behind = group.offsets
       .filter(({ lag }) => lag !== 0)

@@ -3,6 +3,7 @@ import { httpUrl } from '../../../base/node-address.ts'
 import { authorize } from '../../../io/cluster-key.ts'
 import { partitionOfId } from '../../../metadata/internal-topics.ts'
 import { LOGS_MAX } from '../../../protocol/rest/log-schemas.ts'
+import { namedPath } from '../../../protocol/rest/named-path.ts'
 import type { Context } from '../context.ts'
 
 const TIMEOUT_MS = 5_000
@@ -15,7 +16,8 @@ export type Coordinated = {
   readonly id: string
   /** Error while there is no such topic yet. */
   readonly unknown: { readonly code: ErrorCode; readonly what: string }
-  readonly path: string
+  /** Path under which its coordinator has it. */
+  readonly collection: string
 }
 
 /** Asks every storage node that runs. `silent`: ids of those that gave no answer, or could not tell. */
@@ -52,7 +54,7 @@ export function askLeaders<P extends { readonly topic: string; readonly partitio
 
 export function askCoordinator<T>(
   context: Context,
-  { topic: topicName, id, unknown, path }: Coordinated,
+  { topic: topicName, id, unknown, collection }: Coordinated,
   method: Method,
   more: { readonly path: string; readonly body?: object } = { path: '' },
 ): Promise<T> {
@@ -62,7 +64,7 @@ export function askCoordinator<T>(
   const { leader } = image.partition(topic.rows[partitionOfId(id, topic.rows.length)]!)
   if (leader === null)
     throw new DmqError('COORDINATOR_NOT_AVAILABLE', `nobody coordinates ${unknown.what} now`)
-  return askStorage<T>(context, leader, method, `${path}${more.path}`, more.body)
+  return askStorage<T>(context, leader, method, namedPath(collection, id, more.path), more.body)
 }
 
 /**
@@ -99,7 +101,8 @@ export async function askStorage<T>(
   const { host, port } = metadata.image.broker(brokerId)!
   const url = `${httpUrl(host, port)}/api/v1/storage${path}`
   const text = body === undefined ? '' : JSON.stringify(body)
-  const proof = authorize(key, clock.epoch(), { method, path: new URL(url).pathname, body: text })
+  const { pathname, search } = new URL(url)
+  const proof = authorize(key, clock.epoch(), { method, path: pathname + search, body: text })
   const request = { method, url, timeoutMs, headers: { authorization: proof } }
 
   const answer = await http.send(body === undefined ? request : { ...request, body: text }).catch(() => null)

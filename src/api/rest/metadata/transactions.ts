@@ -1,6 +1,7 @@
 import { DmqError } from '../../../base/errors.ts'
 import { TRANSACTIONS_TOPIC } from '../../../metadata/internal-topics.ts'
 import { LostTransactionParams, OutcomeBody } from '../../../protocol/rest/log-schemas.ts'
+import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import {
   TransactionList,
   TransactionParams,
@@ -35,7 +36,7 @@ const coordinated = (transactionalId: string) =>
     topic: TRANSACTIONS_TOPIC,
     id: transactionalId,
     unknown: { code: 'UNKNOWN_TRANSACTIONAL_ID', what: `transactional id ${transactionalId}` },
-    path: `/transactions/${encodeURIComponent(transactionalId)}`,
+    collection: '/transactions',
   }) as const
 
 export const describeTransaction = metadataEndpoint({
@@ -45,10 +46,11 @@ export const describeTransaction = metadataEndpoint({
   schema: {
     summary: 'A transactional id: its producer, and the transaction that is open.',
     params: TransactionParams,
+    querystring: NameQuery,
     response: { 200: TransactionView },
   },
-  handle: (context, { params }) =>
-    askCoordinator<TransactionView>(context, coordinated(params.transactionalId), 'GET'),
+  handle: (context, { params, query }) =>
+    askCoordinator<TransactionView>(context, coordinated(nameIn(params.transactionalId, query)), 'GET'),
 })
 
 export const abortTransaction = metadataEndpoint({
@@ -58,10 +60,11 @@ export const abortTransaction = metadataEndpoint({
   schema: {
     summary: 'Aborts the open transaction, and fences its producer.',
     params: TransactionParams,
+    querystring: NameQuery,
     response: { 204: { type: 'null', description: 'aborted, or none was open' } },
   },
-  async handle(context, { params }) {
-    await askCoordinator(context, coordinated(params.transactionalId), 'DELETE')
+  async handle(context, { params, query }) {
+    await askCoordinator(context, coordinated(nameIn(params.transactionalId, query)), 'DELETE')
     return new Answer(204)
   },
 })

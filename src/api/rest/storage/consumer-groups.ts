@@ -9,6 +9,7 @@ import {
   GroupParams,
   type GroupRow,
 } from '../../../protocol/rest/group-schemas.ts'
+import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import { Answer } from '../../http/answer.ts'
 import { type StorageContext, storageEndpoint } from '../storage-context.ts'
 
@@ -39,9 +40,11 @@ export const describeCoordinatedGroup = storageEndpoint({
   schema: {
     summary: 'A consumer group that this node coordinates: members, and what it has committed.',
     params: GroupParams,
+    querystring: NameQuery,
     response: { 200: GroupAnswer },
   },
-  async handle(context, { params: { groupId } }) {
+  async handle(context, { params, query }) {
+    const groupId = nameIn(params.groupId, query)
     const { kept } = await found(context, groupId)
     return described(kept, context.groups(), context.broker.brokerId)
   },
@@ -55,9 +58,11 @@ export const commitForGroup = storageEndpoint({
   schema: {
     summary: 'Sets how far a group without members has read.',
     params: GroupParams,
+    querystring: NameQuery,
     body: CommitBody,
   },
-  async handle(context, { params: { groupId }, body }) {
+  async handle(context, { params, query, body }) {
+    const groupId = nameIn(params.groupId, query)
     const { shard, kept } = await found(context, groupId)
     refuseMembers(kept)
     const { image } = context.broker
@@ -76,8 +81,13 @@ export const deleteCoordinatedGroup = storageEndpoint({
   method: 'DELETE',
   path: '/consumer-groups/:groupId',
   callers: 'CLUSTER',
-  schema: { summary: 'Forgets a consumer group that has no members.', params: GroupParams },
-  async handle(context, { params: { groupId } }) {
+  schema: {
+    summary: 'Forgets a consumer group that has no members.',
+    params: GroupParams,
+    querystring: NameQuery,
+  },
+  async handle(context, { params, query }) {
+    const groupId = nameIn(params.groupId, query)
     const { shard, kept } = await found(context, groupId)
     refuseMembers(kept)
     check(await shard.delete(groupId))

@@ -1,17 +1,27 @@
 import { Type } from 'typebox'
 import { DmqError } from '../../../base/errors.ts'
-import { LINES, RecordsParams, RecordsQuery } from '../../../protocol/rest/record-schemas.ts'
+import type { WrittenLine } from '../../../protocol/rest/record-schemas.ts'
+import {
+  LINES,
+  NEXT_TICKET,
+  RecordsParams,
+  RecordsQuery,
+  WRITE_BYTES_MAX,
+  WriteQuery,
+} from '../../../protocol/rest/record-schemas.ts'
 import { ByteParts } from '../../http/answer.ts'
 import type { TopicRecord } from '../../records/partition-cursor.ts'
 import type { RecordAccess } from '../../records/record-access.ts'
 import { RecordSearch } from '../../records/record-search.ts'
 import { fromOf } from '../../records/records-from.ts'
+import type { TopicWriter } from '../../records/topic-writer.ts'
 import { matcherOf } from '../../records/where.ts'
+import type { Ticket } from '../../records/write-ticket.ts'
+import { ticketOf, ticketText } from '../../records/write-ticket.ts'
 import { type StorageContext, storageEndpoint } from '../storage-context.ts'
 
 const LIMIT = 1_000
 const ALL = Number.POSITIVE_INFINITY
-const BODY_BYTES_MAX = 8 * 1024 * 1024
 
 const linesOf = (description: string) => ({ description, content: { [LINES]: { schema: Type.String() } } })
 
@@ -32,7 +42,14 @@ export const readRecords = storageEndpoint({
     const { live: isLive = false, from = isLive ? 'latest' : 'earliest' } = query
     const { limit = isLive ? ALL : LIMIT, maxBytes = ALL, maxMs = ALL } = query
     const partitions = partitionsOf(context, topic, query.partition)
-    const search = { client, topic, partitions, from: fromOf(from), isLive, isWanted: filterOf(query) }
+    const search = {
+      client,
+      topic,
+      partitions,
+      from: fromOf(from, partitions),
+      isLive,
+      isWanted: filterOf(query),
+    }
     const budget = { records: limit, bytes: maxBytes, ms: maxMs }
     return new ByteParts(LINES, () => bytesOf(new RecordSearch(search, budget)), 'streams of records')
   },
@@ -52,26 +69,48 @@ export const writeRecords = storageEndpoint({
   name: 'writeRecords',
   method: 'POST',
   path: '/records/:topic',
-  bodyBytesMax: BODY_BYTES_MAX,
+  bodyBytesMax: WRITE_BYTES_MAX,
   schema: {
     summary: 'Writes records, each a line of JSON, and answers with a line for each.',
     description:
-      'A line is `{"key":"o-1","value":"text"}`, with `headers`, `partition` and `timestamp` if they are wanted. Answered is its `partition` and `offset`, or an `error`.',
+      'A line is `{"key":"o-1","value":"text"}`, with `headers`, `partition` and `timestamp` if they are wanted. Answered is its `partition` and `offset`, or an `error`. With a `ticket`, writing stops at the first bad line, and may take only the first lines: send those that have no answer with the next ticket.',
     params: RecordsParams,
+    querystring: WriteQuery,
     body: Type.String({ description: 'lines of JSON' }),
     consumes: [LINES],
     response: { 200: linesOf('partition and offset in each line') },
   },
   async handle(context, call) {
-    const { body, params } = call
+    const { params, query } = call
     const { topic } = params
     const { writer } = accessOf(context, topic)
-    const given = body.split('\n').filter(line => line.trim() !== '')
-    const written = await writer.write(topic, given)
+    // The parser of lines leaves them as bytes, so that those that are not UTF-8 can be refused.
+    const body = Buffer.from(call.body as string | Buffer)
+    const { written, next } = await write(writer, topic, body, query.ticket)
+    if (next !== null) call.setHeader(NEXT_TICKET, ticketText(next))
     call.setHeader('content-type', LINES)
     return written.map(line => `${JSON.stringify(line)}\n`).join('')
   },
 })
+
+async function write(
+  writer: TopicWriter,
+  topic: string,
+  body: Buffer,
+  given: string | undefined,
+): Promise<{ readonly written: readonly WrittenLine[]; readonly next: Ticket | null }> {
+  if (given === undefined) return { written: await writer.write(topic, body), next: null }
+  if (given !== 'new') {
+    const ticket = ticketOf(given)
+    const next = writer.ticketAfter(topic, ticket)
+    return { written: await writer.writeOnce(topic, body, ticket), next }
+  }
+  if (body.length === 0) return { written: [], next: await writer.firstTicket(topic) }
+  throw new DmqError(
+    'INVALID_REQUEST',
+    'ticket=new asks for a ticket, and takes no lines: send them with the ticket of its answer',
+  )
+}
 
 function accessOf({ broker, records }: StorageContext, topic: string): RecordAccess {
   if (broker.image.topic(topic) === undefined)

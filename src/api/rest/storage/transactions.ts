@@ -2,6 +2,7 @@ import { DmqError } from '../../../base/errors.ts'
 import type { TransactionCoordinator } from '../../../coordinators/transactions/transaction-coordinator.ts'
 import type { TransactionShard } from '../../../coordinators/transactions/transaction-shard.ts'
 import { LostTransactionParams, OutcomeBody } from '../../../protocol/rest/log-schemas.ts'
+import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import {
   TransactionList,
   TransactionParams,
@@ -34,9 +35,11 @@ export const describeCoordinatedTransaction = storageEndpoint({
   schema: {
     summary: 'A transactional id that this node coordinates.',
     params: TransactionParams,
+    querystring: NameQuery,
     response: { 200: TransactionView },
   },
-  async handle(context, { params: { transactionalId: id } }) {
+  async handle(context, { params, query }) {
+    const id = nameIn(params.transactionalId, query)
     return viewOf(context, id, known(await shardOf(context.transactions(), id), id))
   },
 })
@@ -46,8 +49,13 @@ export const abortCoordinatedTransaction = storageEndpoint({
   method: 'DELETE',
   path: '/transactions/:transactionalId',
   callers: 'CLUSTER',
-  schema: { summary: 'Aborts the open transaction, and fences its producer.', params: TransactionParams },
-  async handle(context, { params: { transactionalId: id } }) {
+  schema: {
+    summary: 'Aborts the open transaction, and fences its producer.',
+    params: TransactionParams,
+    querystring: NameQuery,
+  },
+  async handle(context, { params, query }) {
+    const id = nameIn(params.transactionalId, query)
     const shard = await shardOf(context.transactions(), id)
     known(shard, id)
     const fault = await shard.abort(id)

@@ -1,10 +1,10 @@
-import { ERRORS, messageOf } from '../base/errors.ts'
-import { HttpClient } from '../io/http-client.ts'
-import type { ReadLine, RecordLine } from '../protocol/rest/record-schemas.ts'
-import { RequestFailed } from './rest-client.ts'
-import type { Session } from './session.ts'
-import { storageNodeUrls } from './storage-nodes.ts'
-import { textLines } from './text-lines.ts'
+import { ERRORS, messageOf } from '../../base/errors.ts'
+import { HttpClient } from '../../io/http-client.ts'
+import type { ReadLine, RecordLine } from '../../protocol/rest/record-schemas.ts'
+import { RequestFailed } from '../rest-client.ts'
+import type { Session } from '../session.ts'
+import { textLines } from '../text-lines.ts'
+import { StorageNodes } from './storage-nodes.ts'
 
 /** The node counts as gone after this long without a line. While it finds no record, it sends lines about its progress more often than that. */
 const IDLE_MS = 60_000
@@ -22,6 +22,7 @@ export type RecordQuery = {
 /** Reads records at one storage node. If that one is lost or refuses, the next one goes on from the same place. */
 export class RecordStream {
   readonly #session: Session
+  readonly #nodes: StorageNodes
   readonly #topic: string
   readonly #query: RecordQuery
   readonly #http = new HttpClient()
@@ -32,14 +33,15 @@ export class RecordStream {
 
   constructor(session: Session, topic: string, query: RecordQuery) {
     this.#session = session
+    this.#nodes = new StorageNodes(session)
     this.#topic = topic
     this.#query = query
   }
 
   async *records(): AsyncGenerator<RecordLine> {
     try {
-      for (let turn = 0; ; turn++) {
-        const failed = yield* this.#recordsAt(turn)
+      for (;;) {
+        const failed = yield* this.#recordsAtNextNode()
         if (failed === null) return
         const isLate = performance.now() - this.#heardAt > this.#session.timeoutMs
         if (isLate || isFinal(failed.code)) throw failed
@@ -51,13 +53,12 @@ export class RecordStream {
   }
 
   /** Returns null when all is read, else why the node could not go on. */
-  async *#recordsAt(turn: number): AsyncGenerator<RecordLine, RequestFailed | null> {
+  async *#recordsAtNextNode(): AsyncGenerator<RecordLine, RequestFailed | null> {
     if (this.#found >= this.#query.limit) return null
 
     const path = `/api/v1/storage/records/${encodeURIComponent(this.#topic)}`
     try {
-      const urls = await storageNodeUrls(this.#session)
-      const url = `${urls[turn % urls.length]}${path}?${this.#parameters}`
+      const url = `${await this.#nodes.next()}${path}?${this.#parameters}`
       for await (const text of textLines(this.#http.stream({ url, idleMs: IDLE_MS }))) {
         const line = JSON.parse(text) as ReadLine
         if ('error' in line) return new RequestFailed(line.error.code, line.error.message)

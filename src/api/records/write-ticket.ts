@@ -1,0 +1,36 @@
+import { DmqError } from '../../base/errors.ts'
+
+const EPOCH_MAX = 2 ** 15 - 2
+const FORM = /^(\d{1,15})\.(\d{1,5})\.(\d{1,7})\.(\d{1,10})$/
+
+/**
+ * All that a node needs to make the same batches of the same lines as another node did. Each request is one epoch of an
+ * idempotent producer, so its sequences begin at 0, and no node has to remember the request before.
+ */
+export type Ticket = {
+  readonly producerId: number
+  readonly producerEpoch: number
+  /** Partitions of the topic, and the size of a batch. Either may change between a request and its repeat. */
+  readonly partitions: number
+  readonly batchBytes: number
+}
+
+export function ticketText({ producerId, producerEpoch, partitions, batchBytes }: Ticket): string {
+  return [producerId, producerEpoch, partitions, batchBytes].join('.')
+}
+
+export function ticketOf(text: string): Ticket {
+  const [producerId = 0, producerEpoch = 0, partitions = 0, batchBytes = 0] =
+    FORM.exec(text)?.slice(1).map(Number) ?? []
+  if (partitions > 0 && producerEpoch <= EPOCH_MAX)
+    return { producerId, producerEpoch, partitions, batchBytes }
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `ticket is ${JSON.stringify(text)}; expected new, or the X-Next-Ticket of the last answer`,
+  )
+}
+
+/** Returns whether the producer of a ticket has an epoch left for another request. */
+export function hasSuccessor({ producerEpoch }: Ticket): boolean {
+  return producerEpoch < EPOCH_MAX
+}

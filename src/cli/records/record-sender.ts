@@ -1,0 +1,118 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { messageOf } from '../../base/errors.ts'
+import { type HttpAnswer, HttpClient, neverSent } from '../../io/http-client.ts'
+import { LINES, NEXT_TICKET, PASSING_ERRORS, type WrittenLine } from '../../protocol/rest/record-schemas.ts'
+import type { ErrorView } from '../remedies.ts'
+import { RequestFailed } from '../rest-client.ts'
+import type { Session } from '../session.ts'
+import { StorageNodes } from './storage-nodes.ts'
+
+/** A node that takes longer counts as gone. One of an older release waits 30 s for a leader. */
+const ANSWER_MS = { withTicket: 10_000, without: 60_000 }
+const RETRY_MS = 100
+
+/** Sends records to one storage node. If that one is lost, it sends them to the next with the same ticket, so that each is written once. */
+export class RecordSender {
+  readonly #http = new HttpClient()
+  readonly #nodes: StorageNodes
+  readonly #path: string
+  readonly #timeoutMs: number
+  #url: string | null = null
+  /** Null: the node gives none, as those of release 86b3d80. A request whose answer is lost is then not repeated. */
+  #ticket: string | null = null
+
+  constructor(session: Session, topic: string) {
+    this.#nodes = new StorageNodes(session)
+    this.#path = `/api/v1/storage/records/${encodeURIComponent(topic)}`
+    this.#timeoutMs = session.timeoutMs
+  }
+
+  /** Finds a node that takes records for the topic. */
+  async open(): Promise<void> {
+    this.#ticket = ticketIn(await this.#insist('', 'new'))
+  }
+
+  /** Resolves with the results of the first lines: the node may take fewer than it gets. Throws if no node answers. */
+  async send(lines: readonly string[]): Promise<WrittenLine[]> {
+    if (this.#ticket === null) await this.open()
+    const answer = await this.#insist(lines.join('\n'), this.#ticket)
+    this.#ticket = ticketIn(answer)
+    return resultsIn(answer)
+  }
+
+  /** Tries one node after the other, until the time is over that began with the first failure. */
+  async #insist(body: string, ticket: string | null): Promise<HttpAnswer> {
+    for (let end: number | null = null; ; await pause(RETRY_MS)) {
+      const isNew = this.#url === null
+      this.#url ??= await this.#nodes.next()
+      const refusal = isNew && ticket !== null && ticket !== 'new' ? await this.#ticketFault(this.#url) : null
+      const outcome = refusal ?? (await this.#attempt(this.#url, body, ticket))
+      if (!(outcome instanceof RequestFailed) && (ticket === null || !mayPass(outcome))) return outcome
+
+      this.#url = null
+      end ??= performance.now() + this.#timeoutMs
+      if (performance.now() < end) continue
+      if (outcome instanceof RequestFailed) throw outcome
+      return outcome
+    }
+  }
+
+  /** Says why a node cannot take over a request with a ticket. One of release 86b3d80 would ignore it, and write the records again. */
+  async #ticketFault(node: string): Promise<RequestFailed | null> {
+    const answer = await this.#attempt(node, '', 'new')
+    if (answer instanceof RequestFailed) return answer
+    return ticketIn(answer) === null
+      ? new RequestFailed('UNREACHABLE', `${node} is of an older release, and cannot take over`)
+      : null
+  }
+
+  /** Returns a failure that another node may not have, and throws any other. */
+  async #attempt(node: string, body: string, ticket: string | null): Promise<HttpAnswer | RequestFailed> {
+    const url = `${node}${this.#path}${ticket === null ? '' : `?ticket=${ticket}`}`
+    const timeoutMs = Math.max(this.#timeoutMs, ticket === null ? ANSWER_MS.without : ANSWER_MS.withTicket)
+    const answer = await this.#http
+      .send({ method: 'POST', url, body, headers: { 'content-type': LINES }, timeoutMs })
+      .catch((error: unknown) => {
+        const why = messageOf(error) || (error as NodeJS.ErrnoException).code
+        const failed = new RequestFailed('UNREACHABLE', `no answer from ${node} (${why})`)
+        if (ticket === null && !neverSent(error)) throw failed
+        return failed
+      })
+    if (answer instanceof RequestFailed) return answer
+
+    if (answer.status === 200) return answer
+    const { error = { code: `HTTP_${answer.status}`, message: `${node} answered ${answer.status}` } } =
+      (answer.body ?? {}) as { error?: ErrorView }
+    const failed = new RequestFailed(error.code, error.message)
+    if (answer.status === 503) return failed
+    throw failed
+  }
+
+  close(): void {
+    this.#http.close()
+  }
+}
+
+function ticketIn({ headers }: HttpAnswer): string | null {
+  const ticket = headers[NEXT_TICKET]
+  return typeof ticket === 'string' ? ticket : null
+}
+
+function resultsIn({ body }: HttpAnswer): WrittenLine[] {
+  // An answer of a single line is parsed already: it is JSON by itself.
+  if (typeof body !== 'string') return body === null ? [] : [body as WrittenLine]
+  return body
+    .trim()
+    .split('\n')
+    .map(line => JSON.parse(line) as WrittenLine)
+}
+
+function mayPass(answer: HttpAnswer): boolean {
+  const hasError = typeof answer.body !== 'string' || answer.body.includes('"error"')
+  return hasError && resultsIn(answer).some(isUndecided)
+}
+
+/** Returns whether the record may be written although its result is an error. */
+export function isUndecided(result: WrittenLine): boolean {
+  return 'error' in result && (PASSING_ERRORS as readonly string[]).includes(result.error.code)
+}
