@@ -9,7 +9,7 @@ type Remedy = (details: Readonly<Record<string, unknown>>) => string
 const REMEDIES: Readonly<Record<string, Remedy>> = {
   BROKER_HAS_REPLICAS: ({ brokerId, status }) =>
     status === 'OFFLINE'
-      ? `Start it and move them away (dmq broker decommission ${brokerId} --wait), or give them up: dmq broker remove ${brokerId} --force.`
+      ? `Move them away (dmq broker decommission ${brokerId} --wait; it need not run if they have other copies), or give them up: dmq broker remove ${brokerId} --force.`
       : `Move them away first: dmq broker decommission ${brokerId} --wait. --force gives them up, and is taken only while the broker is OFFLINE.`,
   UNKNOWN_BROKER: () =>
     'dmq broker list shows those that are; a storage node registers by itself when it starts.',

@@ -82,7 +82,7 @@ function objectionTo(core: Core, { from, clusterId }: Envelope, answer: Founding
   if (!answer.empty)
     return (
       `it belongs to cluster ${clusterId} already. To bring this node into that cluster: dmq quorum add ${id}. ` +
-      `If nobody needs that cluster: stop node ${from}, and empty its data directory`
+      `Only if that cluster is a leftover whose topics may all be lost: stop node ${from}, and empty its data directory`
     )
   return sameVoters(core, answer.voters) ? null : reportDisagreement(core, from, answer.voters)
 }

@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import type { FeaturesSchema } from '../../protocol/rest/feature-schemas.ts'
 import { wholeNumber } from '../arguments.ts'
+import { RequestFailed } from '../rest-client.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -37,7 +38,9 @@ export function features(program: Command): void {
 
         const validateOnly = options.dryRun === true
         const body = { features: { [feature]: level }, validateOnly }
-        const answer = await client.send<Features>({ method: 'POST', path: PATH, body })
+        const answer = await client
+          .send<Features>({ method: 'POST', path: PATH, body })
+          .catch(withOlderController)
         print(answer.features, () =>
           validateOnly
             ? `every node supports ${feature} ${level}: nothing was changed`
@@ -45,6 +48,16 @@ export function features(program: Command): void {
         )
       })
     })
+}
+
+/** Nodes are asked in any order: one that is upgraded tells a level that the controller may not know. */
+function withOlderController(error: unknown): never {
+  if (!(error instanceof RequestFailed) || !error.message.includes('this release supports')) throw error
+  throw new RequestFailed(
+    error.code,
+    `${error.message}. That is the release of the controller: upgrade every node first`,
+    error.details,
+  )
 }
 
 function featureName(text: string): string {

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander'
 import type { Static } from 'typebox'
 import { counted } from '../../base/counted.ts'
 import type { RebalanceAnswer, RebalanceState } from '../../protocol/rest/move-schemas.ts'
+import type { BrokerView } from '../../protocol/rest/schemas.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
 import { timeText } from '../views.ts'
@@ -34,8 +35,22 @@ export function rebalance(program: Command): void {
           body: { dryRun: dryRun === true },
         })
         print(plan, () => planText(plan))
+        await noteOffline(session)
       })
     })
+}
+
+async function noteOffline({ client, note }: Session): Promise<void> {
+  const { brokers } = await client.send<{ brokers: readonly BrokerView[] }>({
+    method: 'GET',
+    path: '/api/v1/metadata/brokers',
+  })
+  for (const { brokerId, status, replicas } of brokers)
+    if (status === 'OFFLINE' && replicas > 0)
+      note(
+        'BROKER_OFFLINE',
+        `broker ${brokerId} is OFFLINE, and a rebalance leaves its replicas there. dmq broker decommission ${brokerId} moves them`,
+      )
 }
 
 /** Shows whether a rebalance is under way. Only the controller knows: the client finds it as for a write. */

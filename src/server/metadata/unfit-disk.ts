@@ -3,8 +3,8 @@ import type { Refusal } from '../../raft/output.ts'
 
 const REMEDIES: Partial<Record<Refusal['reason'], string>> = {
   wipedReceiver:
-    'Put the original data directory back. If it is lost, do not start this node: while a majority of the metadata nodes runs on its ' +
-    'own disks, the cluster goes on without it; no acknowledged data is lost.',
+    'Put the original data directory back. If it is lost, remove the node from the quorum (dmq quorum remove), start it, and add ' +
+    'it anew (dmq quorum add). While a majority of the metadata nodes runs on its own disks, no acknowledged data is lost.',
   rewoundReceiver:
     'It was put back from an older copy, and the node must not go on with it. Remove the node from the quorum (dmq quorum remove), ' +
     'empty the folder, and add the node anew (dmq quorum add).',
