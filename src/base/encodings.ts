@@ -1,4 +1,4 @@
-const UTF8_BOM = Buffer.from([0xef, 0xbb, 0xbf])
+const UTF8_BOM = [0xef, 0xbb, 0xbf]
 /** So many characters at the start tell the encoding. */
 const CHARACTERS_SEEN = 16
 
@@ -6,7 +6,7 @@ export const SAVE_AS_UTF8 = 'save the text as UTF-8, or convert it with iconv -f
 
 /** Removes the byte order mark that Windows programs put before UTF-8. */
 export function withoutBom(bytes: Buffer): Buffer {
-  return bytes.subarray(0, UTF8_BOM.length).equals(UTF8_BOM) ? bytes.subarray(UTF8_BOM.length) : bytes
+  return UTF8_BOM.every((byte, i) => bytes[i] === byte) ? bytes.subarray(UTF8_BOM.length) : bytes
 }
 
 /** Returns the byte order of UTF-16 that the first two bytes announce. Null: they are no byte order mark. */

@@ -15,8 +15,9 @@ export function timeIn(text: string): number | null {
   return Number.isNaN(time) ? null : time
 }
 
-const YEAR_2001 = 1e12
-const YEAR_2100 = 4_102_444_800_000
+/** From 1973 on. Earlier times have so few digits that they are offsets of everyday size. */
+const TIMES = { from: 1e11, to: 1e13 }
+const THIS_CENTURY = { from: 978_307_200_000, to: 4_102_444_800_000 }
 
 /** A number that was given as an offset, read as a time. `isCertain`: it counts milliseconds, as the times of records do. */
 export type TimeReading = { readonly time: number; readonly isCertain: boolean }
@@ -26,8 +27,12 @@ export function timeLike(number: number): TimeReading | null {
   const [, year, month, day, hour = '00', minute = '00', second = '00'] =
     /^(20\d\d)(\d\d)(\d\d)(?:(\d\d)(\d\d)(\d\d)?)?$/.exec(`${number}`) ?? []
   const byDigits = timeIn(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
-  const time = byDigits ?? [number, number * 1_000].find(ms => ms >= YEAR_2001 && ms < YEAR_2100)
-  return time === undefined ? null : { time, isCertain: time === number }
+  const isIn = ({ from, to }: typeof TIMES, ms: number): boolean => ms >= from && ms < to
+  // People write nines for "the end".
+  if (/^9+$/.test(`${number}`)) return null
+  const byMicroseconds = isIn(THIS_CENTURY, number / 1_000) ? Math.floor(number / 1_000) : undefined
+  const time = byDigits ?? [number, number * 1_000].find(ms => isIn(TIMES, ms)) ?? byMicroseconds
+  return time === undefined ? null : { time, isCertain: time === number && isIn(THIS_CENTURY, time) }
 }
 
 /**

@@ -3,6 +3,7 @@ import { WITHIN_MS } from './until.ts'
 
 /** Early enough for a test of 5 s that has started its cluster and its service first. */
 const TELL_MS = 2_000
+const RUNNER_MS = 5_000
 const WAITED = /^(Error: )?waited \d+ ms: /
 
 /**
@@ -11,7 +12,8 @@ const WAITED = /^(Error: )?waited \d+ ms: /
  */
 export async function audibly<Q extends Within, T>(query: Q, wait: (query: Q) => Promise<T>): Promise<T> {
   const isEndedEarly = process.env.VITEST !== undefined || process.env.JEST_WORKER_ID !== undefined
-  if (!isEndedEarly || query.withinMs !== undefined) return wait(query)
+  const { withinMs = WITHIN_MS } = query
+  if (!isEndedEarly || withinMs < RUNNER_MS) return wait(query)
 
   try {
     return await wait({ ...query, withinMs: TELL_MS })
@@ -21,9 +23,9 @@ export async function audibly<Q extends Within, T>(query: Q, wait: (query: Q) =>
     console.warn(`dmq/testing ${message.replace(WAITED, `still waits after ${TELL_MS} ms: `)}`)
   }
 
-  return wait({ ...query, withinMs: WITHIN_MS - TELL_MS }).catch((error: Error) => {
+  return wait({ ...query, withinMs: withinMs - TELL_MS }).catch((error: Error) => {
     for (const field of ['message', 'stack'] as const)
-      error[field] = error[field]!.replace(WAITED, `$1waited ${WITHIN_MS} ms: `)
+      error[field] = error[field]!.replace(WAITED, `$1waited ${withinMs} ms: `)
     throw error
   })
 }

@@ -55,7 +55,7 @@ export class Calls {
     for (const [name, spec] of topicsOf(this.#first.topics)) await this.createTopic(name, spec)
   }
 
-  restUrl = () => this.#nodes.controllerUrl
+  restUrl = () => this.#nodes.controllerUrls.join()
 
   logs = () => this.#nodes.logs.all
 

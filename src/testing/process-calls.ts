@@ -79,7 +79,7 @@ export class ProcessCalls {
 
   addresses = () => this.#nodes.addresses
 
-  restUrl = () => this.#nodes.controllerUrl
+  restUrl = () => this.#nodes.controllerUrls.join()
 
   logs = () => this.#nodes.logs.all
 

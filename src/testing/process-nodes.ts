@@ -106,6 +106,10 @@ export class ProcessNodes {
     return `http://${HOST}:${(awake ?? this.#controllers[0]!).port}`
   }
 
+  get controllerUrls(): string[] {
+    return this.#controllers.map(({ port }) => `http://${HOST}:${port}`)
+  }
+
   /** Returns whether the node runs, and is not paused. */
   isAwake(id: number): boolean {
     const { process, isPaused } = this.#node(id)

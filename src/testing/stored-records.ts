@@ -5,7 +5,7 @@ import { nodeClock } from '../io/node-clock.ts'
 import { decompressed } from '../protocol/kafka/compression.ts'
 import { lastOffsetOf } from '../protocol/kafka/record-batch.ts'
 import { type KeyAndValue, type ReadRecord, recordsIn } from '../protocol/kafka/records.ts'
-import type { Content, NewRecord, StoredRecord } from './types.ts'
+import type { Content, NewRecord, StoredHeader, StoredRecord } from './types.ts'
 
 const READ_BYTES = 1024 * 1024
 
@@ -65,7 +65,10 @@ export function contentOf({ key = null, value = null, headers = {} }: NewRecord)
   return {
     key: bytesOf(key),
     value: bytesOf(value),
-    headers: list.map(({ name, value }) => ({ name, value: bytesOf(value) })),
+    headers: list.map(header => ({
+      name: header.name,
+      value: bytesOf((header as Partial<StoredHeader>).valueBytes ?? header.value),
+    })),
   }
 }
 

@@ -169,6 +169,21 @@ test('batches are cut to the limit of the topic', async () => {
   )
 })
 
+test('a limit that is lowered, and a leader that hangs, end no stream', async () => {
+  await cluster.createTopic('lowered', { partitions: 3 })
+  const child = startDmq(cluster.restUrl, ['produce', 'lowered', '--key-separator', ':', '--timeout', '2m'])
+  child.stdin!.write('first:v\n')
+  await cluster.records('lowered', { atLeast: 1, withinMs })
+  await run('', 'topic', 'alter', 'lowered', '-c', 'max.message.bytes=1000')
+  await cluster.createTopic('known-everywhere')
+  await cluster.broker(2).pause()
+  child.stdin!.end(Array.from({ length: 500 }, (_, i) => `${i}:v\n`).join(''))
+  assert.equal((await child.ended).out, '501 records written to lowered\n')
+  await cluster.broker(2).resume()
+  await cluster.settled({ withinMs })
+  assert.equal((await cluster.records('lowered')).length, 501)
+})
+
 test('a request that is repeated at another node is written once, though the topic has changed', async () => {
   await cluster.createTopic('twice', { partitions: 2, config: { 'max.message.bytes': '300' } })
   const body = Array.from({ length: 100 }, (_, i) =>

@@ -59,6 +59,9 @@ test('what could be a time or an offset is understood or refused', async () => {
     /beyond the last offset \(3\), and may be a time: give 2023-11-14T22:13:20Z/,
   )
 
+  assert.match((await from('946684800000')).err, /may be a time: give 2000-01-01T00:00:00Z/)
+  assert.match((await from('77')).err, /no record was found from 77 on/)
+
   await commit('reset')
   const reset = async (to: unknown) =>
     (await rest('POST', '/consumer-groups/reset/offsets', { to, dryRun: true })).body

@@ -84,6 +84,12 @@ test('repeated and binary headers are there, and whole records compare as before
     { name: 'none', value: null, valueBytes: null },
     { name: 'via', value: 'b', valueBytes: Uint8Array.of(98) },
   ])
+  await cluster.produce('orders', { headers: record!.headerList })
+  assert.deepEqual(
+    (await cluster.records('orders'))[1]!.headerList,
+    record!.headerList,
+    'a copy keeps the bytes',
+  )
   const empty = { key: null, value: null, keyBytes: null, valueBytes: null }
   assert.deepEqual(record, {
     partition: 0,

@@ -50,7 +50,12 @@ export function consume(program: Command): void {
       const show = json ? showJson : values ? showValue : showRecord
       await inSession(command, async session => {
         const records = new RecordStream(session, topic, queryOf(options)).records()
-        await print(options.newestFirst ? reversed(records) : records, show)
+        const count = await print(options.newestFirst ? reversed(records) : records, show)
+        if (count === 0 && /^\d/.test(options.from ?? ''))
+          session.note(
+            'NO_RECORDS',
+            `no record was found from ${options.from} on; dmq topic describe ${topic} shows the offsets`,
+          )
       })
     })
 }
@@ -83,14 +88,21 @@ async function* reversed(records: AsyncIterable<RecordLine>): AsyncGenerator<Rec
   yield* (await Array.fromAsync(records)).reverse()
 }
 
-async function print(records: AsyncIterable<RecordLine>, show: (record: RecordLine) => void): Promise<void> {
+/** Resolves with the number of records. */
+async function print(
+  records: AsyncIterable<RecordLine>,
+  show: (record: RecordLine) => void,
+): Promise<number> {
   const rate = new Rate()
+  let count = 0
   try {
     for await (const record of records) {
       if (process.stdout.isTTY) rate.hide()
       show(record)
       rate.add(1)
+      count += 1
     }
+    return count
   } finally {
     rate.end()
   }

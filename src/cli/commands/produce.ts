@@ -1,3 +1,4 @@
+import { fstatSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../base/counted.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -81,6 +82,7 @@ async function writeInput(writer: LineWriter): Promise<void> {
   const givenUp = Promise.withResolvers<never>()
   const onSignal = (): void => (stop.signal.aborted ? givenUp.reject(interrupted) : stop.abort())
   const writeAll = async (): Promise<void> => {
+    if (fstatSync(0).isDirectory()) throw new Error('it is a folder')
     for await (const lines of lineGroups(process.stdin, stop.signal)) await writer.write(lines)
     if (stop.signal.aborted) throw interrupted
   }
@@ -104,7 +106,9 @@ async function writeInput(writer: LineWriter): Promise<void> {
 /** Node puts U+FFFD in the place of bytes of an argument that are not UTF-8. */
 function wholeText(text: string): string {
   if (!text.includes('\ufffd')) return text
-  throw new InvalidArgumentError('it has bytes that are not UTF-8. The standard input takes any bytes.')
+  throw new InvalidArgumentError(
+    'it has U+FFFD, or bytes that are not UTF-8. The standard input takes any bytes.',
+  )
 }
 
 function separatorOf(text: string): string {

@@ -39,6 +39,8 @@ export function plainLines(
     const at = separator === null ? -1 : line.indexOf(separator)
     if (at < 0 && separator !== null && key === undefined)
       doubt(`a line has no ${JSON.stringify(keySeparator)}: such lines are written whole, without a key`)
+    if (!keepBytes && withoutBom(line) !== line)
+      doubt('a later line begins with a byte order mark, and is written with it')
     if (!keepBytes && line.includes(CR))
       doubt('a line has \\r inside, which ends no line here, and is written with it')
     if (at < 0) return { key: key ?? null, value: contentOf(line), ...shared }
@@ -59,7 +61,10 @@ export function jsonLines({ key, header, partition }: LineForm, doubt: Doubt): L
   return (line, isFirst) => {
     const record = parseRecordLine(line, isFirst)
     if (record === null || typeof record === 'string') return record
-    if (record.offset === undefined && timeLike(record.timestamp ?? 0)?.isCertain === false)
+    if (
+      record.offset === undefined &&
+      (timeLike(record.timestamp ?? 0)?.time ?? record.timestamp) !== record.timestamp
+    )
       doubt(
         'a timestamp looks like no milliseconds since 1970. It is written as it is, and retention may delete its record at once',
       )

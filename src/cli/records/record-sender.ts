@@ -10,6 +10,8 @@ import { StorageNodes } from './storage-nodes.ts'
 /** A node that takes longer counts as gone. One of an older release waits 30 s for a leader. */
 const ANSWER_MS = { withTicket: 10_000, without: 60_000 }
 const RETRY_MS = 100
+/** A node that hangs takes all the time that there is. Others are tried all the same. */
+const ATTEMPTS_MIN = 3
 
 /** Sends records to one storage node. If that one is lost, it sends them to the next with the same ticket, so that each is written once. */
 export class RecordSender {
@@ -42,16 +44,24 @@ export class RecordSender {
 
   /** Tries one node after the other, until the time is over that began with the first failure. */
   async #insist(body: string, ticket: string | null): Promise<HttpAnswer> {
-    for (let end: number | null = null; ; await pause(RETRY_MS)) {
+    let end: number | null = null
+    for (let attempts = 1; ; attempts++, await pause(RETRY_MS)) {
       const isNew = this.#url === null
       this.#url ??= await this.#nodes.next()
       const refusal = isNew && ticket !== null && ticket !== 'new' ? await this.#ticketFault(this.#url) : null
       const outcome = refusal ?? (await this.#attempt(this.#url, body, ticket))
-      if (!(outcome instanceof RequestFailed) && (ticket === null || !mayPass(outcome))) return outcome
+      if (!(outcome instanceof RequestFailed) && (ticket === null || !mayPass(outcome))) {
+        // No line was taken, since the ticket is for larger batches. An earlier attempt may have written them all the same.
+        if (attempts === 1 || body === '' || outcome.body !== null) return outcome
+        throw new RequestFailed(
+          'MESSAGE_TOO_LARGE',
+          'max.message.bytes was lowered while a request was repeated',
+        )
+      }
 
       this.#url = null
       end ??= performance.now() + this.#timeoutMs
-      if (performance.now() < end) continue
+      if (performance.now() < end || attempts < ATTEMPTS_MIN) continue
       if (outcome instanceof RequestFailed) throw outcome
       return outcome
     }

@@ -1,10 +1,16 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { messageOf } from '../../base/errors.ts'
 import { httpUrl } from '../../base/node-address.ts'
+import { HttpClient } from '../../io/http-client.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
 import { RequestFailed } from '../rest-client.ts'
 import type { Session } from '../session.ts'
 
-const BROKERS = { method: 'GET', path: '/api/v1/metadata/brokers' } as const
-const STATUS = { method: 'GET', path: '/api/v1/storage/status?partitions=false' } as const
+const BROKERS = '/api/v1/metadata/brokers'
+const STATUS = '/api/v1/storage/status?partitions=false'
+/** Time for a node to answer at first. It doubles with each round in which none does. */
+const LOOK_MS = 1_000
+const RETRY_MS = 100
 
 /**
  * Takes the storage nodes in turns: each of them serves the records of all partitions. They do so without the quorum,
@@ -12,50 +18,67 @@ const STATUS = { method: 'GET', path: '/api/v1/storage/status?partitions=false' 
  */
 export class StorageNodes {
   readonly #session: Session
-  #known: readonly string[] = []
-  #untried: string[] = []
+  #known: readonly string[]
+  #last: string | null = null
 
   constructor(session: Session) {
     this.#session = session
+    this.#known = session.storageUrls
   }
 
-  /** Resolves with the URL of the next node to try. After the last one it asks anew which run. */
+  /** Resolves with the URL of a node that answers: the one after the last, if that does. */
   async next(): Promise<string> {
-    if (this.#untried.length === 0) {
-      this.#known = await this.#find()
-      this.#untried = [...this.#known]
+    const { timeoutMs } = this.#session
+    const end = performance.now() + timeoutMs
+    for (let lookMs = LOOK_MS; ; lookMs *= 2) {
+      const http = new HttpClient()
+      const ms = Math.max(LOOK_MS, Math.min(lookMs, end - performance.now()))
+      const found = await this.#look(http, ms).finally(() => http.close())
+      if (typeof found === 'string') return found
+      if (performance.now() >= end)
+        throw new RequestFailed('UNREACHABLE', `${found.why} (tried for ${timeoutMs} ms)`)
+      await pause(RETRY_MS)
     }
-    return this.#untried.shift()!
   }
 
-  async #find(): Promise<readonly string[]> {
-    const { client, storageUrls } = this.#session
-    const told = await this.#online(0).catch(() => null)
-    if (told !== null) return told
-    if (this.#known.length > 0) return this.#known
+  /** Asks all nodes at once, so that silent ones cost their time only once. */
+  async #look(http: HttpClient, timeoutMs: number): Promise<string | { readonly why: string }> {
+    const get = async (url: string, path: string): Promise<unknown> => {
+      const { status, body } = await http
+        .send({ method: 'GET', url: `${url}${path}`, timeoutMs })
+        .catch((error: unknown) => {
+          throw new Error(
+            `no answer from ${url} (${messageOf(error) || (error as NodeJS.ErrnoException).code})`,
+          )
+        })
+      if (status !== 200) throw new Error(`${url} answered ${status}`)
+      return body
+    }
 
-    const answers = await Promise.all(storageUrls.map(url => client.askOne(url, STATUS).catch(() => null)))
-    const running = storageUrls.filter((_, i) => answers[i] !== null)
-    if (running.length > 0) return running
-    return this.#online(this.#session.timeoutMs).catch((error: unknown) => {
-      if (!(error instanceof RequestFailed) || !error.message.startsWith('no answer')) throw error
-      throw new RequestFailed(
-        error.code,
-        `${error.message}. Without metadata nodes, name a storage node with -b`,
-      )
-    })
-  }
+    const asked = this.#session.client.urls.map(
+      url => get(url, BROKERS) as Promise<{ brokers: readonly BrokerView[] }>,
+    )
+    const told = await Promise.any(asked).catch((error: AggregateError) => messageOf(error.errors[0]))
+    if (typeof told !== 'string')
+      this.#known = told.brokers
+        .filter(({ status }) => status === 'ONLINE')
+        .map(({ host, port }) => httpUrl(host, port))
 
-  async #online(timeoutMs: number): Promise<string[]> {
-    const { brokers } = await this.#session.client.send<{ brokers: readonly BrokerView[] }>(
-      BROKERS,
-      timeoutMs,
-    )
-    const live = brokers.filter(({ status }) => status === 'ONLINE')
-    if (live.length > 0) return live.map(({ host, port }) => httpUrl(host, port))
-    throw new RequestFailed(
-      'UNREACHABLE',
-      `none of ${brokers.length} storage nodes is ONLINE; dmq broker list tells why`,
-    )
+    const first = this.#known.indexOf(this.#last ?? '') + 1
+    const urls = [...this.#known.slice(first), ...this.#known.slice(0, first)]
+    const answers = urls.map(url => get(url, STATUS).then(() => null, messageOf))
+    for (const [i, url] of urls.entries()) {
+      if ((await answers[i]) !== null) continue
+      this.#last = url
+      return url
+    }
+
+    if (typeof told === 'string')
+      return { why: `${told}. Without metadata nodes, name a storage node with -b` }
+    return {
+      why:
+        (await answers[0]) ??
+        `none of ${told.brokers.length} storage nodes is ONLINE; dmq broker list tells why`,
+    }
   }
 }

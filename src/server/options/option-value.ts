@@ -66,6 +66,9 @@ export function checkedOption(spec: OptionSpec, given: Given, warn: (text: strin
 
 function slipIn(text: string, isSecret: boolean): string | null {
   if (text.includes('\ufffd')) return 'has bytes that are not UTF-8; save it as UTF-8'
-  if (/^(["']).*\1\s*$/s.test(text)) return 'stands in quotes, which are taken as a part of it'
+  if (/^["'“„‘].*["'”“’]\s*$/s.test(text)) return 'stands in quotes, which are taken as a part of it'
+  if (!isSecret && /\p{Cc}/u.test(text.trim()))
+    return 'has a control character; in double quotes, a backslash begins an escape'
+  if (!isSecret && /^~\w/.test(text)) return 'begins with ~ and a name, which stands for no home folder here'
   return !isSecret && /\$\{?[A-Z_]{2}|%[A-Z_]+%/.test(text) ? 'names a variable, and DMQ expands none' : null
 }

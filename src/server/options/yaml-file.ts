@@ -70,7 +70,10 @@ export function readYaml(file: string): YamlEntry[] {
     return map.items.flatMap(pair => {
       const key = `${prefix}${pair.key}`
       const inner = isAlias(pair.value) ? pair.value.resolve(document) : pair.value
-      if (isMap(inner) && !outer.includes(inner)) return entriesIn(inner, `${key}.`, [...outer, inner])
+      // `<<` of YAML 1.1 merges a map into this one.
+      const isMerge = isScalar(pair.key) && typeof pair.key.value === 'symbol'
+      if (isMap(inner) && !outer.includes(inner))
+        return entriesIn(inner, isMerge ? prefix : `${key}.`, [...outer, inner])
       const { line } = lineCounter.linePos((isNode(pair.key) && pair.key.range?.[0]) || 0)
       const value = isMap(inner) ? {} : isNode(inner) ? inner.toJS(document) : null
       return { key, line, value, source: isScalar(inner) && value !== null ? (inner.source ?? null) : null }

@@ -316,3 +316,12 @@ test('old line ends are read, and a blank from a web page is named', () => {
     /a blank that is no plain space stands in or beside the key log/,
   )
 })
+
+test('maps are merged as YAML 1.1 has it, and odd paths get a warning', () => {
+  assert.equal(
+    read({ yaml: '%YAML 1.1\n---\nspring.x: &b { level: warn }\nlog:\n  <<: *b' }).options.logLevel,
+    'warn',
+  )
+  for (const path of ['~bob/x', '“d”', '"d\\new"'])
+    assert.equal(read({ yaml: `data.dir: ${path}` }).warnings.length, 1, path)
+})
