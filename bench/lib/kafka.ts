@@ -67,8 +67,12 @@ export async function runKafka(className: string, args: readonly string[], input
   return (await running).stdout
 }
 
-/** Starts brokers with Kafka's defaults. Each is a controller as well. */
-export async function startKafka(folder: string, brokers = 1): Promise<Member[]> {
+/** Starts brokers with Kafka's defaults, and the lines of `more` for each id. Each is a controller as well. */
+export async function startKafka(
+  folder: string,
+  brokers = 1,
+  more = (_id: number): string[] => [],
+): Promise<Member[]> {
   const ports = await freePorts(2 * brokers)
   const places = Array.from({ length: brokers }, (_, i) => ({
     id: i + 1,
@@ -78,7 +82,12 @@ export async function startKafka(folder: string, brokers = 1): Promise<Member[]>
 
   const voters = places.map(({ id, controller }) => `${id}@${HOST}:${controller}`).join(',')
   const members = await Promise.all(
-    places.map(place => startBroker(join(folder, `${place.id}`), place, voters, Math.min(3, brokers))),
+    places.map(place =>
+      startBroker(join(folder, `${place.id}`), place, voters, [
+        `offsets.topic.replication.factor=${Math.min(3, brokers)}`,
+        ...more(place.id),
+      ]),
+    ),
   )
   for (const { port } of members) await until('Kafka listens', () => listens(port))
   return members
@@ -90,7 +99,7 @@ async function startBroker(
   folder: string,
   { id, port, controller }: Place,
   voters: string,
-  replicas: number,
+  more: readonly string[],
 ): Promise<Member> {
   mkdirSync(folder, { recursive: true })
   const properties = join(folder, 'server.properties')
@@ -101,7 +110,7 @@ async function startBroker(
     `listeners=PLAINTEXT://${HOST}:${port},CONTROLLER://${HOST}:${controller}`,
     'controller.listener.names=CONTROLLER',
     `log.dirs=${join(folder, 'data')}`,
-    `offsets.topic.replication.factor=${replicas}`,
+    ...more,
   ]
   writeFileSync(properties, lines.join('\n'))
   await runKafka('kafka.tools.StorageTool', ['format', '-t', 'MkU3OEVBNTcwNTJENDM2Qk', '-c', properties])

@@ -259,6 +259,7 @@ export class BrokerProcess implements Site {
         coordinators,
         disk: { folder: RECORDS_FOLDER, space: () => ({ diskBytesTotal: 0, diskBytesFree: 0 }) },
         quorum: async () => null,
+        onClosing: () => {},
         onBug,
         scrape: new Exposition(),
       },

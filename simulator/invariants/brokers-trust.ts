@@ -188,7 +188,7 @@ export function leastIsr(
   config: Readonly<Record<string, string>>,
 ): number {
   const adding = reassignment === null ? 0 : membersOf(replicas, reassignment.adding).length
-  return Math.min(minInsyncReplicas(config), replicas.length - adding)
+  return Math.min(minInsyncReplicas(config, undefined), replicas.length - adding)
 }
 
 /** Returns the replicas that have all committed records, as the leader says. After its proposal, the leader commits nothing without them. */

@@ -49,7 +49,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     mutation(
       'offsets are taken from members that have lost the partitions',
       'src/groups/consumer/consumer-group.ts',
-      'if (generation !== member.holding.epoch) return stale',
+      'if (generation !== member.holding.epoch && !isLate) return stale',
       'if (generation > member.holding.epoch) return stale',
     ),
   ),

@@ -55,6 +55,11 @@ export const LOG_EVENTS = {
     "The clock of a node differs from the controller's. Set the one that is wrong.",
   ),
   'config.changed': event('info', 'metadata', 'A config of all brokers has changed.'),
+  'connection.closed': event(
+    'warn',
+    'both',
+    'The node has closed the connection of a client, and says whose and why. Each reason gets one line in ten seconds.',
+  ),
   'connections.full': event(
     'warn',
     'both',

@@ -3,6 +3,7 @@ import { httpUrl } from '../base/node-address.ts'
 import type { Clock } from '../io/clock.ts'
 import type { Hello, Session, SessionDialer, SessionEvents } from '../io/session.ts'
 import type { Image } from '../metadata/image.ts'
+import { membersOf } from '../metadata/replication.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { Topic } from '../metadata/topic.ts'
 import type { Rewriter } from '../records/compaction/rewriter.ts'
@@ -150,10 +151,25 @@ export class Broker {
     if (topic === undefined || row === undefined) return { refused: 'unknownTopic' }
     const partition = image.partition(row)
     if (!serves || this.#isStopping || partition.leader !== brokerId) return { refused: 'notLeader' }
-    if (epoch >= 0 && epoch < partition.leaderEpoch) return { refused: 'fencedEpoch' }
-    if (epoch > partition.leaderEpoch) return { refused: 'unknownEpoch' }
+    const fault = epochFault(epoch, partition)
+    if (fault !== null) return fault
     const held = this.#replicas.current(partition)
     return held.replica.isLeader ? { topic, partition, held } : { refused: 'notLeader' }
+  }
+
+  /** The partition, if this node leads it or is in sync with its leader. Consumers may read from such a follower (KIP-392). */
+  readable(topic: Topic | undefined, index: number, epoch = -1): Led | Refusal {
+    const led = this.led(topic, index, epoch)
+    if (!('refused' in led) || led.refused !== 'notLeader') return led
+    const { image, brokerId, serves } = this.#parts.place
+    const partition = image.partition(topic!.rows[index]!)
+    const held = this.held(partition.topicId, index)
+    const isInSync =
+      partition.leader !== null &&
+      partition.leader !== brokerId &&
+      membersOf(partition.replicas, partition.isr).includes(brokerId)
+    if (!serves || this.#isStopping || !isInSync || held === undefined || held.isTruncating) return led
+    return epochFault(epoch, partition) ?? { topic: topic!, partition, held }
   }
 
   /** Called when the copy of the metadata, or the registration of this process, has changed. */
@@ -288,4 +304,9 @@ export class Broker {
     for (const held of this.#replicas.all) held.resign()
     await this.#parts.records.close()
   }
+}
+
+function epochFault(epoch: number, { leaderEpoch }: Partition): Refusal | null {
+  if (epoch < 0 || epoch === leaderEpoch) return null
+  return { refused: epoch < leaderEpoch ? 'fencedEpoch' : 'unknownEpoch' }
 }

@@ -176,7 +176,7 @@ export class HeldPartition implements LogEnds {
   follow(partition: Partition, image: Image, serves: boolean, now: number): void {
     const { isLeader } = this.replica
     this.replica.follow(partition, image, serves, now)
-    this.#config = image.configOf(image.topicById(partition.topicId)!)
+    this.#config = image.configOf(image.topicById(partition.topicId)!, this.#parts.brokerId)
     if (this.#log !== null) this.#log.limits = segmentLimits(this.#config)
     if (isLeader && !this.replica.isLeader) this.#giveUp()
     if (!isLeader && this.replica.isLeader && this.end > this.start) this.#noteArrival()

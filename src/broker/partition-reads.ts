@@ -6,7 +6,7 @@ import {
   lastOffsetOf,
   maxTimestampOf,
 } from '../protocol/kafka/record-batch.ts'
-import { recordSince } from '../protocol/kafka/record-since.ts'
+import { latestRecord, recordSince } from '../protocol/kafka/record-since.ts'
 import { gapText } from '../records/gaps.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
 import { DamagedRecords } from '../records/segments/segment-file.ts'
@@ -35,6 +35,8 @@ export type TimeResult =
   | { readonly kind: 'found'; readonly offset: number; readonly timestamp: number }
   | { readonly kind: 'none' }
   | { readonly kind: 'damaged'; readonly damage: DamagedRecords }
+
+const SEARCH_BYTES = 1024 * 1024
 
 export const NO_RECORDS: ReadResult = { kind: 'records', batches: [], aborted: [] }
 
@@ -90,10 +92,31 @@ export async function searchLog(
   const batch = await (time === 'latest' ? log.latest() : log.firstSince(time)).catch(asDamage)
   if (batch !== null && !Buffer.isBuffer(batch)) return batch
   if (batch === null || lastOffsetOf(batch) >= end) return { kind: 'none' }
+  const since = time === 'latest' ? maxTimestampOf(batch) : time
+  // The first records of the batch may be deleted, and with them all that reach the time.
+  const found = await recordSince(batch, since, log.start)
+  if (found !== null) return { kind: 'found', ...found }
+  return searchFrom(log, lastOffsetOf(batch) + 1, { time, end, kept: batch })
+}
 
-  const { offset, timestamp } = await recordSince(batch, time === 'latest' ? maxTimestampOf(batch) : time)
-  // The first records of the batch may be deleted.
-  return { kind: 'found', offset: Math.max(offset, log.start), timestamp }
+/** Searches batch by batch. `kept`: the batch before `offset`. This is needed only where records were deleted from the middle of a batch. */
+async function searchFrom(
+  log: PartitionLog,
+  offset: number,
+  { time, end, kept }: { time: number | 'latest'; end: number; kept: Buffer },
+): Promise<TimeResult> {
+  let best = time === 'latest' ? await latestRecord(kept, log.start) : null
+  for (let next = offset; next < end && next >= log.start; ) {
+    const batches = await Promise.try(() => log.read(next, SEARCH_BYTES)).catch(asDamage)
+    if (!Array.isArray(batches)) return batches
+    for (const batch of batches.filter(one => lastOffsetOf(one) < end)) {
+      if (maxTimestampOf(batch) < (time === 'latest' ? (best?.timestamp ?? -1) + 1 : time)) continue
+      best = await recordSince(batch, time === 'latest' ? maxTimestampOf(batch) : time, next)
+      if (time !== 'latest' && best !== null) return { kind: 'found', ...best }
+    }
+    next = batches.length === 0 ? end : lastOffsetOf(batches.at(-1)!) + 1
+  }
+  return best === null ? { kind: 'none' } : { kind: 'found', ...best }
 }
 
 function asDamage(error: unknown): { readonly kind: 'damaged'; readonly damage: DamagedRecords } {

@@ -61,6 +61,8 @@ export function commandEvent(
       return { name: 'topic.rebalance', fields: { wanted: command.wanted } }
     case 'ChangeClusterConfigCommand':
       return { name: 'config.changed', fields: { config: command.config } }
+    case 'ChangeOwnConfigCommand':
+      return { name: 'config.changed', fields: { [command.kind]: command.name, config: command.config } }
     case 'ChangeQuotaCommand': {
       const { type: _, time: __, ...quota } = command
       return { name: 'quota.changed', fields: quota }

@@ -33,6 +33,12 @@ type Parts = {
 /** Creates, changes and deletes topics. A `write` of null means a dry run: nothing changes, but the same errors are thrown. */
 export class Topics {
   readonly #parts: Parts
+  /** Partitions that are proposed, and not in the image yet. Without them, topics that come together would all go to the same brokers. */
+  readonly #coming = {
+    partitions: 0,
+    replicas: new Map<number, number>(),
+    leaders: new Map<number, number>(),
+  }
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -44,8 +50,32 @@ export class Topics {
 
   async #submit(write: Write | null, decide: () => Intent): Promise<void> {
     const { proposer } = this.#parts
-    if (write === null) proposer.check(decide())
-    else await proposer.submit(write, decide)
+    if (write === null) return void proposer.check(decide())
+
+    let placed: readonly (readonly number[])[] = []
+    try {
+      await proposer.submit(write, () => {
+        const intent = decide()
+        if ('assignments' in intent) placed = intent.assignments
+        this.#count(placed, 1)
+        return intent
+      })
+    } finally {
+      this.#count(placed, -1)
+    }
+  }
+
+  #count(assignments: readonly (readonly number[])[], by: 1 | -1): void {
+    const add = (counts: Map<number, number>, brokerId: number): void => {
+      const count = (counts.get(brokerId) ?? 0) + by
+      if (count === 0) counts.delete(brokerId)
+      else counts.set(brokerId, count)
+    }
+    this.#coming.partitions += by * assignments.length
+    for (const replicas of assignments) {
+      for (const brokerId of replicas) add(this.#coming.replicas, brokerId)
+      if (replicas.length > 0) add(this.#coming.leaders, replicas[0]!)
+    }
   }
 
   /** The command that creates the topic, its partitions placed. */
@@ -70,7 +100,10 @@ export class Topics {
       topicName,
       topicId: this.#parts.random.uuid(),
       assignments,
-      config: { ...newTopicConfig(assignments[0]?.length ?? 0), ...config },
+      config: {
+        ...newTopicConfig(assignments[0]?.length ?? 0, this.#parts.metadata.image.cluster.config),
+        ...config,
+      },
     }
   }
 
@@ -126,8 +159,16 @@ export class Topics {
   /** Uses the number of all partitions to decide between equal brokers: it is the same on every node, and another with every topic. */
   #place(partitions: number, replicationFactor: number): number[][] {
     const { image } = this.#parts.metadata
-    const request = { partitions, replicationFactor, seed: image.partitionCount }
-    return placePartitions({ brokers: brokerLoads(image, this.#parts.resourcesOf) }, request)
+    const coming = this.#coming
+    const brokers = brokerLoads(image, this.#parts.resourcesOf).map(load => ({
+      ...load,
+      replicas: load.replicas + (coming.replicas.get(load.brokerId) ?? 0),
+      leaders: load.leaders + (coming.leaders.get(load.brokerId) ?? 0),
+    }))
+    return placePartitions(
+      { brokers },
+      { partitions, replicationFactor, seed: image.partitionCount + coming.partitions },
+    )
   }
 }
 

@@ -64,6 +64,8 @@ export function sentence(command: Command, done: Done): string {
       return throttled(command)
     case 'ChangeClusterConfigCommand':
       return `all brokers: ${configChangesText(command.config)}`
+    case 'ChangeOwnConfigCommand':
+      return `${command.kind} ${command.name}: ${configChangesText(command.config)}`
     case 'ChangeQuotaCommand':
       return `quota of ${quotaText(command, command.limits)}`
     case 'AllocateProducerIdsCommand':

@@ -1,4 +1,6 @@
 import type { Clock, Timer } from './clock.ts'
+import type { Closing, OnClosing } from './closing.ts'
+import { beginsTls, TLS_AT_PLAIN_PORT } from './closing.ts'
 import type { Progress } from './request-order.ts'
 import { RequestOrder } from './request-order.ts'
 import { freeChunk } from './socket-chunk.ts'
@@ -29,6 +31,8 @@ export type Client = {
   readonly isOpen: boolean
   /** Reads no further request of this client for so many milliseconds. */
   hold(ms: number): void
+  /** Says why the answer to a request is to close the connection. */
+  explain?(closing: Closing): void
 }
 
 /** Gives back the memory of a request. Further calls do nothing. */
@@ -69,6 +73,7 @@ type ConnectionParts = {
   /** Leaves a request to its handler, which keeps it in memory though nobody waits for the answer. */
   readonly abandon: (giveBack: GiveBack) => void
   readonly closed: () => void
+  readonly onClosing: OnClosing
 }
 
 /** `bytes`: the memory of a long answer. `giveBack`: frees the memory of the request. */
@@ -123,6 +128,10 @@ export class Connection implements Client {
     this.#socket.destroy()
   }
 
+  explain(closing: Closing): void {
+    this.#parts.onClosing(closing, this.host)
+  }
+
   get isOpen(): boolean {
     return !this.#isClosed
   }
@@ -148,6 +157,16 @@ export class Connection implements Client {
     const silentMs = now - this.#heardAt
     const isStalled = this.#request !== null && silentMs > STALLED_MS
     const isIdle = this.#slots.length === 0 && !this.#socket.isPaused() && silentMs > IDLE_MS
+    if (isStalled)
+      this.explain({
+        reason: 'stalled',
+        text: `half a request came, and nothing more for ${STALLED_MS / 1_000} s. Look at the client, and at the network`,
+      })
+    else if (isInTheWay)
+      this.explain({
+        reason: 'stalled',
+        text: `for ${HELD_MS / 1_000} s it kept memory that others wait for, with half a request or an answer that it did not take. Look at the client`,
+      })
     if (isStalled || isIdle || isInTheWay) this.close()
   }
 
@@ -189,6 +208,7 @@ export class Connection implements Client {
 
     const length = this.#length.readInt32BE()
     if (length <= 0 || length > this.#parts.requestBytesMax) {
+      this.explain(closingAt(this.#length, this.#parts.requestBytesMax))
       this.close()
       this.#isClosed = true
       return count
@@ -322,5 +342,25 @@ export class Connection implements Client {
     this.#slots = []
     this.#request = null
     if (waiting > 0) this.#parts.take(-waiting)
+  }
+}
+
+/** Says what a client means whose first four bytes are no length of a request. */
+function closingAt(start: Buffer, bytesMax: number): Closing {
+  if (beginsTls(start)) return TLS_AT_PLAIN_PORT
+  if (/^(GET |POST|PUT |HEAD|PATC|DELE|OPTI|PRI )$/.test(start.toString('latin1')))
+    return {
+      reason: 'wrong_protocol',
+      text: "it speaks HTTP, and this port speaks Kafka's protocol. The REST API has a port of its own",
+    }
+  const length = start.readInt32BE()
+  if (length <= 0)
+    return {
+      reason: 'malformed',
+      text: `a request begins with its length, and this one with ${length}. Is it a client of Kafka?`,
+    }
+  return {
+    reason: 'too_large',
+    text: `its request has ${length} bytes, and the limit is ${bytesMax}. Lower max.request.size or message.max.bytes of the client`,
   }
 }

@@ -2,6 +2,7 @@ import type { AddressInfo } from 'node:net'
 import { createServer, type Server } from 'node:net'
 import { type Deferred, deferred } from '../base/deferred.ts'
 import type { Timer } from './clock.ts'
+import type { OnClosing } from './closing.ts'
 import type { ClientSocket } from './request-connection.ts'
 import { Connection, type GiveBack, type Handle, type ServerClock } from './request-connection.ts'
 
@@ -21,6 +22,7 @@ export type RequestServerOptions = {
   readonly connectionsMax?: number
   /** {@link Turn.mayOverlap}. Left out: every request waits for the answers before it. */
   readonly mayOverlap?: (request: Buffer) => boolean
+  readonly onClosing?: OnClosing
 }
 
 /** An address at which a server listens. `port` 0: any free port. */
@@ -98,7 +100,14 @@ export class RequestServer {
 
   /** Serves a connection that this listener has accepted. */
   accept(socket: ClientSocket, listener: string): void {
-    if (!this.#hasPlace()) return void socket.destroy()
+    const { connectionsMax = CONNECTIONS_MAX, onClosing = () => {} } = this.#options
+    if (this.#connections.size >= connectionsMax) {
+      const idle = this.#connections.values().find(({ isIdle }) => isIdle)
+      const text = `${connectionsMax} connections are open, as many as this node takes${idle ? ', and this one was idle' : ''}. Raise ulimit -Hn, of which they get a quarter, or use fewer clients`
+      onClosing({ reason: 'too_many', text }, idle?.host ?? socket.remoteAddress ?? '')
+      if (idle === undefined) return void socket.destroy()
+      idle.close()
+    }
     const { requestBytesMax, memoryBytesMax, mayOverlap = () => false } = this.#options
     const connection: Connection = new Connection(socket, {
       listener,
@@ -106,6 +115,7 @@ export class RequestServer {
       requestBytesMax,
       handle: this.#handle,
       mayOverlap,
+      onClosing,
       // Every connection may always use this share: short requests are read also while long ones wait.
       hasSpace: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasSpace(),
       take: bytes => this.#take(bytes),
@@ -152,17 +162,6 @@ export class RequestServer {
     if (!this.#isAwaited || this.#bytes >= this.#options.memoryBytesMax) return
     this.#isAwaited = false
     for (const connection of this.#connections) connection.resume()
-  }
-
-  #hasPlace(): boolean {
-    const { connectionsMax = CONNECTIONS_MAX } = this.#options
-    if (this.#connections.size < connectionsMax) return true
-    for (const connection of this.#connections)
-      if (connection.isIdle) {
-        connection.close()
-        return true
-      }
-    return false
   }
 
   #lookLater(): void {

@@ -1,7 +1,7 @@
 import { type Checked, type ConfigRule, INT32_MAX, type IntegerRule } from './config-rule.ts'
-import { FEATURES, GROUPS_HAVE_A_SIZE } from './features.ts'
+import { CONFIGS_HAVE_OWNERS, FEATURES, GROUPS_HAVE_A_SIZE } from './features.ts'
 import type { Topic } from './topic.ts'
-import { checkedAt, TOPIC_CONFIG } from './topic-config.ts'
+import { checkedAt, MIN_INSYNC, TOPIC_CONFIG } from './topic-config.ts'
 
 /** Configs that hold for all brokers, by Kafka's names. Only those that were set. */
 export type ClusterConfig = Readonly<Record<string, string>>
@@ -35,16 +35,13 @@ export function brokerNameOf(topicConfig: string): string {
   return BROKER_NAMES[topicConfig] ?? topicConfig
 }
 
-/**
- * Topic configs without a default for all brokers. Elections go by them: each topic says for itself how many replicas
- * must have a record, and whether records may be lost.
- */
-export const DECIDED_BY_TOPICS: readonly string[] = ['min.insync.replicas', 'unclean.leader.election.enable']
+/** Topic configs without a default for all brokers. Each topic says for itself whether its records may be lost. */
+export const DECIDED_BY_TOPICS: readonly string[] = ['unclean.leader.election.enable']
 const DEFAULTS_OF_TOPICS = Object.keys(TOPIC_CONFIG).filter(
   name => !DECIDED_BY_TOPICS.includes(name) && TOPIC_CONFIG[name]!.isTopicOnly !== true,
 )
 
-const integer = (min: number, max: number, usual: number): IntegerRule => ({
+export const integer = (min: number, max: number, usual: number): IntegerRule => ({
   type: 'integer',
   min,
   max,
@@ -63,7 +60,16 @@ export const CLUSTER_CONFIG: Readonly<Record<string, ConfigRule>> = {
   'offsets.retention.minutes': integer(1, INT32_MAX, 10_080),
   'transaction.max.timeout.ms': integer(1, INT32_MAX, 900_000),
   ...Object.fromEntries(DEFAULTS_OF_TOPICS.map(name => [brokerNameOf(name), TOPIC_CONFIG[name]!])),
+  [MIN_INSYNC]: { ...TOPIC_CONFIG[MIN_INSYNC]!, since: CONFIGS_HAVE_OWNERS },
 }
+
+/** Configs that one broker can have for itself. All replicas of a partition must agree on the other defaults of topics. */
+export const BROKER_CONFIG: Readonly<Record<string, ConfigRule>> = Object.fromEntries(
+  DEFAULTS_OF_TOPICS.filter(name => name !== MIN_INSYNC && name !== 'cleanup.policy').map(name => [
+    brokerNameOf(name),
+    TOPIC_CONFIG[name]!,
+  ]),
+)
 
 /** Returns the value in its one written form, or what is wrong with it. Null stays null: the config gets its default again. */
 export function checkClusterConfig(

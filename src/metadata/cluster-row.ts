@@ -1,5 +1,6 @@
 import type { ClusterConfig } from './cluster-config.ts'
 import { type FeatureLevels, FIRST_LEVELS } from './features.ts'
+import type { OwnConfig } from './own-config.ts'
 import type { Quota } from './quotas.ts'
 
 /** Metadata of the cluster as a whole. */
@@ -15,6 +16,8 @@ export type ClusterRow = {
   readonly nextProducerId?: number
   /** Configs of all brokers. Absent: none is set. */
   readonly config?: ClusterConfig
+  /** Configs of single groups and brokers. Absent: none is set. */
+  readonly ownConfigs?: readonly OwnConfig[]
   /** Limits of Kafka's clients. Absent: they have none. */
   readonly quotas?: readonly Quota[]
   /** Time when the metadata was recovered last, in epoch milliseconds. Absent: never. */
@@ -40,6 +43,7 @@ export function clusterRowOf({
   moveBytesPerSecond,
   nextProducerId,
   config,
+  ownConfigs,
   quotas,
   recoveredAt,
 }: ClusterRow): ClusterRow {
@@ -50,6 +54,7 @@ export function clusterRowOf({
     ...(moveBytesPerSecond === undefined ? {} : { moveBytesPerSecond }),
     ...(nextProducerId === undefined ? {} : { nextProducerId }),
     ...(config === undefined ? {} : { config }),
+    ...(ownConfigs === undefined ? {} : { ownConfigs }),
     ...(quotas === undefined ? {} : { quotas }),
     ...(recoveredAt === undefined ? {} : { recoveredAt }),
   }

@@ -2,6 +2,7 @@ import { unreachable } from '../base/assert.ts'
 import * as allocateProducerIds from './commands/allocate-producer-ids.ts'
 import * as alterReplicas from './commands/alter-replicas.ts'
 import * as changeClusterConfig from './commands/change-cluster-config.ts'
+import * as changeOwnConfig from './commands/change-own-config.ts'
 import * as changeQuota from './commands/change-quota.ts'
 import * as createPartitions from './commands/create-partitions.ts'
 import * as createTopic from './commands/create-topic.ts'
@@ -38,6 +39,7 @@ import type { Image } from './image.ts'
 export type Command = (
   | allocateProducerIds.AllocateProducerIdsCommand
   | changeClusterConfig.ChangeClusterConfigCommand
+  | changeOwnConfig.ChangeOwnConfigCommand
   | changeQuota.ChangeQuotaCommand
   | createPartitions.CreatePartitionsCommand
   | createTopic.CreateTopicCommand
@@ -67,6 +69,7 @@ export type CommandType = Command['type']
 export const COMMAND_TYPES: readonly CommandType[] = [
   'AllocateProducerIdsCommand',
   'ChangeClusterConfigCommand',
+  'ChangeOwnConfigCommand',
   'ChangeQuotaCommand',
   'CreatePartitionsCommand',
   'CreateTopicCommand',
@@ -115,7 +118,9 @@ function decideInForce(image: Image, command: Command, moment: Moment): Decision
     case 'AllocateProducerIdsCommand':
       return allocateProducerIds.decide(image, command)
     case 'ChangeClusterConfigCommand':
-      return changeClusterConfig.decide(image, command)
+      return changeClusterConfig.decide(image, command, moment)
+    case 'ChangeOwnConfigCommand':
+      return changeOwnConfig.decide(image, command)
     case 'ChangeQuotaCommand':
       return changeQuota.decide(image, command)
     case 'CreatePartitionsCommand':

@@ -3,6 +3,7 @@ import { type Broker, isActiveStatus } from './broker.ts'
 import { canonical } from './canonical.ts'
 import { topicConfigUnder } from './cluster-config.ts'
 import { type ClusterRow, clusterRowOf, FIRST_CLUSTER, isFirst } from './cluster-row.ts'
+import { configAtBroker } from './own-config.ts'
 import type { Reassignment, ReassignmentCause } from './replication.ts'
 import { type RowHash, RowHasher, StateHash } from './state-hash.ts'
 import type { ChangedRows } from './table/changed-rows.ts'
@@ -22,6 +23,7 @@ import { RowSet } from './table/row-set.ts'
 import { SortedNames } from './table/sorted-names.ts'
 import { type Topics, TopicTable } from './table/topic-table.ts'
 import { collisionKey, type Topic } from './topic.ts'
+import { MIN_INSYNC } from './topic-config.ts'
 
 /** Methods that applying commands may call. Everybody else sees an {@link Image}. */
 export type WritableImage = {
@@ -85,8 +87,11 @@ export class Image implements WritableImage {
   }
 
   /** Returns the configs in force for a topic: see {@link topicConfigUnder}. */
-  configOf(topic: Topic): Topic['config'] {
-    return topicConfigUnder(this.#cluster.config, topic)
+  configOf(topic: Topic, brokerId?: number): Topic['config'] {
+    return topicConfigUnder(
+      brokerId === undefined ? this.#cluster.config : configAtBroker(this.#cluster, brokerId),
+      topic,
+    )
   }
 
   broker(brokerId: number): Broker | undefined {
@@ -243,8 +248,14 @@ export class Image implements WritableImage {
 
   putCluster(cluster: ClusterRow): void {
     if (!isFirst(this.#cluster)) this.#hash.subtract(hashCluster(this.#cluster))
+    const hasNewMinimum = cluster.config?.[MIN_INSYNC] !== this.#cluster.config?.[MIN_INSYNC]
     this.#cluster = clusterRowOf(cluster)
     if (!isFirst(this.#cluster)) this.#hash.add(hashCluster(this.#cluster))
+
+    for (const name of hasNewMinimum ? this.topicNames : []) {
+      const topic = this.topic(name)!
+      this.#partitions.setRules(this.#numberOf(topic), topic.config, cluster.config)
+    }
   }
 
   putBroker(broker: Broker): void {
@@ -371,7 +382,7 @@ export class Image implements WritableImage {
   #setTopic(topic: Topic): void {
     const number = this.#numberOf(topic)
     this.#topics.set(number, topic)
-    this.#partitions.setRules(number, topic.config)
+    this.#partitions.setRules(number, topic.config, this.#cluster.config)
     this.#hash.add(hashTopic(topic))
   }
 }

@@ -53,8 +53,8 @@ export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
   'compression.zstd.level': integer(-131_072, 22, 3),
   'delete.retention.ms': integer(0, INT64_MAX, 86_400_000),
   'file.delete.delay.ms': integer(0, INT64_MAX, 60_000),
-  'flush.messages': integer(1, INT64_MAX, INT64_MAX),
-  'flush.ms': integer(0, INT64_MAX, INT64_MAX),
+  'flush.messages': integer(1, INT64_MAX, 1),
+  'flush.ms': integer(0, INT64_MAX, 0),
   'index.interval.bytes': integer(0, INT32_MAX, 4_096),
   'max.compaction.lag.ms': integer(1, INT64_MAX, INT64_MAX),
   'min.cleanable.dirty.ratio': { type: 'share', default: '0.5', since },
@@ -136,18 +136,22 @@ export function configList(config: Readonly<Record<string, string>>, key: string
   return (config[key] ?? TOPIC_CONFIG[key]!.default).split(',').filter(value => value !== '')
 }
 
+type Config = Readonly<Record<string, string>>
+
+export const MIN_INSYNC = 'min.insync.replicas'
 const SAFE_REPLICAS = 3
 
 /**
  * Returns the configs that a new topic gets where its creator sets none. With three replicas one may be down, and what is acknowledged is still
- * on two disks.
+ * on two disks. `shared`: the configs of all brokers, whose minimum goes first.
  */
-export function newTopicConfig(replicationFactor: number): Readonly<Record<string, string>> {
-  return replicationFactor >= SAFE_REPLICAS ? { 'min.insync.replicas': '2' } : {}
+export function newTopicConfig(replicationFactor: number, shared: Config = {}): Config {
+  return replicationFactor >= SAFE_REPLICAS && !(MIN_INSYNC in shared) ? { [MIN_INSYNC]: '2' } : {}
 }
 
-export function minInsyncReplicas(config: Readonly<Record<string, string>>): number {
-  return Number(config['min.insync.replicas'] ?? 1)
+/** `shared`: the configs of all brokers. */
+export function minInsyncReplicas(config: Config, shared: Config | undefined): number {
+  return Number(config[MIN_INSYNC] ?? shared?.[MIN_INSYNC] ?? 1)
 }
 
 export function uncleanElectionAllowed(config: Readonly<Record<string, string>>): boolean {

@@ -117,7 +117,7 @@ export class Replica {
     const { leaderEpoch } = this.#partition
     this.#partition = partition
     this.#minIsr = minIsrOf(partition, {
-      minIsr: minInsyncReplicas(image.topicById(partition.topicId)!.config),
+      minIsr: minInsyncReplicas(image.topicById(partition.topicId)!.config, image.cluster.config),
     })
     const leads = serves && partition.leader === this.brokerId
     if (this.#isLeader && (!leads || partition.leaderEpoch !== leaderEpoch)) this.resign()
@@ -169,12 +169,17 @@ export class Replica {
     this.#followers.set(brokerId, { end: offset, brokerEpoch, caughtUpAt, endThen: end })
   }
 
+  /** Returns where the log of a follower ends, as far as this leader has heard. */
+  endAt(brokerId: number): number {
+    return this.#followers.get(brokerId)?.end ?? 0
+  }
+
   /** Replicas that a move adds and that have not caught up yet, and where their logs end as far as the leader has heard. */
   get newcomers(): { readonly brokerId: number; readonly end: number }[] {
     const { replicas, reassignment } = this.#partition
     const isr = this.#isr
     const added = membersOf(replicas, reassignment?.adding ?? 0).filter(id => !isr.includes(id))
-    return added.map(brokerId => ({ brokerId, end: this.#followers.get(brokerId)?.end ?? 0 }))
+    return added.map(brokerId => ({ brokerId, end: this.endAt(brokerId) }))
   }
 
   /** Called when something was synced here or elsewhere. Returns whether more is known to be committed than before. */

@@ -40,8 +40,8 @@ export type Size = {
   readonly reach?: Reach
 }
 
-/** A size, and more options for all controllers. */
-type Layout = Size & { readonly controllerFlags?: Flags }
+/** A size, more options for all controllers, and the racks of brokers. */
+type Layout = Size & { readonly controllerFlags?: Flags; readonly rackOf?: (brokerId: number) => string }
 
 /** All nodes of a cluster, in this process. */
 export class Nodes {
@@ -83,7 +83,10 @@ export class Nodes {
   ) {
     this.#layout = layout
     const metadata = metadataPorts.map((port, i) => service(FIRST_CONTROLLER + i, port))
-    const storage = storagePorts.map((port, i) => service(FIRST_BROKER + i, port))
+    const storage = storagePorts.map((port, i) => ({
+      ...service(FIRST_BROKER + i, port),
+      rack: layout.rackOf?.(FIRST_BROKER + i) ?? null,
+    }))
     const common: Common = {
       services: { metadata, storage, electionTimeoutMs: null },
       key: new ClusterKey(nodeRandom.uuid()),
@@ -253,6 +256,10 @@ export class Nodes {
   /** Address of the REST API. With several controllers it may be one that does not lead. */
   get controllerUrl(): string {
     return this.#metadata[0]!.self.url
+  }
+
+  get controllerUrls(): string[] {
+    return this.#metadata.map(({ self }) => self.url)
   }
 
   get lastLogLines(): string {

@@ -104,7 +104,12 @@ export const REFUSALS = {
   DeleteRecords: perPartition('partitionIndex', { lowWatermark: -1 }),
   OffsetCommit: perPartition('partitionIndex'),
   TxnOffsetCommit: perPartition('partitionIndex'),
-  AddPartitionsToTxn: perPartition('partitionIndex'),
+  // The versions of brokers have one code for the whole request.
+  AddPartitionsToTxn: (request, errorCode) => ({
+    ...perPartition('partitionIndex')(request, errorCode),
+    errorCode,
+    transactions: [],
+  }),
   Heartbeat: whole,
   AddOffsetsToTxn: whole,
   EndTxn: whole,

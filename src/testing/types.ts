@@ -124,9 +124,11 @@ export type ApiName =
   | 'AlterClientQuotas'
   | 'DescribeUserScramCredentials'
   | 'AlterUserScramCredentials'
+  | 'ListConfigResources'
 
 /** Errors as Kafka names them. */
 export type KafkaErrorName =
+  | 'BROKER_ID_NOT_REGISTERED'
   | 'BROKER_NOT_AVAILABLE'
   | 'CLUSTER_AUTHORIZATION_FAILED'
   | 'CONCURRENT_TRANSACTIONS'
@@ -137,6 +139,7 @@ export type KafkaErrorName =
   | 'FENCED_INSTANCE_ID'
   | 'FENCED_LEADER_EPOCH'
   | 'FENCED_MEMBER_EPOCH'
+  | 'FETCH_SESSION_ID_NOT_FOUND'
   | 'GROUP_AUTHORIZATION_FAILED'
   | 'GROUP_ID_NOT_FOUND'
   | 'GROUP_MAX_SIZE_REACHED'
@@ -146,6 +149,7 @@ export type KafkaErrorName =
   | 'INVALID_COMMIT_OFFSET_SIZE'
   | 'INVALID_CONFIG'
   | 'INVALID_GROUP_ID'
+  | 'INVALID_PARTITIONS'
   | 'INVALID_PRODUCER_EPOCH'
   | 'INVALID_PRODUCER_ID_MAPPING'
   | 'INVALID_RECORD'
@@ -159,12 +163,14 @@ export type KafkaErrorName =
   | 'INVALID_TOPIC_EXCEPTION'
   | 'INVALID_TRANSACTION_TIMEOUT'
   | 'INVALID_TXN_STATE'
+  | 'INVALID_UPDATE_VERSION'
   | 'KAFKA_STORAGE_ERROR'
   | 'LEADER_NOT_AVAILABLE'
   | 'LISTENER_NOT_FOUND'
   | 'LOG_DIR_NOT_FOUND'
   | 'MEMBER_ID_REQUIRED'
   | 'MESSAGE_TOO_LARGE'
+  | 'MISMATCHED_ENDPOINT_TYPE'
   | 'NETWORK_EXCEPTION'
   | 'NON_EMPTY_GROUP'
   | 'NOT_COORDINATOR'
@@ -179,6 +185,7 @@ export type KafkaErrorName =
   | 'POLICY_VIOLATION'
   | 'PRODUCER_FENCED'
   | 'REBALANCE_IN_PROGRESS'
+  | 'REBOOTSTRAP_REQUIRED'
   | 'RECORD_LIST_TOO_LARGE'
   | 'REPLICA_NOT_AVAILABLE'
   | 'REQUEST_TIMED_OUT'
@@ -231,7 +238,7 @@ export type SeenRequest = {
 export interface Cluster extends AsyncDisposable {
   /** Addresses for any Kafka client. */
   readonly brokers: string[]
-  /** Address of the REST API, as `dmq -b` takes it. */
+  /** Address of the REST API, as `dmq -b` takes it: with several controllers, that of each, with commas. */
   readonly restUrl: string
   /** Resolves when every partition can be written. */
   createTopic(name: string, options?: TopicOptions): Promise<void>

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { KNOWN_DIFFERENCES } from '../../referee/differences.ts'
+import { SERVED_APIS } from '../../src/api/kafka/kafka-api.ts'
 import { ERRORS } from '../../src/base/errors.ts'
 import { LOG_EVENTS } from '../../src/base/log-events.ts'
 import type { OptionSpec } from '../../src/server/options/options.ts'
@@ -65,4 +67,18 @@ test('the page of invariants states every rule that the simulator names', () => 
   for (const file of globSync('simulator/**/*.ts', { cwd: root, exclude: ['simulator/mutations/*'] }))
     for (const [, name] of readFileSync(join(root, file), 'utf8').matchAll(/'([ITBPG]\d+)'/g))
       assert.ok(stated.has(name!), `${file} names ${name}`)
+})
+
+test('the page on compatibility has every difference that the referee lets pass, and the versions of each API', () => {
+  const page = readFileSync(join(root, 'docs/reference/kafka-compatibility.md'), 'utf8')
+  const table = /\| DMQ \| why \|\n\|---\|---\|\n((\|.*\n)+)/.exec(page)![1]
+  assert.equal(table, KNOWN_DIFFERENCES.map(({ what, why }) => `| ${what} | ${why} |\n`).join(''))
+
+  const listed = [...page.matchAll(/^\| ([A-Z][\w, ]+) \| (\d[\d, to]*) \|/gm)].flatMap(
+    ([, names, versions]) => names!.split(', ').map((name, i) => `${name} ${versions!.split(', ')[i]}`),
+  )
+  const served = SERVED_APIS.map(
+    ({ name, versions: { min, max } }) => `${name} ${min === max ? min : `${min} to ${max}`}`,
+  )
+  assert.deepEqual(listed.sort(), served.sort())
 })

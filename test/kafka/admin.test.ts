@@ -205,7 +205,12 @@ describe('topics and configs, by clients', () => {
       'num.partitions': '1',
     })
     assert.match(values['advertised.listeners']!, /^KAFKA:\/\/.+:\d+$/)
-    assert.ok(own.every(({ readOnly }) => readOnly))
+    const isReadOnly = Object.fromEntries(own.map(({ name, readOnly }) => [name, readOnly]))
+    assert.partialDeepStrictEqual(isReadOnly, {
+      'broker.id': true,
+      'num.partitions': true,
+      'log.retention.ms': false,
+    })
     assert.equal((await configs('1')).errorCode, KAFKA_ERRORS.INVALID_REQUEST)
   })
 
@@ -233,9 +238,15 @@ describe('topics and configs, by clients', () => {
     assert.deepEqual([bytes!.value, ms!.configSource, ms!.readOnly], ['5000', 3, false])
     assert.match(ms!.documentation!, /^Records are deleted when they are older/)
 
-    const refused = await change('2', 0, '1')
-    assert.equal(refused.errorCode, KAFKA_ERRORS.INVALID_REQUEST)
-    assert.match(refused.errorMessage!, /for all brokers \(--entity-default\)/)
+    assert.equal((await change('2', 0, '9000')).errorCode, KAFKA_ERRORS.NONE)
+    const plain = { resourceType: RESOURCE.topic, resourceName: 'plain', configurationKeys: ['retention.ms'] }
+    const there = await raw.ask(describeConfigs, 4, {
+      ...wanted,
+      resources: [plain],
+      includeDocumentation: false,
+    })
+    assert.equal(there.results[0]!.configs[0]!.value, '9000', "the broker's own goes first")
+    assert.equal((await change('2', 1, null)).errorCode, KAFKA_ERRORS.NONE)
     assert.equal((await change('', 1, null)).errorCode, KAFKA_ERRORS.NONE)
     assert.deepEqual(await configOf('plain', 'retention.ms'), { 'retention.ms': '604800000' })
   })
@@ -276,6 +287,7 @@ describe('topics and configs, by clients', () => {
     assert.deepEqual(finalizedFeatures, [
       { name: 'dmq.metadata.version', maxVersionLevel: max, minVersionLevel: max },
       { name: 'transaction.version', maxVersionLevel: 2, minVersionLevel: 2 },
+      { name: 'group.version', maxVersionLevel: 1, minVersionLevel: 1 },
     ])
     const raise = async (feature: string, maxVersionLevel: number) => {
       const update = { feature, maxVersionLevel, allowDowngrade: false, upgradeType: 1 }
@@ -285,7 +297,7 @@ describe('topics and configs, by clients', () => {
     assert.equal(await raise('dmq.metadata.version', max), KAFKA_ERRORS.NONE)
     assert.equal(await raise('dmq.metadata.version', max - 1), KAFKA_ERRORS.FEATURE_UPDATE_FAILED)
     for (const feature of ['metadata.version', 'transaction.version'])
-      assert.equal(await raise(feature, 2), KAFKA_ERRORS.INVALID_REQUEST)
+      assert.equal(await raise(feature, 3), KAFKA_ERRORS.INVALID_UPDATE_VERSION)
   })
 
   test('a config that nobody named keeps what a new topic has, and only to lists something is added', async () => {

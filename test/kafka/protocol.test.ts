@@ -93,14 +93,14 @@ describe("what Kafka's clients rely on, byte for byte", () => {
   }
 
   test('a version of ApiVersions that is too new is answered in the oldest form, and the connection goes on', async () => {
-    for (const version of [5, 99]) {
+    for (const version of [6, 99]) {
       const header = Buffer.alloc(10)
       header.writeInt16BE(apiVersions.key)
       header.writeInt16BE(version, 2)
       header.writeInt16BE(-1, 8)
       client.sendFrame(Buffer.concat([header, Buffer.from('whatever there is by then')]))
       const { errorCode, apiKeys } = await client.answer(apiVersions, 0)
-      assert.deepEqual([errorCode, apiKeys], [35, [{ apiKey: 18, minVersion: 0, maxVersion: 4 }]])
+      assert.deepEqual([errorCode, apiKeys], [35, [{ apiKey: 18, minVersion: 0, maxVersion: 5 }]])
     }
     const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1' }
     const { apiKeys } = await client.ask(apiVersions, 3, software)
@@ -109,7 +109,7 @@ describe("what Kafka's clients rely on, byte for byte", () => {
       [
         ...[0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20, 21, 22, 23],
         ...[24, 25, 26, 28, 29, 30, 31, 32, 33, 34, 35, 37, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51],
-        ...[55, 57, 60, 61, 64, 65, 66, 68, 69, 75],
+        ...[55, 57, 60, 61, 64, 65, 66, 68, 69, 74, 75],
       ],
     )
   })
@@ -335,7 +335,7 @@ describe("what Kafka's clients rely on, byte for byte", () => {
       [0, 0],
       [0, 4],
     ])
-    const partitions = [{ partition: 0, currentLeaderEpoch: -1, leaderEpoch: 5 }]
+    const partitions = [{ partition: 0, currentLeaderEpoch: -1, leaderEpoch: 0 }]
     const { topics } = await client.ask(offsetForLeaderEpoch, 4, {
       replicaId: -1,
       topics: [{ name: 'timed', partitions }],

@@ -20,7 +20,8 @@ import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { RawClient } from './raw-client.ts'
 
-const { NONE, SECURITY_DISABLED, RESOURCE_NOT_FOUND, LOG_DIR_NOT_FOUND, REPLICA_NOT_AVAILABLE } = KAFKA_ERRORS
+const { NONE, SECURITY_DISABLED, RESOURCE_NOT_FOUND, LOG_DIR_NOT_FOUND, UNKNOWN_TOPIC_OR_PARTITION } =
+  KAFKA_ERRORS
 
 describe('what consoles and tools ask for', () => {
   let cluster: Cluster
@@ -143,7 +144,7 @@ describe('what consoles and tools ask for', () => {
       return (await ask(alterReplicaLogDirs, { dirs })).results[0]!.partitions[0]!.errorCode
     }
     assert.equal(await move(logDir, 'lying'), NONE, 'it is there')
-    assert.equal(await move(logDir, 'missing'), REPLICA_NOT_AVAILABLE)
+    assert.equal(await move(logDir, 'missing'), UNKNOWN_TOPIC_OR_PARTITION)
     assert.equal(await move('/elsewhere', 'lying'), LOG_DIR_NOT_FOUND)
   })
 

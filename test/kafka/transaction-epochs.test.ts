@@ -61,7 +61,7 @@ describe('transactions of clients that know `transaction.version` 2', () => {
     assert.equal(await raw.write(second, 't', 0), NONE)
     for (const topic of ['t', 'other'])
       assert.equal(await raw.write(first, topic, 1), INVALID_PRODUCER_EPOCH, topic)
-    assert.equal(await raw.commitOffset(first, 't'), KAFKA_ERRORS.PRODUCER_FENCED)
+    assert.equal(await raw.commitOffset(first, 't'), INVALID_PRODUCER_EPOCH)
     await end(second, true)
     while ((await raw.lastStableOffset('t')) < 4);
     assert.deepEqual([await raw.lastStableOffset('t'), await raw.lastStableOffset('other')], [4, 0])

@@ -292,6 +292,15 @@ test('moves', async () => {
   await isTried(`PATCH ${M}/configs`, {
     body: attempt => ({ config: { 'log.retention.ms': 1_000 + attempt } }),
   })
+  await isTried(`POST ${M}/changes`, {
+    body: attempt => ({
+      changes: Array.from({ length: 500 }, (_, i) => ({
+        method: 'POST',
+        path: '/topics',
+        body: { topicName: `together-${attempt}-${i}`, numPartitions: 1, replicationFactor: 1 },
+      })),
+    }),
+  })
   await isTried(`PATCH ${M}/quotas`, {
     body: attempt => ({ clientId: 'a', limits: { producer_byte_rate: 1 + attempt } }),
   })

@@ -1,6 +1,7 @@
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { DmqError, ERRORS, FatalError, messageOf } from '../../base/errors.ts'
 import { plainHost } from '../../base/node-address.ts'
+import type { OnClosing } from '../../io/closing.ts'
 import { HEAD_BYTES_MAX, SEGMENT_LENGTH_MAX } from '../../protocol/rest/named-path.ts'
 import { answerInTurn } from './answer-turns.ts'
 import { ConnectionBound } from './connection-bound.ts'
@@ -24,6 +25,8 @@ export type AppOptions = {
   readonly ownHosts: OwnHosts
   /** Called when so many connections are open that one is closed for each new one. */
   readonly onCrowd: (connections: number) => void
+  /** Called when a connection is closed for what its client has sent. */
+  readonly onClosing?: OnClosing
   /** The paths whose connections can be upgraded; elsewhere, a client that offers an upgrade is answered in HTTP. */
   readonly upgradePaths?: readonly string[]
   /** Called for errors that are bugs of ours. */
@@ -43,7 +46,7 @@ const COMPILERS = {
 
 /** An HTTP server with the rules that hold for every endpoint: one error shape, strict checks, limits, documentation. */
 export async function createApp(options: AppOptions): Promise<FastifyInstance> {
-  const malformed = new MalformedHttp(options.metadataVersion)
+  const malformed = new MalformedHttp(options.metadataVersion, options.onClosing)
   const showVersion = (reply: FastifyReply): void => {
     if (!reply.hasHeader('x-metadata-version'))
       void reply.header('x-metadata-version', options.metadataVersion())

@@ -1,11 +1,13 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ERRORS } from '../../base/errors.ts'
+import type { Closing, OnClosing } from '../../io/closing.ts'
+import { beginsTls, TLS_AT_PLAIN_PORT } from '../../io/closing.ts'
 import { HEAD_BYTES_MAX } from '../../protocol/rest/named-path.ts'
 import { bodyOf, type Problem } from './problem.ts'
 
 type Socket = FastifyRequest['raw']['socket']
 type Response = FastifyReply['raw']
-type ClientError = Error & { code?: string; reason?: string }
+type ClientError = Error & { code?: string; reason?: string; rawPacket?: unknown }
 
 /**
  * Answers input that is not HTTP: it never becomes a request, so no endpoint can answer it. The answer has the one
@@ -17,8 +19,10 @@ export class MalformedHttp {
   /** Response to the latest request of each connection; requests are answered in order. */
   readonly #responses = new WeakMap<Socket, Response>()
   readonly #metadataVersion: () => number
+  readonly #onClosing: OnClosing
 
-  constructor(metadataVersion: () => number) {
+  constructor(metadataVersion: () => number, onClosing: OnClosing = () => {}) {
+    this.#onClosing = onClosing
     this.#metadataVersion = metadataVersion
   }
 
@@ -34,6 +38,7 @@ export class MalformedHttp {
       socket.destroySoon()
       return
     }
+    this.#onClosing(closingOf(error), socket.remoteAddress ?? '')
     const body = JSON.stringify(bodyOf(problemOf(error)))
     socket.end(
       `HTTP/1.1 ${ERRORS.INVALID_REQUEST.status} Bad Request\r\nConnection: close\r\n` +
@@ -51,6 +56,25 @@ export class MalformedHttp {
 function isAwaited(response: Response | undefined): boolean {
   if (response === undefined || response.writableFinished) return false
   return response.req.complete || response.socket === null
+}
+
+function closingOf(error: ClientError): Closing {
+  const { code } = error
+  const rawPacket = Buffer.isBuffer(error.rawPacket) ? error.rawPacket : Buffer.alloc(0)
+  if (beginsTls(rawPacket)) return TLS_AT_PLAIN_PORT
+  // A request of Kafka's protocol begins with its length, and the first one is short.
+  if (rawPacket.length > 8 && rawPacket.readUInt16BE() === 0)
+    return {
+      reason: 'wrong_protocol',
+      text: "it speaks Kafka's protocol, and this is a port of the REST API. Give the client the --kafka-port of a storage node",
+    }
+  const reason =
+    code === 'HPE_HEADER_OVERFLOW'
+      ? 'too_large'
+      : code === 'ERR_HTTP_REQUEST_TIMEOUT'
+        ? 'stalled'
+        : 'malformed'
+  return { reason, text: problemOf(error).message }
 }
 
 function problemOf({ code, reason, message }: ClientError): Problem {

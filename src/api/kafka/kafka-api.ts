@@ -1,7 +1,9 @@
 import { Histogram, LATENCY_BOUNDS_MS } from '../../base/histogram.ts'
+import type { ClosingReason } from '../../io/closing.ts'
 import type { Client, Response } from '../../io/request-connection.ts'
 import type { AnyApi, Api } from '../../protocol/kafka/apis/api.ts'
 import { apiVersions } from '../../protocol/kafka/apis/api-versions.ts'
+import { PRODUCE_SERVED_FROM } from '../../protocol/kafka/apis/produce.ts'
 import { BoundedReader } from '../../protocol/kafka/bounded-reader.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
 import { MalformedMessage, type WireReader } from '../../protocol/kafka/wire-reader.ts'
@@ -18,6 +20,7 @@ import { handleDescribeLogDirs } from './admin/describe-log-dirs.ts'
 import { handleDescribeQuorum } from './admin/describe-quorum.ts'
 import { handleDescribeTopicPartitions } from './admin/describe-topic-partitions.ts'
 import { handleElectLeaders } from './admin/elect-leaders.ts'
+import { handleListConfigResources } from './admin/list-config-resources.ts'
 import { handleMetadata } from './admin/metadata.ts'
 import {
   handleAlterPartitionReassignments,
@@ -68,12 +71,18 @@ import { handleEndTxn } from './transactions/end-txn.ts'
 import { handleInitProducerId } from './transactions/init-producer-id.ts'
 import { handleTxnOffsetCommit } from './transactions/txn-offset-commit.ts'
 
-const handleApiVersions = handler(apiVersions, ({ broker }) => ({
-  errorCode: KAFKA_ERRORS.NONE,
-  apiKeys: HANDLERS.map(({ api }) => rowOf(api)),
-  throttleTimeMs: 0,
-  ...featuresOf(broker.place.image),
-}))
+const handleApiVersions = handler(apiVersions, ({ broker: { place } }, { clusterId = null, nodeId = -1 }) => {
+  const answer = {
+    apiKeys: HANDLERS.map(({ api }) => rowOf(api)),
+    throttleTimeMs: 0,
+    ...featuresOf(place.image),
+  }
+  if ((clusterId === null) !== (nodeId === -1)) return { ...answer, errorCode: KAFKA_ERRORS.INVALID_REQUEST }
+  // The client has an address that now belongs to another broker (KIP-1242).
+  const isLost =
+    clusterId !== null && (nodeId !== place.brokerId || clusterId !== (place.clusterId ?? clusterId))
+  return { ...answer, errorCode: isLost ? KAFKA_ERRORS.REBOOTSTRAP_REQUIRED : KAFKA_ERRORS.NONE }
+})
 
 /** One file per API, all of them listed here: an API that is not here is not advertised. */
 const HANDLERS: readonly KafkaHandler[] = [
@@ -108,6 +117,7 @@ const HANDLERS: readonly KafkaHandler[] = [
   handleDescribeConfigs,
   handleAlterConfigs,
   handleIncrementalAlterConfigs,
+  handleListConfigResources,
   handleDescribeCluster,
   handleDescribeTopicPartitions,
   handleDescribeLogDirs,
@@ -129,6 +139,10 @@ const HANDLERS: readonly KafkaHandler[] = [
   handleDescribeUserScramCredentials,
   handleAlterUserScramCredentials,
 ]
+
+/** SaslHandshake and SaslAuthenticate. */
+const SASL_KEYS = [17, 36]
+const NO_LOGIN = 'it wants to log in, and nobody can yet. Set security.protocol=PLAINTEXT'
 
 /** The user of every client, as Kafka names one that has not logged in. Nobody can log in yet. */
 const USER = 'ANONYMOUS'
@@ -183,13 +197,34 @@ export class KafkaApi {
     const { clock } = this.#context.broker
     const began = clock.monotonic()
     let name = 'a request'
+    let clientId: string | null = null
+    const close = (reason: ClosingReason, text: string): Response => {
+      client.explain?.({
+        reason,
+        text: clientId === null ? text : `client ${clientId.slice(0, CLIENT_ID_CHARACTERS)}: ${text}`,
+      })
+      return CLOSE
+    }
 
     try {
       const reader = new BoundedReader(request)
       const header = readHeader(reader)
       const found = this.#handlers.get(header.key)
-      if (found === undefined) return CLOSE
+      clientId = header.clientId
+      if (found === undefined)
+        return close(
+          'unknown_api',
+          SASL_KEYS.includes(header.key)
+            ? NO_LOGIN
+            : `it sent a request with the API key ${header.key}, which is not served. See docs/reference/kafka-compatibility.md`,
+        )
       name = `${found.api.name} ${header.version}`
+      const min = found.api === handleProduce.api ? PRODUCE_SERVED_FROM : found.api.versions.min
+      if (header.key !== apiVersions.key && (header.version < min || header.version > found.api.versions.max))
+        return close(
+          'unknown_version',
+          `it sent ${name}; versions ${min} to ${found.api.versions.max} are served. Upgrade the client, or let it ask for the versions`,
+        )
 
       const handled = this.#handle(found, { ...header, client, tookEffect }, reader)
       const beganMs = clock.monotonic() - began
@@ -206,7 +241,12 @@ export class KafkaApi {
       if (throttleTimeMs === 0 || !content || content === TOO_NEW) return response
       return encoded(found.api, header, { ...content, throttleTimeMs })
     } catch (error) {
-      if (!(error instanceof MalformedMessage)) this.#onBug(error, name)
+      if (error instanceof MalformedMessage)
+        return close(
+          'malformed',
+          `${name} is malformed, or past a limit of docs/reference/limits.md: ${error.message}`,
+        )
+      this.#onBug(error, name)
       return CLOSE
     }
   }
@@ -231,8 +271,7 @@ export class KafkaApi {
     { version, clientId, client, tookEffect }: KafkaCall,
     reader: WireReader,
   ): Promise<Answer<object>> {
-    if (version < api.versions.min || version > api.versions.max)
-      return api.key === apiVersions.key ? TOO_NEW : CLOSE
+    if (version < api.versions.min || version > api.versions.max) return TOO_NEW
     if (version >= api.flexible) skipTags(reader)
     const request = api.request(version).read(reader)
     const served = api.key === apiVersions.key ? null : this.#context.broker.served()

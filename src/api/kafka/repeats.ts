@@ -18,10 +18,9 @@ export function refuseRepeats(keys: readonly Key[]): void {
 }
 
 /** Does the same for partitions. A topic may come any number of times: Java's consumer lists partitions in the order in which it wants them. */
-export function refuseRepeatedPartitions<T extends { readonly name: string; readonly topicId?: string }>(
-  topics: readonly T[],
-  partitionsOf: (topic: T) => readonly number[],
-): void {
+export function refuseRepeatedPartitions<
+  T extends { readonly name: string; readonly topicId?: string | undefined },
+>(topics: readonly T[], partitionsOf: (topic: T) => readonly number[]): void {
   for (const same of Map.groupBy(topics, ({ name, topicId }) => name || topicId).values())
     refuseRepeats(same.flatMap(partitionsOf))
 }

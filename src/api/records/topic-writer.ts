@@ -1,6 +1,6 @@
 import { DmqError } from '../../base/errors.ts'
 import { produce } from '../../protocol/kafka/apis/produce.ts'
-import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
+import { errorNameOf } from '../../protocol/kafka/error-codes.ts'
 import type { WrittenLine } from '../../protocol/rest/record-schemas.ts'
 import type { LeaderClient } from '../kafka/leader-client.ts'
 import { type BatchFault, limitsOf } from '../kafka/records/batch-faults.ts'
@@ -39,6 +39,8 @@ export class TopicWriter {
   writeOnce(topic: string, body: Buffer, ticket: Ticket): Promise<WrittenLine[]> {
     const { partitions, batchBytes, producerId, producerEpoch } = ticket
     const turn = producerId + producerEpoch
+    // The limit was lowered. Smaller batches would not be known again, so they come with the next ticket.
+    if (batchBytes > this.#rulesOf(topic).batchBytes) return Promise.resolve([])
     const plan = planWrite(body, {
       ...this.#rulesOf(topic),
       partitions,
@@ -76,7 +78,7 @@ export class TopicWriter {
   #rulesOf(name: string): Omit<WriteRules, 'turn' | 'isRepeatable'> {
     const { place, ages } = this.#client.broker
     const topic = place.image.topic(name)!
-    const limits = limitsOf(place.image.configOf(topic))
+    const limits = limitsOf(place.image.configOf(topic, place.brokerId))
     return {
       partitions: topic.rows.length,
       batchBytes: Math.min(BATCH_BYTES, limits.bytesMax),
@@ -116,9 +118,5 @@ async function carryOut(
 }
 
 function errorLine({ errorCode, message }: BatchFault, line: number): WrittenLine {
-  return { error: { code: ERROR_NAMES.get(errorCode) ?? `KAFKA_${errorCode}`, message, line } }
+  return { error: { code: errorNameOf(errorCode), message, line } }
 }
-
-const ERROR_NAMES: ReadonlyMap<number, string> = new Map(
-  Object.entries(KAFKA_ERRORS).map(([name, code]) => [code, name]),
-)

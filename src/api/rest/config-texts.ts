@@ -2,11 +2,12 @@ import { DmqError } from '../../base/errors.ts'
 import { amountIn, measureOf, unitsText } from '../../base/units.ts'
 import { CLUSTER_CONFIG } from '../../metadata/cluster-config.ts'
 import { INT64_MAX } from '../../metadata/config-rule.ts'
+import { GROUP_CONFIG } from '../../metadata/own-config.ts'
 import { TOPIC_CONFIG } from '../../metadata/topic-config.ts'
 
 type Given = Readonly<Record<string, string | number | boolean | null>>
 
-const RULES = new Map(Object.entries({ ...CLUSTER_CONFIG, ...TOPIC_CONFIG }))
+const RULES = new Map(Object.entries({ ...CLUSTER_CONFIG, ...GROUP_CONFIG, ...TOPIC_CONFIG }))
 
 /** Values of configs are text, as in Kafka; numbers and booleans are taken too. Null returns a config to its default. */
 export function configTexts(config: Given): Record<string, string | null> {

@@ -11,6 +11,7 @@ import { forwardWrites } from './forward.ts'
 import { allocateProducerIds } from './metadata/allocate-producer-ids.ts'
 import { alterPartitions } from './metadata/alter-partitions.ts'
 import { describeBroker, listBrokers } from './metadata/brokers.ts'
+import { changesAt } from './metadata/changes.ts'
 import { describeCluster, summarizeCluster } from './metadata/cluster.ts'
 import { changeConfigs, listConfigs } from './metadata/configs.ts'
 import { deleteGroup, describeGroup, listGroups, resetGroup } from './metadata/consumer-groups.ts'
@@ -82,6 +83,7 @@ export const METADATA = [
   describeLeader,
   alterPartitions,
   allocateProducerIds,
+  changesAt([createTopic, deleteTopic, updateTopic, createPartitions, changeConfigs, changeQuota]),
   registerBroker,
   unregisterBroker,
   listBrokers,
@@ -138,7 +140,10 @@ const RAFT = [
   transferLeadership,
 ]
 
-export type MetadataApiOptions = Pick<AppOptions, 'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onBug'> &
+export type MetadataApiOptions = Pick<
+  AppOptions,
+  'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onClosing' | 'onBug'
+> &
   Pick<Operations, 'readiness' | 'scrape'>
 
 /** The REST API of a metadata node: one file per endpoint, all of them listed here. */

@@ -59,7 +59,10 @@ export const STORAGE = [
   resolveLedTransaction,
 ]
 
-export type StorageApiOptions = Pick<AppOptions, 'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onBug'> &
+export type StorageApiOptions = Pick<
+  AppOptions,
+  'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onClosing' | 'onBug'
+> &
   Pick<Operations, 'scrape'>
 
 /** The REST API of a storage node. */

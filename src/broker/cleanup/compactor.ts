@@ -68,7 +68,7 @@ export class Compactor {
       )
         continue
 
-      const config = place.image.configOf(topic)
+      const config = place.image.configOf(topic, place.brokerId)
       if (isCompacted(config)) await this.#compact(one, config)
     }
 

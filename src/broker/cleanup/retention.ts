@@ -42,7 +42,7 @@ export class Retention {
     for (const held of this.#parts.held()) {
       const topic = image.topicById(held.topicId)
       if (topic === undefined || !held.replica.isLeader || held.end === held.start) continue
-      const from = this.#keptFrom(held, image.configOf(topic))
+      const from = this.#keptFrom(held, image.configOf(topic, held.replica.brokerId))
       if (from > held.start) deleting.push(held.deleteBefore(from))
     }
     await Promise.all(deleting)

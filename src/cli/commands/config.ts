@@ -1,27 +1,32 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { printable } from '../../base/printable.ts'
 import type { ConfigsView } from '../../protocol/rest/config-schemas.ts'
+import { wholeNumber } from '../arguments.ts'
+import type { Session } from '../session.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
 const PATH = '/api/v1/metadata/configs'
 
+type Owner = { readonly broker?: number | undefined; readonly group?: string | undefined }
 type Changes = Record<string, string | null>
 
 export function config(program: Command): void {
-  const group = program.command('config').description('show and change what holds for all storage nodes')
+  const group = program
+    .command('config')
+    .description('show and change what holds for all storage nodes, for one, or for a consumer group')
 
-  clusterOptions(group.command('list'))
+  withOwner(group.command('list'))
     .alias('ls')
     .description('list the configs that are set; all others have their defaults')
     .addHelpText('after', '\nExample:\n  dmq config list')
-    .action(async (_options: object, command: Command) => {
-      await inSession(command, async ({ client, print }) => {
-        const { config } = await client.send<ConfigsView>({ method: 'GET', path: PATH })
-        print(config, () => configsText(config))
-      })
+    .action(async (owner: Owner, command: Command) => {
+      await inSession(command, async session =>
+        show(session, await session.client.send<ConfigsView>({ method: 'GET', path: PATH }), owner),
+      )
     })
 
-  clusterOptions(group.command('set'))
+  withOwner(group.command('set'))
     .argument('<configs...>', "such as log.retention.ms=1d, by Kafka's names for brokers", entry)
     .description('set configs, which count at once. Topics that have a config of their own keep it')
     .addHelpText(
@@ -30,18 +35,42 @@ export function config(program: Command): void {
     )
     .action(change)
 
-  clusterOptions(group.command('remove'))
+  withOwner(group.command('remove'))
     .argument('<names...>', 'such as log.retention.ms', name)
     .description('let configs have their defaults again')
     .addHelpText('after', '\nExample:\n  dmq config remove log.retention.ms')
     .action(change)
 }
 
-async function change(config: Changes, _options: object, command: Command): Promise<void> {
-  await inSession(command, async ({ client, print }) => {
-    const answer = await client.send<ConfigsView>({ method: 'PATCH', path: PATH, body: { config } })
-    print(answer.config, () => configsText(answer.config))
+function withOwner(command: Command): Command {
+  return clusterOptions(command)
+    .option('--broker <id>', 'of this storage node alone', wholeNumber)
+    .addOption(new Option('--group <group>', 'of this consumer group').conflicts('broker'))
+}
+
+async function change(config: Changes, { broker, group }: Owner, command: Command): Promise<void> {
+  await inSession(command, async session => {
+    const body = { config, broker, group }
+    show(session, await session.client.send<ConfigsView>({ method: 'PATCH', path: PATH, body }), {
+      broker,
+      group,
+    })
   })
+}
+
+function show({ print, note }: Session, view: ConfigsView, { broker, group }: Owner): void {
+  const { own = [] } = view
+  const isAll = broker === undefined && group === undefined
+  const [kind, name] = group === undefined ? ['broker', `${broker}`] : ['group', group]
+  const config = isAll
+    ? view.config
+    : (own.find(one => one.kind === kind && printable(one.name) === printable(name))?.config ?? {})
+  print(config, () => configsText(config))
+  if (isAll && own.length > 0)
+    note(
+      'OWN_CONFIGS',
+      `these have configs of their own: ${own.map(one => `${one.kind} ${one.name}`).join(', ')}`,
+    )
 }
 
 function entry(text: string, before: Changes = {}): Changes {

@@ -50,7 +50,7 @@ export class InternalReplicas {
     const replicas = topic.replicationFactor + 1
     const write = ownWrite('internal topics')
     const minIsr = internalMinIsr(replicas)
-    if (minInsyncReplicas(topic.config) < minIsr)
+    if (minInsyncReplicas(topic.config, metadata.image.cluster.config) < minIsr)
       await topics.updateConfig(name, { 'min.insync.replicas': String(minIsr) }, write)
     await moves.setReplicationFactor(name, replicas, write)
   }

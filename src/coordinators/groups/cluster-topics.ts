@@ -32,12 +32,15 @@ export class ClusterTopics implements Topics {
     return this.#image().topicById(id)?.name
   }
 
-  matching(pattern: string): readonly string[] {
+  matching(pattern: string, held: Iterable<string>): readonly string[] {
     const known = this.#patterns.get(pattern) ?? new TopicPattern(pattern, this.#clock)
     this.#patterns.set(pattern, known)
     if (this.#patterns.size > PATTERNS_MAX) this.#patterns.delete(this.#patterns.keys().next().value!)
     const matching = known.matching(this.#image().topicNames)
-    if (!known.isDone) this.#unfinishedLooks += 1
-    return matching
+    if (known.isDone) return matching
+
+    this.#unfinishedLooks += 1
+    const names = [...new Set(held)].flatMap(id => this.nameOf(id) ?? [])
+    return [...new Set([...matching, ...names.filter(name => known.matches(name))])]
   }
 }

@@ -16,7 +16,10 @@ export function expiryOf(
   { now, before }: { readonly now: number; readonly before: number },
 ): (offset: TopicPartition & CommittedOffset) => boolean {
   const isEmpty = group.state === 'Empty'
-  const read = isEmpty ? new Set<string>() : readTopics(viewOf({ group }, topics))
+  const { version } = topics
+  const found = isEmpty ? new Set<string>() : readTopics(viewOf({ group }, topics))
+  // A pattern has not been held against all names yet.
+  const read = topics.version === version ? found : null
   const emptySince = isEmpty ? lastChangeOf(written) : 0
   return ({ topic, time, expiresAt }) => {
     if (read === null || read.has(topic)) return false

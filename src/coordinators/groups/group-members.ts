@@ -128,8 +128,10 @@ export class GroupMembers {
   #consumerGroup({ group }: Kept, isJoining: boolean): ConsumerGroup | GroupError | ShardError {
     const { topics } = this.#parts
     if (group instanceof ConsumerGroup) return group
-    if (!isJoining) return 'UNKNOWN_MEMBER_ID'
-    if (group.state === 'Empty') return new ConsumerGroup(topics, group.generation)
+    // A member that was removed while the group became a classic one must join anew. It would end at any other error.
+    if (!isJoining)
+      return group.isNew || group.protocolType !== 'consumer' ? 'GROUP_ID_NOT_FOUND' : 'UNKNOWN_MEMBER_ID'
+    if (group.state === 'Empty') return new ConsumerGroup(topics, Math.max(1, group.generation))
     if (group.protocolType !== 'consumer') return 'GROUP_ID_NOT_FOUND'
     // A classic group cannot be converted during a rebalance. Clients retry after this error.
     if (group.state !== 'Stable') return 'COORDINATOR_LOAD_IN_PROGRESS'

@@ -185,9 +185,9 @@ export class GroupShard implements Shard {
     caller: Caller,
     offsets: readonly (TopicPartition & CommittedOffset)[],
   ): Promise<GroupError | null> {
-    if (!this.#groups.has(id) && caller.generation >= 0) return 'ILLEGAL_GENERATION'
+    if (!this.#groups.has(id) && caller.generation >= 0) return 'GROUP_ID_NOT_FOUND'
     const kept = this.#of(id)
-    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic())
+    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
     const records = error === null ? offsets.map(each => offsetRecord(id, each, each)) : []
     const isCommitted = await this.#commit(kept, records)
     this.#forgetIfNothing(kept)
@@ -208,7 +208,7 @@ export class GroupShard implements Shard {
     transaction: InTransaction,
     offsets: readonly (TopicPartition & CommittedOffset)[],
   ): Promise<GroupError | null> {
-    const error = this.#faultInTransaction(id, caller)
+    const error = this.#faultInTransaction(id, caller, offsets)
     if (error !== null) return error
     if (offsets.length === 0) return null
     const records = offsets.map(each => offsetRecord(id, each, each))
@@ -216,14 +216,16 @@ export class GroupShard implements Shard {
     return (await this.log.write({ records, transaction }, { written })) ? null : this.log.whyNot
   }
 
-  #faultInTransaction(id: string, caller: Caller): GroupError | null {
+  #faultInTransaction(
+    id: string,
+    caller: Caller,
+    offsets: readonly (TopicPartition & CommittedOffset)[],
+  ): GroupError | null {
     // Clients from before KIP-447 do not say which member they are.
     if (caller.generation < 0 && caller.memberId === '' && caller.instanceId === null) return null
     const kept = this.#groups.get(id)
-    if (kept === undefined) return 'ILLEGAL_GENERATION'
-    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic())
-    // Producers do not know STALE_MEMBER_EPOCH, and would end. After ILLEGAL_GENERATION they abort the transaction, and go on.
-    if (error === 'STALE_MEMBER_EPOCH') return 'ILLEGAL_GENERATION'
+    if (kept === undefined) return 'GROUP_ID_NOT_FOUND'
+    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
     // The commit is allowed during a rebalance: the next owner of the partitions is told to wait until the transaction has ended.
     return error === 'REBALANCE_IN_PROGRESS' ? null : error
   }

@@ -65,7 +65,7 @@ function consumerView(group: ConsumerGroup, topics: ClusterTopics): GroupView {
       clientHost,
       generation: holding.epoch,
       isAwaited: holding.revoking.size > 0,
-      topics: [...topicNames, ...(pattern === null ? [] : topics.matching(pattern))],
+      topics: [...topicNames, ...(pattern === null ? [] : topics.matching(pattern, group.topicIds))],
       assignment: byName(holding.assigned, topics),
     }
   })

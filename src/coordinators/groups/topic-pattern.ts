@@ -50,7 +50,7 @@ export class TopicPattern {
     for (const name of names) {
       const known = before.get(name)
       if (known !== undefined) this.#verdicts.set(name, known)
-      else if (this.#clock.monotonic() < end) this.#verdicts.set(name, this.#matches(name))
+      else if (this.#clock.monotonic() < end) this.#verdicts.set(name, this.matches(name))
     }
 
     this.isDone = this.#verdicts.size === names.length
@@ -59,7 +59,7 @@ export class TopicPattern {
     return this.#matching
   }
 
-  #matches(name: string): boolean {
+  matches(name: string): boolean {
     return !INTERNAL_TOPICS.has(name) && this.#pattern?.matches(name) === true
   }
 }

@@ -15,8 +15,10 @@ import {
   TRANSACTION_STATES,
   type Transaction,
 } from '../../transactions/transaction.ts'
+import { compiledPattern } from '../groups/topic-pattern.ts'
 import type { ProducerIds } from '../producer-ids.ts'
 import { CoordinatorLog } from '../runtime/coordinator-log.ts'
+import type { ShardError } from '../runtime/shards.ts'
 import { Shards } from '../runtime/shards.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { TRANSACTION_CODEC } from './stored-transactions.ts'
@@ -52,7 +54,7 @@ export type TransactionCoordinatorParts = {
   readonly logBytesMin?: number | undefined
 }
 
-const STATES: ReadonlySet<string> = new Set(TRANSACTION_STATES)
+const STATES: ReadonlySet<string> = new Set([...TRANSACTION_STATES, 'Dead', 'PrepareEpochFence'])
 
 type Asked = RequestOf<typeof addPartitionsToTxn>['transactions'][number]
 
@@ -83,14 +85,33 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
     })
   }
 
+  /** Like {@link shardOf}, for the request of a producer. */
+  shardFor(id: string): Promise<TransactionShard | ShardError | 'INVALID_REQUEST'> {
+    return id === '' ? Promise.resolve('INVALID_REQUEST') : this.shardOf(id)
+  }
+
   /** Lists the transactions that this node coordinates, as Kafka's clients ask for them. */
-  async list({ stateFilters, producerIdFilters, durationFilter }: RequestOf<typeof listTransactions>) {
+  async list({
+    stateFilters,
+    producerIdFilters,
+    durationFilter,
+    transactionalIdPattern,
+  }: RequestOf<typeof listTransactions>) {
+    const pattern = transactionalIdPattern ? compiledPattern(transactionalIdPattern) : undefined
+    if (pattern === null)
+      return {
+        throttleTimeMs: 0,
+        errorCode: KAFKA_ERRORS.INVALID_REGULAR_EXPRESSION,
+        unknownStateFilters: [],
+        transactionStates: [],
+      }
+
     const shards = await this.shards()
     const openSince = this.#clock.epoch() - durationFilter
     const isWanted = ({ state, producerId, startedAt }: Transaction): boolean =>
       (stateFilters.length === 0 || stateFilters.includes(state)) &&
       (producerIdFilters.length === 0 || producerIdFilters.includes(producerId)) &&
-      (durationFilter < 0 || (state === 'Ongoing' && startedAt < openSince))
+      (durationFilter < 0 || state === 'Empty' || startedAt < openSince)
 
     return {
       throttleTimeMs: 0,
@@ -98,7 +119,7 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
       unknownStateFilters: stateFilters.filter(state => !STATES.has(state)),
       transactionStates: (shards ?? [])
         .flatMap(shard => [...shard.transactions()])
-        .filter(([, transaction]) => isWanted(transaction))
+        .filter(([id, transaction]) => isWanted(transaction) && pattern?.matches(id) !== false)
         .map(([transactionalId, { producerId, state }]) => ({
           transactionalId,
           producerId,
@@ -121,7 +142,7 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
   }
 
   async #faultOf({ transactionalId: id, verifyOnly, topics, ...owner }: Asked) {
-    const shard = await this.shardOf(id)
+    const shard = await this.shardFor(id)
     if (typeof shard === 'string') return shard
     const partitions = partitionsOf(topics)
     return verifyOnly ? shard.writeFault(id, owner, partitions) : shard.extend(id, owner, partitions)

@@ -5,6 +5,7 @@ import { CoordinatorRequests } from './coordinator-requests.ts'
 
 const UNCHECKED_MAX = 10_000
 const FINAL: ReadonlySet<number> = new Set([
+  KAFKA_ERRORS.INVALID_REQUEST,
   KAFKA_ERRORS.INVALID_TXN_STATE,
   KAFKA_ERRORS.INVALID_PRODUCER_ID_MAPPING,
   KAFKA_ERRORS.PRODUCER_FENCED,

@@ -280,7 +280,7 @@ export class Group {
   }
 
   /** Returns why the caller may not commit offsets; null: it may. The request counts as a sign of life. */
-  commitFault(caller: Caller, now: number): GroupError | null {
+  commitFault(caller: Caller, now: number, _partitions?: unknown): GroupError | null {
     // These callers are administrators, and consumers that use a group only to store offsets.
     if (caller.generation < 0 && this.#state === 'Empty') return null
     const error = this.#callerFault(caller)
@@ -292,7 +292,8 @@ export class Group {
   #callerFault({ memberId, instanceId, generation }: Caller): GroupError | null {
     const instance = instanceOf(this.#members, instanceId)
     if (instance !== undefined && instance.id !== memberId) return 'FENCED_INSTANCE_ID'
-    if (!this.#members.has(memberId)) return 'UNKNOWN_MEMBER_ID'
+    if (!this.#members.has(memberId) || (instanceId !== null && instance === undefined))
+      return 'UNKNOWN_MEMBER_ID'
     return generation === this.#generation ? null : 'ILLEGAL_GENERATION'
   }
 
@@ -304,7 +305,7 @@ export class Group {
     }
     const instance = instanceOf(this.#members, instanceId)
     if (memberId !== '' && instance !== undefined && instance.id !== memberId) return 'FENCED_INSTANCE_ID'
-    const member = this.#members.get(memberId) ?? (memberId === '' ? instance : undefined)
+    const member = instanceId === null ? this.#members.get(memberId) : instance
     if (member === undefined) return 'UNKNOWN_MEMBER_ID'
     this.#remove([member], now)
     return null

@@ -18,6 +18,7 @@ export function joinFault(group: Joined, request: JoinRequest): GroupError | nul
   if (isFull(group, request)) return 'GROUP_MAX_SIZE_REACHED'
   const known = instanceOf(members, instanceId)
   if (memberId !== '' && known !== undefined && known.id !== memberId) return 'FENCED_INSTANCE_ID'
+  if (memberId !== '' && instanceId !== null && known === undefined) return 'UNKNOWN_MEMBER_ID'
   if (memberId !== '' && !members.has(memberId) && !pending.has(memberId)) return 'UNKNOWN_MEMBER_ID'
   if (protocolType === '' || protocols.length === 0) return 'INCONSISTENT_GROUP_PROTOCOL'
   const others = [...members.values()].filter(member => !isSame(member, request))

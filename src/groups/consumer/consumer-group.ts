@@ -25,6 +25,8 @@ import { areSame, countOf, filtered, joined, NO_PARTITIONS, type Partitions, wit
 /** Kafka's names. */
 export type ConsumerGroupState = 'Empty' | 'Reconciling' | 'Stable'
 
+type PartitionById = { readonly topicId: string | null; readonly partition: number }
+
 const NEVER = Number.POSITIVE_INFINITY
 /** Kafka's `group.consumer.session.timeout.ms`. */
 const SESSION_MS = 45_000
@@ -48,6 +50,7 @@ export class ConsumerGroup {
   readonly #holders = new Holders()
   readonly #changes = new Changes()
   #epoch = 0
+  #sessionMs = SESSION_MS
   /** Version of the topics whose partitions are assigned. */
   #topicsVersion = -1
 
@@ -61,6 +64,7 @@ export class ConsumerGroup {
     const group = new ConsumerGroup(topics, epoch)
     for (const [id, stored] of members) {
       const member = { ...newConsumerMember(id), ...stored }
+      member.heldSince = heldSinceOf(member)
       group.#members.set(id, member)
       group.#holders.has(id, allOf(member))
       group.#isHeard(member, now)
@@ -93,6 +97,13 @@ export class ConsumerGroup {
     return [...votes].sort(([, some], [, others]) => others - some)[0]?.[0] ?? DEFAULT_ASSIGNOR
   }
 
+  /** Ids of the topics that members have, or are to get. */
+  get topicIds(): Iterable<string> {
+    return this.#members
+      .values()
+      .flatMap(({ target, holding }) => [...target.keys(), ...holding.assigned.keys()])
+  }
+
   get members(): Iterable<Readonly<ConsumerMember>> {
     return this.#members.values()
   }
@@ -120,6 +131,7 @@ export class ConsumerGroup {
   // Members.
 
   heartbeat(request: ConsumerHeartbeat, now: number): GroupError | HeartbeatAnswer {
+    this.#sessionMs = request.sessionMs ?? this.#sessionMs
     const error = request.epoch === 0 ? this.#joinFault(request) : this.#heartbeatFault(request)
     if (error !== null) return error
     if (request.epoch < 0) return this.#leave(this.#members.get(request.memberId)!, request.epoch, now)
@@ -152,7 +164,7 @@ export class ConsumerGroup {
     const member = this.#members.get(memberId)
     const known = this.#instance(instanceId)
     if (known !== undefined && known !== member) return 'FENCED_INSTANCE_ID'
-    if (member === undefined) return 'UNKNOWN_MEMBER_ID'
+    if (member === undefined || (instanceId !== null && known === undefined)) return 'UNKNOWN_MEMBER_ID'
     const { holding } = member
     if (epoch < 0 || epoch === holding.epoch) return null
     // The member names its previous epoch if the answer with the newer one was lost.
@@ -200,13 +212,22 @@ export class ConsumerGroup {
   }
 
   /** Returns why the caller may not commit offsets; null: it may. The request counts as a sign of life. */
-  commitFault({ memberId, generation }: Caller, now: number): GroupError | null {
+  commitFault(
+    { memberId, generation }: Caller,
+    now: number,
+    partitions?: readonly PartitionById[],
+  ): GroupError | null {
     // These callers are administrators, and consumers that use a group only to store offsets.
     if (generation < 0 && this.#members.size === 0) return null
     const member = this.#members.get(memberId)
     if (member === undefined) return 'UNKNOWN_MEMBER_ID'
     const stale = member.details.classic === null ? 'STALE_MEMBER_EPOCH' : 'ILLEGAL_GENERATION'
-    if (generation !== member.holding.epoch) return stale
+    // A commit that crossed a change of the epoch counts for the partitions that the member has had ever since (KIP-1251).
+    const isStillOwner = ({ topicId, partition }: PartitionById): boolean =>
+      (member.heldSince.get(`${topicId} ${partition}`) ?? NEVER) <= generation
+    const isLate =
+      generation < member.holding.epoch && member.details.classic === null && partitions?.every(isStillOwner)
+    if (generation !== member.holding.epoch && !isLate) return stale
     this.#isHeard(member, now)
     return null
   }
@@ -256,7 +277,7 @@ export class ConsumerGroup {
     const known = this.#instance(instanceId)
     const member = this.#members.get(memberId)
     if (known !== undefined && known !== member) return 'FENCED_INSTANCE_ID'
-    if (member === undefined) return 'UNKNOWN_MEMBER_ID'
+    if (member === undefined || member.details.classic === null) return 'UNKNOWN_MEMBER_ID'
     return generation === member.holding.epoch ? null : 'ILLEGAL_GENERATION'
   }
 
@@ -295,7 +316,7 @@ export class ConsumerGroup {
   }
 
   #isHeard(member: ConsumerMember, now: number): void {
-    member.heardUntil = now + (member.details.classic?.sessionTimeoutMs ?? SESSION_MS)
+    member.heardUntil = now + (member.details.classic?.sessionTimeoutMs ?? this.#sessionMs)
   }
 
   // Partitions.
@@ -352,7 +373,7 @@ export class ConsumerGroup {
   }
 
   #topicsFor({ topicNames, pattern }: ConsumerDetails): Sizes {
-    const names = [...topicNames, ...(pattern === null ? [] : this.#topics.matching(pattern))]
+    const names = [...topicNames, ...(pattern === null ? [] : this.#topics.matching(pattern, this.topicIds))]
     const topics = names.flatMap(name => this.#topics.named(name) ?? [])
     return new Map(topics.map(({ id, partitions }) => [id, partitions]))
   }
@@ -382,6 +403,7 @@ export class ConsumerGroup {
   #setHolding(member: ConsumerMember, holding: Holding): void {
     this.#holders.hasNot(member.id, allOf(member))
     member.holding = holding
+    member.heldSince = heldSinceOf(member)
     this.#holders.has(member.id, allOf(member))
     this.#changes.add({ part: 'holding', memberId: member.id, value: holding })
   }
@@ -394,6 +416,14 @@ function nameOf({ id, details }: ConsumerMember): string {
 /** Returns the partitions that the member holds, including those that it still has to give up. */
 function allOf({ holding }: ConsumerMember): Partitions {
   return joined(holding.assigned, holding.revoking)
+}
+
+/** Notes the epoch for partitions that the member has got just now, and forgets those that it has given up. */
+function heldSinceOf(member: ConsumerMember): Map<string, number> {
+  const keys = [...allOf(member)].flatMap(([topicId, some]) =>
+    Array.from(some, partition => `${topicId} ${partition}`),
+  )
+  return new Map(keys.map(key => [key, member.heldSince.get(key) ?? member.holding.epoch]))
 }
 
 function isSameHolding(some: Holding, other: Holding): boolean {

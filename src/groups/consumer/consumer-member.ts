@@ -35,6 +35,8 @@ export type ConsumerMember = {
   /** The partitions that the member is to have. */
   target: Partitions
   holding: Holding
+  /** The epoch since which it has had each partition, by topic id and number. It is not stored: a new coordinator takes the present one. */
+  heldSince: ReadonlyMap<string, number>
   /** The member's session ends if it is not heard until this time. */
   heardUntil: number
   /** Time until which the member must do what it was asked for: give up partitions, or join anew. */
@@ -72,6 +74,7 @@ export function newConsumerMember(id: string): ConsumerMember {
     details: NO_DETAILS,
     target: NO_PARTITIONS,
     holding: NEW_HOLDING,
+    heldSince: new Map(),
     heardUntil: 0,
     actsUntil: never,
   }
@@ -108,5 +111,6 @@ export function nextHolding(
   if (!hasNot(excess)) return { ...holding, assigned: kept, revoking: excess }
 
   const free = filtered(without(target, kept), isFree)
-  return { epoch, previousEpoch: said.epoch, assigned: joined(kept, free), revoking: NO_PARTITIONS }
+  const previousEpoch = said.epoch === 0 ? holding.epoch : said.epoch
+  return { epoch, previousEpoch, assigned: joined(kept, free), revoking: NO_PARTITIONS }
 }

@@ -7,7 +7,8 @@ export interface Topics {
   /** Changes whenever anything about the topics changes. */
   readonly version: number
   named(name: string): { readonly id: string; readonly partitions: number } | undefined
-  matching(pattern: string): readonly string[]
+  /** With many topics the answer grows from call to call. Of the topics in `held`, by id, none that matches is ever missing. */
+  matching(pattern: string, held: Iterable<string>): readonly string[]
 }
 
 /** A heartbeat of a member. */
@@ -22,6 +23,8 @@ export type ConsumerHeartbeat = {
   readonly owned: Partitions | null
   /** True: the member asks for all its partitions, even if they have not changed. */
   readonly asksForAll: boolean
+  /** The session timeout that is configured for the group now. Left out: the default. */
+  readonly sessionMs?: number
 }
 
 export type HeartbeatAnswer = {

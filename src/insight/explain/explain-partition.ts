@@ -48,7 +48,7 @@ function shortOfReplicas(one: Case): Finding[] {
   const absent = partition.replicas.filter(id => !isAdded(partition, id) && !isInSync(partition, id))
   const why = absent.map(id => whyNotInSync(one, id))
 
-  const minIsr = minIsrOf(partition, { minIsr: minInsyncReplicas(topic.config) })
+  const minIsr = minIsrOf(partition, { minIsr: minInsyncReplicas(topic.config, one.image.cluster.config) })
   const members = countOf(partition.isr)
   if (members >= minIsr) return why
 

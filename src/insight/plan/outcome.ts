@@ -1,5 +1,6 @@
 import { stateView } from '../../history/history-page.ts'
 import { type Change, changedRowsOf } from '../../metadata/change.ts'
+import type { ClusterConfig } from '../../metadata/cluster-config.ts'
 import type { Image } from '../../metadata/image.ts'
 import { PinnedImage } from '../../metadata/pinned-image.ts'
 import { isWaiting } from '../../metadata/reassignment.ts'
@@ -47,6 +48,8 @@ type Pair = readonly [before: Partition | null, after: Partition, topic: TopicRo
 export class Drafted {
   readonly loads: ReadonlyMap<number, Load>
   readonly brokerIds: readonly number[]
+  /** The configs of all brokers. */
+  readonly shared: ClusterConfig | undefined
   readonly #pinned: PinnedImage
   readonly #topicOf: (number: number) => TopicRow
   readonly #changes: (readonly Change[])[] = []
@@ -54,6 +57,7 @@ export class Drafted {
   constructor(image: Image) {
     this.loads = image.replicaCounts()
     this.brokerIds = image.brokers().map(({ brokerId }) => brokerId)
+    this.shared = image.cluster.config
     this.#topicOf = image.captureNumberedTopics()
     this.#pinned = new PinnedImage(image)
   }
@@ -122,7 +126,8 @@ class OutcomeCounts {
 
     if (before !== null && leader !== null && leader !== before.leader) this.#newLeaders += 1
     if (leader === null && before?.leader !== null) this.#leaderless.add(() => name)
-    if (isShort(topic, after) && !isShort(topic, before)) this.#underMinIsr.add(() => name)
+    const { shared } = this.#drafted
+    if (isShort(topic, shared, after) && !isShort(topic, shared, before)) this.#underMinIsr.add(() => name)
 
     this.#count(before, -1)
     this.#count(after, 1)
@@ -182,7 +187,11 @@ class Sample<T> implements Some<T> {
 }
 
 /** Returns whether a partition has a leader, but too few replicas in sync. */
-function isShort({ config }: TopicRow, partition: Partition | null): boolean {
+function isShort(
+  { config }: TopicRow,
+  shared: ClusterConfig | undefined,
+  partition: Partition | null,
+): boolean {
   if (partition === null || partition.leader === null) return false
-  return countOf(partition.isr) < minIsrOf(partition, { minIsr: minInsyncReplicas(config) })
+  return countOf(partition.isr) < minIsrOf(partition, { minIsr: minInsyncReplicas(config, shared) })
 }

@@ -1,6 +1,12 @@
+import type { Change } from '../change.ts'
+import type { ClusterConfig } from '../cluster-config.ts'
 import { CLUSTER_CONFIG, checkClusterConfig } from '../cluster-config.ts'
+import type { Moment } from '../decision.ts'
 import { type Decision, reject } from '../decision.ts'
 import type { Image } from '../image.ts'
+import { underRules } from '../replication.ts'
+import { MIN_INSYNC, minInsyncReplicas } from '../topic-config.ts'
+import { changedPartitions, revised, rulesOf } from './partitions-of-broker.ts'
 
 /** Sets configs of all brokers; null returns one to its default. All of them or none. */
 export type ChangeClusterConfigCommand = {
@@ -9,7 +15,8 @@ export type ChangeClusterConfigCommand = {
   readonly config: Readonly<Record<string, string | null>>
 }
 
-export function decide({ cluster }: Image, command: ChangeClusterConfigCommand): Decision {
+export function decide(image: Image, command: ChangeClusterConfigCommand, moment: Moment): Decision {
+  const { cluster } = image
   const { config: before = {}, ...others } = cluster
   const after: Record<string, string> = { ...before }
   for (const [name, given] of Object.entries(command.config)) {
@@ -26,5 +33,24 @@ export function decide({ cluster }: Image, command: ChangeClusterConfigCommand):
   const entries = Object.entries(after).sort(([a], [b]) => (a < b ? -1 : 1))
   if (JSON.stringify(entries) === JSON.stringify(Object.entries(before))) return { changes: [] }
   const config = entries.length === 0 ? {} : { config: Object.fromEntries(entries) }
-  return { changes: [{ kind: 'clusterSet', cluster: { ...others, ...config } }] }
+  return {
+    changes: [
+      { kind: 'clusterSet', cluster: { ...others, ...config } },
+      ...underNewMinimum(image, after, moment),
+    ],
+  }
+}
+
+/** The minimum decides which replicas may lead, so it counts at once for all topics without one of their own. */
+function underNewMinimum(image: Image, after: ClusterConfig, moment: Moment): Change[] {
+  if (minInsyncReplicas({}, after) === minInsyncReplicas({}, image.cluster.config)) return []
+  const topics = image.topicNames
+    .map(name => image.topic(name)!)
+    .filter(({ config }) => !(MIN_INSYNC in config))
+  const rules = new Map(topics.map(({ id, config }) => [id, rulesOf(config, after, image)]))
+  return changedPartitions(
+    image,
+    topics.flatMap(({ rows }) => [...rows]),
+    partition => revised(partition, underRules(partition, rules.get(partition.topicId)!), moment),
+  )
 }

@@ -1,5 +1,6 @@
 import { type Broker, isActiveStatus } from '../broker.ts'
 import type { Change } from '../change.ts'
+import type { ClusterConfig } from '../cluster-config.ts'
 import type { Moment } from '../decision.ts'
 import { ALL_MOVES_KEEP_COPIES, LOST_LEADERS_ARE_FORGOTTEN, MISSING_DISKS_ARE_KEPT } from '../features.ts'
 import type { Image } from '../image.ts'
@@ -202,12 +203,17 @@ export function changedPartitions(
 }
 
 export function rulesFor(image: Image, { topicId }: Partition, brokers: Brokers): Rules {
-  return rulesOf(image.topicById(topicId)!.config, brokers)
+  return rulesOf(image.topicById(topicId)!.config, image.cluster.config, brokers)
 }
 
-export function rulesOf(config: Readonly<Record<string, string>>, { isActive, isDraining }: Brokers): Rules {
+/** `shared`: the configs of all brokers. */
+export function rulesOf(
+  config: Readonly<Record<string, string>>,
+  shared: ClusterConfig | undefined,
+  { isActive, isDraining }: Brokers,
+): Rules {
   return {
-    minIsr: minInsyncReplicas(config),
+    minIsr: minInsyncReplicas(config, shared),
     unclean: uncleanElectionAllowed(config),
     isActive,
     isDraining,

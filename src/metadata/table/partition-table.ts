@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts'
+import type { ClusterConfig } from '../cluster-config.ts'
 import { NOBODY } from '../leadership.ts'
 import type { Reassignment, Replication } from '../replication.ts'
 import type { RowHash } from '../state-hash.ts'
@@ -190,8 +191,8 @@ export class PartitionTable {
   // Topics.
 
   /** Takes the rules for a topic's rows from its config: the minimum ISR, and unclean elections. `topic`: its number. */
-  setRules(topic: number, config: Readonly<Record<string, string>>): void {
-    this.#topics.setRules(topic, config)
+  setRules(topic: number, config: Readonly<Record<string, string>>, shared?: ClusterConfig): void {
+    this.#topics.setRules(topic, config, shared)
   }
 
   /** Returns the number of a row's topic. Numbers are small. Another topic may get the number when this one is gone. */

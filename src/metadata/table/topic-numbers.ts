@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts'
+import type { ClusterConfig } from '../cluster-config.ts'
 import { RowHasher } from '../state-hash.ts'
 import { minInsyncReplicas, uncleanElectionAllowed } from '../topic-config.ts'
 
@@ -66,9 +67,9 @@ export class TopicNumbers {
     this.#free.push(number)
   }
 
-  /** Takes the rules for a topic's rows from its config. */
-  setRules(number: number, config: Readonly<Record<string, string>>): void {
-    this.#columns.minIsr[number] = minInsyncReplicas(config)
+  /** Takes the rules for a topic's rows from its config, and from those of all brokers. */
+  setRules(number: number, config: Readonly<Record<string, string>>, shared?: ClusterConfig): void {
+    this.#columns.minIsr[number] = minInsyncReplicas(config, shared)
     this.#columns.unclean[number] = uncleanElectionAllowed(config) ? 1 : 0
   }
 

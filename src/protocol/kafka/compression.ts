@@ -1,6 +1,6 @@
 import { promisify } from 'node:util'
-import { gunzip, gzip, zstdCompress, zstdDecompress } from 'node:zlib'
-import { BATCH_HEADER_BYTES, codecOf } from './record-batch.ts'
+import { constants, gunzip, gzip, zstdCompress, zstdDecompress } from 'node:zlib'
+import { BATCH_HEADER_BYTES, BATCH_LENGTH_END, checksumOf, codecOf } from './record-batch.ts'
 
 /** Largest size of a decompressed batch. Larger ones are not opened: a few bytes can claim to be very many. */
 const OPEN_BYTES_MAX = 32 * 1024 * 1024
@@ -28,16 +28,53 @@ export async function decompressed(batch: Buffer): Promise<Buffer> {
   return Buffer.concat([header, await open(batch.subarray(BATCH_HEADER_BYTES))])
 }
 
-const [GZIP, ZSTD] = [1, 4]
+/** Codecs by the names that `compression.type` has for them. */
+export const CODECS = { uncompressed: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const
 
-/** Compresses records that are rewritten, and had this codec before: with the same one, or with gzip, which every client reads. */
-export async function compressed(
-  records: Buffer,
-  codec: number,
-): Promise<{ readonly bytes: Buffer; readonly codec: number }> {
-  return codec === ZSTD
-    ? { bytes: await promisify(zstdCompress)(records), codec: ZSTD }
-    : { bytes: await promisify(gzip)(records), codec: GZIP }
+/** Levels of compression. Left out: the codec's own. */
+export type Levels = { readonly gzip?: number; readonly zstd?: number }
+
+/** Compresses the records of a batch, in a thread of its own. */
+export async function compressed(records: Buffer, codec: number, levels: Levels = {}): Promise<Buffer> {
+  switch (codec) {
+    case CODECS.gzip:
+      return promisify(gzip)(records, { level: levels.gzip ?? -1, chunkSize: PIECE_BYTES })
+    case CODECS.snappy:
+      return packSnappy(records)
+    case CODECS.lz4:
+      return (await import('lz4-napi')).compressFrame(records)
+    case CODECS.zstd:
+      return promisify(zstdCompress)(records, {
+        params: { [constants.ZSTD_c_compressionLevel]: levels.zstd ?? 3 },
+        chunkSize: PIECE_BYTES,
+      })
+    default:
+      return records
+  }
+}
+
+/** Returns a batch with the same records and numbers in another codec. `opened`: the batch, {@link decompressed}. */
+export async function recompressed(opened: Buffer, codec: number, levels: Levels): Promise<Buffer> {
+  const records = await compressed(opened.subarray(BATCH_HEADER_BYTES), codec, levels)
+  const batch = Buffer.concat([opened.subarray(0, BATCH_HEADER_BYTES), records])
+  batch.writeInt32BE(batch.length - BATCH_LENGTH_END, 8)
+  batch.writeInt16BE((batch.readInt16BE(21) & ~CODEC_BITS) | codec, 21)
+  batch.writeUInt32BE(checksumOf(batch), 17)
+  return batch
+}
+
+/** Writes Java's format, which every client reads. */
+async function packSnappy(records: Buffer): Promise<Buffer> {
+  const { compress } = await import('snappy')
+  const starts = Array.from({ length: Math.ceil(records.length / PIECE_BYTES) }, (_, i) => i * PIECE_BYTES)
+  const pieces = await Promise.all(starts.map(at => compress(records.subarray(at, at + PIECE_BYTES))))
+  const number = (value: number): Buffer => Buffer.from(value.toString(16).padStart(8, '0'), 'hex')
+  return Buffer.concat([
+    XERIAL,
+    number(1),
+    number(1),
+    ...pieces.flatMap(piece => [number(piece.length), piece]),
+  ])
 }
 
 /** Start of the format that Java's clients write: this magic, two versions, and then pieces that each begin with their length. */

@@ -61,6 +61,11 @@ export class Field<T> {
     return new Field(this.make, initial, this)
   }
 
+  /** Lets writers leave the field out. It then has its default. */
+  omissible(): Field<T | undefined> {
+    return this as Field<T | undefined>
+  }
+
   tagged(tag: number, from: number): Field<T> {
     return new Field(this.make, this.initial, { ...this, tag, from })
   }
@@ -72,7 +77,11 @@ export class Field<T> {
 
 // biome-ignore lint/suspicious/noExplicitAny: each field has a type of its own.
 export type Fields = Readonly<Record<string, Field<any>>>
-export type Message<F extends Fields> = { -readonly [K in keyof F]: F[K] extends Field<infer T> ? T : never }
+type ValueOf<F> = F extends Field<infer T> ? T : never
+type Omissible<F extends Fields> = { [K in keyof F]: undefined extends ValueOf<F[K]> ? K : never }[keyof F]
+export type Message<F extends Fields> = { -readonly [K in Exclude<keyof F, Omissible<F>>]: ValueOf<F[K]> } & {
+  -readonly [K in Omissible<F>]?: ValueOf<F[K]>
+}
 
 const number = (read: (reader: WireReader) => number, write: (writer: WireWriter, value: number) => void) =>
   new Field<number>(() => ({ read, write }), 0)
@@ -256,7 +265,8 @@ function structCodec<F extends Fields>(
       return value as Message<F>
     },
     write(writer, value: Readonly<Record<string, unknown>>) {
-      for (const { name, codec } of plain) codec.write(writer, value[name])
+      for (const { name, codec, initial } of plain)
+        codec.write(writer, value[name] === undefined ? initial : value[name])
       if (flexible) writeTagged(writer, tagged, value)
     },
   }

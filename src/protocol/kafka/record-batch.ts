@@ -116,6 +116,12 @@ export function stampAppendTime(batch: Buffer, now: number): void {
   batch.writeUInt32BE(checksumOf(batch), 17)
 }
 
+/** Lets the times of the records count again. */
+export function unstampAppendTime(batch: Buffer): void {
+  batch.writeInt16BE(batch.readInt16BE(CHECKED_FROM) & ~APPEND_TIME, CHECKED_FROM)
+  batch.writeUInt32BE(checksumOf(batch), 17)
+}
+
 /** Returns the checksum that a batch should have. */
 export function checksumOf(batch: Buffer): number {
   return crc32c(batch.subarray(CHECKED_FROM))

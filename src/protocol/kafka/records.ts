@@ -37,19 +37,23 @@ export type Header = { readonly name: string; readonly value: Buffer | null }
 export type ReadRecord = Required<KeyAndValue> & { readonly offset: number; readonly timestamp: number }
 
 /**
- * Finds the first record of a batch that reaches a timestamp; null: the batch is compressed, or none does.
+ * Finds the first record of a batch that reaches a timestamp, from an offset on; null: the batch is compressed, or none does.
  *
  * A record has these parts: length, i8 attributes, time since the first one, offset from the base, then key, value and headers. All but the
  * attributes are signed varints (zigzag).
  */
-export function offsetSince(batch: Buffer, timestamp: number): { offset: number; timestamp: number } | null {
+export function offsetSince(
+  batch: Buffer,
+  timestamp: number,
+  from = 0,
+): { offset: number; timestamp: number } | null {
   const baseOffset = baseOffsetOf(batch)
   const timeBy = timesIn(batch)
   for (const cursor of recordsOf(batch)) {
     const time = timeBy(varint(batch, cursor))
     const offset = baseOffset + varint(batch, cursor)
     if (!Number.isSafeInteger(time) || !Number.isSafeInteger(offset)) return null
-    if (time >= timestamp) return { offset, timestamp: time }
+    if (time >= timestamp && offset >= from) return { offset, timestamp: time }
   }
   return null
 }
@@ -211,4 +215,18 @@ function varint(batch: Buffer, cursor: Cursor): number {
     if (byte < 0x80) break
   }
   return value % 2 === 0 ? value / 2 : -(value + 1) / 2
+}
+
+/** The facts about a record that a leader judges. `bytes`: its length in the batch. */
+export type RecordFacts = { readonly timestamp: number; readonly hasKey: boolean; readonly bytes: number }
+
+/** Yields them for each record of a batch, and reads no content; none if the batch is compressed. */
+export function* factsOfRecords(batch: Buffer): Generator<RecordFacts> {
+  const timeBy = timesIn(batch)
+  for (const cursor of recordsOf(batch)) {
+    const bytes = cursor.end - cursor.at + ATTRIBUTES_BYTES
+    const timestamp = timeBy(varint(batch, cursor))
+    varint(batch, cursor)
+    yield { timestamp, hasKey: varint(batch, cursor) >= 0, bytes }
+  }
 }

@@ -67,14 +67,14 @@ async function batchOver(
 ): Promise<Buffer> {
   const first = records[0]?.timestamp ?? latest
   const written = records.map(record => recordBytes(record, record.offset - base, record.timestamp - first))
-  const content = codec === 0 || records.length === 0 ? null : await compressed(Buffer.concat(written), codec)
-  const batch = sealedBatch(content?.bytes ?? Buffer.concat(written), {
+  const used = records.length === 0 ? 0 : codec
+  const batch = sealedBatch(await compressed(Buffer.concat(written), used), {
     ...origin,
     first,
     latest: Math.max(first, latest),
     lastDelta: last - base,
     count: records.length,
-    attributes: (content?.codec ?? 0) | (hasAppendTime && records.length > 0 ? APPEND_TIME : 0),
+    attributes: used | (hasAppendTime && records.length > 0 ? APPEND_TIME : 0),
   })
   stamp(batch, base, leaderEpoch)
   return batch

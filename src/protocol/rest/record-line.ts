@@ -92,13 +92,8 @@ function headersFault(headers: unknown): string | null {
   return null
 }
 
-function numberFault(
-  field: string,
-  value: unknown,
-  expected: string,
-  min = Number.MIN_SAFE_INTEGER,
-): string | null {
-  if (Number.isSafeInteger(value) && (value as number) >= min) return null
+function numberFault(field: string, value: unknown, expected: string, min = -(2 ** 63)): string | null {
+  if (Number.isInteger(value) && (value as number) >= min && (value as number) <= 2 ** 63) return null
   return `${field} is ${typeof value === 'number' ? value : kindOf(value)}; expected ${expected}`
 }
 

@@ -12,6 +12,7 @@ import type { Leadership } from '../../consensus/consensus.ts'
 import { PROTOCOL } from '../../consensus/message-codec.ts'
 import { BrokerLinks } from '../../controller/brokers/broker-links.ts'
 import { Controller, type ControllerOptions } from '../../controller/controller.ts'
+import type { Clock } from '../../io/clock.ts'
 import type { Network } from '../../io/network.ts'
 import { STREAM_PATH } from '../../io/node-network.ts'
 import type { Service } from '../../io/services.ts'
@@ -19,8 +20,10 @@ import { CONTROLLER_SESSION } from '../../io/session.ts'
 import type { World } from '../../io/world.ts'
 import { MetadataHeartbeats } from '../../metadata-node/heartbeats.ts'
 import { MetadataNode } from '../../metadata-node/metadata-node.ts'
+import { watchClosings } from '../closed-connections.ts'
 import { front } from '../front.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
+import type { Log } from '../log/logger.ts'
 import { LeadershipWatch } from '../metrics/leadership-watch.ts'
 import { metadataMetrics } from '../metrics/metadata-metrics.ts'
 import { mirrorMetrics } from '../metrics/mirror.ts'
@@ -116,7 +119,7 @@ export async function startMetadataServer(
   listeners.push(now => controller.leadershipChanged(now))
   if (mirror !== undefined) listeners.push(now => mirror.leadershipChanged(now))
 
-  const app = await apiOf(context, common, { node, leaderships, mirror })
+  const app = await apiOf(context, common, { node, leaderships, mirror, log, clock })
   app.server.on('upgrade', (request, socket, head) => {
     if (request.url === CONTROLLER_SESSION.path) sessions.accept(request, socket as Socket, head)
     else if (request.url === STREAM_PATH) streams.accept(request, socket as Socket, head)
@@ -229,13 +232,15 @@ type ApiParts = {
   readonly node: MetadataNode
   readonly leaderships: LeadershipWatch
   readonly mirror: MirrorDuty | undefined
+  readonly log: Log
+  readonly clock: Clock
 }
 
 /** Builds the REST API, with the metrics of the process. */
 function apiOf(
   context: Context,
   common: ReturnType<typeof front>,
-  { node, leaderships, mirror }: ApiParts,
+  { node, leaderships, mirror, log, clock }: ApiParts,
 ): Promise<FastifyInstance> {
   const { nodeId: id, controller, links } = context
   const requests = new RequestMeasures()
@@ -245,7 +250,8 @@ function apiOf(
   const scrape = metadataMetrics({ id, node, controller, leaderships, requests, readiness: isReady })
   sessionLinkMetrics(scrape, links)
   if (mirror !== undefined) mirrorMetrics(scrape, mirror)
-  return metadataApi(context, { ...common, requests, readiness: isReady, scrape })
+  const onClosing = watchClosings(log, clock, scrape)
+  return metadataApi(context, { ...common, requests, readiness: isReady, scrape, onClosing })
 }
 
 function checkClusterSize({ services: { metadata } }: NodeSetup, { clusterSize }: Options): void {

@@ -7,6 +7,7 @@ import { FatalError, messageOf } from '../../base/errors.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Coordinators } from '../../coordinators/coordinators.ts'
 import type { Clock } from '../../io/clock.ts'
+import type { OnClosing } from '../../io/closing.ts'
 import { connectionsMax } from '../../io/descriptors.ts'
 import type { RequestServer } from '../../io/request-server.ts'
 import type { Sockets } from '../../io/sockets.ts'
@@ -37,6 +38,7 @@ export type KafkaParts = {
   readonly quorum: KafkaContext['quorum']
   readonly gate?: KafkaGate | undefined
   readonly onBug: (error: unknown, name: string) => void
+  readonly onClosing: OnClosing
   readonly scrape: Exposition
 }
 
@@ -51,7 +53,7 @@ export type KafkaServer = {
 
 export async function startKafkaServer(
   { listeners, createsTopics }: KafkaServerOptions,
-  { sockets, clock, node, coordinators, broker, disk, quorum, gate, onBug, scrape }: KafkaParts,
+  { sockets, clock, node, coordinators, broker, disk, quorum, gate, onBug, onClosing, scrape }: KafkaParts,
 ): Promise<KafkaServer> {
   const server = sockets.requestServer(
     {
@@ -59,6 +61,7 @@ export async function startKafkaServer(
       memoryBytesMax: MEMORY_BYTES_MAX,
       connectionsMax: connectionsMax(),
       mayOverlap,
+      onClosing,
     },
     clock,
     (request, from, tookEffect) => api.answer(request, from, tookEffect),

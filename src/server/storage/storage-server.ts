@@ -22,6 +22,7 @@ import type { LogOwner, RecordsEvents } from '../../records/records-parts.ts'
 import { LastRegistration } from '../../storage-node/last-registration.ts'
 import { MetadataClient } from '../../storage-node/metadata-client.ts'
 import { StorageNode } from '../../storage-node/storage-node.ts'
+import { watchClosings } from '../closed-connections.ts'
 import { front } from '../front.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
 import { coordinatorMetrics } from '../metrics/coordinators.ts'
@@ -103,6 +104,7 @@ export async function startStorageServer(
 
   const requests = new RequestMeasures()
   const scrape = storageMetrics(self.id, node, requests)
+  const onClosing = watchClosings(log, clock, scrape)
   recordsMetrics(scrape, records)
   partitionLogMetrics(scrape, broker)
 
@@ -129,6 +131,7 @@ export async function startStorageServer(
       coordinators,
       gate,
       onBug,
+      onClosing,
       scrape,
       disk: { folder: recordsIn, space: diskSpace },
       quorum: () => quorumAt(node.controller.url, { http, key, clock, nodes: services.metadata }),
@@ -137,7 +140,7 @@ export async function startStorageServer(
 
   const context = { broker: node, key, clock, ...recordsContext(broker, coordinators, kafka) }
   const sessionApi = storageSessionApi(context, onBug)
-  const app = await storageApi(context, { ...common, requests, scrape })
+  const app = await storageApi(context, { ...common, requests, scrape, onClosing })
   acceptReplicas(app, replication, broker)
   await listen(app, options.host ?? self.host, options.port ?? self.port)
 

@@ -1,5 +1,4 @@
 import type { Change } from '../../metadata/change.ts'
-import type { ClusterConfig } from '../../metadata/cluster-config.ts'
 import type { ClusterRow } from '../../metadata/cluster-row.ts'
 
 /** Changed rows of the image, which may hold another partition by now, and changed topics with all that is theirs. */
@@ -15,7 +14,7 @@ export class ChangedPartitions {
   #isAll = true
   #hasGoneBack = false
   /** The cluster config as last seen. A change of it affects every partition. Null: not seen yet for this image. */
-  #config: ClusterConfig | undefined | null = null
+  #config = ''
 
   note(changes: readonly Change[]): void {
     for (const change of changes) {
@@ -26,15 +25,17 @@ export class ChangedPartitions {
     }
   }
 
-  #noteConfig({ config }: ClusterRow): void {
-    if (config !== this.#config) this.noteAll()
-    this.#config = config
+  /** Any partition may have other limits now. Those of groups do not count here. */
+  #noteConfig({ config, ownConfigs }: ClusterRow): void {
+    const text = JSON.stringify([config, ownConfigs?.filter(({ kind }) => kind === 'broker')])
+    if (text !== this.#config) this.noteAll()
+    this.#config = text
   }
 
   /** Notes that everything may have changed, as when another image has come. */
   noteAll(): void {
     this.#isAll = true
-    this.#config = null
+    this.#config = ''
     this.#rows = []
     this.#topicIds = new Set()
   }

@@ -69,6 +69,7 @@ export class History {
     // These are so rare that they come at fixed places: as random draws they would take the place of other commands.
     if (this.#count % 150 === 0) return { type: 'RaiseLeaderEpochsCommand', time: this.#time(), leap: 1_000 }
     if (this.#count % 60 === 0) return this.#changeQuota()
+    if (this.#count % 60 === 45) return this.#changeOwnConfig()
     if (this.#count % 60 === 30) return this.#changeConfig()
     if (image.brokers().some(broker => isRefilled(image, broker))) return this.#noteRefill(image)
     if (this.#count % 20 === 7 && image.brokers().some(({ missingDisks }) => missingDisks))
@@ -182,8 +183,14 @@ export class History {
     return { type: 'ChangeClusterConfigCommand', time: this.#clock, config: { 'num.partitions': value } }
   }
 
+  #changeOwnConfig(): Command {
+    const value = ['50000', '50000', 'long', null][Math.floor(this.#count / 60) % 4] as string | null
+    const config = { 'consumer.session.timeout.ms': value }
+    return { type: 'ChangeOwnConfigCommand', time: this.#clock, kind: 'group', name: 'billing', config }
+  }
+
   #changeQuota(): Command {
-    const limit = this.#count % 120 === 0 ? null : 100
+    const limit = this.#count % 180 === 0 ? null : 100
     return {
       type: 'ChangeQuotaCommand',
       time: this.#clock,

@@ -112,8 +112,8 @@ test('what was written is taken again as it is', () => {
 })
 
 test('the minimum of in-sync replicas is one where nothing else is said', () => {
-  assert.equal(minInsyncReplicas({}), 1)
-  assert.equal(minInsyncReplicas({ 'min.insync.replicas': '5' }), 5)
+  assert.equal(minInsyncReplicas({}, undefined), 1)
+  assert.equal(minInsyncReplicas({ 'min.insync.replicas': '5' }, undefined), 5)
 })
 
 test('unclean elections are allowed only by name', () => {

@@ -1,7 +1,6 @@
 import { CLUSTER_CONFIG } from '../../../metadata/cluster-config.ts'
 import type { ConfigRule } from '../../../metadata/config-rule.ts'
 import { TOPICS_TAKE_KAFKAS_VALUES } from '../../../metadata/features.ts'
-import type { Topic } from '../../../metadata/topic.ts'
 import { newTopicConfig, TOPIC_CONFIG } from '../../../metadata/topic-config.ts'
 import {
   alterConfigs,
@@ -11,7 +10,9 @@ import {
 import { RESOURCE } from '../../../protocol/kafka/apis/describe-configs.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
-import { catchUp, change, DONE, isRepeated, type Outcome, REPEATED } from './controller-change.ts'
+import type { ConfigTarget } from './config-targets.ts'
+import { targetOf } from './config-targets.ts'
+import { catchUp, change, isRepeated, type Outcome, REPEATED, refusal } from './controller-change.ts'
 import { type ConfigChange, changeMoveRate, isMoveRate, namesMovedReplicas } from './move-rate.ts'
 
 type Config = Readonly<Record<string, string>>
@@ -26,7 +27,7 @@ type Named = {
 export const handleAlterConfigs = handler(alterConfigs, async (context, { resources, validateOnly }) => ({
   throttleTimeMs: 0,
   responses: await altered(context, resources, validateOnly, ({ configs }, { config, replicationFactor }) => {
-    const usual = newTopicConfig(replicationFactor)
+    const usual = newTopicConfig(replicationFactor, context.broker.place.image.cluster.config)
     const gone = Object.keys(config).map(name => [name, usual[name] ?? null])
     return Object.fromEntries([...gone, ...configs.map(({ name, value }) => [name, value])])
   }),
@@ -41,9 +42,6 @@ export const handleIncrementalAlterConfigs = handler(
       const takesAll =
         context.broker.place.image.cluster.features['metadata.version']! >= TOPICS_TAKE_KAFKAS_VALUES
       const configs = named.filter(each => takesAll || !namesMovedReplicas(each))
-      const single = configs.find(({ name, configOperation }) => !isList(name) && isForLists(configOperation))
-      if (single !== undefined)
-        return `${single.name} is no list: nothing can be added to it, or taken away; set it`
 
       // Tools delete every config that they may have set: deleting one that is not set is no error.
       const wanted = configs.filter(each => each.configOperation !== OPERATION.delete || each.name in config)
@@ -63,10 +61,10 @@ function isList(name: string): boolean {
 }
 
 function ruleOf(name: string): ConfigRule | undefined {
-  return TOPIC_CONFIG[name] ?? CLUSTER_CONFIG[name]
+  return [TOPIC_CONFIG, CLUSTER_CONFIG].find(rules => Object.hasOwn(rules, name))?.[name]
 }
 
-function isForLists(operation: number): boolean {
+function isForLists(operation: number | undefined): boolean {
   return operation === OPERATION.append || operation === OPERATION.subtract
 }
 
@@ -83,10 +81,8 @@ function changed(inForce: Config, name: string, operation: number, value: string
   return [...new Set(all)].join(',')
 }
 
-/** Owner of configs: a topic, or all brokers together. `inForce`: also what others have set for it. */
-type Configured = Pick<Topic, 'config' | 'replicationFactor'> & { readonly inForce: Topic['config'] }
-/** Returns the new configs of a resource, or a text that says why it cannot have them. */
-type ChangeOf<R> = (resource: R, before: Configured) => Change | string
+/** Returns the new configs of a resource. */
+type ChangeOf<R> = (resource: R, before: ConfigTarget['before']) => Change
 
 async function altered<R extends Named>(
   context: KafkaContext,
@@ -98,17 +94,27 @@ async function altered<R extends Named>(
   const known = await catchUp(context)
 
   const outcomeOf = async (resource: R): Promise<Outcome> => {
-    const { image } = context.broker.place
-    const topic = image.topic(resource.resourceName)
     if (known.errorCode !== KAFKA_ERRORS.NONE) return known
     if (isTwice(resource)) return REPEATED
-    const fault = faultOf(resource, topic !== undefined, validateOnly)
-    if (fault !== null) return fault
+    const fault = changesFault(resource.configs, validateOnly)
+    if (fault !== null) return refusal('INVALID_REQUEST', fault)
 
-    if (topic === undefined || resource.resourceType !== RESOURCE.topic)
-      return alterBrokers(context, resource, validateOnly, changeOf)
-    const config = changeOf(resource, { ...topic, inForce: image.configOf(topic) })
-    return alter(context, `/topics/${encodeURIComponent(topic.name)}`, { config, validateOnly })
+    const single = resource.configs.find(
+      ({ name, configOperation }) => isForLists(configOperation) && !isList(name),
+    )
+    if (single !== undefined)
+      return refusal(
+        'INVALID_CONFIG',
+        `${single.name} is no list: nothing can be added to it, or taken away; set it`,
+      )
+    const target = targetOf(context, resource)
+    if ('errorCode' in target) return target
+    // The limit for moves can be named at each broker. It is no config here.
+    const rates = resource.resourceType === RESOURCE.broker ? resource.configs.filter(isMoveRate) : []
+    const others = resource.configs.filter(config => !rates.includes(config))
+    const config =
+      rates.length > 0 && others.length === 0 ? {} : changeOf({ ...resource, configs: others }, target.before)
+    return target.fault(config) ?? alter(context, target, { config, rates, validateOnly })
   }
 
   return Promise.all(
@@ -119,70 +125,35 @@ async function altered<R extends Named>(
   )
 }
 
-/** Changes the limit for moves, which is no config here, and then the others. */
-async function alterBrokers<R extends Named>(
-  context: KafkaContext,
-  resource: R,
-  validateOnly: boolean,
-  changeOf: ChangeOf<R>,
-): Promise<Outcome> {
-  const rates = resource.configs.filter(isMoveRate)
-  const others = resource.configs.filter(config => !isMoveRate(config))
-  const limited = await changeMoveRate(context, rates)
-  const isDone = resource.resourceName !== '' || (others.length === 0 && rates.length > 0)
-  if (limited.errorCode !== KAFKA_ERRORS.NONE || isDone) return limited
-  const { config = {} } = context.broker.place.image.cluster
-  const before = { config, inForce: config, replicationFactor: 0 }
-  return alter(context, '/configs', {
-    config: changeOf({ ...resource, configs: others }, before),
-    validateOnly,
-  })
+type Wanted = {
+  readonly config: Change
+  readonly rates: readonly ConfigChange[]
+  readonly validateOnly: boolean
 }
 
 async function alter(
   context: KafkaContext,
-  path: string,
-  { config, validateOnly }: { readonly config: Change | string; readonly validateOnly: boolean },
+  { path, owner }: ConfigTarget,
+  { config, rates, validateOnly }: Wanted,
 ): Promise<Outcome> {
-  if (typeof config === 'string') return { errorCode: KAFKA_ERRORS.INVALID_CONFIG, errorMessage: config }
-  if (Object.keys(config).length === 0) return DONE
+  const limited = await changeMoveRate(context, rates)
+  if (limited.errorCode !== KAFKA_ERRORS.NONE || Object.keys(config).length === 0) return limited
   // A controller of an older release refuses fields that it does not know.
   const dryRun = validateOnly ? { validateOnly } : {}
-  return change(context, { method: 'PATCH', path, body: { config, ...dryRun } })
+  return change(context, { method: 'PATCH', path, body: { config, ...owner, ...dryRun } })
 }
 
 /** Says what is wrong with a list of changes; null: nothing. */
 function changesFault(configs: readonly ConfigChange[], validateOnly: boolean): string | null {
   const repeated = configs.find(isRepeated(configs, ({ name }) => name))
   if (repeated !== undefined) return `${repeated.name} is named more than once`
+  const odd = configs.find(
+    ({ configOperation = OPERATION.set }) => !Object.values<number>(OPERATION).includes(configOperation),
+  )
+  if (odd !== undefined) return `${odd.name} has the operation ${odd.configOperation}; expected 0 to 3`
+
   const empty = configs.find(each => each.value === null && each.configOperation !== OPERATION.delete)
   if (empty !== undefined) return `${empty.name} has no value`
   const isLimit = validateOnly && configs.some(isMoveRate)
   return isLimit ? 'the limit for moves cannot be validated without being changed' : null
-}
-
-function faultOf(
-  { resourceType, resourceName, configs }: Named,
-  isTopic: boolean,
-  validateOnly: boolean,
-): Outcome | null {
-  const refused = (errorMessage: string): Outcome => ({
-    errorCode: KAFKA_ERRORS.INVALID_REQUEST,
-    errorMessage,
-  })
-
-  if (resourceType !== RESOURCE.topic && resourceType !== RESOURCE.broker)
-    return refused('configs of topics can be changed, and those of all brokers')
-  // The limit for moves can be named at each broker. Any other config can only be deleted there: none is set.
-  const isSet = configs.some(config => !isMoveRate(config) && config.configOperation !== OPERATION.delete)
-  if (resourceType === RESOURCE.broker && resourceName !== '' && isSet)
-    return refused(
-      `broker ${resourceName} has no configs of its own: change them for all brokers (--entity-default)`,
-    )
-
-  const fault = changesFault(configs, validateOnly)
-  if (fault !== null) return refused(fault)
-  if (resourceType === RESOURCE.broker) return null
-  const errorCode = KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION
-  return isTopic ? null : { errorCode, errorMessage: `there is no topic ${resourceName}` }
 }

@@ -18,7 +18,8 @@ export const handleAlterReplicaLogDirs = handler(alterReplicaLogDirs, (context, 
 
 function errorCodeOf({ broker, disk }: KafkaContext, path: string, topic: string, partition: number): number {
   if (path !== disk.folder) return KAFKA_ERRORS.LOG_DIR_NOT_FOUND
-  const topicId = broker.place.image.topic(topic)?.id
-  const held = topicId === undefined ? undefined : broker.held(topicId, partition)
+  const known = broker.place.image.topic(topic)
+  if (known?.rows[partition] === undefined) return KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION
+  const held = broker.held(known.id, partition)
   return held === undefined ? KAFKA_ERRORS.REPLICA_NOT_AVAILABLE : KAFKA_ERRORS.NONE
 }

@@ -1,6 +1,8 @@
-import { CLUSTER_CONFIG, type ClusterConfig, DECIDED_BY_TOPICS } from '../../../metadata/cluster-config.ts'
+import { BROKER_CONFIG, CLUSTER_CONFIG, DECIDED_BY_TOPICS } from '../../../metadata/cluster-config.ts'
+import type { ClusterRow } from '../../../metadata/cluster-row.ts'
 import type { ConfigRule } from '../../../metadata/config-rule.ts'
 import { INTERNAL_PARTITIONS } from '../../../metadata/internal-topics.ts'
+import { ownConfigOf } from '../../../metadata/own-config.ts'
 import { TOPIC_CONFIG } from '../../../metadata/topic-config.ts'
 import {
   CONFIG_TYPE,
@@ -12,30 +14,43 @@ import type { KafkaContext } from '../handler.ts'
 import { moveRateConfigs } from './move-rate.ts'
 
 /** The release of Apache Kafka whose APIs are served. Consoles use it to decide what they offer. */
-const KAFKA_RELEASE = '4.0'
+const KAFKA_RELEASE = '4.4'
 
-/**
- * Returns the configs of this broker, by Kafka's names. They are read-only here: the options of the process set them, or they are set for all
- * brokers. Only the limit for moves can be changed here, and it holds for all brokers as well.
- */
+/** Returns the configs of this broker, by Kafka's names. Those that the options of the process set are read-only. */
 export function brokerConfigs(context: KafkaContext): DescribedConfig[] {
-  const { image } = context.broker.place
+  const { image, brokerId } = context.broker.place
   const ofTopics = DECIDED_BY_TOPICS.map(name => [name, TOPIC_CONFIG[name]!] as const)
-  const shared = [...ofTopics, ...Object.entries(CLUSTER_CONFIG)].map(([name, rule]) => {
-    const synonyms = valuesAtBrokers(image.cluster.config, name, rule)
-    const { value, source } = synonyms[0]!
-    return { ...fixed(name, value, typeOf(rule), source), synonyms }
-  })
+  const shared = [...ofTopics, ...Object.entries(CLUSTER_CONFIG)].map(([name, rule]) => ({
+    ...configOfValues(name, typeOf(rule), valuesAtBroker(image.cluster, brokerId, name, rule)),
+    readOnly: !Object.hasOwn(BROKER_CONFIG, name),
+  }))
   return [...ownConfigs(context), ...moveRateConfigs(image), ...shared].sort((a, b) =>
     a.name < b.name ? -1 : 1,
   )
 }
 
-/** Returns the values that a config has at brokers. The first one is in force. */
-export function valuesAtBrokers(config: ClusterConfig | undefined, name: string, rule: ConfigRule) {
-  const value = config?.[name]
-  const set = value === undefined ? [] : [{ name, value, source: SOURCE.cluster }]
-  return [...set, { name, value: rule.default, source: SOURCE.default }]
+/** Returns the values that a config has at a broker. The first one is in force. */
+export function valuesAtBroker(cluster: ClusterRow, brokerId: number, name: string, rule: ConfigRule) {
+  const values = [
+    {
+      name,
+      value: ownConfigOf(cluster, { kind: 'broker', name: `${brokerId}` })?.[name],
+      source: SOURCE.changed,
+    },
+    { name, value: cluster.config?.[name], source: SOURCE.cluster },
+    { name, value: rule.default, source: SOURCE.default },
+  ]
+  return values.flatMap(({ value, ...rest }) => (value === undefined ? [] : { ...rest, value }))
+}
+
+/** Describes a config by its values. The first one is in force. Without it, the next one would be. */
+export function configOfValues(
+  name: string,
+  configType: number,
+  synonyms: DescribedConfig['synonyms'],
+): DescribedConfig {
+  const { value, source: configSource } = synonyms[0]!
+  return { ...describedConfig.initial, name, value, configSource, configType, synonyms }
 }
 
 function ownConfigs({ broker: { place }, disk, createsTopics }: KafkaContext): DescribedConfig[] {
@@ -57,14 +72,8 @@ function ownConfigs({ broker: { place }, disk, createsTopics }: KafkaContext): D
   ]
 }
 
-function fixed(
-  name: string,
-  value: string | null,
-  configType: number,
-  configSource: number = SOURCE.broker,
-): DescribedConfig {
-  const synonyms = [{ name, value, source: configSource }]
-  return { ...describedConfig.initial, name, value, configSource, readOnly: true, configType, synonyms }
+function fixed(name: string, value: string | null, configType: number): DescribedConfig {
+  return { ...configOfValues(name, configType, [{ name, value, source: SOURCE.broker }]), readOnly: true }
 }
 
 /** Kafka's type of a topic's config. */

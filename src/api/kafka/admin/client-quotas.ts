@@ -8,7 +8,7 @@ import {
 } from '../../../protocol/kafka/apis/client-quotas.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
-import { change, DONE, type Outcome } from './controller-change.ts'
+import { change, DONE, isRepeated, type Outcome, REPEATED, refusal } from './controller-change.ts'
 
 /** Kafka's entity types, each with the field of a quota that holds it. */
 const FIELDS: ReadonlyMap<string, keyof QuotaEntity> = new Map([
@@ -19,6 +19,9 @@ const FIELDS: ReadonlyMap<string, keyof QuotaEntity> = new Map([
 export const handleDescribeClientQuotas = handler(
   describeClientQuotas,
   ({ broker }, { components, strict }) => {
+    const fault = filterFault(components)
+    if (fault !== null) return { throttleTimeMs: 0, ...fault, entries: null }
+
     const quotas = broker.place.image.cluster.quotas ?? []
     const found = quotas.filter(
       quota =>
@@ -36,6 +39,23 @@ export const handleDescribeClientQuotas = handler(
     }
   },
 )
+
+function filterFault(components: readonly QuotaFilter[]): Outcome | null {
+  if (components.some(isRepeated(components, ({ entityType }) => entityType))) return REPEATED
+  for (const { entityType, matchType, match } of components) {
+    if (!FIELDS.has(entityType) && entityType !== 'ip')
+      return refusal(
+        'UNSUPPORTED_VERSION',
+        `${JSON.stringify(entityType)} has no quotas; user and client-id have`,
+      )
+    if (!Object.values<number>(MATCH).includes(matchType) || (matchType === MATCH.exact) === (match === null))
+      return refusal(
+        'INVALID_REQUEST',
+        `match type ${matchType} came with the name ${JSON.stringify(match)}; 0 takes a name, and 1 and 2 take none`,
+      )
+  }
+  return null
+}
 
 function matches(quota: Quota, { entityType, matchType, match }: QuotaFilter): boolean {
   const field = FIELDS.get(entityType)
@@ -90,6 +110,8 @@ function faultOf(entity: Alteration['entity'], ops: Alteration['ops']): string |
   if (unknown !== undefined) return `a quota is for a user or a client-id, not for ${JSON.stringify(unknown)}`
   if (types.length === 0 || new Set(types).size < types.length)
     return 'a quota needs a user, a client-id, or one of each'
+
+  if (ops.some(isRepeated(ops, ({ key }) => key))) return REPEATED.errorMessage
 
   const [wrong] = ops.filter(
     ({ key, value, remove }) =>

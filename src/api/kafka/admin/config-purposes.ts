@@ -1,4 +1,5 @@
 import { brokerNameOf } from '../../../metadata/cluster-config.ts'
+import { GROUP_HEARTBEAT, GROUP_SESSION } from '../../../metadata/own-config.ts'
 
 const NO_TIERS = 'No effect: there is no tiered storage.'
 const NO_LIST = 'No effect: the limit for moves holds for all replicas that moves add.'
@@ -7,10 +8,11 @@ const NO_LIST = 'No effect: the limit for moves holds for all replicas that move
 const OF_TOPICS: Readonly<Record<string, string>> = {
   'cleanup.policy':
     'delete: old records are deleted. compact: the newest record of each key is kept. Both may be given, or neither.',
-  'compression.gzip.level': 'No effect: batches stay as their producers have compressed them.',
-  'compression.lz4.level': 'No effect: batches stay as their producers have compressed them.',
-  'compression.type': 'No effect: batches stay as their producers have compressed them.',
-  'compression.zstd.level': 'No effect: batches stay as their producers have compressed them.',
+  'compression.gzip.level': 'The level at which the leader compresses with gzip.',
+  'compression.lz4.level': 'No effect: the leader has one level for lz4.',
+  'compression.type':
+    'producer: batches stay as they come. Otherwise the leader gives them this codec, which costs processor time.',
+  'compression.zstd.level': 'The level at which the leader compresses with zstd.',
   'delete.retention.ms': 'How long compaction keeps a record without a value, which deletes its key.',
   'errors.deadletterqueue.group.enable': 'No effect: there are no share groups.',
   'file.delete.delay.ms': 'No effect: files are deleted when nobody reads them any more.',
@@ -23,7 +25,7 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'local.retention.bytes': NO_TIERS,
   'local.retention.ms': NO_TIERS,
   'max.compaction.lag.ms': 'No effect: compaction goes by the share of new records alone.',
-  'max.decompressed.message.bytes': 'No effect: batches are not decompressed when they are written.',
+  'max.decompressed.message.bytes': 'The largest record that is taken in a compressed batch, in bytes.',
   'max.message.bytes': 'The largest batch of records that is taken, in bytes, as compressed by its producer.',
   'message.timestamp.after.max.ms':
     "Records are refused if their time is further ahead of the broker's clock.",
@@ -81,6 +83,8 @@ const ALL: ReadonlyMap<string, string> = new Map([
   ...Object.entries(OF_TOPICS),
   ...Object.entries(OF_TOPICS).map(([name, purpose]) => [brokerNameOf(name), purpose] as const),
   ...Object.entries(OF_BROKERS),
+  [GROUP_HEARTBEAT, 'The pause between the heartbeats of a member of this group.'],
+  [GROUP_SESSION, 'A member of this group that is silent for so long is removed.'],
 ])
 
 export function purposeOf(config: string): string {

@@ -1,12 +1,11 @@
 import { ERRORS, type ErrorCode } from '../../../base/errors.ts'
 import { sleep } from '../../../io/clock.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
-import type { Changed, ChangeRequest } from '../../../storage-node/controller-requests.ts'
+import type { Changed, ChangeRequest } from '../../../storage-node/client-changes.ts'
 import type { KafkaContext } from '../handler.ts'
 
-const KNOWN_MS = 5_000
-/** Time to wait for the next controller. It is there after a moment, and few clients ask again by themselves. */
-const CONTROLLER_MS = 5_000
+/** A request gets this long even if it allows less, or says nothing. The next controller is there after a moment, and few clients ask again by themselves. */
+const ALLOWED_MS = { min: 5_000, usual: 20_000, max: 600_000 }
 const PAUSE_MS = 50
 
 /** `errorCode` is one of Kafka's, 0 where all is well. */
@@ -21,26 +20,33 @@ const NO_SUCH_TOPIC: Outcome = {
   errorMessage: 'there is no such topic',
 }
 
-/** Asks the controller for a change, and waits until this node knows it: clients look here next. */
-export async function change(context: KafkaContext, request: ChangeRequest): Promise<Outcome> {
-  return (await changeAnswered(context, request)).outcome
+/** Asks the controller for a change, and waits until this node knows it: clients look here next. `allowedMs`: the timeout of the client's request. */
+export async function change(
+  context: KafkaContext,
+  request: ChangeRequest,
+  allowedMs?: number,
+): Promise<Outcome> {
+  return (await changeAnswered(context, request, allowedMs)).outcome
 }
 
 /** Does the same, and returns the body of the controller's answer as well; null: it has refused. */
 export async function changeAnswered<Body>(
   { controller, broker }: KafkaContext,
   request: ChangeRequest,
+  allowedMs = ALLOWED_MS.usual,
 ): Promise<{ readonly outcome: Outcome; readonly body: Body | null }> {
   if (DOTS.test(request.path)) return { outcome: NO_SUCH_TOPIC, body: null }
   const { clock } = broker
-  const end = clock.monotonic() + CONTROLLER_MS
-  let { failure, version, body } = await controller.change(request)
+  const end = clock.monotonic() + Math.min(Math.max(allowedMs, ALLOWED_MS.min), ALLOWED_MS.max)
+  const leftMs = (): number => Math.max(end - clock.monotonic(), ALLOWED_MS.min)
+  const ask = () => controller.change(request, leftMs())
+  let { failure, version, body } = await ask()
   while (hasNoController(failure) && clock.monotonic() < end) {
     await sleep(clock, PAUSE_MS)
-    ;({ failure, version, body } = await controller.change(request))
+    ;({ failure, version, body } = await ask())
   }
   if (failure !== null) return { outcome: outcomeOf(failure), body: null }
-  await broker.waitForMetadata(image => image.version >= version, KNOWN_MS)
+  await broker.waitForMetadata(image => image.version >= version, leftMs())
   return { outcome: DONE, body: body as Body }
 }
 
@@ -69,4 +75,18 @@ export function isRepeated<T>(rows: readonly T[], nameOf: (row: T) => string): (
 export const REPEATED: Outcome = {
   errorCode: KAFKA_ERRORS.INVALID_REQUEST,
   errorMessage: 'it is named more than once in this request',
+}
+
+export function refusal(error: keyof typeof KAFKA_ERRORS, errorMessage: string): Outcome {
+  return { errorCode: KAFKA_ERRORS[error], errorMessage }
+}
+
+/** Refuses lists of replicas that no broker could have. The controller judges the others. */
+export function replicasFault(lists: readonly (readonly number[])[]): Outcome | null {
+  const wrong = lists.find(list => list.length === 0 || list.some(brokerId => brokerId < 0))
+  if (wrong === undefined && lists.length > 0) return null
+  return refusal(
+    'INVALID_REPLICA_ASSIGNMENT',
+    `the replicas are [${wrong?.slice(0, 30) ?? ''}]; expected the id of at least one broker`,
+  )
 }

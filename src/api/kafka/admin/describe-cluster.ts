@@ -1,17 +1,17 @@
 import { describeCluster } from '../../../protocol/kafka/apis/describe-cluster.ts'
-import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { allowedIfAsked } from '../security/authorized-operations.ts'
+import { DONE, type Outcome, refusal } from './controller-change.ts'
 import { brokersOf } from './metadata.ts'
 
 const BROKERS = 1
+const CONTROLLERS = 2
 
 export const handleDescribeCluster = handler(
   describeCluster,
   ({ broker: { place } }, { endpointType, includeClusterAuthorizedOperations }, { client }) => ({
     throttleTimeMs: 0,
-    errorCode: endpointType === BROKERS ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.UNSUPPORTED_ENDPOINT_TYPE,
-    errorMessage: endpointType === BROKERS ? null : 'controllers are asked over REST',
+    ...outcomeFor(endpointType),
     endpointType: BROKERS,
     clusterId: place.clusterId ?? '',
     // Any broker takes administrative requests, as in Metadata.
@@ -24,3 +24,12 @@ export const handleDescribeCluster = handler(
     clusterAuthorizedOperations: allowedIfAsked(includeClusterAuthorizedOperations, 'cluster'),
   }),
 )
+
+function outcomeFor(endpointType: number): Outcome {
+  if (endpointType === BROKERS) return DONE
+  const error = endpointType === CONTROLLERS ? 'MISMATCHED_ENDPOINT_TYPE' : 'UNSUPPORTED_ENDPOINT_TYPE'
+  return refusal(
+    error,
+    `endpoint type ${endpointType} was asked for; this is a broker, and controllers are asked over REST`,
+  )
+}

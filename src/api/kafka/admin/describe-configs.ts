@@ -1,20 +1,21 @@
-import { brokerNameOf, CLUSTER_CONFIG } from '../../../metadata/cluster-config.ts'
+import { CLUSTER_CONFIG } from '../../../metadata/cluster-config.ts'
 import type { Image } from '../../../metadata/image.ts'
-import { topicConfigAt } from '../../../metadata/topic-config.ts'
+import { GROUP_CONFIG, GROUP_HEARTBEAT, ownConfigOf } from '../../../metadata/own-config.ts'
 import {
   type DescribedConfig,
   describeConfigs,
-  describedConfig,
   RESOURCE,
   SOURCE,
 } from '../../../protocol/kafka/apis/describe-configs.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
+import { missingTopicCode } from '../named-topic.ts'
 import { refuseRepeats } from '../repeats.ts'
-import { brokerConfigs, typeOf, valuesAtBrokers } from './broker-configs.ts'
+import { brokerConfigs, configOfValues, typeOf } from './broker-configs.ts'
 import { purposeOf } from './config-purposes.ts'
 import { DONE, type Outcome } from './controller-change.ts'
 import { moveRateConfigs } from './move-rate.ts'
+import { configsOf } from './topic-configs.ts'
 
 type Wanted = {
   readonly resourceType: number
@@ -31,7 +32,9 @@ export const handleDescribeConfigs = handler(describeConfigs, (context, { resour
     results: resources.map(wanted => {
       const { errorCode, errorMessage, configs } = found(context, wanted)
       const { resourceType, resourceName, configurationKeys } = wanted
-      const asked = configs.filter(({ name }) => configurationKeys?.includes(name) ?? true)
+      const asked = configs.filter(
+        ({ name }) => !configurationKeys?.length || configurationKeys.includes(name),
+      )
       return {
         errorCode,
         errorMessage,
@@ -49,21 +52,47 @@ export const handleDescribeConfigs = handler(describeConfigs, (context, { resour
 
 function found(context: KafkaContext, { resourceType, resourceName }: Wanted): Found {
   const { image, brokerId } = context.broker.place
-  if (resourceType === RESOURCE.topic) {
-    const topic = image.topic(resourceName)
-    if (topic !== undefined) return { ...DONE, configs: configsOf(image, topic.config) }
-    return failed(KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic ${resourceName}`)
+  switch (resourceType) {
+    case RESOURCE.topic: {
+      const topic = image.topic(resourceName)
+      if (topic !== undefined) return { ...DONE, configs: configsOf(image, brokerId, topic.config) }
+      return failed(missingTopicCode(resourceName), `there is no topic ${resourceName}`)
+    }
+    case RESOURCE.broker:
+      if (resourceName === '') return { ...DONE, configs: configsOfAll(image) }
+      if (resourceName === `${brokerId}`) return { ...DONE, configs: brokerConfigs(context) }
+      return failed(
+        KAFKA_ERRORS.INVALID_REQUEST,
+        `this is broker ${brokerId}; broker ${resourceName} knows its own configs`,
+      )
+    case RESOURCE.group:
+      if (resourceName !== '') return { ...DONE, configs: groupConfigs(context, resourceName) }
+      return failed(KAFKA_ERRORS.INVALID_REQUEST, 'a group has a name')
+    case RESOURCE.logger:
+    case RESOURCE.clientMetrics:
+      return { ...DONE, configs: [] }
+    default:
+      return failed(
+        KAFKA_ERRORS.INVALID_REQUEST,
+        `resources of type ${resourceType} have no configs; topics (2), brokers (4) and groups (32) have`,
+      )
   }
+}
 
-  if (resourceType !== RESOURCE.broker)
-    return failed(KAFKA_ERRORS.INVALID_REQUEST, `resources of type ${resourceType} have no configs here`)
-  if (resourceName === '') return { ...DONE, configs: configsOfAll(image) }
-  if (resourceName !== String(brokerId))
-    return failed(
-      KAFKA_ERRORS.INVALID_REQUEST,
-      `this is broker ${brokerId}; broker ${resourceName} knows its own configs`,
+function groupConfigs({ broker, groups }: KafkaContext, groupId: string): DescribedConfig[] {
+  const own = ownConfigOf(broker.place.image.cluster, { kind: 'group', name: groupId }) ?? {}
+  return Object.entries(GROUP_CONFIG).map(([name, rule]) => {
+    const usual = {
+      name: `group.${name}`,
+      value: name === GROUP_HEARTBEAT ? `${groups.heartbeatMs}` : rule.default,
+      source: SOURCE.default,
+    }
+    return configOfValues(
+      name,
+      typeOf(rule),
+      name in own ? [{ name, value: own[name]!, source: SOURCE.group }, usual] : [usual],
     )
-  return { ...DONE, configs: brokerConfigs(context) }
+  })
 }
 
 function failed(errorCode: number, errorMessage: string): Found {
@@ -73,39 +102,8 @@ function failed(errorCode: number, errorMessage: string): Found {
 /** Returns the configs that are set for all brokers. */
 function configsOfAll(image: Image): DescribedConfig[] {
   const { config = {} } = image.cluster
-  const others = Object.entries(config).map(([name, value]) => ({
-    ...describedConfig.initial,
-    name,
-    value,
-    configSource: SOURCE.cluster,
-    configType: typeOf(CLUSTER_CONFIG[name]!),
-    synonyms: [{ name, value, source: SOURCE.cluster }],
-  }))
-  return [...moveRateConfigs(image, SOURCE.cluster), ...others]
-}
-
-/** Returns every config that a topic can have, also those that are not set. */
-export function configsOf({ cluster }: Image, config: Readonly<Record<string, string>>): DescribedConfig[] {
-  // Kafka describes its internal configs only where they are set.
-  const shown = topicConfigAt(cluster.features['metadata.version']!).filter(
-    ([name]) => !name.startsWith('internal.') || name in config,
+  const others = Object.entries(config).map(([name, value]) =>
+    configOfValues(name, typeOf(CLUSTER_CONFIG[name]!), [{ name, value, source: SOURCE.cluster }]),
   )
-  return shown.map(([name, rule]) => {
-    const own = config[name]
-    // The first value is in force. Without it, the next one would be.
-    const values = [
-      ...(own === undefined ? [] : [{ name, value: own, source: SOURCE.topic }]),
-      ...valuesAtBrokers(cluster.config, brokerNameOf(name), rule),
-    ]
-
-    const { value, source } = values[0]!
-    return {
-      ...describedConfig.initial,
-      name,
-      value,
-      configSource: source,
-      configType: typeOf(rule),
-      synonyms: values,
-    }
-  })
+  return [...moveRateConfigs(image, SOURCE.cluster), ...others]
 }

@@ -3,11 +3,36 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../protocol/kafka/fields.ts'
 import type { QuorumView } from '../../../protocol/rest/raft-schemas.ts'
 import { handler } from '../handler.ts'
+import { DONE, refusal } from './controller-change.ts'
 
 /** Kafka's name for the log that the controllers share. */
-const TOPIC = '__cluster_metadata'
+export const QUORUM_TOPIC = '__cluster_metadata'
 
-export const handleDescribeQuorum = handler(describeQuorum, async ({ quorum, broker }) => {
+const UNKNOWN = {
+  ...refusal('UNKNOWN_TOPIC_OR_PARTITION', `only partition 0 of ${QUORUM_TOPIC} has a quorum`),
+  leaderId: -1,
+  leaderEpoch: -1,
+  highWatermark: -1,
+  currentVoters: [],
+  observers: [],
+}
+
+export const handleDescribeQuorum = handler(describeQuorum, async ({ quorum, broker }, { topics }) => {
+  if (
+    topics.some(
+      ({ topicName, partitions }) =>
+        topicName !== QUORUM_TOPIC || partitions.some(one => one.partitionIndex !== 0),
+    )
+  )
+    return {
+      ...DONE,
+      nodes: [],
+      topics: topics.map(({ topicName, partitions }) => ({
+        topicName,
+        partitions: partitions.map(one => ({ ...one, ...UNKNOWN })),
+      })),
+    }
+
   const view = await quorum()
   if (view === null)
     return {
@@ -37,7 +62,7 @@ export const handleDescribeQuorum = handler(describeQuorum, async ({ quorum, bro
     errorCode: KAFKA_ERRORS.NONE,
     errorMessage: null,
     nodes,
-    topics: [{ topicName: TOPIC, partitions: [partition] }],
+    topics: [{ topicName: QUORUM_TOPIC, partitions: [partition] }],
   }
 })
 

@@ -6,6 +6,7 @@ import { NO_OPERATIONS } from '../../../protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../protocol/kafka/fields.ts'
 import { handler } from '../handler.ts'
+import { missingTopicCode } from '../named-topic.ts'
 import { ALLOWED } from '../security/authorized-operations.ts'
 import { brokersOf, describedPartition, type View } from './metadata.ts'
 
@@ -23,6 +24,16 @@ export const handleDescribeTopicPartitions = handler(
 
     const { cursor } = request
     const all = request.topics.length === 0 ? image.topicNames : request.topics.map(({ name }) => name)
+    const isLost =
+      cursor !== null &&
+      (cursor.partitionIndex < 0 || (request.topics.length > 0 && !all.includes(cursor.topicName)))
+    if (isLost)
+      return {
+        throttleTimeMs: 0,
+        topics: request.topics.map(({ name }) => unknown(name, KAFKA_ERRORS.INVALID_REQUEST)),
+        nextCursor: null,
+      }
+
     const names = [...new Set(all)].sort().filter(name => cursor === null || name >= cursor.topicName)
 
     let left = Math.min(Math.max(1, request.responsePartitionLimit), PARTITIONS_MAX)
@@ -59,9 +70,9 @@ function described(view: View, topic: Topic, from: number, count: number) {
   }
 }
 
-function unknown(name: string) {
+function unknown(name: string, errorCode = missingTopicCode(name)) {
   return {
-    errorCode: KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION,
+    errorCode,
     name,
     topicId: NO_UUID,
     isInternal: false,

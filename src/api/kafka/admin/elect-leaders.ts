@@ -22,7 +22,11 @@ export const handleElectLeaders = handler(electLeaders, async (context, request)
   const isNobody = partitions?.length === 0
   const answer = isNobody
     ? { outcome: DONE, body: null }
-    : await changeAnswered<ElectionsAnswer>(context, { method: 'POST', path: '/elections', body })
+    : await changeAnswered<ElectionsAnswer>(
+        context,
+        { method: 'POST', path: '/elections', body },
+        request.timeoutMs,
+      )
 
   const results = (answer.body?.results ?? []).filter(
     ({ error }) => partitions !== undefined || error?.code !== NOT_NEEDED,

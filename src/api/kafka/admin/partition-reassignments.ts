@@ -1,5 +1,6 @@
 import { originalReplicas } from '../../../metadata/reassignment.ts'
 import type { Partition } from '../../../metadata/table/partition-table.ts'
+import { topicNameFault } from '../../../metadata/topic.ts'
 import {
   alterPartitionReassignments,
   listPartitionReassignments,
@@ -7,7 +8,15 @@ import {
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import type { ReassignmentsAnswer } from '../../../protocol/rest/move-schemas.ts'
 import { handler, type KafkaContext } from '../handler.ts'
-import { change, changeAnswered, DONE, type Outcome, outcomeOf } from './controller-change.ts'
+import {
+  change,
+  changeAnswered,
+  DONE,
+  type Outcome,
+  outcomeOf,
+  refusal,
+  replicasFault,
+} from './controller-change.ts'
 
 type Move = {
   readonly topic: string
@@ -23,17 +32,28 @@ const OTHER_FACTOR: Outcome = {
 export const handleAlterPartitionReassignments = handler(
   alterPartitionReassignments,
   async (context, request) => {
-    const { topics, allowReplicationFactorChange } = request
-    const mayMove = (move: Move): boolean => allowReplicationFactorChange || keepsFactor(context, move)
+    const { topics, allowReplicationFactorChange, timeoutMs } = request
+    // One move that is malformed would fail all in the controller's request.
+    const faultOf = (move: Move): Outcome | null => {
+      if (move.partition < 0 || topicNameFault(move.topic) !== null)
+        return refusal('UNKNOWN_TOPIC_OR_PARTITION', 'there is no such partition')
+      if (move.replicas === null) return null
+      return (
+        replicasFault([move.replicas]) ??
+        (allowReplicationFactorChange || keepsFactor(context, move) ? null : OTHER_FACTOR)
+      )
+    }
     const moves = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
     )
-    const begun = await begin(context, moves.filter(mayMove))
+    const begun = await begin(
+      context,
+      moves.filter(move => faultOf(move) === null),
+      timeoutMs,
+    )
 
-    const outcomeOf = (move: Move): Outcome | Promise<Outcome> => {
-      if (move.replicas === null) return cancel(context, move)
-      return mayMove(move) ? begun(move) : OTHER_FACTOR
-    }
+    const outcomeOf = (move: Move): Outcome | Promise<Outcome> =>
+      faultOf(move) ?? (move.replicas === null ? cancel(context, move, timeoutMs) : begun(move))
     const responses = topics.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(
@@ -60,11 +80,15 @@ function keepsFactor({ broker }: KafkaContext, { topic, partition, replicas }: M
 }
 
 /** Begins moves. Resolves with a function that returns the outcome of each. */
-async function begin(context: KafkaContext, moves: readonly Move[]): Promise<(move: Move) => Outcome> {
+async function begin(
+  context: KafkaContext,
+  moves: readonly Move[],
+  timeoutMs: number,
+): Promise<(move: Move) => Outcome> {
   const body = moves.filter(({ replicas }) => replicas !== null)
   if (body.length === 0) return () => DONE
   const request = { method: 'POST', path: '/reassignments', body } as const
-  const answer = await changeAnswered<ReassignmentsAnswer>(context, request)
+  const answer = await changeAnswered<ReassignmentsAnswer>(context, request, timeoutMs)
   return ({ topic, partition }) => {
     const results = answer.body?.results
     const error = results?.find(each => each.topic === topic && each.partition === partition)?.error
@@ -72,9 +96,9 @@ async function begin(context: KafkaContext, moves: readonly Move[]): Promise<(mo
   }
 }
 
-function cancel(context: KafkaContext, { topic, partition }: Move): Promise<Outcome> {
+function cancel(context: KafkaContext, { topic, partition }: Move, timeoutMs: number): Promise<Outcome> {
   const path = `/reassignments/${encodeURIComponent(topic)}/${partition}`
-  return change(context, { method: 'DELETE', path })
+  return change(context, { method: 'DELETE', path }, timeoutMs)
 }
 
 export const handleListPartitionReassignments = handler(

@@ -3,6 +3,8 @@ import type { CommittedOffset, TopicPartition } from '../../../groups/offsets.ts
 import { offsetFields } from '../../../groups/offsets.ts'
 import { clusterNumber } from '../../../metadata/cluster-config.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import type { NamedTopic } from '../named-topic.ts'
+import { topicIn, unknownTopicCode } from '../named-topic.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 
 type Wanted = {
@@ -11,7 +13,7 @@ type Wanted = {
   readonly committedLeaderEpoch: number
   readonly committedMetadata: string | null
 }
-type WantedTopic = { readonly name: string; readonly partitions: readonly Wanted[] }
+type WantedTopic = NamedTopic & { readonly partitions: readonly Wanted[] }
 
 export type CheckedOffsets = {
   /** The valid offsets of the request. */
@@ -19,7 +21,7 @@ export type CheckedOffsets = {
   /** Returns the answer for each partition, given the error code of the valid ones. */
   readonly answer: (
     errorCode: number,
-  ) => { name: string; partitions: { partitionIndex: number; errorCode: number }[] }[]
+  ) => (NamedTopic & { partitions: { partitionIndex: number; errorCode: number }[] })[]
 }
 
 /**
@@ -34,29 +36,29 @@ export function checkOffsets(
 ): CheckedOffsets {
   refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
 
-  const faults = topics.map(({ name, partitions }) => partitions.map(each => faultOf(broker, name, each)))
+  const faults = topics.map(named => named.partitions.map(each => faultOf(broker, named, each)))
 
   const { image } = broker.place
   const time = broker.ages.epoch()
   const expiry = retentionMs < 0 ? {} : { expiresAt: time + retentionMs }
-  const offsets = topics.flatMap(({ name: topic, partitions }, i) =>
-    partitions
+  const offsets = topics.flatMap((named, i) =>
+    named.partitions
       .filter((_, j) => faults[i]![j] === KAFKA_ERRORS.NONE)
       .map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => ({
-        topic,
+        topic: topicIn(image, named)!.name,
         partition: partitionIndex,
         ...offsetFields(committedOffset),
         leaderEpoch: committedLeaderEpoch,
         metadata: committedMetadata ?? '',
         time,
-        topicId: image.topic(topic)!.id,
+        topicId: topicIn(image, named)!.id,
         ...expiry,
       })),
   )
 
   const answer = (outcome: number) =>
-    topics.map(({ name, partitions }, i) => ({
-      name,
+    topics.map(({ partitions, ...named }, i) => ({
+      ...named,
       partitions: partitions.map(({ partitionIndex }, j) => ({
         partitionIndex,
         errorCode: faults[i]![j] === KAFKA_ERRORS.NONE ? outcome : faults[i]![j]!,
@@ -65,9 +67,11 @@ export function checkOffsets(
   return { offsets, answer }
 }
 
-function faultOf(broker: Broker, topic: string, { partitionIndex, committedMetadata }: Wanted): number {
+function faultOf(broker: Broker, named: NamedTopic, { partitionIndex, committedMetadata }: Wanted): number {
   const { image } = broker.place
-  if (image.topic(topic)?.rows[partitionIndex] === undefined) return KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION
+  const topic = topicIn(image, named)
+  if (topic === undefined) return unknownTopicCode(named)
+  if (topic.rows[partitionIndex] === undefined) return KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION
   return (committedMetadata?.length ?? 0) > clusterNumber(image.cluster.config, 'offset.metadata.max.bytes')
     ? KAFKA_ERRORS.OFFSET_METADATA_TOO_LARGE
     : KAFKA_ERRORS.NONE

@@ -3,6 +3,7 @@ import { wireListOf } from '../../../coordinators/groups/stored-consumer-groups.
 import { ConsumerGroup } from '../../../groups/consumer/consumer-group.ts'
 import type { ConsumerMember } from '../../../groups/consumer/consumer-member.ts'
 import type { Partitions } from '../../../groups/consumer/partitions.ts'
+import { joined } from '../../../groups/consumer/partitions.ts'
 import { consumerGroupDescribe } from '../../../protocol/kafka/apis/consumer-group-describe.ts'
 import { NO_OPERATIONS } from '../../../protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
@@ -16,6 +17,7 @@ export const handleConsumerGroupDescribe = handler(consumerGroupDescribe, async 
 
   const authorizedOperations = allowedIfAsked(request.includeAuthorizedOperations, 'group')
   const found = request.groupIds.map(async groupId => {
+    if (groupId === '') return nothing(groupId, KAFKA_ERRORS.INVALID_GROUP_ID)
     const shard = await groups.shardOf(groupId)
     if (typeof shard === 'string') return nothing(groupId, groupCodeOf(shard))
     const group = shard.group(groupId)?.group
@@ -59,8 +61,9 @@ function memberOf(
     clientHost: `/${clientHost}`,
     memberEpoch: holding.epoch,
     subscribedTopicNames: topicNames,
-    subscribedTopicRegex: pattern,
-    assignment: withNames(holding.assigned, groups),
+    subscribedTopicRegex: pattern ?? '',
+    // A member reads a partition until it says that it has given it up.
+    assignment: withNames(joined(holding.assigned, holding.revoking), groups),
     targetAssignment: withNames(target, groups),
     memberType: classic === null ? CONSUMER : CLASSIC,
   }

@@ -1,6 +1,7 @@
 import { readList, wireListOf } from '../../../coordinators/groups/stored-consumer-groups.ts'
 import { compiledPattern } from '../../../coordinators/groups/topic-pattern.ts'
 import type { ConsumerHeartbeat } from '../../../groups/consumer/messages.ts'
+import { GROUP_CONFIG, GROUP_HEARTBEAT, GROUP_SESSION, ownConfigOf } from '../../../metadata/own-config.ts'
 import type { RequestOf } from '../../../protocol/kafka/apis/api.ts'
 import { consumerGroupHeartbeat } from '../../../protocol/kafka/apis/consumer-group-heartbeat.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
@@ -14,14 +15,19 @@ type Request = RequestOf<typeof consumerGroupHeartbeat>
 
 export const handleConsumerGroupHeartbeat = handler(
   consumerGroupHeartbeat,
-  async ({ groups }, request, call) => {
+  async ({ broker, groups }, request, call) => {
     const fault = faultOf(request)
     if (fault !== null) return refused(...fault)
     const shard = await groups.shardOf(request.groupId)
     if (typeof shard === 'string') return refused(groupCodeOf(shard))
 
     const memberId = request.memberId || groups.newMemberId(call.clientId ?? '')
-    const answer = await shard.consumerHeartbeat(request.groupId, heartbeatOf({ ...request, memberId }, call))
+    const config = { ...ownConfigOf(broker.place.image.cluster, { kind: 'group', name: request.groupId }) }
+    const sessionMs = Number(config[GROUP_SESSION] ?? GROUP_CONFIG[GROUP_SESSION]!.default)
+    const answer = await shard.consumerHeartbeat(request.groupId, {
+      ...heartbeatOf({ ...request, memberId }, call),
+      sessionMs,
+    })
     if (typeof answer === 'string') return refused(groupCodeOf(answer))
     const { epoch: memberEpoch, assigned } = answer
     return {
@@ -30,7 +36,7 @@ export const handleConsumerGroupHeartbeat = handler(
       errorMessage: null,
       memberId,
       memberEpoch,
-      heartbeatIntervalMs: groups.heartbeatMs,
+      heartbeatIntervalMs: memberEpoch < 0 ? 0 : Number(config[GROUP_HEARTBEAT] ?? groups.heartbeatMs),
       assignment: assigned && { topicPartitions: wireListOf(assigned) },
     }
   },
@@ -41,7 +47,10 @@ function faultOf(request: Request): readonly [code: number, message: string] | n
   const { groupId, memberId, memberEpoch, instanceId, subscribedTopicRegex: pattern } = request
   const topics = request.subscribedTopicNames
   const invalid = (message: string) => [KAFKA_ERRORS.INVALID_REQUEST, message] as const
-  if (groupId === '') return [KAFKA_ERRORS.INVALID_GROUP_ID, 'the group has no id']
+  const blank = Object.entries({ groupId, instanceId, rackId: request.rackId || null }).find(
+    ([, text]) => text?.trim() === '',
+  )
+  if (blank !== undefined) return invalid(`${blank[0]} is empty`)
   if (memberEpoch !== 0 && memberId === '') return invalid('a member that has joined has an id')
   if (memberEpoch < -2) return invalid(`no member can be in epoch ${memberEpoch}`)
   if (memberEpoch === -2 && instanceId === null) return invalid('who leaves for a while has an instance id')

@@ -19,7 +19,10 @@ export const handleDescribeGroups = handler(describeGroups, async ({ groups }, r
     if (kept?.group instanceof Group) return { ...described(groupId, kept.group), authorizedOperations }
     // Groups of KIP-848 are described by another request, which clients send after this one.
     const errorCode = version < GROUPS_MUST_BE_FROM ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.GROUP_ID_NOT_FOUND
-    return nothing(groupId, errorCode, 'Dead')
+    return {
+      ...nothing(groupId, errorCode, 'Dead'),
+      ...(errorCode === KAFKA_ERRORS.NONE ? { authorizedOperations } : {}),
+    }
   })
   return { throttleTimeMs: 0, groups: await Promise.all(found) }
 })
@@ -29,7 +32,7 @@ function nothing(groupId: string, errorCode: number, groupState: string) {
   return { groupId, errorCode, groupState, ...empty, authorizedOperations: NO_OPERATIONS }
 }
 
-/** Describes a group. The metadata and assignments of its members are shown only while it is stable. */
+/** Describes a group. The metadata of its members is shown only while it is stable. */
 function described(id: string, group: Group) {
   const isStable = group.state === 'Stable'
   const none = Buffer.alloc(0)
@@ -43,7 +46,7 @@ function described(id: string, group: Group) {
       clientId: details.clientId,
       clientHost: `/${details.clientHost}`,
       memberMetadata: isStable ? Buffer.from(protocolOf(details.protocols, group.protocol)) : none,
-      memberAssignment: isStable ? Buffer.from(assignment) : none,
+      memberAssignment: Buffer.from(assignment),
     })),
   }
 }

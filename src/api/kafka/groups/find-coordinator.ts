@@ -1,8 +1,9 @@
 import type { Broker } from '../../../broker/broker.ts'
 import { kafkaAddressOf } from '../../../broker/listener.ts'
 import { GROUPS_TOPIC, TRANSACTIONS_TOPIC } from '../../../metadata/internal-topics.ts'
-import { findCoordinator, TRANSACTION } from '../../../protocol/kafka/apis/find-coordinator.ts'
+import { findCoordinator, GROUP, TRANSACTION } from '../../../protocol/kafka/apis/find-coordinator.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import { refusal } from '../admin/controller-change.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 
 const NOWHERE = { nodeId: -1, host: '', port: -1 }
@@ -17,6 +18,19 @@ export const handleFindCoordinator = handler(
   async (context, request, { version, client }) => {
     const { broker, groups, transactions } = context
     const keys = version < 4 ? [request.key] : request.coordinatorKeys
+    if (request.keyType !== GROUP && request.keyType !== TRANSACTION) {
+      const fault = refusal(
+        'INVALID_REQUEST',
+        `the key type is ${request.keyType}; groups (0) and transactions (1) have coordinators`,
+      )
+      return {
+        throttleTimeMs: 0,
+        ...fault,
+        ...NOWHERE,
+        coordinators: keys.map(key => ({ key, ...fault, ...NOWHERE })),
+      }
+    }
+
     const asked: Coordinators =
       request.keyType === TRANSACTION
         ? { topic: TRANSACTIONS_TOPIC, shards: transactions }
@@ -29,7 +43,6 @@ export const handleFindCoordinator = handler(
 
 function coordinatorOf(key: string, broker: Broker, listener: string, { topic, shards }: Coordinators) {
   const failed = (errorCode: number, errorMessage: string) => ({ key, errorCode, errorMessage, ...NOWHERE })
-  if (key === '') return failed(KAFKA_ERRORS.INVALID_GROUP_ID, 'an id is not empty')
 
   const { image } = broker.place
   const partition = shards.partitionOf(key)

@@ -1,15 +1,25 @@
 import type { JoinAnswer } from '../../../groups/classic/messages.ts'
 import { type ClusterConfig, clusterNumber } from '../../../metadata/cluster-config.ts'
+import type { RequestOf } from '../../../protocol/kafka/apis/api.ts'
 import { JOINS_WITH_ID_FROM, joinGroup } from '../../../protocol/kafka/apis/join-group.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import type { KafkaContext } from '../handler.ts'
 import { handler, type KafkaCall } from '../handler.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
 /** Limits for the protocols of a member: they are sent to other members, and kept. */
 const PROTOCOLS_MAX = 100
 const METADATA_BYTES_MAX = 1024 * 1024
+const NULL_NAMES_FROM = 7
 
-export const handleJoinGroup = handler(joinGroup, async ({ broker, groups }, request, call) => {
+export const handleJoinGroup = handler(joinGroup, async (context, request, call) => {
+  const answer = await join(context, request, call)
+  return answer.protocolName === '' && call.version >= NULL_NAMES_FROM
+    ? { ...answer, protocolName: null }
+    : answer
+})
+
+async function join({ broker, groups }: KafkaContext, request: RequestOf<typeof joinGroup>, call: KafkaCall) {
   const { groupId, sessionTimeoutMs, memberId } = request
   if (groupId === '') return refused(memberId, KAFKA_ERRORS.INVALID_GROUP_ID)
   const { config } = broker.place.image.cluster
@@ -35,7 +45,7 @@ export const handleJoinGroup = handler(joinGroup, async ({ broker, groups }, req
     protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
   })
   return answer === null ? refused(memberId, KAFKA_ERRORS.NOT_COORDINATOR) : answerOf(answer, call)
-})
+}
 
 function isSession(config: ClusterConfig | undefined, ms: number): boolean {
   const isLong = ms >= clusterNumber(config, 'group.min.session.timeout.ms')

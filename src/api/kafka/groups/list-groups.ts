@@ -15,7 +15,7 @@ export const handleListGroups = handler(listGroups, async ({ groups }, { statesF
   )
 
   const isWanted = (filter: readonly string[], value: string): boolean =>
-    filter.length === 0 || filter.some(each => each.toLowerCase() === value.toLowerCase())
+    filter.length === 0 || filter.some(each => each.trim().toLowerCase() === value.toLowerCase())
   const wanted = all.filter(
     ({ groupState, groupType }) => isWanted(statesFilter, groupState) && isWanted(typesFilter, groupType),
   )

@@ -1,9 +1,11 @@
 import { offsetCommit } from '../../../protocol/kafka/apis/offset-commit.ts'
 import { handler } from '../handler.ts'
 import { checkOffsets } from './committed-topics.ts'
-import { groupCodeOf } from './group-refusal.ts'
+import { commitCodeOf } from './group-refusal.ts'
 
-export const handleOffsetCommit = handler(offsetCommit, async ({ broker, groups }, request) => {
+const KNOWS_MISSING_GROUPS_FROM = 9
+
+export const handleOffsetCommit = handler(offsetCommit, async ({ broker, groups }, request, { version }) => {
   const { groupId, memberId, groupInstanceId: instanceId, generationId: generation } = request
   const { offsets, answer } = checkOffsets(broker, request.topics, request.retentionTimeMs)
   const shard = await groups.shardOf(groupId)
@@ -11,5 +13,5 @@ export const handleOffsetCommit = handler(offsetCommit, async ({ broker, groups 
     typeof shard === 'string'
       ? shard
       : await shard.commit(groupId, { memberId, instanceId, generation }, offsets)
-  return { throttleTimeMs: 0, topics: answer(groupCodeOf(error)) }
+  return { throttleTimeMs: 0, topics: answer(commitCodeOf(error, version >= KNOWS_MISSING_GROUPS_FROM)) }
 })

@@ -2,10 +2,12 @@ import { Offsets } from '../../../groups/offsets.ts'
 import { FETCHES_FOR_GROUPS_FROM, offsetFetch } from '../../../protocol/kafka/apis/offset-fetch.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler, type KafkaContext } from '../handler.ts'
+import type { NamedTopic } from '../named-topic.ts'
+import { isById, topicIn } from '../named-topic.ts'
 import { refuseRepeatedPartitions, refuseRepeats } from '../repeats.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-type WantedTopic = { readonly name: string; readonly partitionIndexes: readonly number[] }
+type WantedTopic = NamedTopic & { readonly partitionIndexes: readonly number[] }
 type Wanted = {
   readonly groupId: string
   /** Member id and epoch that the client believes it has; epoch -1: it does not say. */
@@ -37,7 +39,7 @@ export const handleOffsetFetch = handler(offsetFetch, async (context, request, {
 
 /** `topics` null: all topics with committed offsets. */
 async function offsetsOf(
-  { groups }: KafkaContext,
+  { groups, broker }: KafkaContext,
   { groupId, topics, isStable, memberId = null, memberEpoch = -1 }: Wanted,
 ) {
   const shard = await groups.shardOf(groupId)
@@ -48,15 +50,24 @@ async function offsetsOf(
 
   const kept = shard.group(groupId)
   const offsets = new Offsets(kept && groups.committedBy(kept))
-  const wanted =
-    topics ?? offsets.topics.map(name => ({ name, partitionIndexes: offsets.partitionsOf(name) }))
+  const { image } = broker.place
+  const wanted: readonly WantedTopic[] =
+    topics ??
+    offsets.topics.map(name => ({
+      name,
+      topicId: image.topic(name)?.id,
+      partitionIndexes: offsets.partitionsOf(name),
+    }))
 
   return {
     groupId,
     errorCode: KAFKA_ERRORS.NONE,
-    topics: wanted.map(({ name, partitionIndexes }) => ({
-      name,
+    topics: wanted.map(({ partitionIndexes, ...named }) => ({
+      ...named,
       partitions: partitionIndexes.map(partitionIndex => {
+        const name = isById(named) ? topicIn(image, named)?.name : named.name
+        if (name === undefined)
+          return { partitionIndex, ...NOTHING, errorCode: KAFKA_ERRORS.UNKNOWN_TOPIC_ID }
         const where = { topic: name, partition: partitionIndex }
         if (isStable && shard.isPending(groupId, where)) return { partitionIndex, ...UNSTABLE }
         const known = offsets.get(where)

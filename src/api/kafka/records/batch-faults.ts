@@ -15,15 +15,21 @@ import {
   isTransactional,
   NO_PRODUCER,
   stampAppendTime,
+  unstampAppendTime,
 } from '../../../protocol/kafka/record-batch.ts'
-import { recordsIn } from '../../../protocol/kafka/records.ts'
+import { needsRecords, recordsFault } from './record-faults.ts'
 
 const ZSTD = 4
 const ZSTD_SINCE_VERSION = 7
 /** No codec packs records so tightly. Batches that claim billions would soon push offsets beyond 2^53, where numbers are not exact. */
 const RECORDS_PER_BYTE_MAX = 100
 
-export type BatchFault = { readonly errorCode: number; readonly message: string }
+/** `recordErrors`: the records for which the batch is refused (KIP-467). */
+export type BatchFault = {
+  readonly errorCode: number
+  readonly message: string
+  readonly recordErrors?: readonly { readonly batchIndex: number; readonly batchIndexErrorMessage: string }[]
+}
 
 export type BatchLimits = {
   /** The topic keeps only the newest record of each key. */
@@ -39,40 +45,43 @@ export type BatchLimits = {
   readonly now: number
   readonly aheadMsMax: number
   readonly behindMsMax: number
+  /** Limit for each record of a compressed batch. */
+  readonly recordBytesMax: number
 }
 
 /** Returns the limits that a topic sets. */
-export function limitsOf(
-  config: Topic['config'],
-): Pick<BatchLimits, 'isCompacted' | 'bytesMax' | 'aheadMsMax' | 'behindMsMax' | 'takesAppendTime'> {
+export function limitsOf(config: Topic['config']): Omit<BatchLimits, 'version' | 'isInTransaction' | 'now'> {
   return {
     takesAppendTime: config['message.timestamp.type'] === 'LogAppendTime',
     isCompacted: configList(config, 'cleanup.policy').includes('compact'),
+    recordBytesMax: configNumber(config, 'max.decompressed.message.bytes'),
     bytesMax: configNumber(config, 'max.message.bytes'),
     aheadMsMax: configNumber(config, 'message.timestamp.after.max.ms'),
     behindMsMax: configNumber(config, 'message.timestamp.before.max.ms'),
   }
 }
 
-/** Judges a batch from a producer by Kafka's rules. Returns its header if it is valid. */
+/**
+ * Judges a batch from a producer by Kafka's rules. Returns its header if it is valid. The records of a compressed batch
+ * are judged by `opened`, the same batch decompressed; see {@link needsRecords}.
+ */
 export function checkBatch(
   records: Buffer | null,
-  {
-    version,
-    bytesMax,
-    now,
-    aheadMsMax,
-    behindMsMax,
-    isInTransaction,
-    isCompacted,
-    takesAppendTime,
-  }: BatchLimits,
+  limits: BatchLimits,
+  opened = records,
 ): BatchFault | BatchHeader {
+  const { version, bytesMax, isInTransaction } = limits
   const invalid = (message: string): BatchFault => ({ errorCode: KAFKA_ERRORS.INVALID_RECORD, message })
-  if (records === null || records.length < BATCH_HEADER_BYTES) return invalid('a record batch is expected')
-  if (records[16] !== BATCH_FORMAT) return invalid(`record batches have format ${BATCH_FORMAT}`)
+  if (records === null || records.length < BATCH_HEADER_BYTES)
+    return invalid(`${records?.length ?? 'no'} bytes came; a record batch has at least ${BATCH_HEADER_BYTES}`)
+  if (records[16] !== BATCH_FORMAT) {
+    const fault = invalid(`the batch has format ${records[16]}; expected ${BATCH_FORMAT}`)
+    return records[16]! > BATCH_FORMAT ? { ...fault, errorCode: KAFKA_ERRORS.CORRUPT_MESSAGE } : fault
+  }
   if (batchBytes(records) !== records.length)
-    return invalid('one record batch for each partition is expected')
+    return invalid(
+      `${records.length} bytes came, and their first batch has ${batchBytes(records)}; expected one whole batch for each partition`,
+    )
   if (records.length > bytesMax)
     return {
       errorCode: KAFKA_ERRORS.MESSAGE_TOO_LARGE,
@@ -82,27 +91,22 @@ export function checkBatch(
     return { errorCode: KAFKA_ERRORS.CORRUPT_MESSAGE, message: 'the batch fails its checksum' }
 
   const header = headerOf(records)
-  const { count, lastOffset, baseOffset, producerId, baseSequence, baseTimestamp, maxTimestamp } = header
+  const { count, lastOffset, baseOffset, producerId, baseSequence } = header
   if (records.length === BATCH_HEADER_BYTES) return invalid('the batch has no record')
-  if (count <= 0 || count !== lastOffset - baseOffset + 1) return invalid('the count of records is wrong')
+  if (count <= 0 || count !== lastOffset - baseOffset + 1)
+    return invalid(`the batch counts ${count} records, and has offsets for ${lastOffset - baseOffset + 1}`)
   if (count > RECORDS_PER_BYTE_MAX * records.length)
     return invalid(`${records.length} bytes cannot hold ${count} records`)
   if (isControl(records)) return invalid('control records are written by brokers')
   if (isTransactional(records) && (producerId === NO_PRODUCER || !isInTransaction))
-    return invalid('a batch of a transaction comes with a producer id, in a request with a transactional id')
-  // Compressed batches are not opened for this check. Their records without a key stay in the log for ever.
-  if (isCompacted && recordsIn(records).some(({ key }) => key === null))
-    return invalid('the topic is compacted, and keeps the newest record of each key: every record needs one')
+    return {
+      errorCode: isInTransaction
+        ? KAFKA_ERRORS.INVALID_RECORD
+        : KAFKA_ERRORS.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+      message: 'a batch of a transaction comes with a producer id, in a request with a transactional id',
+    }
   if (producerId !== NO_PRODUCER && baseSequence < 0)
     return invalid('a producer with an id numbers its records')
-  if (!takesAppendTime && hasAppendTime(records))
-    return { errorCode: KAFKA_ERRORS.INVALID_TIMESTAMP, message: 'producers give the time of creation' }
-  const isOff = Math.max(baseTimestamp, maxTimestamp) > now + aheadMsMax || baseTimestamp < now - behindMsMax
-  if (!takesAppendTime && isOff)
-    return {
-      errorCode: KAFKA_ERRORS.INVALID_TIMESTAMP,
-      message: `timestamps ${baseTimestamp} to ${maxTimestamp} are too far from the broker's clock, which is at ${now} (milliseconds since 1970); message.timestamp.after.max.ms and message.timestamp.before.max.ms of the topic say how far they may be`,
-    }
   if (codecOf(records) > ZSTD)
     return {
       errorCode: KAFKA_ERRORS.UNSUPPORTED_COMPRESSION_TYPE,
@@ -113,7 +117,10 @@ export function checkBatch(
       errorCode: KAFKA_ERRORS.UNSUPPORTED_COMPRESSION_TYPE,
       message: `zstd needs Produce ${ZSTD_SINCE_VERSION}`,
     }
-  return header
+  return (
+    (needsRecords(records, limits) ? recordsFault(opened!, header, codecOf(records) !== 0, limits) : null) ??
+    header
+  )
 }
 
 /** Gives a valid batch its times. Returns the time of all its records if that is the leader's; else -1. */
@@ -122,6 +129,10 @@ export function stampTimes(
   { now, takesAppendTime }: Pick<BatchLimits, 'now' | 'takesAppendTime'>,
 ): number {
   if (takesAppendTime) stampAppendTime(batch, now)
-  else fillMaxTimestamp(batch, now)
+  else {
+    // Only the leader says that a time is its own.
+    if (hasAppendTime(batch)) unstampAppendTime(batch)
+    fillMaxTimestamp(batch, now)
+  }
   return takesAppendTime ? now : -1
 }

@@ -1,6 +1,7 @@
 import type { Broker } from '../../../broker/broker.ts'
 import { isDeleting } from '../../../broker/cleanup/retention.ts'
 import { within } from '../../../io/clock.ts'
+import { INTERNAL_TOPICS } from '../../../metadata/internal-topics.ts'
 import { deleteRecords } from '../../../protocol/kafka/apis/delete-records.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
@@ -27,6 +28,7 @@ async function deleted(broker: Broker, name: string, { partitionIndex, offset }:
   const led = broker.led(broker.place.image.topic(name), partitionIndex)
   if ('refused' in led) return failed(codeOf(led))
   const { topic, held } = led
+  if (INTERNAL_TOPICS.has(name)) return failed(KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION)
   if (!isDeleting(broker.place.image.configOf(topic))) return failed(KAFKA_ERRORS.POLICY_VIOLATION)
 
   const from = offset === ALL_COMMITTED ? held.highWatermark : offset

@@ -3,6 +3,7 @@ import type { HeldPartition } from '../../../broker/held-partition.ts'
 import { describeProducers } from '../../../protocol/kafka/apis/describe-producers.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
+import { missingTopicCode } from '../named-topic.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 
 export const handleDescribeProducers = handler(describeProducers, ({ broker }, { topics }) => {
@@ -19,10 +20,10 @@ export const handleDescribeProducers = handler(describeProducers, ({ broker }, {
 
 /** Returns the producers of a partition. Any replica knows them, not only the leader. */
 function producersOf(broker: Broker, topic: string, partitionIndex: number) {
-  const topicId = broker.place.image.topic(topic)?.id
-  const held = topicId === undefined ? undefined : broker.held(topicId, partitionIndex)
+  const known = broker.place.image.topic(topic)
+  const held = known && broker.held(known.id, partitionIndex)
   const missing =
-    topicId === undefined ? KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
+    known?.rows[partitionIndex] === undefined ? missingTopicCode(topic) : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
   return {
     partitionIndex,
     errorCode: held === undefined ? missing : KAFKA_ERRORS.NONE,

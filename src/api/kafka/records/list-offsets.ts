@@ -3,6 +3,7 @@ import type { ReadLimit } from '../../../broker/partition-reads.ts'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
+  EARLIEST_PENDING_UPLOAD,
   LATEST,
   LATEST_TIERED,
   listOffsets,
@@ -21,6 +22,7 @@ type Wanted = {
 }
 type Found = { readonly offset: number; readonly timestamp: number }
 
+const PENDING_UPLOADS_FROM = 11
 const NOTHING: Found = { offset: -1, timestamp: -1 }
 
 /** Memory for the records that a search reads. */
@@ -52,6 +54,8 @@ async function offsetOf(broker: Broker, name: string, wanted: Wanted, { isolatio
   const { partitionIndex, currentLeaderEpoch, timestamp } = wanted
   const led = broker.led(broker.place.image.topic(name), partitionIndex, currentLeaderEpoch)
   const failed = (errorCode: number) => ({ partitionIndex, errorCode, leaderEpoch: -1, ...NOTHING })
+  if (timestamp < (version < PENDING_UPLOADS_FROM ? LATEST_TIERED : EARLIEST_PENDING_UPLOAD))
+    return failed(KAFKA_ERRORS.UNSUPPORTED_VERSION)
   if ('refused' in led) return failed(codeOf(led))
 
   const { knowsCommitted } = led.held.replica
@@ -74,7 +78,7 @@ function notAvailable(version: number): number {
 async function find({ held }: Led, timestamp: number, upTo: ReadLimit): Promise<Found | null> {
   if (timestamp === LATEST) return { ...NOTHING, offset: held.offsetOf(upTo) }
   if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: held.start }
-  if (timestamp === LATEST_TIERED) return NOTHING
+  if (timestamp === LATEST_TIERED || timestamp === EARLIEST_PENDING_UPLOAD) return NOTHING
 
   const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo)
   if (found.kind === 'damaged') return null

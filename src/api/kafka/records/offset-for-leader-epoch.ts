@@ -10,7 +10,11 @@ export const handleOffsetForLeaderEpoch = handler(offsetForLeaderEpoch, ({ broke
     partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch }) => {
       const led = broker.led(broker.place.image.topic(name), partition, currentLeaderEpoch)
       if ('refused' in led) return { partition, errorCode: codeOf(led), leaderEpoch: -1, endOffset: -1 }
-      const found = led.held.endOfEpoch(leaderEpoch)
+      const isKnown = leaderEpoch >= 0 && leaderEpoch <= led.partition.leaderEpoch
+      // In a log without records, every epoch ends where the log does.
+      const found = isKnown
+        ? (led.held.endOfEpoch(leaderEpoch) ?? { epoch: leaderEpoch, end: led.held.end })
+        : null
       return {
         partition,
         errorCode: KAFKA_ERRORS.NONE,

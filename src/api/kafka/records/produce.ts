@@ -1,23 +1,23 @@
 import { counted } from '../../../base/counted.ts'
-import type { Led } from '../../../broker/broker.ts'
+import type { Led, Refusal } from '../../../broker/broker.ts'
 import type { AppendResult, HeldPartition } from '../../../broker/held-partition.ts'
 import type { Clock } from '../../../io/clock.ts'
 import type { Image } from '../../../metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../metadata/internal-topics.ts'
-import {
-  PRODUCE_ADDS_PARTITIONS_FROM,
-  PRODUCE_SERVED_FROM,
-  produce,
-  produced,
-} from '../../../protocol/kafka/apis/produce.ts'
-import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
+import { PRODUCE_ADDS_PARTITIONS_FROM, produce, produced } from '../../../protocol/kafka/apis/produce.ts'
+import { errorNameOf, KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import type { BatchHeader } from '../../../protocol/kafka/record-batch.ts'
 import { isTransactional } from '../../../protocol/kafka/record-batch.ts'
 import { CLOSE, handler, type KafkaContext, NO_RESPONSE } from '../handler.ts'
+import type { NamedTopic } from '../named-topic.ts'
+import { topicIn, unknownTopicCode } from '../named-topic.ts'
 import { codeOf } from '../refusal.ts'
 import { writeFaultOf } from '../transactions/transaction-refusal.ts'
+import type { Admitted } from './admit-batch.ts'
+import { admitBatch } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'
-import { checkBatch, limitsOf, stampTimes } from './batch-faults.ts'
+import { limitsOf } from './batch-faults.ts'
+import { LeaderHints } from './leader-hints.ts'
 
 const ALL = -1
 const ACKS = [ALL, 0, 1]
@@ -28,82 +28,120 @@ type Request = {
   readonly version: number
 }
 type Wanted = { readonly index: number; readonly records: Buffer | null }
-type Valid = { readonly header: BatchHeader; readonly logAppendTimeMs: number }
 type Produced = typeof produced
 /** `behind`: the offset after the batch. `errorCode`: null until the outcome is known. */
 type Appended = { readonly held: HeldPartition; readonly behind: number; errorCode: number | null }
 type Taken = { readonly answer: Produced; readonly appended: Appended | null }
 
-export const handleProduce = handler(produce, async (context, request, { version, tookEffect }) => {
+export const handleProduce = handler(produce, async (context, request, { version, client, tookEffect }) => {
   const { broker } = context
   const { acks, topics, transactionalId } = request
-  if (version < PRODUCE_SERVED_FROM) return CLOSE
   const capacity = broker.capacity()
   if (capacity !== null) await capacity
 
-  const taking = topics.map(({ name, partitions }) => {
-    const fault = requestFault(acks, name)
-    return partitions.map(wanted =>
-      fault === null
-        ? append(context, name, wanted, { acks, transactionalId, version })
-        : refusedWith(wanted, fault),
-    )
-  })
+  const asked = { acks, transactionalId, version }
+  const takings: (Taken | Promise<Taken>)[][] = []
+  for (const named of topics) {
+    const some: (Taken | Promise<Taken>)[] = []
+    for (const wanted of named.partitions) {
+      // One batch after the other: each may take 32 MiB while it is open.
+      const judging = judge(context, named, wanted, asked)
+      const judged = judging instanceof Promise ? await judging : judging
+      some.push(
+        'errorCode' in judged ? refused(wanted, judged) : append(context, named, wanted.index, judged, asked),
+      )
+    }
+    takings.push(some)
+  }
   const taken =
     transactionalId === null
-      ? (taking as Taken[][])
-      : await Promise.all(taking.map(some => Promise.all(some)))
+      ? (takings as Taken[][])
+      : await Promise.all(takings.map(some => Promise.all(some)))
+
   if (acks === 0) {
-    const hasFailed = taken.flat().some(({ answer }) => answer.errorCode !== KAFKA_ERRORS.NONE)
-    return hasFailed ? CLOSE : NO_RESPONSE
+    const failed = taken.flat().find(({ answer }) => answer.errorCode !== KAFKA_ERRORS.NONE)?.answer
+    if (failed === undefined) return NO_RESPONSE
+    const text = `it writes with acks=0, and can be told of an error in no other way: ${failed.errorMessage ?? errorNameOf(failed.errorCode)}`
+    client.explain?.({ reason: 'failed_without_acks', text })
+    return CLOSE
   }
   tookEffect()
   await outcomes(
     taken.flatMap(some => some.flatMap(({ appended }) => appended ?? [])),
     { isCommitted: acks === ALL, clock: broker.clock, timeoutMs: request.timeoutMs },
   )
+  const { image } = broker.place
+  const hints = new LeaderHints(image, client.listener)
+  const withHint = (named: NamedTopic, answer: Produced): Produced =>
+    answer.errorCode === KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
+      ? { ...answer, ...hints.of(topicIn(image, named), answer.index) }
+      : answer
   return {
-    topics: topics.map(({ name }, i) => ({ name, partitions: taken[i]!.map(answerOf) })),
+    topics: topics.map((named, i) => ({
+      ...named,
+      partitions: taken[i]!.map(one => withHint(named, answerOf(one))),
+    })),
     throttleTimeMs: 0,
+    ...hints.endpoints,
   }
 })
 
-function requestFault(acks: number, topic: string): number | null {
-  if (!ACKS.includes(acks)) return KAFKA_ERRORS.INVALID_REQUIRED_ACKS
-  return INTERNAL_TOPICS.has(topic) ? KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION : null
+/** Returns the batch as it is to be stored, or why the partition does not take it. */
+function judge(
+  { broker, recordsFromLevel }: KafkaContext,
+  named: NamedTopic,
+  { index, records }: Wanted,
+  request: Request,
+) {
+  const { image, brokerId } = broker.place
+  const { acks, version, transactionalId } = request
+  const fault = (errorCode: number, message = ''): BatchFault => ({ errorCode, message })
+  const topic = topicIn(image, named)
+  if (topic === undefined) return fault(unknownTopicCode(named))
+  if (topic.rows[index] === undefined) return fault(KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION)
+  if (!ACKS.includes(acks))
+    return fault(KAFKA_ERRORS.INVALID_REQUIRED_ACKS, `acks is ${acks}; expected -1, 0 or 1`)
+  if (INTERNAL_TOPICS.has(topic.name))
+    return fault(KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION, `only brokers write to ${topic.name}`)
+
+  const led = broker.led(topic, index)
+  if ('refused' in led) return fault(codeOf(led))
+  const tooEarly = levelFault(image, recordsFromLevel)
+  if (tooEarly !== null) return fault(KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, tooEarly)
+  if (broker.writeFault !== null) return fault(KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
+
+  const config = image.configOf(topic, brokerId)
+  return admitBatch(
+    records,
+    { version, now: broker.ages.epoch(), isInTransaction: transactionalId !== null, ...limitsOf(config) },
+    config,
+  )
 }
 
 /** Returns a promise only if a transaction begins in the partition: its coordinator is asked first. */
 function append(
-  { broker, writeCheck, recordsFromLevel }: KafkaContext,
-  name: string,
-  wanted: Wanted,
+  { broker, writeCheck }: KafkaContext,
+  named: NamedTopic,
+  index: number,
+  batch: Admitted,
   request: Request,
 ): Taken | Promise<Taken> {
-  const led = broker.led(broker.place.image.topic(name), wanted.index)
-  if ('refused' in led) return refusedWith(wanted, codeOf(led))
-  const tooEarly = levelFault(broker.place.image, recordsFromLevel)
-  if (tooEarly !== null) return refusedWith(wanted, KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, tooEarly)
-  if (broker.writeFault !== null)
-    return refusedWith(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
-  const { version, transactionalId } = request
-  const limits = {
-    version,
-    now: broker.ages.epoch(),
-    isInTransaction: transactionalId !== null,
-    ...limitsOf(broker.place.image.configOf(led.topic)),
-  }
-  const header = checkBatch(wanted.records, limits)
-  if ('errorCode' in header) return refusedWith(wanted, header.errorCode, header.message)
-  const valid = { header, logAppendTimeMs: stampTimes(wanted.records!, limits) }
+  // The leader may change during each wait.
+  const leading = () => broker.led(topicIn(broker.place.image, named), index)
+  const writeAt = (led: Led | Refusal): Taken =>
+    'refused' in led ? refused({ index }, { errorCode: codeOf(led) }) : write(led, batch, request)
 
-  const asking = isTransactional(wanted.records!) ? beginTransaction(writeCheck, led, header, request) : null
-  if (asking === null) return write(led, wanted, valid, request)
-  return asking.then(errorCode => {
-    if (errorCode !== KAFKA_ERRORS.NONE) return refusedWith(wanted, writeFaultOf(errorCode, version))
-    const still = broker.led(broker.place.image.topic(name), wanted.index)
-    return 'refused' in still ? refusedWith(wanted, codeOf(still)) : write(still, wanted, valid, request)
-  })
+  const led = leading()
+  const asking =
+    'refused' in led || !isTransactional(batch.records)
+      ? null
+      : beginTransaction(writeCheck, led, batch.header, request)
+  if (asking === null) return writeAt(led)
+  return asking.then(errorCode =>
+    errorCode === KAFKA_ERRORS.NONE
+      ? writeAt(leading())
+      : refused({ index }, { errorCode: writeFaultOf(errorCode, request.version) }),
+  )
 }
 
 /**
@@ -132,19 +170,16 @@ function beginTransaction(
 
 function write(
   { held, topic }: Led,
-  wanted: Wanted,
-  { header, logAppendTimeMs }: Valid,
+  { records, header, logAppendTimeMs }: Admitted,
   { acks }: Request,
 ): Taken {
-  const result = held.appendAsLeader(wanted.records!, { header, needsMinIsr: acks === ALL })
-  if (result.kind !== 'appended') {
-    const { errorCode, message } = faultOf(result, header, `${topic.name}-${held.id}`)
-    return refusedWith(wanted, errorCode, message)
-  }
+  const result = held.appendAsLeader(records, { header, needsMinIsr: acks === ALL })
+  if (result.kind !== 'appended')
+    return refused({ index: held.id }, faultOf(result, header, `${topic.name}-${held.id}`))
 
   const answer = {
     ...produced,
-    index: wanted.index,
+    index: held.id,
     baseOffset: result.baseOffset,
     logAppendTimeMs,
     logStartOffset: held.start,
@@ -182,8 +217,14 @@ function faultOf(
   }
 }
 
-function refusedWith({ index }: Wanted, errorCode: number, errorMessage: string | null = null): Taken {
-  return { answer: { ...produced, index, errorCode, errorMessage }, appended: null }
+function refused(
+  { index }: Pick<Wanted, 'index'>,
+  { errorCode, message, recordErrors = [] }: Pick<BatchFault, 'errorCode'> & Partial<BatchFault>,
+): Taken {
+  return {
+    answer: { ...produced, index, errorCode, errorMessage: message || null, recordErrors },
+    appended: null,
+  }
 }
 
 /**

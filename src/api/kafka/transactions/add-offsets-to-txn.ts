@@ -14,7 +14,7 @@ export const handleAddOffsetsToTxn = handler(
     const partition = groups.partitionOf(groupId)
     if (partition === undefined)
       return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE }
-    const shard = await transactions.shardOf(transactionalId)
+    const shard = await transactions.shardFor(transactionalId)
     const added = new Map([[GROUPS_TOPIC, new Set([partition])]])
     const error = typeof shard === 'string' ? shard : await shard.extend(transactionalId, request, added)
     return { throttleTimeMs: 0, errorCode: transactionCodeOf(error, version >= KNOWS_FENCING_FROM) }

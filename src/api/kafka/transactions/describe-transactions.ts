@@ -16,7 +16,7 @@ export const handleDescribeTransactions = handler(
 )
 
 async function described({ transactions }: KafkaContext, transactionalId: string) {
-  const shard = await transactions.shardOf(transactionalId)
+  const shard = await transactions.shardFor(transactionalId)
   const found = typeof shard === 'string' ? null : shard.transaction(transactionalId)
   const missing = typeof shard === 'string' ? KAFKA_ERRORS[shard] : KAFKA_ERRORS.TRANSACTIONAL_ID_NOT_FOUND
   return {
@@ -24,7 +24,7 @@ async function described({ transactions }: KafkaContext, transactionalId: string
     errorCode: found === null ? missing : KAFKA_ERRORS.NONE,
     transactionState: found?.state ?? '',
     transactionTimeoutMs: found?.timeoutMs ?? 0,
-    transactionStartTimeMs: found?.state === 'Ongoing' ? found.startedAt : -1,
+    transactionStartTimeMs: found === null || found.state === 'Empty' ? -1 : found.startedAt,
     producerId: found?.producerId ?? -1,
     producerEpoch: found?.producerEpoch ?? -1,
     topics: Array.from(found?.partitions ?? [], ([topic, some]) => ({ topic, partitions: [...some] })),

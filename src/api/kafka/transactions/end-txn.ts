@@ -10,7 +10,7 @@ const GIVES_EPOCH_FROM = 5
 const NO_OWNER = { producerId: -1, producerEpoch: -1 }
 
 export const handleEndTxn = handler(endTxn, async ({ transactions }, request, { version }) => {
-  const shard = await transactions.shardOf(request.transactionalId)
+  const shard = await transactions.shardFor(request.transactionalId)
   const outcome = typeof shard === 'string' ? shard : await end(shard, request, version >= GIVES_EPOCH_FROM)
   const error = typeof outcome === 'string' ? outcome : null
   const next = typeof outcome === 'string' ? null : outcome

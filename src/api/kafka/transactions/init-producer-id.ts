@@ -15,15 +15,20 @@ type Request = {
 }
 
 export const handleInitProducerId = handler(initProducerId, async (context, request, { version }) => {
-  const { transactionalId } = request
+  const { transactionalId, producerId, producerEpoch } = request
+  if ((producerId === NO_PRODUCER) !== (producerEpoch === -1)) return refused(KAFKA_ERRORS.INVALID_REQUEST)
   const given =
     transactionalId === null
       ? await fresh(context)
       : await owner(context, { ...request, transactionalId }, version >= KNOWS_FENCING_FROM)
   return typeof given === 'number'
-    ? { throttleTimeMs: 0, errorCode: given, producerId: -1, producerEpoch: -1 }
+    ? refused(given)
     : { ...given, throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE }
 })
+
+function refused(errorCode: number) {
+  return { throttleTimeMs: 0, errorCode, producerId: -1, producerEpoch: -1 }
+}
 
 /** Gives a new id every time: a producer without transactions has nothing to go on with. */
 async function fresh({ producerIds }: KafkaContext) {
@@ -41,7 +46,7 @@ async function owner(
   const timeoutMsMax = clusterNumber(broker.place.image.cluster.config, 'transaction.max.timeout.ms')
   if (timeoutMs <= 0 || timeoutMs > timeoutMsMax) return KAFKA_ERRORS.INVALID_TRANSACTION_TIMEOUT
   const claim = producerId === NO_PRODUCER ? null : { producerId, producerEpoch }
-  const shard = await transactions.shardOf(transactionalId)
+  const shard = await transactions.shardFor(transactionalId)
   const given = typeof shard === 'string' ? shard : await shard.own(transactionalId, { claim, timeoutMs })
   if (typeof given === 'string') return transactionCodeOf(given, knowsFencing)
   return { producerId: given.producerId, producerEpoch: given.producerEpoch }

@@ -4,7 +4,7 @@ import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 
 /** Null: no error. `knowsFencing`: the client's version of the API has an error for a producer that another one has replaced. */
 export function transactionCodeOf(
-  error: TransactionFault | ShardError | null,
+  error: TransactionFault | ShardError | 'INVALID_REQUEST' | null,
   knowsFencing: boolean,
 ): number {
   if (error === null) return KAFKA_ERRORS.NONE
@@ -25,6 +25,7 @@ export function writeFaultOf(errorCode: number, produceVersion: number): number 
       return KAFKA_ERRORS.INVALID_PRODUCER_EPOCH
     case KAFKA_ERRORS.INVALID_PRODUCER_EPOCH:
     case KAFKA_ERRORS.INVALID_PRODUCER_ID_MAPPING:
+    case KAFKA_ERRORS.INVALID_REQUEST:
     case KAFKA_ERRORS.OUT_OF_ORDER_SEQUENCE_NUMBER:
       return errorCode
     // The coordinator cannot tell now: producers know this one as a reason to try again.

@@ -7,9 +7,11 @@ import {
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import type { CheckedOffsets } from '../groups/committed-topics.ts'
 import { checkOffsets } from '../groups/committed-topics.ts'
-import { groupCodeOf } from '../groups/group-refusal.ts'
+import { commitCodeOf, groupCodeOf } from '../groups/group-refusal.ts'
 import type { KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'
+
+const KNOWS_GROUP_ERRORS_FROM = 6
 
 /** Commits offsets that count once the transaction is committed. */
 export const handleTxnOffsetCommit = handler(txnOffsetCommit, async (context, request, { version }) => {
@@ -33,8 +35,12 @@ async function commit(
 
   const addsPartition = version >= OFFSETS_ADD_PARTITION_FROM
   const fault = await writeCheck.begin(led, { transactionalId, producerId, producerEpoch, addsPartition })
+  if (fault === KAFKA_ERRORS.PRODUCER_FENCED) return KAFKA_ERRORS.INVALID_PRODUCER_EPOCH
   if (fault !== null && fault !== KAFKA_ERRORS.NONE) return fault
 
   const caller = { memberId, instanceId, generation }
-  return groupCodeOf(await shard.commitInTransaction(groupId, caller, { producerId, producerEpoch }, offsets))
+  const error = await shard.commitInTransaction(groupId, caller, { producerId, producerEpoch }, offsets)
+  const isNew = version >= KNOWS_GROUP_ERRORS_FROM
+  // Older producers would end at STALE_MEMBER_EPOCH. After ILLEGAL_GENERATION they abort the transaction, and go on.
+  return commitCodeOf(error === 'STALE_MEMBER_EPOCH' && !isNew ? 'ILLEGAL_GENERATION' : error, isNew)
 }

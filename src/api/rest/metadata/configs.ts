@@ -1,5 +1,8 @@
 import { DmqError } from '../../../base/errors.ts'
+import type { Intent } from '../../../controller/proposer.ts'
 import { checkClusterConfig } from '../../../metadata/cluster-config.ts'
+import type { ConfigOwner } from '../../../metadata/own-config.ts'
+import { checkOwnConfig } from '../../../metadata/own-config.ts'
 import { ChangeConfigsBody, ConfigsSchema } from '../../../protocol/rest/config-schemas.ts'
 import { ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { configTexts } from '../config-texts.ts'
@@ -29,7 +32,7 @@ export const changeConfigs = metadataEndpoint({
   path,
   schema: {
     summary:
-      'Sets configs of all brokers, while they run: all of them or none. With validateOnly nothing is changed.',
+      'Sets configs of all brokers, of one, or of a group, while they run: all of them or none. With validateOnly nothing is changed.',
     body: ChangeConfigsBody,
     querystring: WriteQuery,
     response: { 200: ConfigsSchema },
@@ -37,22 +40,35 @@ export const changeConfigs = metadataEndpoint({
   async handle(context, call) {
     const { proposer } = context.controller.duties
     const config = configTexts(call.body.config)
-    assertPossible(config)
-    const decide = () => ({ type: 'ChangeClusterConfigCommand', config }) as const
+    const owner = ownerIn(call.body)
+    assertPossible(owner, config)
+
+    const decide = (): Intent =>
+      owner === null
+        ? { type: 'ChangeClusterConfigCommand', config }
+        : { type: 'ChangeOwnConfigCommand', ...owner, config }
     if (call.body.validateOnly === true) proposer.check(decide())
     else await proposer.submit(writeOf(context, call), decide)
     return view(context)
   },
 })
 
+/** Null: all brokers. */
+function ownerIn({ broker, group }: ChangeConfigsBody): ConfigOwner | null {
+  if (broker === undefined) return group === undefined ? null : { kind: 'group', name: group }
+  if (group === undefined) return { kind: 'broker', name: `${broker}` }
+  throw new DmqError('INVALID_REQUEST', 'broker and group are both given; configs are of one of them')
+}
+
 /** Refuses impossible configs before they get to the log. */
-function assertPossible(config: Readonly<Record<string, string | null>>): void {
+function assertPossible(owner: ConfigOwner | null, config: Readonly<Record<string, string | null>>): void {
   for (const [name, value] of Object.entries(config)) {
-    const checked = checkClusterConfig(name, value)
+    const checked = owner === null ? checkClusterConfig(name, value) : checkOwnConfig(owner.kind, name, value)
     if ('fault' in checked) throw new DmqError('INVALID_CONFIG', checked.fault)
   }
 }
 
 function view({ metadata: { image } }: Context) {
-  return { version: image.version, config: image.cluster.config ?? {} }
+  const { config = {}, ownConfigs } = image.cluster
+  return { version: image.version, config, ...(ownConfigs === undefined ? {} : { own: ownConfigs }) }
 }

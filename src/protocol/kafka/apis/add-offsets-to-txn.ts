@@ -5,7 +5,7 @@ import { api } from './api.ts'
 export const addOffsetsToTxn = api({
   key: 25,
   name: 'AddOffsetsToTxn',
-  versions: [0, 3],
+  versions: [0, 4],
   flexible: 3,
   request: { transactionalId: text, producerId: i64, producerEpoch: i16, groupId: text },
   response: { throttleTimeMs: i32, errorCode: i16 },

@@ -13,7 +13,7 @@ const results = list(
 export const addPartitionsToTxn = api({
   key: 24,
   name: 'AddPartitionsToTxn',
-  versions: [0, 3],
+  versions: [0, 5],
   flexible: 3,
   request: {
     transactions: list(

@@ -5,9 +5,14 @@ import { api } from './api.ts'
 export const apiVersions = api({
   key: 18,
   name: 'ApiVersions',
-  versions: [0, 4],
+  versions: [0, 5],
   flexible: 3,
-  request: { clientSoftwareName: text.since(3), clientSoftwareVersion: text.since(3) },
+  request: {
+    clientSoftwareName: text.since(3),
+    clientSoftwareVersion: text.since(3),
+    clusterId: text.since(5).nullable(5).or(null).omissible(),
+    nodeId: i32.since(5).or(-1).omissible(),
+  },
   response: {
     errorCode: i16,
     apiKeys: list(struct({ apiKey: i16, minVersion: i16, maxVersion: i16 })),

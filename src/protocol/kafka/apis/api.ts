@@ -1,5 +1,5 @@
 import type { Codec } from '../fields.ts'
-import { type Fields, type Message, struct } from '../fields.ts'
+import { type Fields, type Message, struct, text, uuid } from '../fields.ts'
 
 /** One API of Kafka's protocol: its number, the versions that are served, and the messages of each. */
 export type Api<Request extends Fields = Fields, Response extends Fields = Fields> = {
@@ -53,4 +53,9 @@ function byVersion<F extends Fields>(fields: F, flexible: number): (version: num
     codecs[version] ??= message.codec(version, version >= flexible)
     return codecs[version]
   }
+}
+
+/** The fields of a topic in an API that names topics up to some version, and gives their ids from then on. */
+export function topicBy(idsFrom: number) {
+  return { name: text.until(idsFrom - 1), topicId: uuid.since(idsFrom).omissible() }
 }

@@ -5,8 +5,13 @@ import { api } from './api.ts'
 export const deleteGroups = api({
   key: 42,
   name: 'DeleteGroups',
-  versions: [0, 2],
+  versions: [0, 3],
   flexible: 2,
   request: { groupsNames: list(text) },
-  response: { throttleTimeMs: i32, results: list(struct({ groupId: text, errorCode: i16 })) },
+  response: {
+    throttleTimeMs: i32,
+    results: list(
+      struct({ groupId: text, errorCode: i16, errorMessage: text.since(3).nullable(3).or(null).omissible() }),
+    ),
+  },
 })

@@ -2,9 +2,9 @@ import { bool, i8, i16, i32, list, struct, text } from '../fields.ts'
 import { api } from './api.ts'
 
 /** Kinds of resources that have configs. */
-export const RESOURCE = { topic: 2, broker: 4 } as const
+export const RESOURCE = { topic: 2, broker: 4, logger: 8, clientMetrics: 16, group: 32 } as const
 /** Sources of a value. `changed`: it was set while the broker ran; `cluster`: the same, for all brokers. */
-export const SOURCE = { topic: 1, changed: 2, cluster: 3, broker: 4, default: 5 } as const
+export const SOURCE = { topic: 1, changed: 2, cluster: 3, broker: 4, default: 5, group: 8 } as const
 /** Types of values. */
 export const CONFIG_TYPE = { unknown: 0, boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7 } as const
 

@@ -7,7 +7,7 @@ const partition = struct({ partitionIndex: i32, partitionSize: i64, offsetLag: i
 export const describeLogDirs = api({
   key: 35,
   name: 'DescribeLogDirs',
-  versions: [1, 4],
+  versions: [1, 5],
   flexible: 2,
   request: { topics: list(struct({ topic: text, partitions: list(i32) })).nullable() },
   response: {
@@ -20,6 +20,7 @@ export const describeLogDirs = api({
         topics: list(struct({ name: text, partitions: list(partition) })),
         totalBytes: i64.since(4).or(-1),
         usableBytes: i64.since(4).or(-1),
+        isCordoned: bool.since(5).omissible(),
       }),
     ),
   },

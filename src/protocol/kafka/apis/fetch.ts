@@ -1,5 +1,6 @@
 import { i8, i16, i32, i64, list, pieces, struct, text, uuid } from '../fields.ts'
 import { api } from './api.ts'
+import { nodeEndpoints } from './leader-hints.ts'
 
 const wanted = struct({
   partition: i32,
@@ -45,7 +46,7 @@ export const plainFetch = {
 export const fetch = api({
   key: 1,
   name: 'Fetch',
-  versions: [4, 17],
+  versions: [4, 18],
   flexible: 12,
   request: {
     replicaId: i32.until(14).or(-1),
@@ -67,6 +68,7 @@ export const fetch = api({
     errorCode: i16.since(7),
     sessionId: i32.since(7),
     topics: list(struct({ name: text.until(12), topicId: uuid.since(13), partitions: list(partition) })),
+    nodeEndpoints: nodeEndpoints.tagged(0, 16).omissible(),
   },
 })
 

@@ -7,12 +7,13 @@ export const EARLIEST = -2
 export const MAX_TIMESTAMP = -3
 export const EARLIEST_LOCAL = -4
 export const LATEST_TIERED = -5
+export const EARLIEST_PENDING_UPLOAD = -6
 
 /** Finds the offset of the first record since a time, or of an end of the log. */
 export const listOffsets = api({
   key: 2,
   name: 'ListOffsets',
-  versions: [1, 10],
+  versions: [1, 11],
   flexible: 6,
   request: {
     replicaId: i32,

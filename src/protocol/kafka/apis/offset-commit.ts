@@ -1,5 +1,5 @@
 import { exactI64, type Field, i16, i32, i64, list, struct, text } from '../fields.ts'
-import { api } from './api.ts'
+import { api, topicBy } from './api.ts'
 
 const partition = (leaderEpoch: Field<number>) =>
   struct({
@@ -10,19 +10,18 @@ const partition = (leaderEpoch: Field<number>) =>
   })
 
 /** Offsets that are to be committed. `leaderEpoch` says which versions have it. */
-export const offsetsToCommit = (leaderEpoch: Field<number>) =>
-  list(struct({ name: text, partitions: list(partition(leaderEpoch)) }))
+export const offsetsToCommit = (leaderEpoch: Field<number>, idsFrom: number) =>
+  list(struct({ ...topicBy(idsFrom), partitions: list(partition(leaderEpoch)) }))
 
 /** Outcome for each partition. */
-export const commitOutcomes = list(
-  struct({ name: text, partitions: list(struct({ partitionIndex: i32, errorCode: i16 })) }),
-)
+export const commitOutcomes = (idsFrom: number) =>
+  list(struct({ ...topicBy(idsFrom), partitions: list(struct({ partitionIndex: i32, errorCode: i16 })) }))
 
 /** Commits the offsets of a group. */
 export const offsetCommit = api({
   key: 8,
   name: 'OffsetCommit',
-  versions: [2, 9],
+  versions: [2, 10],
   flexible: 8,
   request: {
     groupId: text,
@@ -30,10 +29,10 @@ export const offsetCommit = api({
     memberId: text,
     groupInstanceId: text.since(7).nullable(7).or(null),
     retentionTimeMs: i64.until(4).or(-1),
-    topics: offsetsToCommit(i32.since(6)),
+    topics: offsetsToCommit(i32.since(6), 10),
   },
   response: {
     throttleTimeMs: i32.since(3),
-    topics: commitOutcomes,
+    topics: commitOutcomes(10),
   },
 })

@@ -1,11 +1,11 @@
 import { bool, exactI64, i16, i32, list, struct, text } from '../fields.ts'
-import { api } from './api.ts'
+import { api, topicBy } from './api.ts'
 
-const wanted = list(struct({ name: text, partitionIndexes: list(i32) }))
+const wanted = list(struct({ ...topicBy(10), partitionIndexes: list(i32) }))
 
 const found = list(
   struct({
-    name: text,
+    ...topicBy(10),
     partitions: list(
       struct({
         partitionIndex: i32,
@@ -22,7 +22,7 @@ const found = list(
 export const offsetFetch = api({
   key: 9,
   name: 'OffsetFetch',
-  versions: [1, 9],
+  versions: [1, 10],
   flexible: 6,
   request: {
     groupId: text.until(7),

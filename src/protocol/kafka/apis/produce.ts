@@ -1,5 +1,6 @@
 import { bytes, i16, i32, i64, list, struct, text } from '../fields.ts'
-import { api } from './api.ts'
+import { api, topicBy } from './api.ts'
+import { nodeEndpoints } from './leader-hints.ts'
 
 const currentLeader = struct({ leaderId: i32.or(-1), leaderEpoch: i32.or(-1) })
 
@@ -10,7 +11,7 @@ const partition = struct({
   logAppendTimeMs: i64.since(2).or(-1),
   logStartOffset: i64.since(5).or(-1),
   recordErrors: list(struct({ batchIndex: i32, batchIndexErrorMessage: text.nullable() })).since(8),
-  errorMessage: text.since(8).nullable(8),
+  errorMessage: text.since(8).nullable(8).or(null),
   currentLeader: currentLeader.tagged(0, 10),
 })
 
@@ -21,17 +22,20 @@ const partition = struct({
 export const produce = api({
   key: 0,
   name: 'Produce',
-  versions: [0, 12],
+  versions: [0, 13],
   flexible: 9,
   request: {
     transactionalId: text.since(3).nullable(3),
     acks: i16,
     timeoutMs: i32,
-    topics: list(struct({ name: text, partitions: list(struct({ index: i32, records: bytes.nullable() })) })),
+    topics: list(
+      struct({ ...topicBy(13), partitions: list(struct({ index: i32, records: bytes.nullable() })) }),
+    ),
   },
   response: {
-    topics: list(struct({ name: text, partitions: list(partition) })),
+    topics: list(struct({ ...topicBy(13), partitions: list(partition) })),
     throttleTimeMs: i32.since(1),
+    nodeEndpoints: nodeEndpoints.tagged(0, 10).omissible(),
   },
 })
 export const PRODUCE_SERVED_FROM = 3

@@ -28,13 +28,14 @@ export const describeTransactions = api({
 export const listTransactions = api({
   key: 66,
   name: 'ListTransactions',
-  versions: [0, 1],
+  versions: [0, 2],
   flexible: 0,
   request: {
     stateFilters: list(text),
     producerIdFilters: list(i64),
-    /** Only transactions that are open for longer than this, in milliseconds; -1: all. */
+    /** Only transactions that began longer ago than this, in milliseconds; -1: all. */
     durationFilter: i64.since(1).or(-1),
+    transactionalIdPattern: text.since(2).nullable(2).or(null).omissible(),
   },
   response: {
     throttleTimeMs: i32,

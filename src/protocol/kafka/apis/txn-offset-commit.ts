@@ -6,7 +6,7 @@ import { commitOutcomes, offsetsToCommit } from './offset-commit.ts'
 export const txnOffsetCommit = api({
   key: 28,
   name: 'TxnOffsetCommit',
-  versions: [0, 5],
+  versions: [0, 6],
   flexible: 3,
   request: {
     transactionalId: text,
@@ -16,11 +16,11 @@ export const txnOffsetCommit = api({
     generationId: i32.since(3).or(-1),
     memberId: text.since(3),
     groupInstanceId: text.since(3).nullable(3).or(null),
-    topics: offsetsToCommit(i32.since(2)),
+    topics: offsetsToCommit(i32.since(2), 6),
   },
   response: {
     throttleTimeMs: i32,
-    topics: commitOutcomes,
+    topics: commitOutcomes(6),
   },
 })
 /** First version in which the request also makes the group's partition a part of the transaction. */

@@ -3,6 +3,7 @@ import { handleFetch } from '../../../../src/api/kafka/records/fetch.ts'
 import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
 import { handleProduce } from '../../../../src/api/kafka/records/produce.ts'
 import type { Broker } from '../../../../src/broker/broker.ts'
+import { KAFKA_LISTENER } from '../../../../src/broker/listener.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../../../src/protocol/kafka/apis/api.ts'
 import { type fetch, plainFetch } from '../../../../src/protocol/kafka/apis/fetch.ts'
 import type { listOffsets } from '../../../../src/protocol/kafka/apis/list-offsets.ts'
@@ -32,7 +33,7 @@ export class Client {
     return (await handle(
       this.#context,
       request as never,
-      { version, tookEffect() {} } as never,
+      { version, client: { listener: KAFKA_LISTENER }, tookEffect() {} } as never,
     )) as ResponseOf<A>
   }
 

@@ -6,6 +6,7 @@ import { handleListOffsets } from '../../../../src/api/kafka/records/list-offset
 import { handleProduce } from '../../../../src/api/kafka/records/produce.ts'
 import { positions } from '../../../../src/api/rest/storage/positions.ts'
 import type { StorageContext } from '../../../../src/api/rest/storage-context.ts'
+import { KAFKA_LISTENER } from '../../../../src/broker/listener.ts'
 import type { AsyncDisk } from '../../../../src/io/async-disk.ts'
 import { type fetched, plainFetch } from '../../../../src/protocol/kafka/apis/fetch.ts'
 import { LATEST } from '../../../../src/protocol/kafka/apis/list-offsets.ts'
@@ -24,7 +25,11 @@ import { batchOf } from '../../records/batches.ts'
 async function ask<T>(brokers: Brokers, id: number, { handle }: KafkaHandler, request: object): Promise<T> {
   const memory = { reserve: async () => () => {} }
   const context = { broker: brokers.broker(id), memory } as unknown as KafkaContext
-  const answer = await handle(context, request as never, { version: 9, tookEffect() {} } as never)
+  const answer = await handle(
+    context,
+    request as never,
+    { version: 9, client: { listener: KAFKA_LISTENER }, tookEffect() {} } as never,
+  )
   return (answer as { topics: { partitions: T[] }[] }).topics[0]!.partitions[0]!
 }
 

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { handleConsumerGroupHeartbeat } from '../../../../src/api/kafka/groups/consumer-group-heartbeat.ts'
 import type { KafkaCall, KafkaContext } from '../../../../src/api/kafka/handler.ts'
 import type { ConsumerHeartbeat } from '../../../../src/groups/consumer/messages.ts'
+import { Image } from '../../../../src/metadata/image.ts'
 
 /** Returns the request that the coordinator gets for a heartbeat in which only `said` has changed. */
 async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
@@ -14,7 +15,10 @@ async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
     },
   }
 
-  const context = { groups: { shardOf: async () => shard } } as unknown as KafkaContext
+  const context = {
+    groups: { shardOf: async () => shard },
+    broker: { place: { image: new Image() } },
+  } as unknown as KafkaContext
   const same = { instanceId: null, rackId: null, rebalanceTimeoutMs: -1, serverAssignor: null }
   const lists = { subscribedTopicNames: null, subscribedTopicRegex: null, topicPartitions: null }
   const request = { groupId: 'g', memberId: 'a', memberEpoch: 1, ...same, ...lists, ...fields }

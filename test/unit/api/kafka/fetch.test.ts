@@ -47,7 +47,7 @@ test('a fetch that waits in vain is answered with all partitions, without record
   await using brokers = await alone()
   const client = new Client(brokers.broker(1))
   // A client that asks for a session gets none, and a full answer each time.
-  for (const sessionEpoch of [0, 0, 1]) {
+  for (const sessionEpoch of [0, 0, -1]) {
     const answer = await client.fetch([{ partition: 0 }, { partition: 1 }], { maxWaitMs: 10, sessionEpoch })
     assert.deepEqual([answer.errorCode, answer.sessionId], [NONE, 0])
     assert.deepEqual(

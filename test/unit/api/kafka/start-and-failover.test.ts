@@ -34,7 +34,7 @@ test('a node that has just started answers when it knows the brokers, itself at 
   assert.deepEqual([known.map(({ nodeId }) => nodeId), controllerId], [[1], 1])
 })
 
-test('while there is no controller a change waits for the next one, for some seconds', async () => {
+test('while there is no controller a change waits for the next one, as long as its request allows', async () => {
   const clock = new FakeClock()
   const answers = ['NO_CONTROLLER', 'NOT_CONTROLLER', null]
   const controller = {
@@ -50,8 +50,10 @@ test('while there is no controller a change waits for the next one, for some sec
   const request = { method: 'POST', path: '/topics' } as const
   const [done] = await Promise.all([change(context, request), clock.pass(1_000)])
   assert.deepEqual(done, DONE)
-  const [failed] = await Promise.all([change(context, request), clock.pass(10_000)])
-  assert.equal(failed.errorMessage, 'why')
+  const failing = change(context, request, 20_000)
+  assert.equal(await Promise.race([failing, clock.pass(19_000).then(() => 'waits')]), 'waits')
+  await clock.pass(2_000)
+  assert.equal((await failing).errorMessage, 'why')
 })
 
 test('a change goes to the next controller when the last one refuses connections', async () => {
@@ -75,7 +77,11 @@ test('a change goes to the next controller when the last one refuses connections
 })
 
 test('a change is refused while 5,000 others wait for the controller', async () => {
-  const send = async (): Promise<HttpAnswer> => ({ status: 200, headers: {}, body: null })
+  const send = async (): Promise<HttpAnswer> => ({
+    status: 200,
+    headers: {},
+    body: { failures: Array(500).fill(null) },
+  })
   const controller = new ControllerRequests({
     client: { send },
     place: () => ({ url: 'http://any' }),

@@ -22,7 +22,7 @@ async function after(stage: Stage, ...running: number[]): Promise<[readonly numb
   const { replicas } = stage.partition(GROUPS_TOPIC)
   await stage.proposer.propose(stage.isrIs(GROUPS_TOPIC, replicas))
   await stage.pass(11_000, ...running)
-  return [replicas, minInsyncReplicas(stage.metadata.image.topic(GROUPS_TOPIC)!.config)]
+  return [replicas, minInsyncReplicas(stage.metadata.image.topic(GROUPS_TOPIC)!.config, undefined)]
 }
 
 test('internal topics get more replicas as storage nodes come, three at most, and other topics do not', async () => {

@@ -99,23 +99,23 @@ async function synced(one: Coordinator, { memberId, generation }: JoinAnswer): P
 test('the next coordinator goes on where the one before was, also when the log was written anew', async () => {
   const one = await coordinator()
   assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 0))), [
-    1,
+    2,
     [0, 1, 2, 3],
   ])
-  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [2, []])
-  const halved = epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 1)))
-  assert.deepEqual(halved, [1, [0, 1]])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 0))), [3, []])
+  const halved = epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 2)))
+  assert.deepEqual(halved, [2, [0, 1]])
   const metadata = 'm'.repeat(2_000)
   for (let i = 0; one.held.start === 0; i++)
     await one.shard.commit('other', NOBODY, [{ ...committed(i), metadata }])
   await one.next()
-  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, null])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 3))), [3, null])
   const owned = new Map([[TOPIC_ID, new Set([0, 1])]])
-  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 1, { owned }))), [
-    2,
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('a', 2, { owned }))), [
+    3,
     null,
   ])
-  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 2))), [2, [2, 3]])
+  assert.deepEqual(epochAndPartitions(await one.shard.consumerHeartbeat('g', heartbeat('b', 3))), [3, [2, 3]])
 })
 
 test('a group that is left and deleted leaves nothing', async () => {
@@ -130,7 +130,7 @@ test('a group that is left and deleted leaves nothing', async () => {
 
 test('who is in no group is refused, and leaves none', async () => {
   const { shard } = await coordinator()
-  assert.equal(await shard.consumerHeartbeat('g', heartbeat('a', 5)), 'UNKNOWN_MEMBER_ID')
+  assert.equal(await shard.consumerHeartbeat('g', heartbeat('a', 5)), 'GROUP_ID_NOT_FOUND')
   assert.deepEqual([...shard.groups], [])
 })
 
@@ -145,14 +145,14 @@ test('a member of the classic protocol follows in a group that the coordinator s
   const one = await coordinator()
   await one.shard.consumerHeartbeat('g', heartbeat('a', 0))
   const follower = await joined(one, 'b')
-  assert.deepEqual([follower.leader, follower.members, follower.generation], ['', [], 2])
+  assert.deepEqual([follower.leader, follower.members, follower.generation], ['', [], 3])
   assert.deepEqual(await synced(one, follower), [], 'a has to give up something first')
-  const caller = { memberId: 'b', instanceId: null, generation: 2 }
+  const caller = { memberId: 'b', instanceId: null, generation: 3 }
   assert.equal(one.shard.heartbeat('g', caller), null)
 
-  await one.shard.consumerHeartbeat('g', heartbeat('a', 1))
+  await one.shard.consumerHeartbeat('g', heartbeat('a', 2))
   const owned = new Map([[TOPIC_ID, new Set([0, 1])]])
-  await one.shard.consumerHeartbeat('g', heartbeat('a', 1, { owned }))
+  await one.shard.consumerHeartbeat('g', heartbeat('a', 2, { owned }))
   assert.equal(one.shard.heartbeat('g', caller), 'REBALANCE_IN_PROGRESS')
   assert.deepEqual(await synced(one, await joined(one, 'b', [], 'b')), [2, 3])
 })
@@ -213,13 +213,13 @@ test('a static member of the classic protocol that another one has replaced does
   assert.equal(one.shard.heartbeat('g', { memberId: 'b2', instanceId: 'static', generation }), null)
 })
 
-test('a producer that commits offsets for an older epoch can abort its transaction, and go on', async () => {
+test('offsets for an epoch in which the member did not have the partition are refused, in a transaction too', async () => {
   const one = await coordinator()
   await one.shard.consumerHeartbeat('g', heartbeat('a', 0))
   const caller = { memberId: 'a', instanceId: null, generation: 0 }
   const transaction = { producerId: 1, producerEpoch: 0 }
   const error = await one.shard.commitInTransaction('g', caller, transaction, [committed(1)])
-  assert.equal(error, 'ILLEGAL_GENERATION')
+  assert.equal(error, 'STALE_MEMBER_EPOCH')
   assert.equal(await one.shard.commit('g', caller, [committed(1)]), 'STALE_MEMBER_EPOCH')
 })
 

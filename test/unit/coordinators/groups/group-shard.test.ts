@@ -38,7 +38,7 @@ test('nothing is answered before all in-sync replicas have it', async () => {
 test('a group that somebody has only asked for is none', async () => {
   const { shard } = await Coordinator.start()
   const stranger = { memberId: 'x', instanceId: null, generation: 3 }
-  assert.equal(await shard.commit('g', stranger, [committed(1)]), 'ILLEGAL_GENERATION')
+  assert.equal(await shard.commit('g', stranger, [committed(1)]), 'GROUP_ID_NOT_FOUND')
   assert.equal(await shard.forget('g', [{ topic: 'read', partition: 0 }]), null)
   const asks = { ...stranger, protocolType: null, protocol: null, assignments: [] }
   assert.equal((await shard.sync('g', asks))?.error, 'UNKNOWN_MEMBER_ID')

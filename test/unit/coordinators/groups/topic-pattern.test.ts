@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ClusterTopics } from '../../../../src/coordinators/groups/cluster-topics.ts'
 import { compiledPattern, TopicPattern } from '../../../../src/coordinators/groups/topic-pattern.ts'
 import { FakeClock } from '../../consensus/fake-clock.ts'
 
@@ -26,4 +27,12 @@ test('many names are looked at bit by bit', () => {
   assert.equal(pattern.isDone, false)
   assert.deepEqual(pattern.matching(names), ['topic 7', 'topic 17', 'topic 27'])
   assert.equal(pattern.isDone, true)
+})
+
+test('while the look at the names is unfinished, a group keeps the topics that it has', () => {
+  const topicNames = Array.from({ length: 100 }, (_, i) => `topic ${i}`)
+  const image: any = { topicNames, topicById: (id: string) => ({ name: `topic ${id}` }) }
+  let now = 0
+  const topics = new ClusterTopics(() => image, { monotonic: () => now++ })
+  assert.deepEqual(topics.matching('.*7', ['97', '98']), ['topic 7', 'topic 17', 'topic 97'])
 })

@@ -1,0 +1,21 @@
+import type { Case } from '../play.ts'
+import { CLASSIC_GROUP_CASES } from './classic-groups.ts'
+import { CLUSTER_CASES } from './cluster.ts'
+import { CONFIG_CASES } from './configs.ts'
+import { CONSUMER_GROUP_CASES } from './consumer-groups.ts'
+import { FETCH_CASES } from './fetch.ts'
+import { PRODUCE_CASES } from './produce.ts'
+import { TOPIC_CASES } from './topics.ts'
+import { TRANSACTION_CASES } from './transactions.ts'
+
+/** The written cases: for each API the ordinary request, and the ways in which it can be wrong. */
+export const CASES: readonly Case[] = [
+  PRODUCE_CASES,
+  FETCH_CASES,
+  TOPIC_CASES,
+  CONFIG_CASES,
+  CLASSIC_GROUP_CASES,
+  CONSUMER_GROUP_CASES,
+  TRANSACTION_CASES,
+  CLUSTER_CASES,
+].flat()

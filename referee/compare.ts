@@ -1,0 +1,93 @@
+import { errorNameOf, KAFKA_ERRORS } from '../src/protocol/kafka/error-codes.ts'
+import { type Circumstance, KNOWN_DIFFERENCES, type KnownDifference } from './differences.ts'
+import type { Fields } from './fields.ts'
+import type { Transcripts } from './play.ts'
+import type { Step } from './stage.ts'
+
+/** A field that the two have answered differently. Undefined: that one does not have it. */
+export type Difference = {
+  readonly caseName: string
+  readonly step: string
+  readonly path: string
+  readonly kafka: Fields[string] | undefined
+  readonly dmq: Fields[string] | undefined
+  readonly circumstance: Circumstance | null
+}
+
+export type Verdict = { readonly unknown: Difference[]; readonly met: Set<KnownDifference> }
+
+const FIELDS_SHOWN = 6
+
+export function compare(kafka: Transcripts, dmq: Transcripts): Verdict {
+  const verdict: Verdict = { unknown: [], met: new Set() }
+  for (const caseName of Object.keys(dmq))
+    for (const difference of differencesIn(caseName, kafka[caseName] ?? [], dmq[caseName]!)) {
+      const known = KNOWN_DIFFERENCES.find(one => isMeant(one, difference))
+      if (known === undefined) verdict.unknown.push(difference)
+      else verdict.met.add(known)
+    }
+  return verdict
+}
+
+function differencesIn(caseName: string, kafka: readonly Step[], dmq: readonly Step[]): Difference[] {
+  const [theirs, ours] = [kafka, dmq].map(
+    steps => new Map(steps.map(({ name, fields }) => [name, fields])),
+  ) as [Map<string, Fields>, Map<string, Fields>]
+  return [...new Set([...theirs.keys(), ...ours.keys()])].flatMap(step => {
+    const [one, other] = [theirs.get(step) ?? {}, ours.get(step) ?? {}]
+    // A case that breaks off on both has compared nothing.
+    const paths = [...new Set([...Object.keys(one), ...Object.keys(other)])].filter(
+      path => path === 'why' || one[path] !== other[path],
+    )
+    return paths.map(path => ({
+      caseName,
+      step,
+      path,
+      kafka: one[path],
+      dmq: other[path],
+      circumstance: circumstanceOf(path, one, other),
+    }))
+  })
+}
+
+function circumstanceOf(path: string, kafka: Fields, dmq: Fields): Circumstance | null {
+  const codes = Object.keys(kafka).filter(each => each.endsWith('errorCode'))
+  if (codes.some(code => kafka[code] === KAFKA_ERRORS.UNKNOWN_SERVER_ERROR && path.startsWith(ownerOf(code))))
+    return 'Kafka fails'
+  const isShared = (code: string) => kafka[code] !== KAFKA_ERRORS.NONE && kafka[code] === dmq[code]
+  return codes.some(code => isShared(code) && path.startsWith(ownerOf(code))) ? 'same error' : null
+}
+
+function ownerOf(code: string): string {
+  return code.slice(0, -'errorCode'.length)
+}
+
+function isMeant({ where }: KnownDifference, { caseName, step, path, circumstance }: Difference): boolean {
+  return where.some(
+    ({ steps = /./, paths = /./, when = circumstance }) =>
+      when === circumstance && steps.test(`${caseName} / ${step}`) && paths.test(path),
+  )
+}
+
+/** Returns differences for people: for each step its first fields, error codes before all others. */
+export function differencesText(differences: readonly Difference[]): string {
+  const steps = Map.groupBy(differences, ({ caseName, step }) => `${caseName} / ${step}`)
+  return Array.from(steps, ([step, some]) => {
+    const first = some
+      .toSorted((a, b) => Number(/errorCode$/.test(b.path)) - Number(/errorCode$/.test(a.path)))
+      .slice(0, FIELDS_SHOWN)
+    const lines = first.map(
+      ({ path, kafka, dmq }) => `  ${path}: Kafka ${valueText(path, kafka)}, DMQ ${valueText(path, dmq)}`,
+    )
+    return [
+      step,
+      ...lines,
+      ...(some.length > first.length ? [`  and ${some.length - first.length} more`] : []),
+    ].join('\n')
+  }).join('\n')
+}
+
+function valueText(path: string, value: Difference['kafka']): string {
+  if (value === undefined) return 'lacks it'
+  return path.endsWith('errorCode') ? errorNameOf(value as number) : JSON.stringify(value)
+}

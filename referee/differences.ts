@@ -1,0 +1,198 @@
+/** `same error`: both refuse with the same code. `Kafka fails`: it answers UNKNOWN_SERVER_ERROR. */
+export type Circumstance = 'same error' | 'Kafka fails'
+
+/** A difference from Apache Kafka that stays. */
+export type KnownDifference = {
+  /** What DMQ does. */
+  readonly what: string
+  /** What Kafka does, and why DMQ does not. */
+  readonly why: string
+  /** Patterns for `case / step`, and for the paths of its fields. What is left out fits all. */
+  readonly where: readonly {
+    readonly steps?: RegExp
+    readonly paths?: RegExp
+    readonly when?: Circumstance
+  }[]
+}
+
+const RELEASED = 'Kafka refuses these. A release of DMQ has taken them, so programs may send them'
+
+/** All of them. The page on compatibility has the same rows. */
+export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
+  {
+    what: '`flush.messages` is 1 and `flush.ms` is 0, and other values have no effect',
+    why: 'Every record is synced before it is acknowledged, with `acks=1` too',
+    where: [{ steps: /DescribeConfigs/, paths: /configs\[flush\.(ms|messages)\]\.value$/ }],
+  },
+  {
+    what: 'The cluster has no `min.insync.replicas` until one is set. A new topic with several replicas gets 2 as a config of its own',
+    why: 'Kafka sets 1 for the cluster when it is formatted. With 1, `acks=all` can mean one disk',
+    where: [{ steps: /DescribeConfigs/, paths: /configs\[min\.insync\.replicas\]\.configSource$/ }],
+  },
+  {
+    what: 'More partitions than the limit of a request are refused with `INVALID_PARTITIONS`',
+    why: 'Kafka has another limit, and says `POLICY_VIOLATION`',
+    where: [{ steps: /CreateTopics \d+: too many partitions/, paths: /errorCode$/ }],
+  },
+  {
+    what: 'Batches are opened only where a rule of the topic is about their records. So a wrong count, or content that is no records, is stored. A base offset is overwritten',
+    why: `${RELEASED}. The checksum is always checked`,
+    where: [
+      {
+        steps: /^broken batches.*: (a base offset|fewer records than it counts|content that is no records)$/,
+      },
+    ],
+  },
+  {
+    what: 'Bytes behind a batch that are no batch are refused',
+    why: 'Kafka drops them without a word',
+    where: [{ steps: /^broken batches.*: bytes behind the batch$/ }],
+  },
+  {
+    what: 'Old versions are served where only newer ones should be: ListOffsets with the times -3 to -5, OffsetCommit 8 by a member of KIP-848',
+    why: RELEASED,
+    where: [
+      { steps: /^ListOffsets [1-8], .*: time -[345] in/ },
+      { steps: /to another \/ OffsetCommit 8: member "[ab]"/, paths: /errorCode$/ },
+    ],
+  },
+  {
+    what: 'Topics may have assignments beside numbers that agree with them, a `segment.bytes` below 1 MiB, `compression.gzip.level=0`, and a least compaction lag above the largest',
+    why: RELEASED,
+    where: [
+      { steps: /CreateTopics \d+: assignments and (numbers|a factor)/ },
+      { steps: /^values of segment\.bytes/, paths: /^"(14|23)"$/ },
+      { steps: /^values of compression\.gzip\.level/, paths: /^"0"$/ },
+      { steps: /: lags that contradict each other$/, paths: /errorCode$/ },
+    ],
+  },
+  {
+    what: 'Requests may leave out or leave empty: the protocol in SyncGroup 5, the rack and member id in ConsumerGroupHeartbeat, the name in a quota. Any name of client software is taken. The only member of a group may change its protocol',
+    why: RELEASED,
+    where: [
+      { steps: /SyncGroup 5: without its protocol$/ },
+      { steps: /ConsumerGroupHeartbeat \d: (an empty rack|no member id)$/ },
+      { steps: /AlterClientQuotas \d: of an empty name$/ },
+      { steps: /ApiVersions \d: software/ },
+      { steps: /JoinGroup \d: the only member, with another protocol$/ },
+    ],
+  },
+  {
+    what: 'A batch that is repeated after its transaction has ended is answered as a repeat, and not stored',
+    why: 'Kafka refuses it. Its producer has given it up by then',
+    where: [{ steps: /Produce \d+: repeated late$/ }],
+  },
+  {
+    what: 'What a request names twice is answered twice. A partition twice in ListOffsets is served, a type twice in a quota is refused, and Metadata serves names beside ids',
+    why: 'Kafka answers once, refuses, or drops one, by the API. Clients send each thing once',
+    where: [
+      {
+        steps: /(Fetch|CreateTopics|DeleteTopics|CreatePartitions|DeleteGroups) \d+: .*twice$/,
+        paths: / again 2\]/,
+      },
+      {
+        steps:
+          /ListOffsets \d+: a partition twice$|DeleteTopics 6: by name, and by id$|Metadata \d+: one by id, one by name$/,
+      },
+      { steps: /AlterClientQuotas \d: of a type twice$|\["nobody","nobody"\]$/ },
+    ],
+  },
+  {
+    what: 'Beside an error code, fields that mean nothing then may have other values: offsets, authorized operations, brokers, the results of single features',
+    why: 'Clients do not read them. Leader hints and the errors of single records are as in Kafka',
+    where: [
+      {
+        when: 'same error',
+        steps: /\/ (Produce|Fetch) /,
+        paths: /\.(logStartOffset|highWatermark|lastStableOffset|abortedTransactions)$/,
+      },
+      { when: 'same error', paths: /\.topicAuthorizedOperations$/ },
+      { when: 'same error', steps: /\/ (DescribeCluster|DescribeTransactions|UpdateFeatures) / },
+    ],
+  },
+  {
+    what: 'A request that makes no sense gets the error that says so, or is served: an unknown codec, operation or isolation level, a topic without name and id, an empty transactional id',
+    why: 'Kafka fails with `UNKNOWN_SERVER_ERROR`, or with an error that clients would retry for ever',
+    where: [
+      { when: 'Kafka fails', steps: /: (an unknown (codec|operation|isolation level))$/ },
+      { steps: /Metadata \d+: neither$/ },
+      { steps: /in a transaction \/ Produce 12: no id$/, paths: /errorCode$/ },
+    ],
+  },
+  {
+    what: 'A repeated batch is answered without a time of append, and DescribeProducers tells when the broker has stored the last batch',
+    why: 'Kafka gives the time of the last record for both, which the client has chosen',
+    where: [
+      {
+        steps: /(idempotent producers|in a transaction|compression\.type).* \/ Produce/,
+        paths: /logAppendTimeMs$/,
+      },
+      { steps: /DescribeProducers/, paths: /lastTimestamp$/ },
+    ],
+  },
+  {
+    what: 'The search for the largest time finds no deleted record',
+    why: 'Kafka names one while its segment is still there. Nobody can read it',
+    where: [{ steps: /ListOffsets 7: time -3, after all/ }],
+  },
+  {
+    what: 'A topic that is only validated has no id',
+    why: 'Kafka makes one up, which the topic will not get',
+    where: [{ steps: /CreateTopics 7: .*to validate$/, paths: /hasId$/ }],
+  },
+  {
+    what: 'A fetch that asks for a session gets none',
+    why: 'The protocol allows that, and clients then name all their partitions each time',
+    where: [{ steps: /asks for a session$/, paths: /^hasSession$/ }],
+  },
+  {
+    what: 'A follower serves only clients that name a rack, and sends them to the leader for offsets that it does not have',
+    why: 'Kafka serves any client there, and says `OFFSET_OUT_OF_RANGE`. Clients ask the leader after both',
+    where: [{ steps: /Fetch 1[56]: at a follower$|at the follower, past the end$/ }],
+  },
+  {
+    what: 'A static leader that comes back with JoinGroup 5 to 8 is told no leader. When a round is given up, DescribeGroups still shows the last assignments',
+    why: 'Kafka names the old member id; either way that member does not assign again. Members of a cooperative group still read what they had',
+    where: [{ steps: /JoinGroup 5: after a restart$/, paths: /^leader$/ }],
+  },
+  {
+    what: 'A group of KIP-848 gets its new assignment with each change: it is never `Assigning`, and has no `consumer.assignment.interval.ms`. It is `Stable` while a static member is away',
+    why: 'Kafka assigns at the next heartbeat, and says `Reconciling` meanwhile. Members are told the same',
+    where: [
+      { steps: /while it is away$/, paths: /groupState$/ },
+      { steps: /^configs of groups/, paths: /consumer\.assignment\.interval/ },
+    ],
+  },
+  {
+    what: 'A group that never had members ends with its last offset',
+    why: 'In Kafka it lasts until the next sweep, ten minutes at most',
+    where: [{ steps: /loses its last offset \/ DescribeGroups/, paths: /groupState$/ }],
+  },
+  {
+    what: 'There are no share groups, groups of Streams (KIP-1071), client telemetry, delegation tokens, or APIs that only the nodes of Kafka use among themselves. The features are `dmq.metadata.version`, `group.version` 1 and `transaction.version` 2, of which the last two cannot be lowered',
+    why: 'They are not built. Kafka Streams works with classic groups, which is its default',
+    where: [
+      { steps: /ApiVersions \d: ordinary$/, paths: /^apiKeys\[(27|38|39|40|41|7[6-9]|8\d|9[0-4])\]/ },
+      {
+        steps: /ApiVersions \d: ordinary$/,
+        paths: /Features\[((dmq\.)?metadata|kraft|share|streams|eligible\.leader\.replicas)\.version\]/,
+      },
+      { steps: /ApiVersions 3: ordinary$/, paths: /^supportedFeatures/ },
+      { steps: /ApiVersions \d: ordinary$/, paths: /^supportedFeatures.*minVersion$/ },
+      { steps: /^configs of groups/, paths: /configs\[(share|streams|errors\.deadletterqueue)\./ },
+    ],
+  },
+  {
+    what: 'Clients cannot log in, and there are no users',
+    why: 'It is not built yet',
+    where: [
+      { steps: /ApiVersions \d: ordinary$/, paths: /^apiKeys\[(17|36)\]/ },
+      { steps: /AlterUserScramCredentials/, paths: /errorCode$/ },
+    ],
+  },
+  {
+    what: 'Quotas for addresses, and for the rate of changes, are refused',
+    why: 'They would have no effect',
+    where: [{ steps: /AlterClientQuotas \d: (of an address|for mutations)$/, paths: /errorCode$/ }],
+  },
+]

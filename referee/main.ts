@@ -1,0 +1,71 @@
+// npm run referee: sends the same requests to Apache Kafka and to DMQ, and compares the answers. See docs/internals/referee.md.
+import { parseArgs } from 'node:util'
+import { counted } from '../src/base/counted.ts'
+import { CASES } from './cases/all.ts'
+import { compare, differencesText } from './compare.ts'
+import { keepAnswers, keptAnswers } from './kept-answers.ts'
+import { playOn, warmUp } from './play.ts'
+import type { SequenceKind } from './random/sequence.ts'
+import { type Counterexample, SEQUENCE_KINDS, trySequences } from './random/try-sequences.ts'
+import { startApacheKafka, startDmq } from './systems.ts'
+
+const USAGE = `npm run referee -- [options]
+  --only TEXT     only the cases and kinds of sequences whose names have this text
+  --record        keep Kafka's answers to the written cases, for npm test
+  --kept          compare with the kept answers, and start no Kafka
+  --show          print the kept answers
+  --sequences N   so many random sequences of each kind (default: 25; with --only or --kept: 0)
+  --seed N        of the random sequences (default: 1)`
+
+const [FLAG, TEXT] = [{ type: 'boolean' }, { type: 'string' }] as const
+const { values } = parseArgs({
+  options: { only: TEXT, record: FLAG, kept: FLAG, show: FLAG, sequences: TEXT, seed: TEXT, help: FLAG },
+})
+const { only = '', kept = false, seed = '1', sequences = only !== '' || kept ? '0' : '25' } = values
+const cases = CASES.filter(({ name }) => name.includes(only))
+
+if (values.help) console.log(USAGE)
+else if (values.show)
+  for (const { name } of cases)
+    console.dir({ [name]: keptAnswers()[name] }, { depth: null, maxArrayLength: null })
+else {
+  const areEqual = [await tryWritten(), await tryRandom()]
+  process.exitCode = areEqual.every(Boolean) ? 0 : 1
+}
+
+async function tryWritten(): Promise<boolean> {
+  if (cases.length === 0) return true
+  const kafka = kept ? keptAnswers() : await playOn(startApacheKafka, cases)
+  if (values.record) keepAnswers({ ...(only === '' ? {} : keptAnswers()), ...kafka })
+  const dmq = await playOn(startDmq, cases)
+  const { unknown, met } = compare(kafka, dmq)
+  if (unknown.length > 0) console.log(differencesText(unknown))
+  const requests = Object.values(dmq).flat().length
+  console.log(
+    `${counted(cases.length, 'written case')} with ${counted(requests, 'answer')}: ${counted(unknown.length, 'field')} differ, beside ${counted(met.size, 'known difference')}`,
+  )
+  return unknown.length === 0
+}
+
+async function tryRandom(): Promise<boolean> {
+  const kinds = SEQUENCE_KINDS.filter(({ name }) => name.includes(only))
+  if (kinds.length === 0 || Number(sequences) === 0) return true
+  await using kafka = await startApacheKafka(1)
+  await using dmq = await startDmq(1)
+  await Promise.all([kafka, dmq].map(warmUp))
+  const runs = { seed: Number(seed), numRuns: Number(sequences) }
+  const found = await Promise.all(
+    kinds.map(async kind => report(kind, await trySequences(kind, { kafka, dmq }, runs))),
+  )
+  return found.every(Boolean)
+}
+
+function report({ name }: SequenceKind, found: Counterexample | null): boolean {
+  if (found === null)
+    console.log(`${name}: ${counted(Number(sequences), 'sequence')} of seed ${seed} answered alike`)
+  else
+    console.log(
+      `${name}, seed ${seed}: ${JSON.stringify(found.moves)}\n${differencesText(found.differences)}`,
+    )
+  return found === null
+}

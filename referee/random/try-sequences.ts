@@ -1,0 +1,49 @@
+import fc from 'fast-check'
+import { compare, type Difference } from '../compare.ts'
+import { playCase } from '../play.ts'
+import { newPrefix } from '../stage.ts'
+import type { System } from '../systems.ts'
+import { CLASSIC_GROUP_SEQUENCES } from './classic-groups.ts'
+import { CONSUMER_GROUP_SEQUENCES } from './consumer-groups.ts'
+import { OFFSET_SEQUENCES } from './offsets.ts'
+import { IDEMPOTENT_SEQUENCES, RECORD_SEQUENCES } from './records.ts'
+import type { Sequence, SequenceKind } from './sequence.ts'
+import { TOPIC_SEQUENCES } from './topics.ts'
+import { TRANSACTION_SEQUENCES } from './transactions.ts'
+
+export const SEQUENCE_KINDS: readonly SequenceKind[] = [
+  TOPIC_SEQUENCES,
+  ...RECORD_SEQUENCES,
+  ...IDEMPOTENT_SEQUENCES,
+  ...TRANSACTION_SEQUENCES,
+  CLASSIC_GROUP_SEQUENCES,
+  CONSUMER_GROUP_SEQUENCES,
+  ...OFFSET_SEQUENCES,
+]
+
+/** The shortest sequence that was found to be answered differently. */
+export type Counterexample = { readonly moves: unknown; readonly differences: readonly Difference[] }
+
+/** Plays random sequences of one kind on both clusters. Null: all were answered alike. */
+export async function trySequences(
+  { name, sequences }: SequenceKind,
+  systems: { readonly kafka: System; readonly dmq: System },
+  runs: { readonly seed: number; readonly numRuns: number },
+): Promise<Counterexample | null> {
+  let shortest: Counterexample | null = null
+  const isAnsweredAlike = async (sequence: Sequence): Promise<boolean> => {
+    // The same names, since a group's name decides on the partition of its offsets.
+    const prefix = newPrefix()
+    const [kafka, dmq] = await Promise.all([
+      playCase(systems.kafka, sequence, prefix),
+      playCase(systems.dmq, sequence, prefix),
+    ])
+    const { unknown } = compare({ [name]: kafka }, { [name]: dmq })
+    // Shrinking goes on from each sequence that fails, so the last of them is the shortest.
+    if (unknown.length > 0) shortest = { moves: sequence.told, differences: unknown }
+    return unknown.length === 0
+  }
+  const { errorInstance, failed } = await fc.check(fc.asyncProperty(sequences, isAnsweredAlike), runs)
+  if (failed && shortest === null) throw errorInstance
+  return shortest
+}

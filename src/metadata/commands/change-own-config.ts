@@ -1,0 +1,41 @@
+import { type Decision, reject } from '../decision.ts'
+import type { Image } from '../image.ts'
+import { type ConfigOwner, checkOwnConfig, ownConfigOf } from '../own-config.ts'
+
+/** Limited, since all of them are one row of the image, and each change writes the whole row. */
+const OWNERS_MAX = 1_000
+
+/** Sets configs of one group or one broker; null takes one away. All of them or none. */
+export type ChangeOwnConfigCommand = ConfigOwner & {
+  readonly type: 'ChangeOwnConfigCommand'
+  readonly time: number
+  readonly config: Readonly<Record<string, string | null>>
+}
+
+export function decide({ cluster }: Image, { kind, name, config }: ChangeOwnConfigCommand): Decision {
+  const before = ownConfigOf(cluster, { kind, name }) ?? {}
+  const after: Record<string, string> = { ...before }
+  for (const [key, given] of Object.entries(config)) {
+    const checked = checkOwnConfig(kind, key, given)
+    if ('fault' in checked) return reject('INVALID_CONFIG', checked.fault)
+    if (checked.value === null) delete after[key]
+    else after[key] = checked.value
+  }
+
+  // Sorted, so that all nodes hash the same state.
+  const entries = Object.entries(after).sort(([a], [b]) => (a < b ? -1 : 1))
+  if (JSON.stringify(entries) === JSON.stringify(Object.entries(before))) return { changes: [] }
+
+  const { ownConfigs = [], ...others } = cluster
+  const rest = ownConfigs.filter(one => one.kind !== kind || one.name !== name)
+  const all = entries.length === 0 ? rest : [...rest, { kind, name, config: Object.fromEntries(entries) }]
+  if (all.length > OWNERS_MAX)
+    return reject(
+      'INVALID_REQUEST',
+      `at most ${OWNERS_MAX} groups and brokers have configs of their own; take away those that nobody needs`,
+    )
+  all.sort((a, b) => (`${a.kind} ${a.name}` < `${b.kind} ${b.name}` ? -1 : 1))
+  return {
+    changes: [{ kind: 'clusterSet', cluster: all.length === 0 ? others : { ...others, ownConfigs: all } }],
+  }
+}

@@ -1,0 +1,49 @@
+import { BROKER_CONFIG, type ClusterConfig, integer } from './cluster-config.ts'
+import type { ClusterRow } from './cluster-row.ts'
+import { type Checked, type ConfigRule, checkedValue } from './config-rule.ts'
+import { FEATURES } from './features.ts'
+
+/** A consumer group by its id, or a broker by its id as text. It need not exist. */
+export type ConfigOwner = { readonly kind: 'broker' | 'group'; readonly name: string }
+
+/** The configs that are set for one owner. */
+export type OwnConfig = ConfigOwner & { readonly config: ClusterConfig }
+
+export const GROUP_SESSION = 'consumer.session.timeout.ms'
+export const GROUP_HEARTBEAT = 'consumer.heartbeat.interval.ms'
+
+/** Configs of a group whose partitions the coordinator assigns (KIP-848), in the ranges that Kafka allows by default. */
+export const GROUP_CONFIG: Readonly<Record<string, ConfigRule>> = {
+  [GROUP_HEARTBEAT]: integer(5_000, 15_000, 5_000),
+  [GROUP_SESSION]: integer(45_000, 60_000, 45_000),
+}
+
+const RULES = { broker: BROKER_CONFIG, group: GROUP_CONFIG }
+
+export function ownConfigOf(
+  { ownConfigs }: ClusterRow,
+  { kind, name }: ConfigOwner,
+): ClusterConfig | undefined {
+  return ownConfigs?.find(one => one.kind === kind && one.name === name)?.config
+}
+
+/** Returns the configs that are set at one broker: its own, and for the others those of all brokers. */
+export function configAtBroker(cluster: ClusterRow, brokerId: number): ClusterConfig | undefined {
+  const own = cluster.ownConfigs && ownConfigOf(cluster, { kind: 'broker', name: `${brokerId}` })
+  return own === undefined ? cluster.config : { ...cluster.config, ...own }
+}
+
+/** Returns the value in its one written form, or what is wrong with it. Null stays null: the config is set no more. */
+export function checkOwnConfig(
+  kind: ConfigOwner['kind'],
+  name: string,
+  value: string | null,
+): Checked | { readonly value: null } {
+  if (!Object.hasOwn(RULES[kind], name))
+    return {
+      fault: `${JSON.stringify(name)} cannot be set for one ${kind}; what can is ${Object.keys(RULES[kind]).sort().join(', ')}`,
+    }
+  return value === null
+    ? { value }
+    : checkedValue(name, value, RULES[kind][name]!, FEATURES['metadata.version'].max)
+}

@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, test } from 'node:test'
+import kafkajs, { Kafka, logLevel } from 'kafkajs'
+import { spawnKafka } from '../../bench/lib/kafka.ts'
+import { warmUp } from '../../referee/play.ts'
+import { type System, startApacheKafka, startDmq } from '../../referee/systems.ts'
+import { until } from '../cluster/processes.ts'
+import { APACHE_KAFKA, unlessInstalled } from './installed.ts'
+
+const CONFIG = {
+  'cleanup.policy': 'compact,delete',
+  'compression.type': 'gzip',
+  'max.message.bytes': '200000',
+  'retention.ms': '86400000',
+}
+const RECORDS = 600
+const PATIENCE_MS = 300_000
+
+const addressOf = ({ ports }: System): string => `127.0.0.1:${ports[0]}`
+const clientOf = (system: System): Kafka =>
+  new Kafka({ brokers: [addressOf(system)], logLevel: logLevel.NOTHING })
+
+async function fill(client: Kafka, topic: string): Promise<void> {
+  const [admin, producer] = [client.admin(), client.producer()]
+  const configEntries = Object.entries(CONFIG).map(([name, value]) => ({ name, value }))
+  await admin.createTopics({ topics: [{ topic, numPartitions: 3, configEntries }], waitForLeaders: false })
+  await producer.connect()
+  const messages = Array.from({ length: RECORDS }, (_, i) => ({
+    partition: i % 3,
+    key: `key ${i}`,
+    value: i % 50 === 0 ? null : `value ${i}`,
+    headers: { number: `${i}` },
+    timestamp: `${Date.now() - i}`,
+  }))
+  await until('the records are written', () => producer.send({ topic, messages }).catch(() => null))
+  await Promise.all([admin.disconnect(), producer.disconnect()])
+}
+
+/** Waits for all records, and returns them with the configs that are set for their topic. */
+async function contentOf(client: Kafka, topic: string) {
+  const [admin, consumer] = [client.admin(), client.consumer({ groupId: `reads ${topic}` })]
+  await until(`${topic} is there`, async () => (await admin.listTopics()).includes(topic), PATIENCE_MS)
+  const records: object[][] = [[], [], []]
+  await consumer.subscribe({ topic, fromBeginning: true })
+  await consumer.run({
+    eachMessage: async ({ partition, message: { key, value, headers, timestamp } }) =>
+      void records[partition]!.push({ key, value, headers, timestamp }),
+  })
+  await until(`${topic} has its records`, async () => records.flat().length >= RECORDS, PATIENCE_MS)
+  const { resources } = await admin.describeConfigs({
+    resources: [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: topic }],
+    includeSynonyms: false,
+  })
+  await Promise.all([admin.disconnect(), consumer.disconnect()])
+  const own = resources[0]!.configEntries.filter(
+    ({ configSource }) => configSource === kafkajs.ConfigSource.TOPIC_CONFIG,
+  )
+  return {
+    records,
+    config: Object.fromEntries(own.map(({ configName, configValue }) => [configName, configValue])),
+  }
+}
+
+describe('MirrorMaker 2', unlessInstalled(APACHE_KAFKA), () => {
+  test('copies records and configs from Apache Kafka into DMQ, and out of it', async t => {
+    await using apache = await startApacheKafka(1)
+    await using dmq = await startDmq(1)
+    await Promise.all([apache, dmq].map(warmUp))
+    const [theirs, ours] = [clientOf(apache), clientOf(dmq)]
+    await Promise.all([fill(theirs, 'in'), fill(ours, 'out')])
+
+    const folder = mkdtempSync(join(tmpdir(), 'dmq-mirror-maker-'))
+    const topicKinds = [
+      'checkpoints.topic',
+      'heartbeats.topic',
+      'offset-syncs.topic',
+      'offset.storage',
+      'status.storage',
+      'config.storage',
+    ]
+    const lines = [
+      'clusters=apache,dmq',
+      `apache.bootstrap.servers=${addressOf(apache)}`,
+      `dmq.bootstrap.servers=${addressOf(dmq)}`,
+      ...[
+        'apache->dmq.enabled=true',
+        'apache->dmq.topics=in',
+        'dmq->apache.enabled=true',
+        'dmq->apache.topics=out',
+      ],
+      'replication.factor=1',
+      ...topicKinds.map(kind => `${kind}.replication.factor=1`),
+    ]
+    writeFileSync(join(folder, 'mm2.properties'), lines.join('\n'))
+    const mirrorMaker = spawnKafka('org.apache.kafka.connect.mirror.MirrorMaker', [
+      join(folder, 'mm2.properties'),
+    ])
+    t.after(() => {
+      mirrorMaker.kill('SIGKILL')
+      rmSync(folder, { recursive: true })
+    })
+
+    const [into, intoCopy, outOf, outOfCopy] = await Promise.all([
+      contentOf(theirs, 'in'),
+      contentOf(ours, 'apache.in'),
+      contentOf(ours, 'out'),
+      contentOf(theirs, 'dmq.out'),
+    ])
+    assert.deepEqual(intoCopy, into)
+    assert.deepEqual(outOfCopy, outOf)
+    assert.deepEqual([into.config, outOf.config], [CONFIG, CONFIG])
+  })
+})

@@ -1,0 +1,42 @@
+import assert from 'node:assert/strict'
+import { before, describe, test } from 'node:test'
+import { CASES } from '../../referee/cases/all.ts'
+import { compare, differencesText, type Verdict } from '../../referee/compare.ts'
+import { KNOWN_DIFFERENCES } from '../../referee/differences.ts'
+import { keptAnswers } from '../../referee/kept-answers.ts'
+import { playOn } from '../../referee/play.ts'
+import { startDmq } from '../../referee/systems.ts'
+import { SERVED_APIS } from '../../src/api/kafka/kafka-api.ts'
+
+describe('what Apache Kafka has answered to the written cases', () => {
+  const kafka = keptAnswers()
+  let verdict: Verdict
+  before(async () => {
+    verdict = compare(kafka, await playOn(startDmq, CASES))
+  })
+
+  test('DMQ answers the same, but for the known differences', () => {
+    assert.equal(differencesText(verdict.unknown), '')
+  })
+
+  test('each known difference is still there', () => {
+    assert.deepEqual(
+      KNOWN_DIFFERENCES.filter(one => !verdict.met.has(one)).map(({ what }) => what),
+      [],
+    )
+  })
+
+  test('is kept for these cases, and no others', () => {
+    assert.deepEqual(Object.keys(kafka).sort(), CASES.map(({ name }) => name).sort())
+  })
+
+  test('covers each API that DMQ serves, in its newest version', () => {
+    const steps = Object.values(kafka)
+      .flat()
+      .map(({ name }) => name)
+    const missing = SERVED_APIS.map(({ name, versions }) => `${name} ${versions.max}:`).filter(
+      start => !steps.some(step => step.startsWith(start)),
+    )
+    assert.deepEqual(missing, [])
+  })
+})
