@@ -1,53 +1,64 @@
 // How fast is a topic read from its start, beside Apache Kafka? npm run bench -- consume [--megabytes N] ...
 //
-// Kafka's own consumer (Java) reads what Kafka's own producer has written to both. The last row is the limit: from memory, the processor time
-// that `sendfile` needs to send a file; from the disk, what dd reads. Needs Java 17, Maven and Python, and root for the disk.
-import { runKafka } from './lib/kafka.ts'
-import { cpuOf, inTurns, producedRate, type Target, withTargets } from './lib/kafka-targets.ts'
+// Light clients read the topic again and again, when Kafka is warm. The last row is the limit: from memory, the processor time that
+// `sendfile` needs to send a file; from the disk, what dd reads. Needs Java 17, Maven and Python, and root for the disk.
+import { cpuOf, inTurns, type Target, withTargets } from './lib/kafka-targets.ts'
+import { readLightly } from './lib/light-consumer.ts'
+import { writeLightly } from './lib/light-producer.ts'
 import { diskReadRate, forgetFiles, sendfileUs } from './lib/limits.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
+import { type Cost, inWarmTurns } from './lib/warm-turns.ts'
 
 const values = benchOptions('consume', 'How fast is a topic read from its start, beside Apache Kafka?', {
   brokers: [3, 'of each, and copies of each record'],
-  partitions: [100, 'of the topic'],
+  partitions: [48, 'of the topic'],
   bytes: [1_000, 'of a record'],
-  megabytes: [200, 'in the topic'],
+  megabytes: [600, 'in the topic, at least'],
+  readers: [4, 'that each read all of it'],
+  seconds: [4, 'of each measurement, at least'],
   rounds: [3, 'measurements of each; the median counts'],
 })
-const COUNT = Math.ceil((values.megabytes * 1e6) / values.bytes)
 
-/** On a busy machine it takes long until the first record comes. */
-const TIMEOUT_MS = 60_000
+async function fill(target: Target): Promise<void> {
+  for (let records = 0; records * values.bytes < values.megabytes * 1e6; )
+    records += (await writeLightly(target, { recordBytes: values.bytes }, AbortSignal.timeout(1_000))).records
+}
 
-async function measure(target: Target): Promise<Figures> {
-  const before = cpuOf(target)
-  const told = await runKafka('org.apache.kafka.tools.ConsumerPerformance', [
-    ...['--bootstrap-server', `127.0.0.1:${target.port}`, '--topic', target.topic],
-    ...['--messages', String(COUNT), '--hide-header', '--timeout', String(TIMEOUT_MS)],
-  ])
-  // start, end, MB, MB/s, records, records/s, rebalance ms, fetch ms, fetch MB/s, fetch records/s
-  const row = told.trim().split('\n').at(-1)!.split(', ').map(Number)
-  if (row.length !== 10 || row[4]! < COUNT) throw new Error(`${target.topic} at ${target.port}: ${told}`)
-  return { 'MB/s': row[8]!, 'server us/MB': (cpuOf(target) - before) / row[2]! }
+async function readFromMemory(target: Target): Promise<number> {
+  const ending = AbortSignal.timeout(1_000 * values.seconds)
+  const readers = Array.from({ length: values.readers }, async () => {
+    let bytes = 0
+    while (!ending.aborted) bytes += await readLightly(target)
+    return bytes
+  })
+  return (await Promise.all(readers)).reduce((sum, bytes) => sum + bytes)
+}
+
+function figuresOf(bytes: number, { seconds, serverUs }: Cost): Figures {
+  return { 'MB/s': bytes / 1e6 / seconds, 'server us/MB': serverUs / (bytes / 1e6) }
 }
 
 console.log(machineLine())
 await withTargets(values, async all => {
   // Reading does not depend on whether records were synced, so Kafka with sync is left out.
   const targets = all.slice(0, 2)
-  for (const target of targets) await producedRate(target, { count: COUNT, bytes: values.bytes })
+  for (const target of targets) await fill(target)
   const { folder } = targets[0]!
-
-  const warm = await inTurns(targets, values.rounds, measure)
+  const warm = await inWarmTurns(targets, values.rounds, readFromMemory, figuresOf)
   printRuns('from memory', targets, warm, { sendfile: { 'server us/MB': sendfileUs(folder) } })
   if (process.getuid?.() !== 0)
     return console.log('\nfrom the disk: skipped, since only root can empty the cache')
 
-  const cold = await inTurns(targets, values.rounds, target => {
+  const cold = await inTurns(targets, values.rounds, async target => {
     forgetFiles()
-    return measure(target)
+    const [begun, before] = [performance.now(), cpuOf(target)]
+    const bytes = await readLightly(target)
+    return figuresOf(bytes, {
+      seconds: (performance.now() - begun) / 1_000,
+      serverUs: cpuOf(target) - before,
+    })
   })
-  printRuns('from the disk', targets, cold, { dd: { 'MB/s': diskReadRate(folder) } })
+  printRuns('from the disk, one reader', targets, cold, { dd: { 'MB/s': diskReadRate(folder) } })
 })

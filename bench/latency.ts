@@ -1,60 +1,104 @@
-// How long does a record take from its producer to its consumer, beside Apache Kafka? npm run bench -- latency [--records N] ...
+// How long does a record take from its producer to its consumer, beside Apache Kafka? npm run bench -- latency [--rate N] ...
 //
-// One record after the other, with acks=all, by Kafka's own tool (Java). DMQ has synced each record on all brokers before anybody reads
-// it. Kafka has not, unless it is told to: that is the third row. Needs Java 17 and Maven.
+// A light client writes single records at a fixed rate, with acks=all, and reads them. DMQ has synced each record on all brokers before
+// anybody reads it. Kafka has not, unless it is told to: that is the third row. Needs Java 17 and Maven.
 //
-// In the second table, others write records of 1 KB to another topic meanwhile: half as many as the slower cluster can take.
-import { runKafka } from './lib/kafka.ts'
-import { createTopic, inTurns, loadOn, producedRate, type Target, withTargets } from './lib/kafka-targets.ts'
+// In the second table, others write records of 1 KB to another topic meanwhile.
+import { setTimeout } from 'node:timers/promises'
+import { listOffsets } from '../src/protocol/kafka/apis/list-offsets.ts'
+import { produce } from '../src/protocol/kafka/apis/produce.ts'
+import { batchWith } from '../src/protocol/kafka/records.ts'
+import { createTopic, type Target, withTargets } from './lib/kafka-targets.ts'
+import { fetchOnce } from './lib/light-consumer.ts'
+import { writeLightly } from './lib/light-producer.ts'
+import { frameOf, Link, partitionsByPort } from './lib/link.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
+import { percentile } from './lib/stats.ts'
+import { inWarmTurns } from './lib/warm-turns.ts'
 
 const values = benchOptions('latency', 'How long does a record take from its producer to its consumer?', {
   brokers: [3, 'of each, and copies of each record'],
-  records: [2_000, 'in each measurement'],
+  rate: [100, 'records a second'],
+  load: [5, 'MB a second that others write, in the second table'],
+  seconds: [5, 'of each measurement'],
   rounds: [3, 'measurements of each; the median counts'],
 })
-const LOAD_PARTITIONS = 100
-const FULL_LOAD = { count: 60_000, bytes: 1_000 }
+const LOAD_PARTITIONS = 48
+const LATEST = -1
 
-/** Kafka's tool must be the only writer of its topic. */
-function beside(target: Target): Target {
-  return { ...target, topic: 'load' }
-}
+const beside = (target: Target): Target => ({ ...target, topic: 'load' })
 
-/** Returns how many records a second the cluster takes when its code is warm. */
-async function fullRate(target: Target): Promise<number> {
-  await createTopic(beside(target), { brokers: values.brokers, partitions: LOAD_PARTITIONS })
-  await producedRate(beside(target), FULL_LOAD)
-  return producedRate(beside(target), FULL_LOAD)
-}
+/** Returns the time of each record. It is written when it is due, whether or not those before it are answered. */
+async function latenciesOf({ port, topic }: Target, rate = values.rate): Promise<number[]> {
+  const [leader] = (await partitionsByPort(port, topic)).keys()
+  using writer = await Link.to(leader!)
+  using reader = await Link.to(leader!)
+  const wanted = { replicaId: -1, topics: [{ name: topic, partitions: [{ timestamp: LATEST }] }] as never }
+  const end = await reader.ask(
+    listOffsets,
+    2,
+    frameOf(listOffsets, 2, wanted),
+    ({ topics }) => topics[0]!.partitions[0]!.offset,
+  )
+  const count = rate * values.seconds
+  const [sent, times, answers]: [number[], number[], Promise<unknown>[]] = [[], [], []]
 
-async function underLoad(target: Target, round: number, rate: number): Promise<Figures> {
-  const others = loadOn(beside(target), rate)
-  try {
-    return await latencyOf(target, round)
-  } finally {
-    others.kill('SIGKILL')
+  async function read(): Promise<void> {
+    const offsets = new Map([[0, end]])
+    while (times.length < count)
+      await fetchOnce(reader, topic, offsets, () => times.push(performance.now() - sent[times.length]!))
   }
+  const reading = read()
+  const records = batchWith([{ key: null, value: Buffer.alloc(100, 'x') }], { timestamp: Date.now() })
+  const topics = [{ name: topic, partitions: [{ index: 0, records }] }]
+  const frame = frameOf(produce, 8, { transactionalId: null, acks: -1, timeoutMs: 60_000, topics })
+  for (const begun = performance.now(); sent.length < count; ) {
+    await setTimeout(Math.max(0, begun + (1_000 * sent.length) / rate - performance.now()))
+    sent.push(performance.now())
+    answers.push(writer.ask(produce, 8, frame, () => {}))
+  }
+  await Promise.all([reading, ...answers])
+  return times
 }
 
-async function latencyOf({ port, topic }: Target, round: number): Promise<Figures> {
-  const records = String(round === 0 ? 500 : values.records)
-  const args = [`127.0.0.1:${port}`, topic, records, 'all', '100']
-  const told = await runKafka('org.apache.kafka.tools.EndToEndLatency', args)
-  const mean = /Avg latency: ([\d.]+) ms/.exec(told)
-  const percentiles = /50th = (\d+), 99th = (\d+)/.exec(told)
-  if (mean === null || percentiles === null) throw new Error(`${topic} at ${port}: ${told}`)
-  return { 'mean ms': Number(mean[1]), 'p50 ms': Number(percentiles[1]), 'p99 ms': Number(percentiles[2]) }
+async function underLoad(target: Target): Promise<number[]> {
+  const ending = new AbortController()
+  const others = writeLightly(
+    beside(target),
+    { recordBytes: 1_000, bytesPerSecond: values.load * 1e6 },
+    ending.signal,
+  )
+  const times = await latenciesOf(target).finally(() => ending.abort())
+  await others
+  return times
+}
+
+function figuresOf(times: readonly number[]): Figures {
+  return { 'p50 ms': percentile(times, 0.5), 'p99 ms': percentile(times, 0.99) }
 }
 
 console.log(machineLine())
 await withTargets({ brokers: values.brokers, partitions: 1 }, async targets => {
-  printRuns('without load', targets, await inTurns(targets, values.rounds, latencyOf))
-
-  const [ours, theirs] = targets as [Target, Target]
-  const rate = Math.round(Math.min(await fullRate(ours), await fullRate(theirs)) / 2)
-  const runs = await inTurns([ours, theirs], values.rounds, (target, round) => underLoad(target, round, rate))
-  printRuns(`beside ${rate} records/s`, [ours, theirs], runs)
+  const plain = targets.slice(0, 2)
+  for (const target of plain)
+    await createTopic(beside(target), { brokers: values.brokers, partitions: LOAD_PARTITIONS })
+  // At the rate that is measured, Java would take an hour to get warm.
+  const busily = (target: Target) =>
+    Promise.all([
+      latenciesOf(target, 500),
+      writeLightly(
+        beside(target),
+        { recordBytes: 100, loneProducers: 16 },
+        AbortSignal.timeout(1_000 * values.seconds),
+      ),
+    ])
+  await inWarmTurns(plain, 0, busily, () => ({}))
+  printRuns('without load', targets, await inWarmTurns(targets, values.rounds, latenciesOf, figuresOf))
+  printRuns(
+    `beside ${values.load} MB/s`,
+    plain,
+    await inWarmTurns(plain, values.rounds, underLoad, figuresOf),
+  )
 })

@@ -1,40 +1,49 @@
 // How many records a second does a cluster take, beside Apache Kafka? npm run bench -- produce [--brokers N] [--bytes 100,1000] ...
 //
-// Both clusters have the same number of brokers, and a copy of each record on every broker. Kafka's own producer (Java) writes to them in
-// turns, with acks=all. DMQ syncs before it acknowledges. Kafka does so only if it is told to: that is the third row. The last row is the limit
-// of the disk: what dd writes to it, synced, shared by all copies. Needs Java 17 and Maven.
+// Both clusters have the same number of brokers, and a copy of each record on every broker. A light client writes to them in turns, with
+// acks=all, when Kafka is warm. DMQ syncs before it acknowledges. Kafka does so only if it is told to. The limit of the disk is what dd
+// writes to it, synced, shared by all copies. Needs Java 17 and Maven.
 //
 // The last table is about one client that waits for each acknowledgement. Its limit is one synced write and two round trips.
-import { execFileSync } from 'node:child_process'
-import { cpuOf, inTurns, producedRate, type Target, withTargets } from './lib/kafka-targets.ts'
+import { inTurns, type Target, withTargets } from './lib/kafka-targets.ts'
+import { type Load, writeLightly } from './lib/light-producer.ts'
 import { diskWriteRate, syncedWriteMs } from './lib/limits.ts'
 import { machineLine } from './lib/machine.ts'
 import { acknowledgedMs } from './lib/one-by-one.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
+import { percentile } from './lib/stats.ts'
+import { inWarmTurns } from './lib/warm-turns.ts'
 
 const values = benchOptions(
   'produce',
   'How many records a second does a cluster take, beside Apache Kafka?',
   {
     brokers: [3, 'of each, and copies of each record'],
-    partitions: [100, 'of the topic'],
+    partitions: [48, 'of the topic'],
     bytes: [[100, 1_000, 1_000_000], 'of a record'],
-    megabytes: [60, 'in each measurement'],
-    rounds: [5, 'measurements of each; the median counts'],
+    seconds: [4, 'of each measurement'],
+    rounds: [3, 'measurements of each; the median counts'],
   },
 )
-
 const ONE_BY_ONE = 1_000
 
-async function measure(target: Target, bytes: number, megabytes: number): Promise<Figures> {
-  // Kafka leaves its records in the page cache. The next target must not share the disk with them.
-  execFileSync('sync')
-
-  const count = Math.ceil((megabytes * 1e6) / bytes)
-  const before = cpuOf(target)
-  const rate = await producedRate(target, { count, bytes })
-  return { 'records/s': rate, 'server us': (cpuOf(target) - before) / count }
+async function compare(title: string, targets: readonly Target[], load: Load): Promise<void> {
+  const runs = await inWarmTurns(
+    targets,
+    values.rounds,
+    target => writeLightly(target, load, AbortSignal.timeout(1_000 * values.seconds)),
+    ({ records, waitsMs, outOfOrder }, { seconds, serverUs }) => ({
+      'records/s': records / seconds,
+      'server us': serverUs / records,
+      'p99 ms': percentile(waitsMs, 0.99),
+      'out of order': outOfOrder,
+    }),
+  )
+  const limit = (1e6 * diskWriteRate(targets[0]!.folder, 200)) / values.brokers / load.recordBytes
+  printRuns(title, targets, runs, load.loneProducers ? {} : { 'the disk': { 'records/s': limit } })
+  // A median would hide them.
+  if (runs.flat().some(run => run['out of order']! > 0)) throw new Error('batches were stored out of order')
 }
 
 async function oneByOne({ port, topic, folder }: Target): Promise<Figures> {
@@ -45,13 +54,9 @@ async function oneByOne({ port, topic, folder }: Target): Promise<Figures> {
 
 console.log(machineLine())
 await withTargets(values, async targets => {
-  for (const bytes of values.bytes) {
-    const runs = await inTurns(targets, values.rounds, (target, round) =>
-      measure(target, bytes, round === 0 ? 10 : values.megabytes),
-    )
-    const limit = (1e6 * diskWriteRate(targets[0]!.folder, 300)) / values.brokers / bytes
-    printRuns(`${bytes} bytes`, targets, runs, { 'the disk': { 'records/s': limit } })
-  }
-
+  const plain = targets.slice(0, 2)
+  await compare('64 producers of single records', plain, { recordBytes: 100, loneProducers: 64 })
+  for (const recordBytes of values.bytes) await compare(`${recordBytes} bytes`, plain, { recordBytes })
+  await compare('1000 bytes, idempotent', targets, { recordBytes: 1_000, isIdempotent: true })
   printRuns('one client', targets, await inTurns(targets, values.rounds, oneByOne))
 })

@@ -1,7 +1,6 @@
-import type { ChildProcess } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { installKafka, runKafka, spawnKafka, startKafka } from './kafka.ts'
+import { installKafka, runKafka, startKafka } from './kafka.ts'
 import { cpuSeconds } from './machine.ts'
 import { freePorts, LAST_SIGNAL, type Member, request, startDmq, startStorage, until } from './servers.ts'
 
@@ -102,27 +101,4 @@ export async function inTurns<T>(
 /** Processor time of all its brokers up to now, in microseconds. */
 export function cpuOf({ servers }: Target): number {
   return 1e6 * servers.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0)
-}
-
-/** Writes `count` records with Kafka's own producer and acks=all. Resolves with records per second. */
-export async function producedRate(
-  { port, topic }: Target,
-  records: { readonly count: number; readonly bytes: number },
-): Promise<number> {
-  const told = await runKafka('org.apache.kafka.tools.ProducerPerformance', [
-    ...['--topic', topic, '--num-records', String(records.count), '--record-size', String(records.bytes)],
-    ...['--throughput', '-1', '--producer-props', `bootstrap.servers=127.0.0.1:${port}`, 'acks=all'],
-  ])
-  const rate = /^(\d+) records sent, ([\d.]+) records\/sec .* 99\.9th\.$/m.exec(told)
-  if (rate === null || Number(rate[1]) !== records.count) throw new Error(`${topic} at ${port}: ${told}`)
-  return Number(rate[2])
-}
-
-/** Starts Kafka's own producer, which writes so many records of 1 KB a second until it is killed. */
-export function loadOn({ port, topic }: Target, recordsPerSecond: number): ChildProcess {
-  return spawnKafka('org.apache.kafka.tools.ProducerPerformance', [
-    ...['--topic', topic, '--num-records', String(recordsPerSecond * 3_600), '--record-size', '1000'],
-    ...['--throughput', String(recordsPerSecond)],
-    ...['--producer-props', `bootstrap.servers=127.0.0.1:${port}`, 'acks=all'],
-  ])
 }

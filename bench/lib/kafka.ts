@@ -9,6 +9,11 @@ const VERSION = '4.4.0'
 export const KAFKA_LIBRARY = join('.dmq', `kafka-${VERSION}`)
 const HOST = '127.0.0.1'
 const MEMORY = '-Xmx512m'
+/** As Kafka's start script has them. The last one keeps the threads of the compiler, so that their time can be read. */
+const BROKER_FLAGS = [
+  ...['-Xmx1G', '-Xms1G', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', '-XX:InitiatingHeapOccupancyPercent=35'],
+  ...['-XX:+ExplicitGCInvokesConcurrent', '-XX:MaxInlineLevel=15', '-XX:-UseDynamicNumberOfCompilerThreads'],
+]
 
 /** Kafka Connect with its file connectors and MirrorMaker 2. They are clients, and have libraries of their own. */
 const CONNECT_VERSION = '4.0.0'
@@ -116,7 +121,7 @@ async function startBroker(
   await runKafka('kafka.tools.StorageTool', ['format', '-t', 'MkU3OEVBNTcwNTJENDM2Qk', '-c', properties])
 
   const log = openSync(join(folder, 'log'), 'a')
-  const command = [MEMORY, '-cp', `${KAFKA_LIBRARY}/*`, 'kafka.Kafka', properties]
+  const command = [...BROKER_FLAGS, '-cp', `${KAFKA_LIBRARY}/*`, 'kafka.Kafka', properties]
   return new Member(port, () => spawn('java', command, { stdio: ['ignore', log, log] }))
 }
 

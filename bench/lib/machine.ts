@@ -13,6 +13,11 @@ export function machineLine(): string {
 
 /** CPU seconds a process has used so far, user and system (Linux). */
 export function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ')
-  return (Number(fields[11]) + Number(fields[12])) / 100
+  return ticksIn(readFileSync(`/proc/${pid}/stat`, 'utf8')) / 100
+}
+
+/** Hundredths of a second, from the `stat` file of a process or a thread. */
+export function ticksIn(stat: string): number {
+  const fields = stat.split(') ')[1]!.split(' ')
+  return Number(fields[11]) + Number(fields[12])
 }

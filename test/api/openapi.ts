@@ -86,9 +86,11 @@ export function faultOf({ parameters, body }: Operation, request: Request): 'pat
   for (const { name, schema } of parameters.filter(parameter => parameter.in === 'path'))
     if (!isText(schema, request.path[name] ?? '') || /^\.\.?$/.test(request.path[name]!)) return 'path'
 
-  const names = request.query.map(([name]) => name)
-  if (queries.length > 0 && new Set(names).size !== names.length) return 'query'
-  if (queries.length > 0 && names.some(name => !queries.some(query => query.name === name))) return 'query'
+  // An endpoint that was released without parameters ignores unknown ones, also when it has got one since.
+  const isStrict = queries.some(({ name }) => name !== 'name' && name !== 'ticket')
+  const isKnown = (name: string): boolean => queries.some(query => query.name === name)
+  const names = request.query.map(([name]) => name).filter(name => isStrict || isKnown(name))
+  if (new Set(names).size !== names.length || !names.every(isKnown)) return 'query'
   for (const [name, text] of request.query) {
     const schema = queries.find(query => query.name === name)?.schema
     if (schema !== undefined && !isText(schema, text)) return 'query'

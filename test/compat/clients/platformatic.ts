@@ -74,31 +74,57 @@ await serve({
     return values
   },
 
-  async join({ topic, config }: Join) {
-    const consumer = new Consumer({
-      ...servers,
-      groupId: config['group.id'],
-      sessionTimeout: config['session.timeout.ms'],
-      rebalanceTimeout: Math.max(config['session.timeout.ms'], 60_000),
-      heartbeatInterval: config['heartbeat.interval.ms'],
-      maxWaitTime: 200,
-      deserializers: stringDeserializers,
-    })
-    let isOver = false
-    let stream: MessagesStream<string, string, string, string> | null = null
+  async join(wanted: Join) {
+    while (!(await takePart(wanted)));
+  },
+})
 
-    consumer.on('consumer:group:join', () => {
-      printEvent({
-        owned: consumer.assignments?.find(assignment => assignment.topic === topic)?.partitions ?? [],
-      })
-      // A stream still hands out what it had fetched for the last generation. So each generation gets a new one.
-      void stream?.close()
-    })
-    process.once('SIGTERM', () => {
-      isOver = true
-      void stream?.close()
-    })
+/** Resolves with true after SIGTERM, and with false if the consumer is stuck on a coordinator that is gone. */
+function takePart({ topic, config }: Join): Promise<boolean> {
+  const { promise, resolve, reject } = Promise.withResolvers<boolean>()
+  let isOver = false
+  let stream: MessagesStream<string, string, string, string> | null = null
+  const end = (): void => {
+    isOver = true
+    void stream?.close()
+  }
 
+  const consumer = new Consumer({
+    ...servers,
+    retryDelay(_client, operation, attempt, _retries, error) {
+      // If its coordinator leaves the metadata before it has failed to reach it, it never asks for another.
+      if (
+        attempt === 20 &&
+        operation !== 'fetch' &&
+        error.message.includes('not available in the current cluster')
+      ) {
+        process.off('SIGTERM', end)
+        resolve(isOver)
+        end()
+        consumer
+          .on('error', () => {})
+          .close(true)
+          .catch(() => {})
+      }
+      return servers.retryDelay
+    },
+    groupId: config['group.id'],
+    sessionTimeout: config['session.timeout.ms'],
+    rebalanceTimeout: Math.max(config['session.timeout.ms'], 60_000),
+    heartbeatInterval: config['heartbeat.interval.ms'],
+    maxWaitTime: 200,
+    deserializers: stringDeserializers,
+  })
+  consumer.on('consumer:group:join', () => {
+    printEvent({
+      owned: consumer.assignments?.find(assignment => assignment.topic === topic)?.partitions ?? [],
+    })
+    // A stream still hands out what it had fetched for the last generation. So each generation gets a new one.
+    void stream?.close()
+  })
+  process.once('SIGTERM', end)
+
+  async function readOn(): Promise<void> {
     while (!isOver) {
       stream = await consumer.consume({
         topics: [topic],
@@ -109,8 +135,10 @@ await serve({
       await readAll(consumer, stream).catch(error => printEvent({ refused: String(error) }))
     }
     await consumer.close(true)
-  },
-})
+  }
+  readOn().then(() => resolve(true), reject)
+  return promise
+}
 
 /** Reads and commits records one by one, until the stream or its generation ends. */
 async function readAll(

@@ -1,0 +1,149 @@
+import { randomBytes } from 'node:crypto'
+import { setTimeout } from 'node:timers/promises'
+import { initProducerId } from '../../src/protocol/kafka/apis/init-producer-id.ts'
+import { produce } from '../../src/protocol/kafka/apis/produce.ts'
+import { errorNameOf, KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { checksumOf, type InTransaction } from '../../src/protocol/kafka/record-batch.ts'
+import { batchWith } from '../../src/protocol/kafka/records.ts'
+import type { Target } from './kafka-targets.ts'
+import { frameOf, Link, partitionsByPort } from './link.ts'
+import { until } from './servers.ts'
+
+/** What is written, always with acks=all. */
+export type Load = {
+  readonly recordBytes: number
+  /** Left out: one producer, with five requests under way to each broker. Otherwise so many, which each wait for one record after the other. */
+  readonly loneProducers?: number
+  readonly isIdempotent?: boolean
+  /** Left out: as much as the cluster takes. */
+  readonly bytesPerSecond?: number
+}
+
+export type Written = {
+  records: number
+  /** Batches that got a lower offset than one that was sent before them. */
+  outOfOrder: number
+  /** From each request to its answer. */
+  readonly waitsMs: number[]
+}
+
+const VERSION = 8
+/** As Kafka's Java client has them. */
+const [BATCH_BYTES, REQUEST_BYTES, UNDER_WAY] = [16_384, 2 ** 20, 5]
+const BATCHES_MAX = 16
+const [CHECKSUM_AT, SEQUENCE_AT] = [17, 53]
+
+/** The one batch that is sent again and again. */
+class Batch {
+  readonly bytes: Buffer
+  readonly count: number
+  /** What each bit of the sequence number changes in the checksum. So no batch has to be summed anew. */
+  readonly #flips: readonly number[]
+
+  constructor({ recordBytes, loneProducers }: Load, producer: InTransaction | null) {
+    this.count = loneProducers === undefined ? Math.max(1, Math.floor(BATCH_BYTES / recordBytes)) : 1
+    const records = Array.from({ length: this.count }, () => ({ key: null, value: randomBytes(recordBytes) }))
+    this.bytes = batchWith(records, { timestamp: Date.now(), ...(producer && { producer, baseSequence: 0 }) })
+    this.#flips = Array.from({ length: producer === null ? 0 : 31 }, (_, bit) => {
+      const changed = Buffer.from(this.bytes)
+      changed.writeInt32BE(1 << bit, SEQUENCE_AT)
+      return checksumOf(changed) ^ checksumOf(this.bytes)
+    })
+  }
+
+  /** Gives the copy at `at` a sequence number, if the producer is idempotent. */
+  number(frame: Buffer, at: number, sequence: number): void {
+    if (this.#flips.length === 0) return
+    const first = this.bytes.readInt32BE(CHECKSUM_AT)
+    frame.writeInt32BE(sequence, at + SEQUENCE_AT)
+    frame.writeInt32BE(
+      this.#flips.reduce((sum, flip, bit) => (sequence & (1 << bit) ? sum ^ flip : sum), first),
+      at + CHECKSUM_AT,
+    )
+  }
+}
+
+/** Writes requests that were made beforehand, until `ending` says so. The client must not be what limits the rate. */
+export async function writeLightly(
+  { port, topic }: Target,
+  load: Load,
+  ending: AbortSignal,
+): Promise<Written> {
+  const batch = new Batch(load, load.isIdempotent ? await newProducer(port) : null)
+  const leaders = [...(await partitionsByPort(port, topic))]
+  const written: Written = { records: 0, outOfOrder: 0, waitsMs: [] }
+  const begun = performance.now()
+  const pace = async (): Promise<void> => {
+    const aheadMs =
+      begun +
+      (1_000 * written.records * load.recordBytes) / (load.bytesPerSecond ?? Number.POSITIVE_INFINITY) -
+      performance.now()
+    if (aheadMs > 0) await setTimeout(aheadMs)
+  }
+
+  async function writeTo(leader: number, partitions: readonly number[], underWay: number): Promise<void> {
+    using link = await Link.to(leader)
+    const [sequences, offsets] = [new Map<number, number>(), new Map<number, number>()]
+    const together = Math.max(
+      1,
+      Math.min(BATCHES_MAX, Math.floor(REQUEST_BYTES / batch.bytes.length), partitions.length),
+    )
+    await Promise.all(
+      Array.from({ length: underWay }, async (_, slot) => {
+        const own = Array.from(
+          { length: together },
+          (_, i) => partitions[(slot * together + i) % partitions.length]!,
+        )
+        const topics = [{ name: topic, partitions: own.map(index => ({ index, records: batch.bytes })) }]
+        const frame = frameOf(produce, VERSION, {
+          transactionalId: null,
+          acks: -1,
+          timeoutMs: 60_000,
+          topics,
+        })
+        while (!ending.aborted) {
+          for (const [i, index] of own.entries()) {
+            const sequence = sequences.get(index) ?? 0
+            // The batches end the frame, each behind the number of its partition and its length.
+            batch.number(frame, frame.length - (together - i) * (batch.bytes.length + 8) + 8, sequence)
+            sequences.set(index, sequence + batch.count)
+          }
+          const sent = performance.now()
+          await link.ask(produce, VERSION, frame, answer => {
+            written.waitsMs.push(performance.now() - sent)
+            for (const { index, errorCode, baseOffset } of answer.topics[0]!.partitions) {
+              if (errorCode !== KAFKA_ERRORS.NONE)
+                throw new Error(`${topic}-${index} at ${leader}: ${errorNameOf(errorCode)}`)
+              if (baseOffset <= (offsets.get(index) ?? -1)) written.outOfOrder += 1
+              offsets.set(index, baseOffset)
+              written.records += batch.count
+            }
+          })
+          await pace()
+        }
+      }),
+    )
+  }
+
+  const all = leaders.flatMap(([leader, partitions]) => partitions.map(partition => ({ leader, partition })))
+  await Promise.all(
+    load.loneProducers === undefined
+      ? leaders.map(([leader, partitions]) =>
+          writeTo(leader, partitions, load.bytesPerSecond === undefined ? UNDER_WAY : 1),
+        )
+      : Array.from({ length: load.loneProducers }, (_, i) => all[i % all.length]!).map(
+          ({ leader, partition }) => writeTo(leader, [partition], 1),
+        ),
+  )
+  return written
+}
+
+async function newProducer(port: number): Promise<InTransaction> {
+  using link = await Link.to(port)
+  const frame = frameOf(initProducerId, 1, { transactionalId: null })
+  return await until('a producer id', () =>
+    link.ask(initProducerId, 1, frame, ({ errorCode, producerId, producerEpoch }) =>
+      errorCode === KAFKA_ERRORS.NONE ? { producerId, producerEpoch } : null,
+    ),
+  )
+}

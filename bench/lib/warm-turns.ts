@@ -1,0 +1,70 @@
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync } from 'node:fs'
+import { cpuOf, type Target } from './kafka-targets.ts'
+import { ticksIn } from './machine.ts'
+import type { Figures } from './rows.ts'
+
+/** Java is warm when its compiler takes less than this share of the processor time. */
+const JIT_SHARE_MAX = 0.06
+const WARMING_ROUNDS_MAX = 40
+
+/** What a measurement has cost. */
+export type Cost = { readonly seconds: number; readonly serverUs: number }
+
+/** Microseconds that the threads of Java's compiler have used so far. */
+function jitOf({ servers }: Target): number {
+  const stats = servers.flatMap(({ pid }) =>
+    readdirSync(`/proc/${pid}/task`).map(thread => {
+      try {
+        return readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8')
+      } catch {
+        return ''
+      }
+    }),
+  )
+  return (
+    10_000 * stats.filter(stat => /\(C[12] Compiler/.test(stat)).reduce((sum, stat) => sum + ticksIn(stat), 0)
+  )
+}
+
+/**
+ * Runs `work` on each target until it is warm, and then on all in turns. Returns the figures of each round, with the share of Java's compiler in
+ * the brokers' processor time, and the client's time beside theirs.
+ */
+export async function inWarmTurns<T>(
+  targets: readonly Target[],
+  rounds: number,
+  work: (target: Target) => Promise<T>,
+  figuresOf: (result: T, cost: Cost) => Figures,
+): Promise<Figures[][]> {
+  async function measure(target: Target): Promise<Figures> {
+    // Kafka leaves its records in the page cache. The next round must not share the disk with them.
+    execFileSync('sync')
+    const before = {
+      at: performance.now(),
+      server: cpuOf(target),
+      jit: jitOf(target),
+      client: process.cpuUsage(),
+    }
+    const result = await work(target)
+    const cost = { seconds: (performance.now() - before.at) / 1_000, serverUs: cpuOf(target) - before.server }
+    const { user, system } = process.cpuUsage(before.client)
+    const percent = (us: number): number => (100 * us) / cost.serverUs
+    return {
+      ...figuresOf(result, cost),
+      'JIT %': percent(jitOf(target) - before.jit),
+      'client %': percent(user + system),
+    }
+  }
+
+  for (const target of targets)
+    for (
+      let round = 1;
+      (await measure(target))['JIT %']! > 100 * JIT_SHARE_MAX && round < WARMING_ROUNDS_MAX;
+      round++
+    );
+  const runs = targets.map((): Figures[] => [])
+  for (let round = 0; round < rounds; round++)
+    for (const [i, target] of targets.entries()) runs[i]!.push(await measure(target))
+  return runs
+}
