@@ -38,7 +38,10 @@ async function tryWritten(): Promise<boolean> {
   const kafka = kept ? keptAnswers() : await playOn(startApacheKafka, cases)
   if (values.record) keepAnswers({ ...(only === '' ? {} : keptAnswers()), ...kafka })
   const dmq = await playOn(startDmq, cases)
-  const { unknown, met } = compare(kafka, dmq)
+  // Kafka acts on some changes after it has answered, so it gets a second try. DMQ gets none.
+  const differing = new Set(compare(kafka, dmq).unknown.map(({ caseName }) => caseName))
+  const again = kept || values.record ? [] : cases.filter(({ name }) => differing.has(name))
+  const { unknown, met } = compare({ ...kafka, ...(await playOn(startApacheKafka, again)) }, dmq)
   if (unknown.length > 0) console.log(differencesText(unknown))
   const requests = Object.values(dmq).flat().length
   console.log(

@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { compare, type Difference } from '../compare.ts'
 import { playCase } from '../play.ts'
+import type { Step } from '../stage.ts'
 import { newPrefix } from '../stage.ts'
 import type { System } from '../systems.ts'
 import { CLASSIC_GROUP_SEQUENCES } from './classic-groups.ts'
@@ -38,7 +39,11 @@ export async function trySequences(
       playCase(systems.kafka, sequence, prefix),
       playCase(systems.dmq, sequence, prefix),
     ])
-    const { unknown } = compare({ [name]: kafka }, { [name]: dmq })
+    const differencesFrom = (steps: Step[]) => compare({ [name]: steps }, { [name]: dmq }).unknown
+    const first = differencesFrom(kafka)
+    // Kafka acts on some changes after it has answered, so it gets a second try. DMQ gets none.
+    const isChance = first.length > 0 && differencesFrom(await playCase(systems.kafka, sequence)).length === 0
+    const unknown = isChance ? [] : first
     // Shrinking goes on from each sequence that fails, so the last of them is the shortest.
     if (unknown.length > 0) shortest = { moves: sequence.told, differences: unknown }
     return unknown.length === 0
