@@ -30,6 +30,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     where: [{ steps: /DescribeConfigs/, paths: /configs\[min\.insync\.replicas\]\.configSource$/ }],
   },
   {
+    what: 'The items of `cleanup.policy` are described in the order of the alphabet',
+    why: 'Kafka keeps the order in which they were given. It means nothing',
+    where: [{ steps: /^a list in another order/, paths: /value$/ }],
+  },
+  {
     what: 'More partitions than the limit of a request are refused with `INVALID_PARTITIONS`',
     why: 'Kafka has another limit, and says `POLICY_VIOLATION`',
     where: [{ steps: /CreateTopics \d+: too many partitions/, paths: /errorCode$/ }],

@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import type { ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
 import {
   createPartitions,
   createTopics,
@@ -29,6 +30,12 @@ const config = fc.constantFrom(
 const validateOnly = fc.constantFrom(false, false, false, true)
 const count = fc.constantFrom(1, 2, 3, 0)
 
+/** A known difference: the order in which a list is described. */
+function withSortedLists({ results: [result] }: ResponseOf<typeof describeConfigs>) {
+  const configs = result!.configs.map(one => ({ ...one, value: one.value?.split(',').sort().join() }))
+  return { ...result, configs }
+}
+
 export const TOPIC_SEQUENCES = kindOf(
   'topics and configs',
   fc.oneof(
@@ -56,9 +63,15 @@ export const TOPIC_SEQUENCES = kindOf(
       } else await stage.ask('asked', deleteTopics, 5, { topicNames: [name], timeoutMs })
 
       await stage.ask('afterwards', metadata, 9, { topics: [{ name }], allowAutoTopicCreation: false })
-      await stage.ask('afterwards', describeConfigs, 4, {
-        resources: [{ ...resource, configurationKeys: Object.keys(VALUES) }],
-      })
+      await stage.ask(
+        'afterwards',
+        describeConfigs,
+        4,
+        {
+          resources: [{ ...resource, configurationKeys: Object.keys(VALUES) }],
+        },
+        withSortedLists,
+      )
     }
   },
 )

@@ -58,8 +58,16 @@ export function targetOf(
     }
 
   const topic = image.topic(name)
-  if (topic === undefined)
-    return { errorCode: missingTopicCode(name), errorMessage: `there is no topic ${name}` }
+  if (topic === undefined) {
+    const missing = { errorCode: missingTopicCode(name), errorMessage: `there is no topic ${name}` }
+    // Kafka judges the values first.
+    return {
+      path: '',
+      owner: {},
+      before: configured(),
+      fault: change => faultBy(checkTopicConfig)(change) ?? missing,
+    }
+  }
   const before = {
     config: topic.config,
     inForce: image.configOf(topic),
