@@ -57,9 +57,8 @@ async function tryRandom(): Promise<boolean> {
   await using dmq = await startDmq(1)
   await Promise.all([kafka, dmq].map(warmUp))
   const runs = { seed: Number(seed), numRuns: Number(sequences) }
-  const found = await Promise.all(
-    kinds.map(async kind => report(kind, await trySequences(kind, { kafka, dmq }, runs))),
-  )
+  const found: boolean[] = []
+  for (const kind of kinds) found.push(report(kind, await trySequences(kind, { kafka, dmq }, runs)))
   return found.every(Boolean)
 }
 

@@ -232,12 +232,7 @@ const lists = inVersions(listTransactions, [1], 'requests', async (stage, versio
     }))
 })
 
-export const TRANSACTION_CASES: Case[] = [
-  ids,
-  additions,
-  offsetAdditions,
-  writes,
-  ends,
-  commits,
-  lists,
-].flat()
+/** Each runs alone: Kafka checks the writes of several producers together, and words its errors for the version of the first. */
+export const TRANSACTION_CASES: Case[] = [ids, additions, offsetAdditions, writes, ends, commits, lists]
+  .flat()
+  .map((one): Case => ({ ...one, isAlone: true }))

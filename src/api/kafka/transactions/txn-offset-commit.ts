@@ -11,6 +11,8 @@ import { commitCodeOf, groupCodeOf } from '../groups/group-refusal.ts'
 import type { KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'
 
+/** Producers know TRANSACTION_ABORTABLE from this version on. */
+const ABORTS_FROM = 4
 const KNOWS_GROUP_ERRORS_FROM = 6
 
 /** Commits offsets that count once the transaction is committed. */
@@ -36,6 +38,8 @@ async function commit(
   const addsPartition = version >= OFFSETS_ADD_PARTITION_FROM
   const fault = await writeCheck.begin(led, { transactionalId, producerId, producerEpoch, addsPartition })
   if (fault === KAFKA_ERRORS.PRODUCER_FENCED) return KAFKA_ERRORS.INVALID_PRODUCER_EPOCH
+  if (fault === KAFKA_ERRORS.INVALID_TXN_STATE && version >= ABORTS_FROM)
+    return KAFKA_ERRORS.TRANSACTION_ABORTABLE
   if (fault !== null && fault !== KAFKA_ERRORS.NONE) return fault
 
   const caller = { memberId, instanceId, generation }
