@@ -38,6 +38,11 @@ describe('in a cluster of three and three, whose sessions last a minute', () => 
     cluster = await Cluster.start({ metadata: 3, storage: 3 })
     const topic = { topicName: 'orders', numPartitions: 30, replicationFactor: 3 }
     assert.equal((await cluster.write('POST', '/topics', topic)).status, 201)
+    // These entries come by themselves, and would be counted with those of a test.
+    await until('each broker has got its producer ids', async () => {
+      const { body } = await cluster.read('/history?limit=1000')
+      return body.entries.filter(({ text }: { text: string }) => text.includes('producer ids')).length === 3
+    })
   })
   after(() => cluster?.[Symbol.asyncDispose]())
 
