@@ -36,7 +36,7 @@ async function readFromMemory(target: Target): Promise<number> {
   return (await Promise.all(readers)).reduce((sum, bytes) => sum + bytes)
 }
 
-function figuresOf(bytes: number, { seconds, serverUs }: Cost): Figures {
+function figuresOf(bytes: number, { seconds, serverUs }: Omit<Cost, 'diskBytes'>): Figures {
   return { 'MB/s': bytes / 1e6 / seconds, 'server us/MB': serverUs / (bytes / 1e6) }
 }
 

@@ -33,10 +33,11 @@ async function compare(title: string, targets: readonly Target[], load: Load): P
     targets,
     values.rounds,
     target => writeLightly(target, load, AbortSignal.timeout(1_000 * values.seconds)),
-    ({ records, waitsMs, outOfOrder }, { seconds, serverUs }) => ({
+    ({ records, waitsMs, outOfOrder }, { seconds, serverUs, diskBytes }) => ({
       'records/s': records / seconds,
       'server us': serverUs / records,
       'p99 ms': percentile(waitsMs, 0.99),
+      'disk bytes': diskBytes / (values.brokers * records * load.recordBytes),
       'out of order': outOfOrder,
     }),
   )

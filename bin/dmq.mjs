@@ -32,11 +32,11 @@ function moduleAt(...path) {
 async function withHeapFlags() {
   const isNode = ['metadata', 'storage'].includes(process.argv[2])
   if (!isNode || process.channel !== undefined || process.platform === 'win32') return
-  const { missingHeapFlags } = await import(moduleAt('server', 'heap-flags'))
+  const { missingHeapFlags, withThreads } = await import(moduleAt('server', 'heap-flags'))
   const missing = missingHeapFlags(process.execArgv, process.env.NODE_OPTIONS)
   if (missing.length === 0) return
   const args = [process.execPath, ...missing, ...process.execArgv, ...process.argv.slice(1)]
-  process.execve(process.execPath, args, process.env)
+  process.execve(process.execPath, args, withThreads(process.env))
 }
 
 if (Number(process.versions.node.split('.')[0]) >= 24) {

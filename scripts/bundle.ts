@@ -6,7 +6,7 @@ const root = join(import.meta.dirname, '..')
 const source = (path: string): string => join(root, 'src', `${path}.ts`)
 
 /** Native binaries, which cannot lie in a bundle. */
-const NATIVE = ['@node-rs/crc32', 'lz4-napi', 'snappy']
+const NATIVE = ['@node-rs/crc32', 'koffi', 'lz4-napi', 'snappy']
 
 const COMMON = {
   bundle: true,

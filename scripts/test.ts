@@ -15,6 +15,7 @@ process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '..', 'node_modules
 // Nodes, commands and the clusters of `dmq/testing` run as they are published: they start in less than half the time.
 await Promise.all([bundleProgram(), bundleTesting()])
 process.env.DMQ_COMPILED = '1'
+process.env.STORAGE_SPOIL_MEMORY = 'true'
 const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
 /** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
 const SHORT_RUN = { concurrency: 5, timeoutMs: 180_000 }

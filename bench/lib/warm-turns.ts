@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { cpuOf, type Target } from './kafka-targets.ts'
 import { ticksIn } from './machine.ts'
+import { numberIn } from './proc.ts'
 import type { Figures } from './rows.ts'
 
 /** Java is warm when its compiler takes less than this share of the processor time. */
@@ -9,7 +10,7 @@ const JIT_SHARE_MAX = 0.06
 const WARMING_ROUNDS_MAX = 40
 
 /** What a measurement has cost. */
-export type Cost = { readonly seconds: number; readonly serverUs: number }
+export type Cost = { readonly seconds: number; readonly serverUs: number; readonly diskBytes: number }
 
 /** Microseconds that the threads of Java's compiler have used so far. */
 function jitOf({ servers }: Target): number {
@@ -25,6 +26,11 @@ function jitOf({ servers }: Target): number {
   return (
     10_000 * stats.filter(stat => /\(C[12] Compiler/.test(stat)).reduce((sum, stat) => sum + ticksIn(stat), 0)
   )
+}
+
+/** Bytes that its brokers have had written to the disk, now or later. */
+function diskBytesOf({ servers }: Target): number {
+  return servers.reduce((sum, { pid }) => sum + numberIn(pid, 'io', 'write_bytes'), 0)
 }
 
 /**
@@ -44,14 +50,20 @@ export async function inWarmTurns<T>(
       at: performance.now(),
       server: cpuOf(target),
       jit: jitOf(target),
+      disk: diskBytesOf(target),
       client: process.cpuUsage(),
     }
     const result = await work(target)
-    const cost = { seconds: (performance.now() - before.at) / 1_000, serverUs: cpuOf(target) - before.server }
+    const cost = {
+      seconds: (performance.now() - before.at) / 1_000,
+      serverUs: cpuOf(target) - before.server,
+      diskBytes: diskBytesOf(target) - before.disk,
+    }
     const { user, system } = process.cpuUsage(before.client)
     const percent = (us: number): number => (100 * us) / cost.serverUs
     return {
       ...figuresOf(result, cost),
+      MiB: Math.max(...target.servers.map(({ pid }) => numberIn(pid, 'status', 'VmRSS'))) / 1_024,
       'JIT %': percent(jitOf(target) - before.jit),
       'client %': percent(user + system),
     }

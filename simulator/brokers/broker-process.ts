@@ -1,5 +1,6 @@
 import { STORAGE, storageSessionApi } from '../../src/api/rest/storage-api.ts'
 import type { StorageContext } from '../../src/api/rest/storage-context.ts'
+import { pool } from '../../src/base/memory-pool.ts'
 import { Broker } from '../../src/broker/broker.ts'
 import { KeptLogs } from '../../src/broker/cleanup/kept-logs.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
@@ -18,7 +19,8 @@ import { Records } from '../../src/records/records.ts'
 import { Exposition } from '../../src/server/metrics/exposition.ts'
 import type { KafkaServer } from '../../src/server/storage/kafka-server.ts'
 import { startKafkaServer } from '../../src/server/storage/kafka-server.ts'
-import { RecordsSpace } from '../../src/server/storage/records-space.ts'
+import { RecordsHealth } from '../../src/server/storage/records-health.ts'
+import { RecordsSpace, roomForCompaction } from '../../src/server/storage/records-space.ts'
 import type { BrokerEvents } from '../../src/storage-node/events.ts'
 import { LastRegistration } from '../../src/storage-node/last-registration.ts'
 import { MetadataClient } from '../../src/storage-node/metadata-client.ts'
@@ -58,6 +60,9 @@ export type BrokerProcessParts = {
   readonly diskFailed: (error: unknown) => void
   readonly onBug: (error: unknown) => void
 }
+
+// A run fails if anybody reads memory that was given back.
+pool.limits = { pieceBytesMin: 64, idleBytesMax: 64 * 1024, spoils: true }
 
 export const DELETE_PATH = '/delete-records'
 export const FREE_BYTES_MIN = 1_000_000
@@ -139,7 +144,8 @@ export class BrokerProcess implements Site {
       clock,
       ages: hasty(clock, this.machine.haste),
       limits: plan.limits.broker,
-      rewriter: new RecordRewriter(plan.limits.rewriter),
+      rewriter: new RecordRewriter(plan.limits.rewrittenBytes),
+      room: () => roomForCompaction(this.machine.disk.free, FREE_BYTES_MIN),
       events,
       keptLogs,
       dialer: new VirtualDialer(wire, this, plan.stuckMs),
@@ -150,7 +156,8 @@ export class BrokerProcess implements Site {
     this.coordinators = coordinators
     const kafka = await this.#startKafkaServer(broker, coordinators, node)
     const reserve = { folder: RECORDS_FOLDER, freeBytesMin: FREE_BYTES_MIN }
-    new RecordsSpace(reserve, { disk: this.machine.disk, clock, log: () => {} }, broker)
+    const space = new RecordsSpace(reserve, { disk: this.machine.disk, clock, log: () => {} }, broker)
+    const health = new RecordsHealth({ broker, records, space, ages: clock })
 
     const context: StorageContext = {
       broker: node,
@@ -158,6 +165,7 @@ export class BrokerProcess implements Site {
       clock,
       lostRecords: () => broker.lostRecords,
       keptLogs: () => broker.keptLogs,
+      compactor: () => broker.compactor,
       logOf: () => null,
       groups: () => coordinators.groups,
       transactions: () => coordinators.transactions,
@@ -172,6 +180,7 @@ export class BrokerProcess implements Site {
     node.start({
       respond: (name, body) => sessionApi.answer(name, body, null),
       changed: () => broker.metadataChanged(),
+      health: () => health.report,
     })
   }
 
@@ -250,7 +259,15 @@ export class BrokerProcess implements Site {
     }
 
     return startKafkaServer(
-      { listeners: [], createsTopics: false },
+      {
+        listeners: [],
+        createsTopics: false,
+        sendsFiles: false,
+        budgets: {
+          requestBytes: plan.limits.server.memoryBytesMax,
+          fetchedPartitions: plan.limits.fetchedPartitions,
+        },
+      },
       {
         sockets: { requestServer },
         clock: this.clock,

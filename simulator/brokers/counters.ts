@@ -7,6 +7,8 @@ export const BROKER_COUNTERS = {
   recordsDeleted: 'must',
   batchesConsumed: 'must',
   compactedRecordsRead: 'must',
+  abortedPagesRead: 'may',
+  indexesDamaged: 'may',
   tombstonesRemoved: 'must',
   markersRemoved: 'may',
   timesSearched: 'must',

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { BATCH_HEADER_BYTES, batchBytes, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
+import { COPIES } from '../../src/records/checkpoint/checkpoint.ts'
 import { type Fault, type MemoryDisk, SECTOR_BYTES, systemError } from '../../test/unit/io/memory-disk.ts'
 import type { Chance } from '../chance.ts'
 import type { BrokerMachine } from './broker-machine.ts'
@@ -48,7 +49,9 @@ export function damageRecords(
   chance: Chance,
 ): string | null {
   const logs = join(folder, 'logs')
-  const segments = disk.list(logs).flatMap(log => disk.list(join(logs, log)).map(name => ({ log, name })))
+  const segmentsIn = (log: string): string[] =>
+    disk.list(join(logs, log)).filter(name => name.endsWith('.log'))
+  const segments = disk.list(logs).flatMap(log => segmentsIn(log).map(name => ({ log, name })))
   if (segments.length === 0) return null
   // Few segments are compacted, and their repair is the hardest.
   const compacted = segments.filter(({ name }) => /\.\d+\.log$/.test(name))
@@ -57,7 +60,7 @@ export function damageRecords(
   const batches = committedBatches(disk.readFile(path), committedEnd(log))
   if (batches.length === 0) return null
 
-  const isClosed = name !== disk.list(join(logs, log)).at(-1)
+  const isClosed = name !== segmentsIn(log).at(-1)
   const isCommitted = batches.reduce((sum, { bytes }) => sum + bytes, 0) === disk.readFile(path).length
   if (isClosed && isCommitted && chance.happens(0.4)) unreadable.set(path, WHOLE_FILE)
   else damageBatch(disk, path, batches, chance)
@@ -71,6 +74,20 @@ function damageBatch(disk: MemoryDisk, path: string, batches: readonly Place[], 
     if (others.length > 0 && chance.happens(0.3)) putAnother(bytes, damaged.at, chance.pick(others))
     else flipBit(bytes, chance.between(damaged.at, damaged.at + damaged.bytes - 1), chance.between(0, 7))
   })
+}
+
+/** Flips a bit in an index, or removes its file. Returns whether there was one. */
+export function damageIndex(disk: MemoryDisk, folder: string, chance: Chance): boolean {
+  const logs = join(folder, 'logs')
+  const all = (disk.exists(logs) ? disk.list(logs) : []).flatMap(log =>
+    disk.list(join(logs, log)).map(name => join(logs, log, name)),
+  )
+  const paths = all.filter(path => /\.(index|aborted)$/.test(path) && disk.readFile(path).length > 0)
+  if (paths.length === 0) return false
+  const path = chance.pick(paths)
+  if (chance.happens(0.3)) disk.remove(path)
+  else disk.damage(path, bytes => flipBit(bytes, chance.between(0, bytes.length - 1), chance.between(0, 7)))
+  return true
 }
 
 /** Flips a bit of what is written in the journal, or makes a sector of it unreadable. Returns where; null: there is no journal. */
@@ -92,7 +109,7 @@ export function damageJournal(
 
 /** Flips a bit in one copy of the checkpoint, if the other one is as good. Returns whether it did. */
 export function damageCheckpoint(disk: MemoryDisk, folder: string, chance: Chance): boolean {
-  const paths = ['checkpoint', 'checkpoint.copy'].map(name => join(folder, name))
+  const paths = COPIES.map(name => join(folder, name))
   const [one, other] = paths.filter(path => disk.exists(path)).map(path => disk.readFile(path))
   if (other === undefined || !other.equals(one!)) return false
 
@@ -132,5 +149,6 @@ function committedBatches(segment: Buffer, end: number): Place[] {
 
 /** Tells whether the error comes from {@link failedCall}. */
 export function hasStruck(error: unknown): boolean {
-  return (error as { isStrike?: boolean }).isStrike === true
+  const { isStrike, cause } = error as { isStrike?: boolean; cause?: unknown }
+  return isStrike === true || (cause !== undefined && hasStruck(cause))
 }

@@ -3,7 +3,15 @@ import type { Trace } from '../trace.ts'
 import { type BrokerMachine, RECORDS_FOLDER } from './broker-machine.ts'
 import { FREE_BYTES_MIN } from './broker-process.ts'
 import type { BrokerCoverage } from './coverage.ts'
-import { damageCheckpoint, damageJournal, damageRecords, failedCall, full, none } from './disk-faults.ts'
+import {
+  damageCheckpoint,
+  damageIndex,
+  damageJournal,
+  damageRecords,
+  failedCall,
+  full,
+  none,
+} from './disk-faults.ts'
 import type { DiskFaultKind } from './fault-kinds.ts'
 import type { BrokerWorld } from './world.ts'
 
@@ -112,6 +120,8 @@ export class DiskNemesis {
     const { coverage, chance, losePower } = this.#parts
     losePower(machine, ms)
     if (damageCheckpoint(machine.disk, RECORDS_FOLDER, chance)) coverage.add('checkpointsDamaged')
+    for (let i = 0; i < 8 && !machine.isDamaged; i++)
+      if (damageIndex(machine.disk, RECORDS_FOLDER, chance)) coverage.add('indexesDamaged')
   }
 
   /** Some reads of segments fail or give wrong bytes, for a while. The bytes on the disk stay whole. */

@@ -89,6 +89,7 @@ function followed(log: PartitionLog, logs: Map<string, StoredLog>, parts: Follow
     followSearches,
     followRepairs,
     followCompactions,
+    followAborts,
   ])
     follow(log, named, parts)
 
@@ -137,7 +138,7 @@ function followRemovals(log: PartitionLog, named: NamedLog, { check }: FollowedL
 
 function followReads(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
   const { read } = log
-  log.read = (offset, bytesMax) => {
+  log.read = (offset, bytesMax, lending) => {
     const { number } = log
     const isThere = offset < log.end && !isInGap(log, offset)
     const checked = (batches: Buffer[]): Buffer[] => {
@@ -147,7 +148,7 @@ function followReads(log: PartitionLog, named: NamedLog, { check }: FollowedLogs
       return batches
     }
 
-    const batches = read.call(log, offset, bytesMax)
+    const batches = read.call(log, offset, bytesMax, lending)
     return Array.isArray(batches) ? checked(batches) : batches.then(checked)
   }
 }
@@ -166,16 +167,36 @@ function followSearches(log: PartitionLog, named: NamedLog, { check }: FollowedL
 function followCompactions(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
   const { compact, segments } = log
   const { replace } = segments
-  let taken: Buffer[] = []
-  segments.replace = (old, batches, ...more) => {
-    taken = []
-    return replace.call(segments, old, noted(batches, taken), ...more)
+  let isCompacting = false
+  segments.replace = (old, batches, bytesMax, swap) => {
+    const taken: Buffer[] = []
+    const done = (): void => {
+      swap.done()
+      if (isCompacting) check(invariants => invariants.compacts(named, taken))
+    }
+    return replace.call(segments, old, noted(batches, taken), bytesMax, { ...swap, done })
   }
+  log.compact = (rules, replaced) => {
+    isCompacting = true
+    return compact.call(log, rules, replaced).finally(() => {
+      isCompacting = false
+    })
+  }
+}
 
-  log.compact = async rules => {
-    const isDone = await compact.call(log, rules)
-    if (isDone) check(invariants => invariants.compacts(named, taken))
-    return isDone
+/** Checks what the index of aborted transactions tells readers. */
+function followAborts(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
+  const { aborted, segments } = log
+  const { between } = aborted
+  aborted.between = (from, to) => {
+    const found = between.call(aborted, from, to)
+    const haveChanged = segments.watch()
+    const stable = Math.min(to, log.transactions.lastStableOffset(log.committed))
+    if (Array.isArray(found)) return found
+    return found.then(list => {
+      if (!haveChanged()) check(invariants => invariants.tellsAborted(named, { from, to: stable }, list))
+      return list
+    })
   }
 }
 

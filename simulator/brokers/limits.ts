@@ -1,15 +1,17 @@
 import { BROKER_LIMITS, type BrokerLimits } from '../../src/broker/limits.ts'
 import type { CoordinatorsOptions } from '../../src/coordinators/coordinators.ts'
 import type { RequestServerOptions } from '../../src/io/request-server.ts'
-import type { RewriterLimits } from '../../src/records/compaction/rewriter.ts'
-import type { RecordsOptions } from '../../src/records/records-parts.ts'
+import type { RecordsLimits } from '../../src/records/records-parts.ts'
+import { RECORDS_LIMITS } from '../../src/records/records-parts.ts'
 import type { Chance } from '../chance.ts'
 
 /** Buffers, budgets, caps and delays of a storage node. They are so small that the light load of a run reaches them. */
 export type Limits = {
-  readonly records: Required<Omit<RecordsOptions, 'folder'>>
+  readonly records: RecordsLimits
   readonly broker: BrokerLimits
-  readonly rewriter: RewriterLimits
+  readonly rewrittenBytes: number
+  /** Partitions in the fetch sessions of a node. */
+  readonly fetchedPartitions: number
   readonly server: Required<Pick<RequestServerOptions, 'memoryBytesMax' | 'connectionsMax'>>
   readonly coordinators: Pick<CoordinatorsOptions, 'logBytesMin' | 'lostLookMs'>
 }
@@ -19,12 +21,22 @@ const KIB = 1024
 export function drawLimits(chance: Chance): Limits {
   return {
     records: {
-      partBytesMin: chance.pick([2, 8, 8]) * KIB,
+      partBytesMin: chance.pick([2, 2, 8]) * KIB,
+      partBytesMax: chance.pick([2, 8]) * KIB,
       segmentBytes: chance.pick([0.5, 1, 4]) * KIB,
       unsettledBytesMax: chance.pick([0.5, 2, 16]) * KIB,
       roundBytesMax: chance.pick([1, KIB, 64 * KIB]),
       pieceBytes: chance.pick([0.25, 1, 256]) * KIB,
+      placedBytesMin: chance.pick([1, 120, 256 * KIB]),
       openFilesMax: chance.pick([2, 8, 300]),
+      indexBytesMax: chance.pick([0, KIB]),
+      indexIntervalBytes: chance.pick([1, 200, 64 * KIB]),
+      unstoredBytesMax: chance.pick([1, 500]),
+      abortedRowsMin: chance.pick([1, 1, 3]),
+      abortedRowsMax: chance.pick([1, 3, 100]),
+      changesBytesMin: chance.pick([0, 64 * KIB]),
+      producersMax: RECORDS_LIMITS.producersMax,
+      renewalMs: chance.pick([0, RECORDS_LIMITS.renewalMs]),
     },
     broker: {
       lagMs: chance.pick([400, 1_000]),
@@ -39,8 +51,10 @@ export function drawLimits(chance: Chance): Limits {
       compactEveryMs: BROKER_LIMITS.compactEveryMs,
       repeatedMs: chance.pick([0, 0, 1_000]),
       compactionBytes: chance.pick([1, KIB, BROKER_LIMITS.compactionBytes]),
+      keyBytes: chance.pick([100, 64 * KIB]),
     },
-    rewriter: { keyBytesMax: chance.pick([KIB, 64 * KIB]), batchBytes: chance.pick([100, 256 * KIB]) },
+    rewrittenBytes: chance.pick([100, 256 * KIB]),
+    fetchedPartitions: chance.pick([12, 1_000]),
     server: {
       memoryBytesMax: chance.pick([8, 32, 256 * KIB]) * KIB,
       connectionsMax: chance.pick([24, 1_000]),

@@ -350,6 +350,8 @@ export class BrokerRun extends Run {
         this.coverage.add('recordsRepaired')
         ofDamage(event)
       },
+      compacted: note('compacts'),
+      notCompacted: note('compacts not'),
       deleted: note('deletes'),
       notDeleted: event => (hasStruck(event.error) ? note('deletes not')(event) : wrong(event)),
       kept: event => {

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { type Deferred, deferred } from '../../src/base/deferred.ts'
 import { messageOf } from '../../src/base/errors.ts'
+import { pool } from '../../src/base/memory-pool.ts'
 import type {
   Hello,
   Respond,
@@ -225,7 +226,7 @@ class SessionEnd implements Session {
     if (this.#over !== null || this.told === null) return
     if (frame.kind === 'goodbye') return this.#end(`the other side ended it: ${frame.reason}`)
     if (frame.kind === 'answer')
-      return this.#settle(frame.id)?.answer.resolve({ status: frame.status, body: read(frame.body) })
+      return this.#settle(frame.id)?.answer.resolve({ status: frame.status, body: pooled(read(frame.body)) })
     void this.#respond(frame.id, frame.name, read(frame.body), this.told.respond)
   }
 
@@ -234,6 +235,7 @@ class SessionEnd implements Session {
       const answer = await respond(name, body)
       if (this.#over === null)
         this.#frame({ kind: 'answer', id, status: answer.status, body: written(answer.body) })
+      answer.sent?.()
     } catch (error) {
       this.close(`${name} could not be answered: ${messageOf(error)}`)
     }
@@ -275,4 +277,12 @@ function read(body: Body): unknown {
 /** Returns the body as it is sent. Bytes come as a list of buffers. */
 function written(body: unknown): Body {
   return Array.isArray(body) ? Buffer.concat(body as Buffer[]) : JSON.stringify(body ?? null)
+}
+
+/** Bytes of an answer arrive in memory that their receiver may give back. */
+function pooled(body: unknown): unknown {
+  if (!Buffer.isBuffer(body)) return body
+  const memory = pool.take(body.length)
+  memory.set(body)
+  return memory
 }

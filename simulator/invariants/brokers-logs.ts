@@ -1,4 +1,6 @@
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from '../../src/protocol/kafka/record-batch.ts'
+import type { Gap } from '../../src/records/gaps.ts'
+import type { Aborted } from '../../src/records/producers/transactions.ts'
 import type { BrokerCounter } from '../brokers/coverage.ts'
 import { DELETED, type StoredLog, type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
 import type { OrderInvariants } from './brokers-order.ts'
@@ -141,6 +143,24 @@ export class LogInvariants {
     if (records.slice(real!.start).some(({ key }) => key !== '' && !keys.has(key)))
       this.#count('tombstonesRemoved')
     log.stored.records = compacted
+  }
+
+  /** Checks the aborted transactions that were read from files, for a range of stable offsets. */
+  tellsAborted(log: NamedLog, { from, to }: Gap, aborted: readonly Aborted[]): void {
+    const { records, real } = log.stored
+    const committed = this.#records.committedOf(log.key) ?? []
+    this.#count('abortedPagesRead')
+    for (
+      let at = Math.max(from, real!.start);
+      at < Math.min(to, committed.length) && !this.#hasOldDisk();
+      at++
+    ) {
+      const producerId = records[at]?.transactionOf
+      if (producerId === undefined) continue
+      const isTold = aborted.some(one => one.producerId === producerId && one.first <= at && at < one.marker)
+      if (isTold !== (outcomeOf(committed, at) === 'aborted'))
+        wrong('P22', log, `takes record ${at} for ${isTold ? 'aborted' : 'committed'} by its index`)
+    }
   }
 
   /** Checks that a search by time has passed over no record of that time or later. `end`: the end of the log when the search began. */

@@ -32,9 +32,13 @@ export function checkOutcomes(
   const { transactions } = held.log
   for (let offset = held.start; offset < Math.min(held.lastStableOffset, committed.length); offset++) {
     const record = records[offset]!
-    if (record === DELETED || record === LOST) continue
-    const isHidden =
-      record.transactionOf !== undefined && transactions.hasAborted(record.transactionOf, offset)
+    // What lies in files is checked when it is read.
+    const mayBePaged =
+      record.transactionOf !== undefined && offset <= (transactions.pages.at(-1)?.lastMarker ?? -1)
+    if (record === DELETED || record === LOST || mayBePaged) continue
+    const isHidden = transactions
+      .abortedLately(offset, offset + 1)
+      .some(one => one.producerId === record.transactionOf)
     const [shown, outcome] = [isHidden ? 'aborted' : 'committed', outcomeOf(committed, offset)]
     if (shown !== outcome) wrong(held, `takes record ${offset} for ${shown}, and it is ${outcome}`)
   }

@@ -241,30 +241,30 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   mutation(
     'a tombstone is removed, and an older record of its key stays',
     'src/records/compaction/rewriter.ts',
-    'of (await countingRecords(batch)) ?? []',
-    'of (await countingRecords(batch))?.filter(({ value }) => value !== null) ?? []',
+    'for (const { key, offset } of records)',
+    'for (const { key, offset } of records.filter(({ value }) => value !== null))',
   ),
   // Needs a replica that is away during two compactions: the simulator has caught it, but not within 300 seeds.
   open(
     'test/unit/broker/tombstones.test.ts',
     mutation(
       'a tombstone is removed while another replica has an older record of its key',
-      'src/records/compaction/compaction.ts',
-      'Math.min(outlived, compactedElsewhere)',
-      'outlived',
+      'src/broker/cleanup/compactor.ts',
+      'compactedElsewhere = await compactedEnds.ofOthers(held)',
+      'compactedElsewhere = Infinity',
     ),
   ),
   mutation(
     'L16: a new segment is not in its folder yet when the journal lets go of its records',
-    'src/records/segments/segments.ts',
-    '    await disk.syncFolder(folder)\n',
+    'src/records/segments/open-files.ts',
+    '      await this.#parts.disk.syncFolder(folder)\n',
     '',
   ),
   mutation(
     'L27: a failed write counts as done',
-    'src/records/journal/journal.ts',
-    'await part.file.writeDurably(bytes, this.#end)',
-    'await part.file.writeDurably(bytes, this.#end).catch(() => {})',
+    'src/records/journal/journal-part.ts',
+    'await this.file.writeDurably(memory, position)',
+    'await this.file.writeDurably(memory, position).catch(() => {})',
   ),
   // Shows only if the power fails in the moment before the journal is settled: the simulator has caught it, but not within 300 seeds.
   open(
@@ -288,11 +288,12 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     // A rewrite could join batches across the cut.
     log.segments.giveUp()
     const offset = await log.batchBefore(inside)
+    await log.prepareCut(offset)
 
     const number = this.#nextLog++
     await new Promise<void>(resolve => {
       this.#cuts.set(number, resolve)
-      this.#journal.add({ kind: 'cut', log: number, offset, epoch: log.number, bytes: Buffer.alloc(0) })
+      this.#bypass.add(log, { kind: 'cut', log: number, offset, epoch: log.number, bytes: NOTHING })
     })
 `,
         replace: `    const offset = await log.batchBefore(inside)
@@ -340,24 +341,37 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     'this.#isFree && (next.mayOverlap || this.#unanswered === 0)',
     'this.#isFree',
   ),
-  {
-    id: 'batches overtake each other while producers are held back',
-    bugClass: 'SYS',
-    brokers: 4,
-    // Either edit alone keeps the order.
-    edits: [
-      {
-        file: 'src/api/kafka/records/produce.ts',
-        find: 'if (capacity !== null) await capacity',
-        replace: 'tookEffect(); if (capacity !== null) await capacity',
-      },
-      {
-        file: 'src/records/segments/settler.ts',
-        find: 'if (this.#capacity === null && this.#bytes <=',
-        replace: 'if (this.#bytes <=',
-      },
-    ],
-  },
+  mutation(
+    'batches overtake each other while producers are held back',
+    'src/api/kafka/records/produce.ts',
+    'if (capacity !== null) await capacity',
+    'tookEffect(); if (capacity !== null) await capacity.then(() => new Promise(go => broker.clock.timer(20, () => go(0))))',
+  ),
+  // Ways to the disk.
+  mutation(
+    'a checkpoint names records that are not synced',
+    'src/records/checkpoint/checkpointer.ts',
+    '      await files.sync()\n',
+    '',
+  ),
+  mutation(
+    'a batch that goes past the journal counts before it is synced',
+    'src/records/partition-log.ts',
+    '      await this.#parts.files.sync(this.segments.grown.paths)\n',
+    '',
+  ),
+  mutation(
+    'sectors of an older part are taken for frames',
+    'src/records/journal/sectors.ts',
+    'if (isOld) sectors.fill',
+    'if (isOld && sequence < 0) sectors.fill',
+  ),
+  mutation(
+    'memory is used again while an answer still needs it',
+    'src/records/partition-log.ts',
+    '    pool.hold(batch)\n',
+    '',
+  ),
   // Copies that must stay.
   mutation(
     'the controller gives up a move whose new replica is needed as a copy',

@@ -133,10 +133,10 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     edits: [
       {
         file: REWRITER,
-        find: 'isMarker && (old.keepsHeader || next.base >= this.#outlived)',
+        find: 'isControl(batch) && (old.keepsHeader || !this.#hasOutlived(base))',
         replace: 'false',
       },
-      { file: REWRITER, find: 'next.mayHideMarker ||= isMarker', replace: '' },
+      { file: REWRITER, find: 'next.mayHideMarker ||= isControl(batch)', replace: '' },
       {
         file: 'src/records/compaction/compaction.ts',
         find: '(keepsProducers || isControl(batch))',

@@ -1,3 +1,4 @@
+import type { InPlaceReader } from '../../src/io/in-place-reads.ts'
 import type { ClientSocket } from '../../src/io/request-connection.ts'
 
 export type VirtualSocketParts = {
@@ -12,7 +13,8 @@ export type VirtualSocketParts = {
 export class VirtualSocket implements ClientSocket {
   readonly writableNeedDrain = false
   readonly #parts: VirtualSocketParts
-  readonly #listeners = new Map<string, (bytes: Buffer) => void>()
+  readonly #listeners = new Map<string, () => void>()
+  #reader: InPlaceReader | null = null
   readonly #unread: Buffer[] = []
   #isPaused = false
   #hasPeerEnded = false
@@ -32,13 +34,17 @@ export class VirtualSocket implements ClientSocket {
   #deliver(): void {
     while (!this.#isPaused && !this.#isClosed) {
       const bytes = this.#unread.shift()
-      if (bytes !== undefined) this.#listeners.get('data')?.(bytes)
+      if (bytes !== undefined) this.#reader?.took(bytes, false)
       else if (this.#hasPeerEnded) this.destroy()
       else return
     }
   }
 
-  on(event: string, listener: (bytes: Buffer) => void): void {
+  read(reader: InPlaceReader): void {
+    this.#reader = reader
+  }
+
+  on(event: string, listener: () => void): void {
     this.#listeners.set(event, listener)
   }
 
@@ -76,6 +82,6 @@ export class VirtualSocket implements ClientSocket {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#parts.hangUp()
-    this.#parts.soon(() => this.#listeners.get('close')?.(Buffer.alloc(0)))
+    this.#parts.soon(() => this.#listeners.get('close')?.())
   }
 }

@@ -26,7 +26,17 @@ export const LOG_EVENTS = {
     'metadata',
     'An operator has drained or decommissioned a broker, or has taken that back.',
   ),
-  'broker.draining': event('info', 'storage', 'This broker is being drained or decommissioned.'),
+  'broker.cannotWrite': event(
+    'warn',
+    'metadata',
+    'A broker takes no records. Other replicas lead where they can.',
+  ),
+  'broker.writes': event('info', 'metadata', 'A broker that took no records takes them again.'),
+  'broker.draining': event(
+    'info',
+    'storage',
+    'This broker is being drained or decommissioned, or cannot write.',
+  ),
   'broker.lacks-records': event(
     'warn',
     'metadata',
@@ -69,6 +79,27 @@ export const LOG_EVENTS = {
     'warn',
     'storage',
     'This node finds no controller that it can follow. It goes on serving what it leads.',
+  ),
+  'compaction.done': event('debug', 'storage', 'A replica was compacted.'),
+  'compaction.failed': event(
+    'error',
+    'storage',
+    'A compaction could not go on, and says why. It is tried again after a minute.',
+  ),
+  'coordinator.full': event(
+    'error',
+    'storage',
+    'A new group or transactional id was refused: this node has as many as its memory allows.',
+  ),
+  'index.rebuilt': event(
+    'warn',
+    'storage',
+    'An index was missing or damaged, and is made again from the records.',
+  ),
+  'producers.evicted': event(
+    'warn',
+    'storage',
+    'Producers were forgotten before their time, for lack of memory. Said once a minute at most.',
   ),
   'disk.back': event('info', 'storage', 'A disk that hung answers again.'),
   'disk.full': event(

@@ -1,6 +1,6 @@
 import { type Deferred, deferred } from '../base/deferred.ts'
 import { httpUrl } from '../base/node-address.ts'
-import type { Clock } from '../io/clock.ts'
+import type { Clock, Timer } from '../io/clock.ts'
 import type { Hello, Session, SessionDialer, SessionEvents } from '../io/session.ts'
 import type { Image } from '../metadata/image.ts'
 import { membersOf } from '../metadata/replication.ts'
@@ -29,6 +29,9 @@ import { IsrKeeper } from './replication/isr-keeper.ts'
 import { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { REPLICA_FETCH, ReplicaSession } from './replication/replica-session.ts'
 
+/** Time between two calls of {@link Records.look}. */
+const UPKEEP_MS = 5_000
+
 export type BrokerParts = {
   readonly place: Place
   readonly records: Records
@@ -39,6 +42,8 @@ export type BrokerParts = {
   /** Opens sessions with other storage nodes, to copy records. */
   readonly dialer: SessionDialer
   readonly events: RecordEvents & ReplicationEvents
+  /** {@link CompactorParts.room}. Left out: there is plenty. */
+  readonly room?: () => number
   /** {@link CompactorParts.rewriter} */
   readonly rewriter?: Rewriter
   readonly limits?: Partial<BrokerLimits>
@@ -65,7 +70,8 @@ export class Broker {
   readonly #replicas: Replicas
   readonly #isrs: IsrKeeper
   readonly #retention: Retention
-  readonly #compactor: Compactor
+  readonly compactor: Compactor
+  #upkeep: Timer
   readonly #scrubber: Scrubber
   readonly #repairer: Repairer
   /** Fetchers by the id of the leader. */
@@ -100,8 +106,7 @@ export class Broker {
     this.#replicas = new Replicas({ ...parts, ages, fetcherOf, changed, followed, damaged })
 
     this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
-    this.#retention = new Retention({ place, clock: ages, held: () => this.#replicas.all })
-    this.#scrubber = new Scrubber({ clock, limits, held: () => this.#replicas.all })
+    this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
 
     this.peers = new Peers({
       dialer: parts.dialer,
@@ -116,7 +121,23 @@ export class Broker {
     this.doubts = new Doubts({ ...parts, hasSpace, peerRecords, held: all })
 
     const compactedEnds = new CompactedEnds({ place, peers: this.peers, held: this.#replicas.of })
-    this.#compactor = new Compactor({ ...parts, limits, hasSpace, compactedEnds, clock: ages, held: all })
+    const { room = () => Number.POSITIVE_INFINITY } = parts
+    this.compactor = new Compactor({ ...parts, limits, room, compactedEnds, clock: ages, held: all })
+    this.#retention = new Retention({
+      place,
+      clock: ages,
+      held: all,
+      isCopying: () => this.#copying === null,
+      startOf: (brokerId, held) => peerRecords.startOf(brokerId, held),
+    })
+    this.#upkeep = this.#upkeepLater()
+  }
+
+  #upkeepLater(): Timer {
+    return this.ages.timer(UPKEEP_MS, () => {
+      this.#upkeep = this.#upkeepLater()
+      return this.#parts.records.look()
+    })
   }
 
   get place(): Place {
@@ -137,6 +158,11 @@ export class Broker {
 
   get replicas(): Iterable<HeldPartition> {
     return this.#replicas.all
+  }
+
+  /** {@link Replicas.isWorking} */
+  get isCatchingUp(): boolean {
+    return this.#replicas.isWorking
   }
 
   /** Returns the replica of a partition; undefined: there is none here. */
@@ -178,6 +204,8 @@ export class Broker {
     const { moveBytesPerSecond = null } = this.place.image.cluster
     for (const limit of Object.values(this.#moveLimits)) limit.set(moveBytesPerSecond)
     this.#replicas.metadataChanged()
+    this.#retention.metadataChanged()
+    this.#isrs.metadataChanged()
     if (this.place.serves) {
       this.#served?.resolve()
       this.#served = null
@@ -290,8 +318,9 @@ export class Broker {
   async stop(): Promise<void> {
     this.#isStopping = true
     this.#isrs.stop()
+    this.#upkeep.cancel()
     this.#retention.stop()
-    this.#compactor.stop()
+    this.compactor.stop()
     this.#scrubber.stop()
     this.#repairer.stop()
     this.doubts.stop()

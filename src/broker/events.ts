@@ -1,3 +1,5 @@
+import type { LogOwner } from '../records/records-parts.ts'
+
 /** Events in the records of a broker. */
 export type RecordEvents = {
   /** Some records on the disk are damaged, or the system does not let this node read them. */
@@ -24,6 +26,10 @@ export type RecordEvents = {
     readonly producerId: number
     readonly first: number
   }): void
+  /** A replica was compacted, from so many bytes to so many. */
+  compacted(event: LogOwner & { readonly before: number; readonly after: number }): void
+  /** A compaction could not go on. It is tried again. */
+  notCompacted(event: LogOwner & { readonly reason: string }): void
   /** The logs of replicas that this node does not hold any more were deleted. */
   deleted(event: { readonly partitions: number }): void
   /** So many logs belong to no replica, and stay. The metadata has lost their partitions, or these went on without this disk. */

@@ -1,4 +1,3 @@
-import { owned } from '../base/bytes.ts'
 import type { Clock } from '../io/clock.ts'
 import type { Image } from '../metadata/image.ts'
 import { awaitedReplicas } from '../metadata/reassignment.ts'
@@ -11,13 +10,16 @@ import type { BatchHeader } from '../protocol/kafka/record-batch.ts'
 import { headerOf, isTransactional, NO_PRODUCER } from '../protocol/kafka/record-batch.ts'
 import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
-import type { SequenceVerdict } from '../records/producers.ts'
-import { Producers } from '../records/producers.ts'
+import type { SequenceVerdict } from '../records/producers/producers.ts'
+import { Producers } from '../records/producers/producers.ts'
+import type { Aborted } from '../records/producers/transactions.ts'
+import { Transactions } from '../records/producers/transactions.ts'
 import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
 import type { SegmentLimits } from '../records/segments/segment-file.ts'
-import { Transactions } from '../records/transactions.ts'
+import { DamagedRecords } from '../records/segments/segment-file.ts'
 import { Arrivals } from './arrivals.ts'
+import { isCompacted, isDeleting } from './cleanup/cleanup-policy.ts'
 import type { ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
 import { NO_RECORDS, readLog, searchLog } from './partition-reads.ts'
 import type { Place } from './place.ts'
@@ -248,12 +250,25 @@ export class HeldPartition implements LogEnds {
 
   // Producers and their transactions.
 
-  get producers(): Pick<Producers, 'all' | 'of' | 'judge' | 'expire'> {
+  get producers(): Pick<Producers, 'all' | 'of' | 'markersOf' | 'judge' | 'expire'> {
     return this.#log?.producers ?? NO_PRODUCERS
   }
 
-  get transactions(): Pick<Transactions, 'open' | 'inDoubt' | 'isAborted'> {
+  get transactions(): Pick<Transactions, 'open' | 'inDoubt'> {
     return this.#log?.transactions ?? NO_TRANSACTIONS
+  }
+
+  /** {@link AbortedIndex.between} */
+  async abortedBetween(from: number, to: number): Promise<readonly Aborted[]> {
+    return this.#log?.aborted.between(from, to) ?? []
+  }
+
+  /** Counts the committed records that consumers get ({@link PartitionLog.countBefore}). Null: it is not known now. */
+  async countRecords(): Promise<number | null> {
+    if (this.#log === null) return 0
+    return this.#log
+      .countBefore(this.highWatermark)
+      .catch(error => (error instanceof DamagedRecords ? null : Promise.reject(error)))
   }
 
   // The leader.
@@ -282,7 +297,7 @@ export class HeldPartition implements LogEnds {
   #append(batch: Buffer, header: BatchHeader): number {
     const { log, replica } = this
     log.beginEpoch(replica.epoch)
-    const offset = log.append(owned(batch), replica.epoch, header)
+    const offset = log.append(batch, replica.epoch, header)
     this.#noteArrival()
     this.#tellFollowers()
     return offset
@@ -328,6 +343,7 @@ export class HeldPartition implements LogEnds {
   /** Deletes the records before this offset; followers do the same. Resolves when that is durable. */
   async deleteBefore(offset: number): Promise<void> {
     const deleting = this.#parts.records.deleteBefore(this.log, offset)
+    this.#wakeReaders()
     this.#tellFollowers()
     await deleting
     this.#deletedEverywhere()
@@ -352,6 +368,7 @@ export class HeldPartition implements LogEnds {
   }
 
   #tellFollowers(): void {
+    if (this.#followers.size === 0) return
     const followers = [...this.#followers]
     this.#followers.clear()
     for (const follower of followers) follower.hasMore()
@@ -387,6 +404,7 @@ export class HeldPartition implements LogEnds {
   }
 
   #wakeReaders(): void {
+    if (this.#readers.size === 0) return
     const readers = [...this.#readers]
     this.#readers.clear()
     for (const wake of readers) wake()
@@ -428,7 +446,9 @@ const SEGMENTS_IN_RETENTION = 4
 
 function segmentLimits(config: Readonly<Record<string, string>>): SegmentLimits {
   const retentionMs = configNumber(config, 'retention.ms')
-  const shortMs = retentionMs < 0 ? Number.POSITIVE_INFINITY : retentionMs / SEGMENTS_IN_RETENTION
-  const segmentMs = Math.min(configNumber(config, 'segment.ms'), shortMs)
+  const shortMs =
+    retentionMs < 0 || !isDeleting(config) ? Number.POSITIVE_INFINITY : retentionMs / SEGMENTS_IN_RETENTION
+  const lagMs = isCompacted(config) ? configNumber(config, 'max.compaction.lag.ms') : Number.POSITIVE_INFINITY
+  const segmentMs = Math.min(configNumber(config, 'segment.ms'), shortMs, lagMs)
   return { segmentMs, segmentBytes: configNumber(config, 'segment.bytes') }
 }

@@ -1,4 +1,5 @@
 import { COMPACTION_BYTES } from '../records/compaction/compaction.ts'
+import { KEY_BYTES } from '../records/compaction/rewriter.ts'
 
 const MIB = 1024 * 1024
 
@@ -19,14 +20,16 @@ export const BROKER_LIMITS = {
 
   /** Bytes that a repair is given at a time. */
   repairBytes: MIB,
-  /** Time until all segments are read for the first time, and from the end of such a round to the next. */
+  /** Time between two looks for segments that are to be checked, and between two checks of a segment. */
   scrubFirstMs: 600_000,
   scrubEveryMs: 24 * 3_600_000,
 
-  compactEveryMs: 60_000,
-  /** Compaction leaves newer records alone: producers may still send them again. */
+  compactEveryMs: 15_000,
+  /** Below the level at which compaction keeps producers, it leaves newer records alone: they may be sent again. */
   repeatedMs: 300_000,
   compactionBytes: COMPACTION_BYTES,
+  /** Memory for the keys of a compaction. */
+  keyBytes: KEY_BYTES,
 }
 
 export type BrokerLimits = Readonly<typeof BROKER_LIMITS>

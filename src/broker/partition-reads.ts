@@ -1,16 +1,14 @@
-import {
-  baseOffsetOf,
-  headerOf,
-  isControl,
-  isTransactional,
-  lastOffsetOf,
-  maxTimestampOf,
-} from '../protocol/kafka/record-batch.ts'
+import type { FileRange } from '../base/file-range.ts'
+import { baseOffsetOf, isControl, lastOffsetOf, maxTimestampOf } from '../protocol/kafka/record-batch.ts'
 import { latestRecord, recordSince } from '../protocol/kafka/record-since.ts'
 import { gapText } from '../records/gaps.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
+import type { Aborted } from '../records/producers/transactions.ts'
+import { isAbortedBy } from '../records/producers/transactions.ts'
+import type { Lending } from '../records/segments/segment-file.ts'
 import { DamagedRecords } from '../records/segments/segment-file.ts'
-import type { EndedTransaction } from '../records/transactions.ts'
+import { INTERVAL_BYTES } from '../records/segments/segment-index.ts'
+import type { TrustedRange } from '../records/segments/segments.ts'
 
 /** The end up to which a reader may go. Only readers up to the last stable offset are told of aborted transactions. */
 export type ReadLimit = 'logEnd' | 'durableEnd' | 'highWatermark' | 'lastStableOffset'
@@ -22,11 +20,20 @@ export type ReadRequest = {
   readonly upTo: ReadLimit
   /** True: the batches may go on behind a gap, for a reader that copies or repairs gaps. Otherwise a gap is damage. */
   readonly passesGaps?: boolean
+  /** Left out: the batches belong to the reader. With it a read may throw {@link LargeBatch}. */
+  readonly lending?: Lending
+  /** True: batches that need no check may come as a range of their file. It needs `lending`. */
+  readonly takesFiles?: boolean
 }
 
 export type ReadResult =
-  /** `batches` is empty if there is nothing to read before the limit. */
-  | { readonly kind: 'records'; readonly batches: Buffer[]; readonly aborted: readonly EndedTransaction[] }
+  /** `batches` is empty if there is nothing to read before the limit. `inFile`: further batches, behind those. */
+  | {
+      readonly kind: 'records'
+      readonly batches: Buffer[]
+      readonly inFile?: FileRange
+      readonly aborted: readonly Aborted[]
+    }
   /** The offset lies before the log start offset, or behind the log end offset. */
   | { readonly kind: 'outOfRange' }
   | { readonly kind: 'damaged'; readonly damage: DamagedRecords }
@@ -55,30 +62,51 @@ export async function readLog(
     if (offset >= end) return NO_RECORDS
 
     const haveChanged = log.segments.watch()
-    const found = await batchesOf(log, request).catch(asDamage)
+    const found = await recordsOf(log, request, end).catch(asDamage)
     if (offset < log.start) return { kind: 'outOfRange' }
-    if (!Array.isArray(found)) return found
-
-    const batches = found.filter(batch => lastOffsetOf(batch) < end)
-    if (upTo !== 'lastStableOffset' || batches.length === 0) return { kind: 'records', batches, aborted: [] }
     // A compaction or a repair changes the aborted transactions with the segments. They must be those of these batches.
-    if (haveChanged()) continue
-    return {
-      kind: 'records',
-      batches,
-      aborted: log.transactions.aborted(offset, lastOffsetOf(batches.at(-1)!) + 1),
-    }
+    if (upTo !== 'lastStableOffset' || !haveChanged()) return found
   }
 }
 
-async function batchesOf(
-  log: PartitionLog,
-  { offset, bytesMax, passesGaps }: ReadRequest,
-): Promise<Buffer[]> {
-  const gap = passesGaps === true ? undefined : log.gaps.next(offset)
-  if (gap === undefined) return log.read(offset, bytesMax)
-  if (offset < gap.from) return (await log.read(offset, bytesMax)).filter(one => baseOffsetOf(one) < gap.from)
+async function recordsOf(log: PartitionLog, request: ReadRequest, end: number): Promise<ReadResult> {
+  const { offset, upTo } = request
+  const trusted =
+    request.takesFiles === true && !log.isInMemory(offset) ? await trustedOf(log, request, end) : null
+  const batches =
+    trusted?.before ?? (await batchesOf(log, request)).filter(batch => lastOffsetOf(batch) < end)
+  const to = trusted?.to ?? (batches.length === 0 ? offset : lastOffsetOf(batches.at(-1)!) + 1)
+  const aborted = upTo === 'lastStableOffset' && to > offset ? await log.aborted.between(offset, to) : []
+  return trusted === null
+    ? { kind: 'records', batches, aborted }
+    : { kind: 'records', batches, inFile: trusted.range, aborted }
+}
 
+/** Returns a range of a segment, and the batches between the offset and that. Null: everything must be read. */
+async function trustedOf(
+  log: PartitionLog,
+  { offset, bytesMax, lending }: ReadRequest,
+  end: number,
+): Promise<(TrustedRange & { readonly before: Buffer[] }) | null> {
+  const found =
+    log.gaps.all.length > 0 ? null : await log.segments.trustedRange(offset, end, bytesMax, lending!.loan)
+  if (found === null || found.from === offset) return found && { ...found, before: [] }
+  const before = (await log.read(offset, 2 * INTERVAL_BYTES, lending)).filter(
+    batch => baseOffsetOf(batch) < found.from,
+  )
+  return before.length > 0 && lastOffsetOf(before.at(-1)!) + 1 === found.from ? { ...found, before } : null
+}
+
+function batchesOf(
+  log: PartitionLog,
+  { offset, bytesMax, passesGaps, lending }: ReadRequest,
+): Buffer[] | Promise<Buffer[]> {
+  const gap = passesGaps === true ? undefined : log.gaps.next(offset)
+  if (gap === undefined) return log.read(offset, bytesMax, lending)
+  if (offset < gap.from)
+    return Promise.resolve(log.read(offset, bytesMax, lending)).then(all =>
+      all.filter(one => baseOffsetOf(one) < gap.from),
+    )
   if (log.gaps.meet(gap)) log.onDamaged(gapText(gap))
   throw new DamagedRecords(gapText(gap))
 }
@@ -125,10 +153,6 @@ function asDamage(error: unknown): { readonly kind: 'damaged'; readonly damage: 
 }
 
 /** True if consumers get the records of this batch: it is no marker, and none of these transactions has written it. */
-export function isVisible(batch: Buffer, aborted: readonly EndedTransaction[]): boolean {
-  if (!isTransactional(batch)) return true
-  const { producerId, baseOffset } = headerOf(batch)
-  const wrote = (one: EndedTransaction): boolean =>
-    one.producerId === producerId && one.first <= baseOffset && baseOffset < one.marker
-  return !isControl(batch) && !aborted.some(wrote)
+export function isVisible(batch: Buffer, aborted: readonly Aborted[]): boolean {
+  return !isControl(batch) && !isAbortedBy(aborted, batch)
 }

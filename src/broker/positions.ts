@@ -1,7 +1,8 @@
 import { decompressed } from '../protocol/kafka/compression.ts'
-import { headerOf, isControl, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
+import { headerOf, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
 import { recordsIn } from '../protocol/kafka/records.ts'
 import type { HeldPartition } from './held-partition.ts'
+import { isVisible } from './partition-reads.ts'
 
 const READ_BYTES = 64 * 1024
 
@@ -20,8 +21,9 @@ export async function ageBehind(held: HeldPartition, offset: number, now: number
     if (found.kind === 'damaged') throw found.damage
     // They were deleted meanwhile.
     if (found.kind === 'outOfRange' || found.batches.length === 0) return 0
+    const aborted = await held.abortedBetween(next, lastOffsetOf(found.batches.at(-1)!) + 1)
     for (const batch of found.batches) {
-      const counts = !isControl(batch) && !held.transactions.isAborted(batch) && headerOf(batch).count > 0
+      const counts = isVisible(batch, aborted) && headerOf(batch).count > 0
       if (counts) {
         // A timestamp may be missing, or lie in the future. The record waits all the same.
         const time = await timeFrom(batch, next)

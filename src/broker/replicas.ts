@@ -62,6 +62,11 @@ export class Replicas {
     return this.#held
   }
 
+  /** True while some replicas have not followed the newest metadata. */
+  get isWorking(): boolean {
+    return this.#isWorking
+  }
+
   of = (topicId: string, partition: number): HeldPartition | undefined => this.#held.get(topicId, partition)
 
   /** Returns the replica of a partition of the newest metadata. If the replica has not followed that yet, it does so now. */
@@ -150,6 +155,8 @@ export class Replicas {
       log,
     )
     this.#held.set(topicId, id, held)
+    if (log !== null && log.segments.damaged.length > 0)
+      damaged(held, 'a segment was found damaged before this start')
     return held
   }
 

@@ -79,8 +79,7 @@ export class Consensus {
   #timerDue = Number.POSITIVE_INFINITY
   #stopped = false
   readonly #disk: DiskWatch
-  /** Reason why proposals are refused; null: they are accepted. */
-  #refusing: string | null = null
+  #refusalOf: (type: string) => string | null = () => null
   #leadership: Leadership
   readonly #succession: Succession
 
@@ -124,13 +123,14 @@ export class Consensus {
 
   /** Resolves when the entry is applied on this node. Rejects with NOT_CONTROLLER, OVERLOADED or COMMIT_TIMEOUT. */
   propose(type: string, data: Uint8Array, timeoutMs: number): Promise<Committed> {
-    if (this.#refusing !== null) return this.#proposals.refuse(this.#refusing)
+    const refusal = this.#refusalOf(type)
+    if (refusal !== null) return this.#proposals.refuse(refusal)
     return this.#submit(timeoutMs, token => ({ type: 'propose', proposal: { type, data }, token }))
   }
 
-  /** Refuses all later proposals with STORAGE_FULL, for this reason; null: accepts them again. */
-  refuseProposals(reason: string | null): void {
-    this.#refusing = reason
+  /** Refuses later proposals with STORAGE_FULL if the function returns a reason for their type. */
+  refuseProposals(refusalOf: (type: string) => string | null): void {
+    this.#refusalOf = refusalOf
   }
 
   get measures(): Measures {

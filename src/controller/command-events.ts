@@ -31,6 +31,10 @@ export function commandEvent(
       return { name: 'broker.drain', fields: { brokerId: command.brokerId, mode: command.mode } }
     case 'NoteRefillCommand':
       return { name: 'broker.refilled', fields: { brokerId: command.brokerId } }
+    case 'NoteWriteFaultCommand': {
+      const { brokerId, fault } = command
+      return { name: fault === null ? 'broker.writes' : 'broker.cannotWrite', fields: { brokerId, ...fault } }
+    }
     case 'UnregisterBrokerCommand':
       return { name: 'broker.unregistered', fields: { brokerId: command.brokerId } }
     case 'ElectLeadersCommand':

@@ -19,6 +19,8 @@ export type CoordinatorsParts = {
   readonly allocateProducerIds: () => Promise<ProducerIdBlock | null>
   /** Creates an internal topic, if there is none. Resolves when that was tried. */
   readonly createTopic: (name: string) => Promise<void>
+  /** Called for each new group or transactional id that is refused. */
+  readonly full?: (kind: 'group' | 'transactional id', id: string) => void
   /** Called once for each transaction that needs an operator. */
   readonly transactionLost: (transaction: LostTransaction) => void
 }
@@ -28,6 +30,8 @@ export type CoordinatorsOptions = {
   readonly groupDelayMs: number
   /** Interval of heartbeats, for members of groups whose partitions the coordinator shares out. */
   readonly groupHeartbeatMs: number
+  /** Most groups, and most transactional ids. Left out: any number. */
+  readonly coordinatedMax?: number
   /** Logs are rewritten from this size on; left out: 1 MiB. */
   readonly logBytesMin?: number | undefined
   /** Time between two looks for lost transactions; left out: five minutes. */
@@ -49,12 +53,14 @@ export function startCoordinators(options: CoordinatorsOptions, parts: Coordinat
   const { groupDelayMs, groupHeartbeatMs, logBytesMin, lostLookMs } = options
   const { broker, clock, uuid, createTopic } = parts
 
+  const { coordinatedMax: max = Number.POSITIVE_INFINITY } = options
   const producerIds = new ProducerIds(parts.allocateProducerIds)
   const groups = new GroupCoordinator({
     broker,
     clock,
     uuid,
     logBytesMin,
+    limit: { max, refused: id => parts.full?.('group', id) },
     initialDelayMs: groupDelayMs,
     heartbeatMs: groupHeartbeatMs,
     createTopic: () => createTopic(GROUPS_TOPIC),
@@ -64,6 +70,7 @@ export function startCoordinators(options: CoordinatorsOptions, parts: Coordinat
     clock,
     producerIds,
     logBytesMin,
+    limit: { max, refused: id => parts.full?.('transactional id', id) },
     createTopic: () => createTopic(TRANSACTIONS_TOPIC),
   })
 

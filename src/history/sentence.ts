@@ -28,6 +28,10 @@ export function sentence(command: Command, done: Done): string {
       return registered(command, done)
     case 'NoteRefillCommand':
       return `broker ${command.brokerId} has all its replicas in sync again, on another disk`
+    case 'NoteWriteFaultCommand': {
+      const what = command.fault === null ? 'can write again' : `cannot write: ${command.fault.reason}`
+      return `broker ${command.brokerId} ${what}${andPartitions(done)}`
+    }
     case 'UnregisterBrokerCommand':
       return `broker ${command.brokerId} was removed${andPartitions(done)}`
     case 'UpdateBrokerStatusCommand': {

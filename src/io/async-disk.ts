@@ -23,13 +23,43 @@ export interface AsyncDisk {
 }
 
 export interface AsyncFile {
+  /** Left out: it is no file of the system. */
+  readonly descriptor?: number
   size(): Promise<number>
   /** Bytes read; fewer than asked only at the end of the file. */
   read(target: Buffer, position: number): Promise<number>
-  /** Not durable before the next {@link sync}. */
-  write(bytes: Buffer, position: number): Promise<void>
+  /** Not durable before the next {@link sync}. Several buffers are written one behind the other. */
+  write(bytes: Buffer | readonly Buffer[], position: number): Promise<void>
   /** These bytes, and maybe no others, are on the device when the promise resolves. They must not change before that. */
   writeDurably(bytes: Buffer, position: number): Promise<void>
+  /**
+   * The same for whole blocks from {@link blockMemory}, past the system's cache: that halves the time of a write.
+   * Left out where the platform cannot do it.
+   */
+  writeBlocks?(bytes: Buffer, position: number): Promise<void>
   sync(): Promise<void>
   close(): Promise<void>
+}
+
+/** The unit of {@link AsyncFile.writeBlocks}. */
+export const BLOCK_BYTES = 4_096
+const WASM_PAGE_BYTES = 64 * 1024
+
+declare const WebAssembly: {
+  readonly Memory: new (size: { initial: number; maximum: number }) => { buffer: ArrayBuffer }
+}
+
+/** Returns memory that begins at a page. Only WebAssembly gives such memory; without it, blocks go through the cache. */
+export function blockMemory(bytes: number): Buffer {
+  const pages = Math.ceil(bytes / WASM_PAGE_BYTES)
+  try {
+    return Buffer.from(new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer)
+  } catch {
+    return Buffer.allocUnsafeSlow(bytes)
+  }
+}
+
+/** Returns what {@link AsyncFile.write} was given, in one buffer. */
+export function inOnePiece(bytes: Buffer | readonly Buffer[]): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.concat(bytes)
 }

@@ -40,10 +40,16 @@ export function isFull(error: unknown): boolean {
 }
 
 const CONNECTIONS_MAX = 10_000
+const OPEN_FILES_MAX = 2_048
 
 /** Returns how many connections each server of a process may take: one for HTTP, and one for Kafka's clients. Half of the descriptors are for files and all else. */
 export function connectionsMax(): number {
   return Math.min(CONNECTIONS_MAX, Math.floor((descriptorsMax() ?? Number.POSITIVE_INFINITY) / 4))
+}
+
+/** Returns how many files of records may stay open. */
+export function openFilesMax(): number {
+  return Math.min(OPEN_FILES_MAX, Math.floor((descriptorsMax() ?? 1_024) / 4))
 }
 
 /** Number of descriptors that this process may have; null where the system does not tell. */
@@ -54,4 +60,9 @@ function descriptorsMax(): number | null {
   } catch {
     return null
   }
+}
+
+/** True when there is no such file or folder. */
+export function isAbsent(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).code === 'ENOENT'
 }

@@ -117,8 +117,9 @@ export class Exchange implements Session {
   async #answer(id: number, name: string, body: unknown): Promise<void> {
     this.#answering += 1
     try {
-      const frame = this.#answerFrame(id, await this.#respond(name, body))
-      if (this.#over === null) this.#stream.send(...frame)
+      const answer = await this.#respond(name, body)
+      const isSent = this.#over === null && this.#stream.sendPieces(this.#answerFrame(id, answer))
+      if (isSent && answer.sent !== undefined) this.#stream.whenWritten(answer.sent)
     } catch (error) {
       this.close(`${name} could not be answered: ${messageOf(error)}`)
     } finally {

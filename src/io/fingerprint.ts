@@ -1,6 +1,11 @@
-import { createHash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
 
 /** A short name for a text. Two different texts practically never have the same one. */
 export function fingerprint(text: string): string {
   return createHash('sha256').update(text).digest('base64url').slice(0, 22)
+}
+
+/** Returns the SHA-256 of these bytes, a character for each byte: a text is made in half the time of a buffer. */
+export function digestOf(bytes: Uint8Array): string {
+  return hash('sha256', bytes, 'binary')
 }

@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net'
+import { readInPlace } from './in-place-reads.ts'
+import { PooledFrames } from './pooled-frames.ts'
 import { freeChunk } from './socket-chunk.ts'
 
 export const FRAME_BYTES_MAX = 32 * 1024 * 1024
@@ -32,6 +34,9 @@ export class FrameSocket {
   /** A longer frame from the other side ends the stream. */
   frameBytesMax = FRAME_BYTES_MAX
   #finished = false
+  #written: (() => void)[] = []
+  /** Set while frames are read into the pool. */
+  #pooled: PooledFrames | null = null
 
   /** Delivers frames from the next `data` event on. */
   constructor(socket: Socket, onFrame: (frame: Buffer) => void, onClose: (reason: string) => void) {
@@ -51,6 +56,15 @@ export class FrameSocket {
     socket.on('close', () => onClose(reason))
   }
 
+  /** Lets frames arrive in memory of the {@link pool}, which their receiver may release. To be called before the first byte. */
+  readIntoPool(): void {
+    const frames = new PooledFrames({
+      isTaken: length => this.#isTaken(length),
+      arrived: frame => void (this.#finished || this.#socket.destroyed || this.#onFrame(frame)),
+    })
+    if (readInPlace(this.#socket, frames)) this.#pooled = frames
+  }
+
   /** Takes the bytes that arrived together with the upgrade. */
   accept(head: Buffer): void {
     if (head.length > 0) this.#receive(head)
@@ -58,6 +72,11 @@ export class FrameSocket {
 
   /** Sends one frame, in one piece or several. Its bytes must not change afterwards. */
   send(...frame: readonly Buffer[]): boolean {
+    return this.sendPieces(frame)
+  }
+
+  /** The same, for more pieces than a call takes. */
+  sendPieces(frame: readonly Buffer[]): boolean {
     if (
       this.#socket.destroyed ||
       this.#socket.writableLength + this.#outgoingBytes > QUEUED_BYTES_MAX ||
@@ -69,9 +88,15 @@ export class FrameSocket {
     const length = Buffer.allocUnsafe(4)
     const bytes = frame.reduce((sum, piece) => sum + piece.length, 0)
     length.writeUInt32LE(bytes)
-    this.#outgoing.push(length, ...frame)
+    this.#outgoing.push(length)
+    for (const piece of frame) this.#outgoing.push(piece)
     this.#outgoingBytes += length.length + bytes
     return true
+  }
+
+  /** Calls back when the system has the frame that was just sent. */
+  whenWritten(callback: () => void): void {
+    this.#written.push(callback)
   }
 
   /** Writes all frames in one system call. Small pieces are joined first, which is cheaper than a vector of them. Large ones are not worth copying. */
@@ -80,10 +105,15 @@ export class FrameSocket {
     const pieces = isSmall ? [Buffer.concat(this.#outgoing)] : this.#outgoing
     this.#outgoing = []
     this.#outgoingBytes = 0
+    const callbacks = this.#written.splice(0)
+    const written = (): void => {
+      for (const callback of callbacks) callback()
+    }
     if (this.#socket.destroyed) return
 
     this.#socket.cork()
-    for (const piece of pieces) this.#socket.write(piece)
+    for (const [i, piece] of pieces.entries())
+      this.#socket.write(piece, i === pieces.length - 1 ? written : undefined)
     this.#socket.uncork()
   }
 
@@ -110,8 +140,16 @@ export class FrameSocket {
     this.#socket.destroySoon()
   }
 
+  /** Ends the stream if a frame is too long. */
+  #isTaken(length: number): boolean {
+    if (length <= this.frameBytesMax) return true
+    this.#socket.destroy(new Error(`a frame of ${length} bytes is over the limit of ${this.frameBytesMax}`))
+    return false
+  }
+
   #receive(chunk: Buffer): void {
     if (this.#finished) return
+    if (this.#pooled !== null) return this.#pooled.took(chunk, false)
 
     this.#received.push(chunk)
     this.#receivedBytes += chunk.length
@@ -120,12 +158,7 @@ export class FrameSocket {
     let rest = this.#received.length === 1 ? chunk : joined(this.#received)
     while (rest.length >= 4) {
       const length = rest.readUInt32LE(0)
-      if (length > this.frameBytesMax) {
-        this.#socket.destroy(
-          new Error(`a frame of ${length} bytes is over the limit of ${this.frameBytesMax}`),
-        )
-        return
-      }
+      if (!this.#isTaken(length)) return
       if (rest.length < 4 + length) break
 
       this.#onFrame(rest.subarray(4, 4 + length))

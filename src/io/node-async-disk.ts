@@ -2,7 +2,7 @@ import fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { AsyncDisk, AsyncFile } from './async-disk.ts'
 
-const { O_RDWR, O_CREAT, O_TRUNC, O_DSYNC } = fs.constants
+const { O_RDWR, O_CREAT, O_TRUNC, O_DSYNC, O_DIRECT } = fs.constants
 const PRIVATE = 0o600
 
 /** The real disk, through Node's thread pool. */
@@ -32,13 +32,7 @@ export const nodeAsyncDisk: AsyncDisk = {
   async open(path, mode) {
     const flags = mode === 'create' ? O_RDWR | O_CREAT | O_TRUNC : O_RDWR
     const file = await fs.promises.open(path, flags, PRIVATE)
-    if (process.platform !== 'linux') return new NodeFile(file, null)
-    try {
-      return new NodeFile(file, await fs.promises.open(path, O_RDWR | O_DSYNC))
-    } catch (error) {
-      await file.close()
-      throw error
-    }
+    return process.platform === 'linux' ? new LinuxFile(file) : new NodeFile(file)
   },
   rename: (from, to) => fs.promises.rename(from, to),
   remove: path => orIfAbsent(fs.promises.unlink(path), undefined),
@@ -67,13 +61,12 @@ async function syncFolder(path: string): Promise<void> {
 }
 
 class NodeFile implements AsyncFile {
+  readonly descriptor: number
   readonly #file: fs.promises.FileHandle
-  /** Linux writes and syncs in one call through a descriptor with O_DSYNC: one hop to the thread pool instead of two. */
-  readonly #durable: fs.promises.FileHandle | null
 
-  constructor(file: fs.promises.FileHandle, durable: fs.promises.FileHandle | null) {
+  constructor(file: fs.promises.FileHandle) {
     this.#file = file
-    this.#durable = durable
+    this.descriptor = file.fd
   }
 
   async size(): Promise<number> {
@@ -84,12 +77,12 @@ class NodeFile implements AsyncFile {
     return readFully(this.#file.fd, target, position)
   }
 
-  write(bytes: Buffer, position: number): Promise<void> {
-    return writeFully(this.#file.fd, bytes, position)
+  write(bytes: Buffer | readonly Buffer[], position: number): Promise<void> {
+    const { fd } = this.#file
+    return Buffer.isBuffer(bytes) ? writeFully(fd, bytes, position) : writeAll(fd, bytes, position)
   }
 
   async writeDurably(bytes: Buffer, position: number): Promise<void> {
-    if (this.#durable !== null) return writeFully(this.#durable.fd, bytes, position)
     await this.write(bytes, position)
     return this.sync()
   }
@@ -98,10 +91,47 @@ class NodeFile implements AsyncFile {
     return this.#file.datasync()
   }
 
-  async close(): Promise<void> {
-    await this.#file.close()
-    await this.#durable?.close()
+  close(): Promise<void> {
+    return this.#file.close()
   }
+}
+
+/** Linux writes and syncs in one call through a descriptor with O_DSYNC, and copies nothing with O_DIRECT. */
+class LinuxFile extends NodeFile {
+  /** Opened at the first need; null: the file system refuses it. */
+  #direct: Promise<fs.promises.FileHandle | null> | undefined
+
+  async writeBlocks(bytes: Buffer, position: number): Promise<void> {
+    // By its descriptor, since the file may have another name by now.
+    this.#direct ??= fs.promises
+      .open(`/proc/self/fd/${this.descriptor}`, O_RDWR | O_DSYNC | O_DIRECT)
+      .catch(() => null)
+    const direct = await this.#direct
+    if (direct === null) return this.writeDurably(bytes, position)
+    try {
+      await writeFully(direct.fd, bytes, position)
+    } catch (error) {
+      // The device has larger blocks, or the memory does not begin at one. Nothing was written.
+      if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
+      await this.writeDurably(bytes, position)
+    }
+  }
+
+  override async close(): Promise<void> {
+    await super.close()
+    await (await this.#direct)?.close()
+  }
+}
+
+function writeAll(descriptor: number, pieces: readonly Buffer[], position: number): Promise<void> {
+  const bytes = pieces.reduce((sum, { length }) => sum + length, 0)
+  return new Promise((done, fail) => {
+    fs.writev(descriptor, pieces, position, (error, count) => {
+      if (error !== null) fail(error)
+      else if (count === bytes) done()
+      else done(writeFully(descriptor, Buffer.concat(pieces).subarray(count), position + count))
+    })
+  })
 }
 
 /** Uses callbacks: a promise for each system call would cost too much on this path. */

@@ -1,9 +1,12 @@
+import type { Piece } from '../base/file-range.ts'
+import { FileRange } from '../base/file-range.ts'
+import { Loan, pool } from '../base/memory-pool.ts'
 import type { Clock, Timer } from './clock.ts'
 import type { Closing, OnClosing } from './closing.ts'
 import { beginsTls, TLS_AT_PLAIN_PORT } from './closing.ts'
+import type { InPlaceReader } from './in-place-reads.ts'
 import type { Progress } from './request-order.ts'
 import { RequestOrder } from './request-order.ts'
-import { freeChunk } from './socket-chunk.ts'
 
 const LENGTH_BYTES = 4
 /** Requests of one connection that may wait for their answers; no more are read while so many do. */
@@ -17,7 +20,7 @@ const IDLE_MS = 10 * 60_000
 const HELD_MS = 20_000
 
 /** The pieces of an answer. Null: there is no answer. Undefined: the answer is to close the connection. */
-export type Response = readonly Buffer[] | null | undefined
+export type Response = readonly Piece[] | null | undefined
 
 export type ServerClock = Pick<Clock, 'monotonic' | 'timer' | 'afterPending'>
 
@@ -29,6 +32,8 @@ export type Client = {
   readonly listener: string
   /** True while the connection is open. */
   readonly isOpen: boolean
+  /** True if answers may have ranges of files. Left out: false. */
+  readonly sendsFiles?: boolean
   /** Reads no further request of this client for so many milliseconds. */
   hold(ms: number): void
   /** Says why the answer to a request is to close the connection. */
@@ -38,14 +43,24 @@ export type Client = {
 /** Gives back the memory of a request. Further calls do nothing. */
 export type GiveBack = () => void
 
-/** Answers a request. `tookEffect` lets the next request begin before the answer, if that one may overlap. */
-export type Handle = (request: Buffer, from: Client, tookEffect: () => void) => Response | Promise<Response>
+/**
+ * Answers a request. `tookEffect` lets the next request begin before the answer, if that one may overlap. `loan` ends
+ * when the answer is sent.
+ */
+export type Handle = (
+  request: Buffer,
+  from: Client,
+  tookEffect: () => void,
+  loan: Loan,
+) => Response | Promise<Response>
 
 /** The part of a socket that a connection uses. */
 export type ClientSocket = {
   readonly remoteAddress?: string | undefined
   readonly writableNeedDrain: boolean
-  on(event: 'data', listener: (bytes: Buffer) => void): unknown
+  readonly sendsFiles?: boolean
+  /** Begins to deliver what arrives. */
+  read(reader: InPlaceReader): void
   on(event: 'error' | 'close' | 'drain', listener: () => void): unknown
   isPaused(): boolean
   pause(): unknown
@@ -54,6 +69,8 @@ export type ClientSocket = {
   cork(): void
   uncork(): void
   write(bytes: Buffer, written?: () => void): unknown
+  /** {@link sendPieces}; there if it {@link sendsFiles}. */
+  sendPieces?(pieces: readonly Piece[]): Promise<void>
   end(): unknown
   destroy(): unknown
 }
@@ -65,6 +82,8 @@ type ConnectionParts = {
   readonly handle: Handle
   /** {@link Turn.mayOverlap} */
   readonly mayOverlap: (request: Buffer) => boolean
+  /** {@link RequestServerOptions.isReused} */
+  readonly isReused: (request: Buffer) => boolean
   /** True when there is memory for a request of so many bytes; without a number: for any request. */
   readonly hasSpace: (bytes?: number) => boolean
   /** Takes memory for answers; a negative number gives it back. */
@@ -77,7 +96,13 @@ type ConnectionParts = {
 }
 
 /** `bytes`: the memory of a long answer. `giveBack`: frees the memory of the request. */
-type Slot = { response: Response; isReady: boolean; bytes: number; readonly giveBack: GiveBack }
+type Slot = {
+  response: Response
+  isReady: boolean
+  bytes: number
+  readonly giveBack: GiveBack
+  readonly loan: Loan
+}
 
 /**
  * One connection of a request server. It reads requests while there is memory for them, starts them in their
@@ -96,6 +121,8 @@ export class Connection implements Client {
   #slots: Slot[] = []
   readonly #order = new RequestOrder()
   #isWriting = false
+  /** True while an answer with files is sent. Later ones wait. */
+  #isSendingFiles = false
   #isClosed = false
   /** Set when a request is answered by closing the connection. Later requests must not take effect without it. */
   #isRefusing = false
@@ -116,7 +143,10 @@ export class Connection implements Client {
     this.host = socket.remoteAddress ?? ''
     this.listener = parts.listener
     this.#heardAt = parts.clock.monotonic()
-    socket.on('data', bytes => this.#read(bytes))
+    socket.read({
+      target: () => this.#request?.subarray(this.#requestRead) ?? null,
+      took: (bytes, isInPlace) => this.#read(bytes, isInPlace),
+    })
     // Requests that were read whole still take effect when the client has gone: a producer with acks=0 does not wait.
     socket.on('error', () => socket.destroy())
     socket.on('close', () => this.#release())
@@ -134,6 +164,10 @@ export class Connection implements Client {
 
   get isOpen(): boolean {
     return !this.#isClosed
+  }
+
+  get sendsFiles(): boolean {
+    return this.#socket.sendsFiles === true
   }
 
   hold(ms: number): void {
@@ -182,7 +216,7 @@ export class Connection implements Client {
     return this.#slots.length < PIPELINED_MAX && !this.#socket.writableNeedDrain
   }
 
-  #read(bytes: Buffer): void {
+  #read(bytes: Buffer, isInPlace: boolean): void {
     if (this.#isClosed) return
     this.#heardAt = this.#parts.clock.monotonic()
 
@@ -194,10 +228,13 @@ export class Connection implements Client {
         return
       }
       if (this.#request === null) at += this.#readLength(bytes, at)
-      else at += this.#readRequest(this.#request, bytes, at)
+      else
+        at += this.#grew(
+          this.#request,
+          isInPlace ? bytes.length : bytes.copy(this.#request, this.#requestRead, at),
+        )
     }
 
-    freeChunk(bytes)
     if (!this.#mayRead) this.#socket.pause()
   }
 
@@ -218,7 +255,7 @@ export class Connection implements Client {
     if (this.#isPutBack) return this.#putBack(bytes.subarray(at + count))
 
     this.#giveBack = this.#parts.takeForRequest(length)
-    this.#request = Buffer.allocUnsafeSlow(length)
+    this.#request = pool.take(length)
     this.#requestRead = 0
     this.#requestSince = this.#heardAt
     this.#lengthRead = 0
@@ -233,8 +270,8 @@ export class Connection implements Client {
     return Number.POSITIVE_INFINITY
   }
 
-  #readRequest(request: Buffer, bytes: Buffer, at: number): number {
-    const count = bytes.copy(request, this.#requestRead, at)
+  /** Notes that so many more bytes of the request are there, and returns their number. */
+  #grew(request: Buffer, count: number): number {
     this.#requestRead += count
     if (this.#requestRead === request.length) {
       this.#request = null
@@ -245,7 +282,13 @@ export class Connection implements Client {
   }
 
   #serve(request: Buffer): void {
-    const slot: Slot = { response: null, isReady: false, bytes: 0, giveBack: this.#giveBack }
+    const slot: Slot = {
+      response: null,
+      isReady: false,
+      bytes: 0,
+      giveBack: this.#giveBack,
+      loan: new Loan(),
+    }
     this.#slots.push(slot)
     this.#order.add({
       mayOverlap: this.#parts.mayOverlap(request),
@@ -261,16 +304,19 @@ export class Connection implements Client {
     }
 
     const ready = (response: Response): void => {
+      // After an error, a part of the handler may still be at work.
+      if (response !== undefined && this.#parts.isReused(request)) pool.release(request)
       this.#fill(slot, response)
       answered()
     }
-    const response = this.#parts.handle(request, this, tookEffect)
+    const response = this.#parts.handle(request, this, tookEffect, slot.loan)
     if (response instanceof Promise) response.then(ready, () => ready(undefined))
     else ready(response)
   }
 
   #fill(slot: Slot, response: Response): void {
-    const bytes = response?.reduce((sum, piece) => sum + piece.length, 0) ?? 0
+    const bytes = response?.reduce((sum, piece) => sum + memoryOf(piece), 0) ?? 0
+    if (this.#isClosed) slot.loan.end()
     if (bytes >= LONG_ANSWER_BYTES && !this.#isClosed) {
       slot.bytes = bytes
       this.#parts.take(bytes)
@@ -293,29 +339,39 @@ export class Connection implements Client {
 
   #write(): void {
     this.#socket.cork()
-    while (this.#slots[0]?.isReady === true) {
-      const { response, bytes } = this.#slots.shift()!
-      if (response === undefined) {
+    while (this.#slots[0]?.isReady === true && !this.#isSendingFiles) {
+      const slot = this.#slots.shift()!
+      if (slot.response === undefined) {
         this.#socket.end()
-        this.#free(bytes)
+        slot.loan.end()
+        this.#free(slot.bytes)
         break
       }
-      this.#send(response ?? [], bytes)
+      this.#send(slot.response ?? [], slot)
     }
-
     this.#socket.uncork()
     this.resume()
   }
 
   /** A long answer takes memory until the system has it, or the connection ends: both call back. */
-  #send(pieces: readonly Buffer[], bytes: number): void {
-    const isLong = bytes >= LONG_ANSWER_BYTES && pieces.length > 0
-    if (!isLong) this.#parts.take(-bytes)
-    else if (this.#longAnswers++ === 0) this.#answersSince = this.#parts.clock.monotonic()
-    for (const [i, piece] of pieces.entries()) {
-      if (isLong && i === pieces.length - 1) this.#socket.write(piece, () => this.#taken(bytes))
-      else this.#socket.write(piece)
+  #send(pieces: readonly Piece[], { bytes, loan }: Slot): void {
+    if (bytes > 0 && this.#longAnswers++ === 0) this.#answersSince = this.#parts.clock.monotonic()
+    const sent = (): void => {
+      loan.end()
+      if (bytes > 0) this.#taken(bytes)
     }
+    if (!pieces.every(Buffer.isBuffer)) return void this.#sendFiles(pieces).then(sent)
+    if (pieces.length === 0) sent()
+    for (const [i, piece] of pieces.entries())
+      this.#socket.write(piece, i === pieces.length - 1 ? sent : undefined)
+  }
+
+  async #sendFiles(pieces: readonly Piece[]): Promise<void> {
+    this.#isSendingFiles = true
+    // A client cannot tell where half an answer ends.
+    await this.#socket.sendPieces!(pieces).catch(() => this.close())
+    this.#isSendingFiles = false
+    if (this.#slots.length > 0) this.#writeSoon()
   }
 
   #taken(bytes: number): void {
@@ -337,12 +393,20 @@ export class Connection implements Client {
     this.#isPutBack = false
     this.#requestSince = Number.POSITIVE_INFINITY
     if (this.#request !== null) this.#giveBack()
-    for (const { isReady, giveBack } of this.#slots) if (!isReady) this.#parts.abandon(giveBack)
+    for (const { isReady, giveBack, loan } of this.#slots) {
+      if (isReady) loan.end()
+      else this.#parts.abandon(giveBack)
+    }
     const waiting = this.#slots.reduce((sum, slot) => sum + slot.bytes, bytes)
     this.#slots = []
     this.#request = null
     if (waiting > 0) this.#parts.take(-waiting)
   }
+}
+
+/** A range of a file takes no memory, but a descriptor. So it counts as a long answer. */
+function memoryOf(piece: Piece): number {
+  return piece instanceof FileRange ? LONG_ANSWER_BYTES : piece.length
 }
 
 /** Says what a client means whose first four bytes are no length of a request. */

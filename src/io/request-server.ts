@@ -5,6 +5,7 @@ import type { Timer } from './clock.ts'
 import type { OnClosing } from './closing.ts'
 import type { ClientSocket } from './request-connection.ts'
 import { Connection, type GiveBack, type Handle, type ServerClock } from './request-connection.ts'
+import { TcpClientSocket } from './tcp-client-socket.ts'
 
 const LOOK_MS = 5_000
 const CONNECTIONS_MAX = 10_000
@@ -22,6 +23,10 @@ export type RequestServerOptions = {
   readonly connectionsMax?: number
   /** {@link Turn.mayOverlap}. Left out: every request waits for the answers before it. */
   readonly mayOverlap?: (request: Buffer) => boolean
+  /** True if nothing keeps a part of this request when it is answered. Its memory is then used again. Left out: false. */
+  readonly isReused?: (request: Buffer) => boolean
+  /** True: answers may have ranges of files, where the system can send those. */
+  readonly sendsFiles?: boolean
   readonly onClosing?: OnClosing
 }
 
@@ -57,7 +62,9 @@ export class RequestServer {
 
   /** May be called again, for another address: all of them share memory and connections. Resolves with the port. */
   async listen({ name, host, port }: Listener): Promise<number> {
-    const server = createServer({ noDelay: true }, socket => this.accept(socket, name))
+    const server = createServer({ noDelay: true }, socket =>
+      this.accept(new TcpClientSocket(socket, this.#options.sendsFiles ?? false), name),
+    )
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
       server.listen(port, host, () => {
@@ -78,9 +85,13 @@ export class RequestServer {
     return this.#bytes
   }
 
+  get memoryBytesMax(): number {
+    return this.#options.memoryBytesMax
+  }
+
   /** Takes memory for data that is read for an answer. Resolves when there is some, with a function that gives it back. */
   async reserve(bytes: number): Promise<() => void> {
-    while (!this.#hasSpaceForAnswers()) {
+    while (!this.#hasSpaceForAnswers(bytes)) {
       this.#capacity ??= deferred()
       await this.#capacity.promise
     }
@@ -108,13 +119,19 @@ export class RequestServer {
       if (idle === undefined) return void socket.destroy()
       idle.close()
     }
-    const { requestBytesMax, memoryBytesMax, mayOverlap = () => false } = this.#options
+    const {
+      requestBytesMax,
+      memoryBytesMax,
+      mayOverlap = () => false,
+      isReused = () => false,
+    } = this.#options
     const connection: Connection = new Connection(socket, {
       listener,
       clock: this.#clock,
       requestBytesMax,
       handle: this.#handle,
       mayOverlap,
+      isReused,
       onClosing,
       // Every connection may always use this share: short requests are read also while long ones wait.
       hasSpace: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasSpace(),
@@ -132,9 +149,12 @@ export class RequestServer {
     return hasSpace
   }
 
-  #hasSpaceForAnswers(): boolean {
+  #hasSpaceForAnswers(bytes = 1): boolean {
     const { memoryBytesMax } = this.#options
-    return this.#bytes < memoryBytesMax || this.#bytes - this.#requestBytes < ANSWERS_SHARE * memoryBytesMax
+    return (
+      this.#bytes + bytes <= memoryBytesMax ||
+      this.#bytes - this.#requestBytes < ANSWERS_SHARE * memoryBytesMax
+    )
   }
 
   #takeForRequest(bytes: number): GiveBack {

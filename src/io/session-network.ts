@@ -105,6 +105,7 @@ export class SessionNetwork implements SessionDialer {
         reason => finish(reason),
       )
       stream.frameBytesMax = this.#kind.frameBytesMax
+      if (this.#kind.isBinary) stream.readIntoPool()
       stream.send(
         Buffer.from(this.#key.prove(...parts(this.#kind, 'dialer', hello, dialerNonce, acceptorNonce))),
       )

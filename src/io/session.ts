@@ -13,7 +13,12 @@ export interface Session {
 }
 
 /** The same as the answer over REST: an HTTP status, and the body. Bytes are sent as a list of buffers, and come in one. */
-export type SessionAnswer = { readonly status: number; readonly body: unknown }
+export type SessionAnswer = {
+  readonly status: number
+  readonly body: unknown
+  /** Called when the bytes of the body are not needed any more; not if the session ends first. */
+  readonly sent?: () => void
+}
 
 /** Answers one request of the other side. May throw: then the session ends. */
 export type Respond = (name: string, body: unknown) => Promise<SessionAnswer>

@@ -9,6 +9,7 @@ import type { Clock } from '../io/clock.ts'
 import type { Disk } from '../io/disk.ts'
 import { FreeSpaceWatch } from '../io/free-space-watch.ts'
 import type { Network, Target } from '../io/network.ts'
+import type { CommandType } from '../metadata/command.ts'
 import type { RaftOptions, Restored } from '../raft/options.ts'
 import { type Configuration, membersOf } from '../raft/voters.ts'
 import type { Log } from '../raft-log/raft-log.ts'
@@ -91,11 +92,14 @@ export class MetadataNode {
       {
         lowDisk: (free, least) => {
           events.lowDisk(free, least)
-          this.consensus.refuseProposals(fullText(free, least))
+          const mayUseReserve = (): boolean => (this.freeSpace.freeBytes ?? free) >= least * LAST_SHARE
+          this.consensus.refuseProposals(type =>
+            USES_RESERVE.has(type) && mayUseReserve() ? null : fullText(free, least),
+          )
         },
         enoughDisk: () => {
           events.enoughDisk()
-          this.consensus.refuseProposals(null)
+          this.consensus.refuseProposals(() => null)
         },
       },
     )
@@ -218,6 +222,20 @@ function targetsOf(members: Configuration, { raft, targets }: MetadataNodeOption
   const byId = new Map([...recorded, ...targets].map(target => [target.nodeId, target]))
   return [...byId.values()]
 }
+
+/** The reserve is there for commands that free space, and for those that keep partitions served meanwhile. */
+const USES_RESERVE: ReadonlySet<string> = new Set<CommandType>([
+  'DeleteTopicCommand',
+  'UpdateTopicConfigCommand',
+  'ChangeClusterConfigCommand',
+  'ChangeOwnConfigCommand',
+  'NoteWriteFaultCommand',
+  'RegisterBrokerCommand',
+  'UpdateBrokerStatusCommand',
+  'UpdateISRCommand',
+])
+/** Below this share of the reserve even those are refused: a log that cannot be written ends the node. */
+const LAST_SHARE = 1 / 8
 
 function fullText(free: number, least: number): string {
   return (

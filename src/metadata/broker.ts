@@ -19,6 +19,9 @@ export type Drain = {
   readonly replicas: number
 }
 
+/** Why a broker takes no records of clients. `copies` false: it takes none from its leaders either. */
+export type WriteFault = { readonly reason: string; readonly copies: boolean }
+
 export type Listener = { readonly name: string; readonly host: string; readonly port: number }
 
 /** Data that a process gives about itself when it registers. */
@@ -86,20 +89,24 @@ export type Broker = BrokerRegistration &
     readonly statusReason: string
     readonly statusSince: number
     readonly drain: Drain | null
+    /** Left out: it can write. With a fault it is DRAINING, as if an operator had said so. */
+    readonly fault?: WriteFault & { readonly since: number }
     /** Version at which this incarnation registered: unique, and growing with each incarnation. */
     readonly brokerEpoch: number
     readonly registeredAt: number
     readonly modifiedAt: number
   }
 
-/** Returns the broker in another status. ONLINE becomes DRAINING while the broker is being drained. */
+/** Returns the broker in another status. ONLINE becomes DRAINING while the broker is being drained, or cannot write. */
 export function withStatus(
   broker: Broker,
   status: Exclude<BrokerStatus, 'DRAINING'>,
   statusReason: string,
   time: number,
 ): Broker {
-  const shown = status === 'ONLINE' && broker.drain !== null ? 'DRAINING' : status
+  const shown =
+    status === 'ONLINE' && (broker.drain !== null || broker.fault !== undefined) ? 'DRAINING' : status
   const statusSince = shown === broker.status ? broker.statusSince : time
-  return { ...broker, status: shown, statusReason, statusSince, modifiedAt: time }
+  const reason = status === 'ONLINE' ? (broker.fault?.reason ?? statusReason) : statusReason
+  return { ...broker, status: shown, statusReason: reason, statusSince, modifiedAt: time }
 }

@@ -11,6 +11,7 @@ import * as drainBroker from './commands/drain-broker.ts'
 import * as electLeaders from './commands/elect-leaders.ts'
 import * as noteRefill from './commands/note-refill.ts'
 import * as noteRejection from './commands/note-rejection.ts'
+import * as noteWriteFault from './commands/note-write-fault.ts'
 import * as raiseLeaderEpochs from './commands/raise-leader-epochs.ts'
 import * as rebalance from './commands/rebalance.ts'
 import * as registerBroker from './commands/register-broker.ts'
@@ -49,6 +50,7 @@ export type Command = (
   | electLeaders.ElectLeadersCommand
   | noteRefill.NoteRefillCommand
   | noteRejection.NoteRejectionCommand
+  | noteWriteFault.NoteWriteFaultCommand
   | raiseLeaderEpochs.RaiseLeaderEpochsCommand
   | rebalance.RebalanceCommand
   | registerBroker.RegisterBrokerCommand
@@ -79,6 +81,7 @@ export const COMMAND_TYPES: readonly CommandType[] = [
   'ElectLeadersCommand',
   'NoteRefillCommand',
   'NoteRejectionCommand',
+  'NoteWriteFaultCommand',
   'RaiseLeaderEpochsCommand',
   'RebalanceCommand',
   'RegisterBrokerCommand',
@@ -139,6 +142,8 @@ function decideInForce(image: Image, command: Command, moment: Moment): Decision
       return noteRefill.decide(image, command, moment)
     case 'NoteRejectionCommand':
       return noteRejection.decide(command)
+    case 'NoteWriteFaultCommand':
+      return noteWriteFault.decide(image, command, moment)
     case 'RaiseLeaderEpochsCommand':
       return raiseLeaderEpochs.decide(image, command, moment)
     case 'RebalanceCommand':

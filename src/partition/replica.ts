@@ -234,7 +234,9 @@ export class Replica {
   #belongs(id: number, isr: readonly number[], image: Image, lagMs: number, now: number): boolean {
     const follower = this.#followers.get(id)
     if (follower === undefined) return false
-    if (isr.includes(id)) return follower.end >= this.#log.end || now - follower.caughtUpAt <= lagMs
+    // Nobody waits for a follower that has said that it copies nothing.
+    const mayCatchUp = now - follower.caughtUpAt <= lagMs && image.broker(id)?.fault?.copies !== false
+    if (isr.includes(id)) return follower.end >= this.#log.end || mayCatchUp
     const isThis = image.broker(id)?.brokerEpoch === follower.brokerEpoch
     return isThis && image.isActive(id) && follower.end >= Math.max(this.highWatermark, this.#epochStart)
   }

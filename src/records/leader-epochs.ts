@@ -6,7 +6,10 @@ export type EpochStart = { readonly epoch: number; readonly start: number }
 /** The end of an epoch: the offset after its last record. */
 export type EpochEnd = { readonly epoch: number; readonly end: number }
 
-/** The leader epochs of the records in a log. Epochs of records that were deleted from the front stay known. */
+/** So many epochs stay known whose records are all deleted. A follower whose last record is in an older one begins anew. */
+const DELETED_KEPT = 16
+
+/** The leader epochs of the records in a log. */
 export class LeaderEpochs {
   #starts: EpochStart[]
 
@@ -45,6 +48,12 @@ export class LeaderEpochs {
   /** Removes the epochs that start at this offset or after it: they have no records. */
   cut(end: number): void {
     this.#starts = this.#starts.filter(({ start }) => start < end)
+  }
+
+  /** Notes that the records before this offset are deleted. */
+  startAt(offset: number): void {
+    const begun = lowerBound(this.#starts.length, i => this.#starts[i]!.start < offset)
+    this.#starts = this.#starts.slice(Math.max(0, begun - 1 - DELETED_KEPT))
   }
 
   /** Removes the epochs that start after this offset. One that starts exactly there stays. */

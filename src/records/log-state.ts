@@ -1,9 +1,8 @@
 import type { CompactedState } from './compaction/compacted-part.ts'
 import type { Gap } from './gaps.ts'
 import type { EpochStart } from './leader-epochs.ts'
-import type { Producer } from './producers.ts'
+import type { TransactionsState } from './producers/transactions.ts'
 import type { SegmentState } from './segments/segment.ts'
-import type { TransactionsState } from './transactions.ts'
 
 /** State of a log in a checkpoint. */
 export type LogState = CompactedState & {
@@ -23,12 +22,11 @@ export type LogState = CompactedState & {
   /** Records before this offset were known to be committed; left out: 0. */
   readonly committed?: number
   readonly epochs: readonly EpochStart[]
-  readonly producers: readonly Producer[]
   /** Left out: there are none. */
   readonly transactions?: TransactionsState
   readonly gaps: readonly Gap[]
 }
 
 export function emptyLog(log: number, topicId: string, partition: number): LogState {
-  return { log, topicId, partition, segments: [], settled: 0, end: 0, epochs: [], producers: [], gaps: [] }
+  return { log, topicId, partition, segments: [], settled: 0, end: 0, epochs: [], gaps: [] }
 }

@@ -6,4 +6,10 @@ export class RecordsMeasures {
   readonly roundMs = new Histogram(LATENCY_BOUNDS_MS)
   /** Bytes of all batches that became durable. */
   bytes = 0
+  /** Bytes that the last checkpoint has added to each of its copies. */
+  checkpointBytes = 0
+  /** Bytes that compaction has written. */
+  compactionBytes = 0
+  /** Producers that were forgotten before their time, for lack of memory. */
+  evictedProducers = 0
 }

@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts'
+import { pool } from '../base/memory-pool.ts'
 import {
   type BatchHeader,
   baseOffsetOf,
@@ -7,21 +8,37 @@ import {
   stamp,
   timeOf,
 } from '../protocol/kafka/record-batch.ts'
+import type { SavedLog } from './checkpoint/checkpoint.ts'
 import { CompactedPart } from './compaction/compacted-part.ts'
-import { type CompactionRules, compact } from './compaction/compaction.ts'
+import type { CompactedLog } from './compaction/compaction.ts'
+import { Compaction } from './compaction/compaction.ts'
+import type { CompactionRules, DueWork } from './compaction/compaction-rules.ts'
+import { dirtyBytes, dueWork } from './compaction/compaction-rules.ts'
 import { type Gap, Gaps, gapText } from './gaps.ts'
 import type { JournalEntry } from './journal/journal-frame.ts'
+import type { Placed } from './journal/placed-batches.ts'
 import { type EpochEnd, type EpochStart, LeaderEpochs } from './leader-epochs.ts'
-import { learnBatch } from './learn-batch.ts'
 import type { LogState } from './log-state.ts'
-import { Producers } from './producers.ts'
-import { Relearning } from './relearning.ts'
-import { DamagedRange, DamagedRecords, fitting, joined, type SegmentLimits } from './segments/segment-file.ts'
+import { isPassing } from './patience.ts'
+import type { AbortedIndexParts } from './producers/aborted-index.ts'
+import { AbortedIndex } from './producers/aborted-index.ts'
+import { learnBatch } from './producers/learn-batch.ts'
+import type { ProducerTable } from './producers/producer-table.ts'
+import { Producers } from './producers/producers.ts'
+import { Relearning } from './producers/relearning.ts'
+import type { Aborted, TransactionInDoubt } from './producers/transactions.ts'
+import { Transactions } from './producers/transactions.ts'
+import type { GrownSegment } from './segments/grown-segments.ts'
+import type { FolderParts } from './segments/log-folder.ts'
+import { ownFiles, removeFiles, removeLogFolder } from './segments/log-folder.ts'
+import type { Lending } from './segments/segment-file.ts'
+import { DamagedRange, DamagedRecords, fitting, type SegmentLimits, timeOr } from './segments/segment-file.ts'
+import { hiddenIn } from './segments/segment-index.ts'
+import { hiddenInPart } from './segments/segment-reader.ts'
 import { isAligned, Segments, type SegmentsParts } from './segments/segments.ts'
+import type { TailMemory } from './tail.ts'
 import { Tail } from './tail.ts'
 import { batchSince, latestBatch } from './time-search.ts'
-import type { TransactionInDoubt } from './transactions.ts'
-import { Transactions } from './transactions.ts'
 
 /** Stands for all parts of the journal that were there at the start. */
 const OLD_PART = 0
@@ -34,7 +51,17 @@ export type RepairKind = {
   readonly resolves?: TransactionInDoubt
 }
 
-export type LogParts = SegmentsParts & { readonly journal: (entry: JournalEntry) => void }
+/** What all logs of a disk share. */
+export type SharedLogParts = Omit<SegmentsParts & AbortedIndexParts, 'folder' | 'changed'> & {
+  readonly producerTable: ProducerTable
+  readonly tails: TailMemory
+  /** No segment is larger, whatever its topic says. */
+  readonly segmentBytes: number
+  /** Takes an entry. The memory of a batch is held for it. */
+  readonly journal: (log: PartitionLog, entry: JournalEntry) => void
+  /** Called when the next checkpoint has something to save of a log. */
+  readonly changed: (log: PartitionLog) => void
+}
 
 /**
  * The log of one partition: whole batches, each with its offset. The newest ones are in memory and in the journal, which all logs share;
@@ -49,10 +76,16 @@ export class PartitionLog {
   readonly segments: Segments
   readonly producers: Producers
   readonly transactions: Transactions
-  readonly #parts: LogParts
+  readonly aborted: AbortedIndex
+  readonly #parts: SharedLogParts & FolderParts
   readonly #epochs: LeaderEpochs
   readonly gaps: Gaps
-  readonly #tail = new Tail()
+  readonly #tail: Tail
+  /** Files are written by one caller at a time. */
+  #writing: Promise<unknown> = Promise.resolve()
+  /** What the cut that is under way needs of the aborted transactions; null: there is no such cut. */
+  #recalled: readonly Aborted[] | null = null
+  isDeleted = false
   #start: number
   #settled: number
   readonly #compacted: CompactedPart
@@ -70,15 +103,20 @@ export class PartitionLog {
   /** Called when another damaged segment is noticed, when a reader meets a gap, and after a check if there are gaps. */
   onDamaged: (reason: string) => void = () => {}
 
-  constructor(state: LogState, parts: LogParts) {
+  constructor(state: SavedLog, shared: SharedLogParts, folder: string) {
+    const changed = (): void => shared.changed(this)
+    const parts = { ...shared, folder, changed }
     this.number = state.log
     this.created = state.created ?? state.log
     this.topicId = state.topicId
     this.partition = state.partition
 
     this.segments = new Segments(parts, state.segments, this)
-    this.producers = new Producers(state.producers)
     this.transactions = new Transactions(state.transactions)
+    const isBusy = (id: number): boolean => this.transactions.open.has(id)
+    this.producers = new Producers(state.producers, { table: parts.producerTable, isBusy, changed })
+    this.aborted = new AbortedIndex(parts, this)
+    this.#tail = new Tail(parts.tails)
     this.#parts = parts
     this.#epochs = new LeaderEpochs(state.epochs)
 
@@ -87,7 +125,7 @@ export class PartitionLog {
     // Later gaps are found again in the journal, if the batches behind them became durable.
     this.gaps = new Gaps(state.gaps.filter(({ from }) => from < state.settled))
     this.#settled = state.settled
-    this.#compacted = new CompactedPart(state)
+    this.#compacted = new CompactedPart(state, parts.now())
     this.#end = state.settled
     this.#durableEnd = state.settled
     this.#committed = state.committed ?? 0
@@ -122,6 +160,12 @@ export class PartitionLog {
   commit(offset: number): void {
     this.#committed = offset
     this.transactions.committed(offset)
+    this.#tail.forgetSettled(offset)
+    this.#changed()
+  }
+
+  #changed(): void {
+    this.#parts.changed(this)
   }
 
   /** Bytes that are in no segment yet. */
@@ -131,7 +175,7 @@ export class PartitionLog {
 
   /** The oldest part of the journal that is needed for this log; null: none is. */
   get oldestPart(): number | null {
-    return this.#tail.batches[0]?.part ?? null
+    return this.#tail.oldestPart
   }
 
   /** True if a segment is damaged, or the log has a gap. */
@@ -156,8 +200,8 @@ export class PartitionLog {
 
   /** The time of the newest records, in epoch milliseconds; null: there are none, or they have no time. */
   get newestTime(): number | null {
-    const batch = this.#tail.batches.at(-1)
-    const time = batch === undefined ? this.segments.latest : timeOf(batch.bytes)
+    const batch = this.#tail.newest
+    const time = batch === undefined ? this.segments.latest : timeOf(batch)
     return time >= 0 && Number.isFinite(time) ? time : null
   }
 
@@ -179,15 +223,61 @@ export class PartitionLog {
       epochs: [...this.#epochs.all],
       ...(this.#start === 0 ? {} : { start: this.#start }),
       ...this.#compacted.state,
-      producers: [...this.producers.all],
       ...(this.transactions.isEmpty ? {} : { transactions: this.transactions.state }),
       gaps: this.gaps.all,
     }
   }
 
+  /** Returns its part of a checkpoint. `saved` is to be called when that is durable, and deletes the files that it no longer names. */
+  save(isWhole: boolean): { readonly state: SavedLog; readonly saved: () => Promise<void> } {
+    const { state, segments } = this
+    const { replaced } = segments
+    const saved = async (): Promise<void> => {
+      segments.grown.saved(state.settled)
+      if (replaced.length > 0) await segments.removeReplaced(replaced)
+      await this.aborted.removeAllBut(state.transactions?.pages ?? [])
+    }
+    return { state: { ...state, producers: this.producers.takeChanges(isWhole) }, saved }
+  }
+
+  /** Writes what is new in the indexes to their files. On a full disk it stays in memory. */
+  storeIndexes(): Promise<void> {
+    return this.#alone(async () => {
+      if (this.isDeleted) return
+      await this.segments.storeIndexes()
+      await this.aborted.store()
+    }).catch(error => (isPassing(error) ? undefined : Promise.reject(error)))
+  }
+
+  #alone<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#writing.then(work)
+    this.#writing = done.catch(() => {})
+    return done
+  }
+
+  /** Removes files that do not belong to the log. A crash or a cut has left them behind. */
+  removeUnknown(): Promise<void> {
+    this.segments.giveUp()
+    return this.#alone(async () => {
+      const found = await ownFiles(this.#parts)
+      const known = new Set([...this.segments.paths, ...this.aborted.paths])
+      await removeFiles(
+        this.#parts,
+        found.filter(path => !known.has(path)),
+      )
+    })
+  }
+
+  /** Deletes all files of the log, which must be {@link isDeleted}. */
+  removeAll(): Promise<void> {
+    this.segments.clear()
+    this.producers.clear()
+    return this.#alone(() => removeLogFolder(this.#parts))
+  }
+
   // Writing.
 
-  /** Appends a batch on the leader. Its bytes belong to the log from now on. Returns its base offset; it is durable when {@link durableEnd} has passed it. */
+  /** Appends a batch on the leader. Its bytes must not change from now on. Returns its base offset; it is durable when {@link durableEnd} has passed it. */
   append(batch: Buffer, leaderEpoch: number, header = headerOf(batch)): number {
     assert(this.#epochs.newest === leaderEpoch, 'a leader begins its epoch before it takes records')
     const baseOffset = this.#end
@@ -210,6 +300,7 @@ export class PartitionLog {
     this.gaps.add({ from: this.#end, to: offset, isShared: true })
     this.transactions.passHole(this.#end)
     this.#end = offset
+    this.#changed()
   }
 
   /** True if the batch is the next one. If the log is empty, the batch may begin with records from before the start: batches are kept whole. */
@@ -219,22 +310,33 @@ export class PartitionLog {
     return base <= this.#end && lastOffsetOf(batch) >= this.#end
   }
 
-  #admit(batch: Buffer, header: BatchHeader): void {
+  #admit(given: Buffer, header: BatchHeader): void {
+    const batch = pool.kept(given)
     this.#add(batch, null)
     learnBatch(this, batch, header, this.#parts.now())
     const { baseOffset: offset, leaderEpoch: epoch } = header
-    this.#parts.journal({ kind: 'batch', log: this.number, offset, epoch, bytes: batch })
+    pool.hold(batch)
+    this.#parts.journal(this, {
+      kind: 'batch',
+      log: this.number,
+      offset,
+      epoch,
+      bytes: batch,
+      end: this.#end,
+    })
+    this.#changed()
   }
 
   beginEpoch(epoch: number): void {
     if (!this.#epochs.begin({ epoch, start: this.#end })) return
-    this.#parts.journal({
+    this.#parts.journal(this, {
       kind: 'epoch',
       log: this.number,
       offset: this.#end,
       epoch,
       bytes: Buffer.alloc(0),
     })
+    this.#changed()
   }
 
   #add(bytes: Buffer, part: number | null): void {
@@ -242,25 +344,55 @@ export class PartitionLog {
     this.#end = lastOffsetOf(bytes) + 1
   }
 
-  /** Notes that the journal has this batch, in this part. Batches become durable in their order. */
-  written(offset: number, part: number): void {
-    this.#durableEnd = this.#tail.written(offset, part)
+  /** Notes that the records before this offset are durable, the last ones by this part of the journal. */
+  written(end: number, part: number): void {
+    this.#tail.written(end - 1, part)
+    this.#durableEnd = end
   }
 
-  /** Writes durable batches to a segment: one, or as many as fit into `space`, where they are joined. Returns how many bytes are settled. */
-  async settle(space: Buffer, segmentBytesMax: number): Promise<number> {
-    // Batches whose records are all deleted need no segment any more.
-    const deleted = this.#tail.countBefore(this.#start)
-    const batches = deleted > 0 ? [] : fitting(this.#tail.durable(), space.length)
-    if (deleted + batches.length === 0) return 0
-    if (batches.length > 0) {
-      const { segmentBytes, segmentMs } = this.limits
-      await this.segments.append(joined(batches, space), Math.min(segmentBytes, segmentBytesMax), segmentMs)
-    }
+  /** Writes durable batches to a segment: one, or as many as fit. Returns how many bytes are settled. */
+  settle(bytesMax: number): Promise<number> {
+    return this.#alone(() => this.#settle(this.#tail.unsettled(), bytesMax))
+  }
 
-    const { bytes, end } = this.#tail.drop(deleted + batches.length)
-    this.#settled = this.#tail.isEmpty ? this.#end : end
+  /**
+   * Writes all batches before this offset to segments, and syncs them. `settled` is called with their bytes. Resolves
+   * with what the journal must be told for them to be durable.
+   */
+  place(end: number, settled: (bytes: number) => void): Promise<GrownSegment[]> {
+    return this.#alone(async () => {
+      while (this.#settled < end && !this.#tail.isEmpty)
+        settled(await this.#settle(this.#tail.unsettled(end), Number.POSITIVE_INFINITY))
+      await this.#parts.files.sync(this.segments.grown.paths)
+      return this.segments.grown.take()
+    })
+  }
+
+  async #settle(unsettled: Iterable<Buffer>, bytesMax: number): Promise<number> {
+    const segmentBytes = Math.min(this.limits.segmentBytes, this.#parts.segmentBytes)
+    const batches = fitting(unsettled, Math.min(bytesMax, segmentBytes))
+    // Batches whose records are all deleted need no segment any more.
+    const deleted = batches.filter(batch => lastOffsetOf(batch) < this.#start).length
+    if (deleted > 0) return this.#wasSettled(deleted)
+    let bytes = 0
+    if (batches.length > 0)
+      await this.segments.append(batches, { ...this.limits, segmentBytes }, () => {
+        bytes = this.#wasSettled(batches.length)
+      })
     return bytes
+  }
+
+  #wasSettled(count: number): number {
+    const { bytes, end } = this.#tail.settle(count)
+    this.#settled = this.#tail.isEmpty ? this.#end : end
+    this.#tail.forgetSettled(Math.max(this.#committed, this.#start))
+    this.#changed()
+    return bytes
+  }
+
+  /** Forgets the batches in memory: the log is deleted. Returns the bytes of those that were not settled. */
+  discardTail(): number {
+    return this.#tail.cut(0)
   }
 
   /**
@@ -278,6 +410,14 @@ export class PartitionLog {
       // An earlier cut could remove committed records. A batch that spans the cut counts as damaged, and is repaired.
       return offset
     }
+  }
+
+  /** Reads what a {@link cut} at this offset needs. If that is damaged, transactions that reach over the cut are not known any more. */
+  async prepareCut(offset: number): Promise<void> {
+    this.#recalled = await this.aborted.recall(offset).catch((error: unknown) => {
+      if (error instanceof DamagedRecords) return []
+      throw error
+    })
   }
 
   /** Cuts the log at this offset, where a batch begins, and gives it another number. Returns how many of the removed bytes were in no segment. */
@@ -300,7 +440,10 @@ export class PartitionLog {
     this.#epochs.cut(offset)
     this.gaps.cut(offset)
     this.producers.truncate(offset)
-    this.transactions.truncate(offset)
+    this.transactions.truncate(offset, this.#recalled ?? [])
+    if (this.#recalled !== null) this.aborted.unpin()
+    this.#recalled = null
+    this.#changed()
     return bytes
   }
 
@@ -312,6 +455,10 @@ export class PartitionLog {
     if (offset <= this.#start) return []
 
     this.#start = offset
+    this.#changed()
+    this.#tail.forgetSettled(offset)
+    this.#epochs.startAt(offset)
+    this.#compacted.startAt(offset)
     this.gaps.startAt(offset)
     this.transactions.forgetBefore(offset)
     if (offset > this.#end) {
@@ -335,35 +482,49 @@ export class PartitionLog {
   ): Promise<boolean> {
     if (!isAligned(range, this.ranges)) return false
     const isKnown = isSame === true && this.gaps.inside(range).length === 0
-    const relearning = isKnown ? null : new Relearning(this, range.from, this.#parts.now())
-    const taken = this.#compacted.replacedBy(relearning?.passing(batches) ?? batches, range.from)
+    const replace = (relearning: Relearning | null): Promise<boolean> => {
+      const taken = this.#compacted.replacedBy(relearning?.passing(batches) ?? batches, range.from)
+      return this.segments.repair(range, taken, this.limits.segmentBytes, {
+        prepare: () => relearning?.catchUp() ?? null,
+        done: () => {
+          relearning?.apply()
+          this.gaps.fill(range)
+          this.#tail.forgetSettled()
+          if (resolves !== undefined) this.transactions.resolve(resolves)
+        },
+      })
+    }
+    return isKnown ? replace(null) : this.#relearn(range.from, replace)
+  }
 
-    return this.segments.repair(range, taken, this.limits.segmentBytes, {
-      prepare: () => relearning?.catchUp() ?? null,
-      done: () => {
-        relearning?.apply()
-        this.gaps.fill(range)
-        if (resolves !== undefined) this.transactions.resolve(resolves)
-      },
-    })
+  /** Runs work that learns the producers and transactions again from this offset on. Resolves with false if the segments change first. */
+  async #relearn(from: number, work: (relearning: Relearning) => Promise<boolean>): Promise<boolean> {
+    const haveChanged = this.segments.watch()
+    try {
+      const recalled = await this.aborted.recall(from <= this.#start ? 0 : from)
+      return !haveChanged() && (await work(new Relearning(this, from, this.#parts.now(), recalled)))
+    } finally {
+      this.aborted.unpin()
+      this.#changed()
+    }
   }
 
   /**
    * Reads the transactions again that are not compacted here, and so finds those whose markers an older release has
    * lost. Resolves with false if the segments change meanwhile. Throws {@link DamagedRecords}.
    */
-  async checkTransactions(): Promise<boolean> {
+  checkTransactions(): Promise<boolean> {
     const haveChanged = this.segments.watch()
-    const relearning = new Relearning(this, this.#compacted.end, this.#parts.now())
-    while (!haveChanged()) {
-      const reading = relearning.catchUp()
-      if (reading === null) {
-        relearning.apply()
-        return true
-      }
-      await reading
-    }
-    return false
+    return this.#relearn(this.#compacted.end, async relearning => {
+      for (
+        let reading = relearning.catchUp();
+        reading !== null && !haveChanged();
+        reading = relearning.catchUp()
+      )
+        await reading
+      if (!haveChanged()) relearning.apply()
+      return !haveChanged()
+    })
   }
 
   /**
@@ -383,46 +544,90 @@ export class PartitionLog {
     return this.#compacted.end
   }
 
-  /** Compacts older segments: only the newest record of each key stays. Resolves with whether any were rewritten. Throws {@link DamagedRecords}. */
-  compact(rules: CompactionRules): Promise<boolean> {
-    const { segments, transactions, producers } = this
-    return compact({
-      ...rules,
-      segments,
-      transactions,
-      producers,
-      segmentBytes: this.limits.segmentBytes,
-      compacted: this.#compacted.end,
-      outlived: this.#compacted.thinnedBefore(rules.deletedBefore),
-      reached: end => {
-        this.#compacted.reached(end, this.#parts.now(), rules.deletedBefore)
-        transactions.forgetBefore(end)
-      },
-    })
+  /** Bytes in closed segments that were never compacted, about. */
+  get dirtyBytes(): number {
+    return dirtyBytes(this.segments.closed(this.#settled), this.#compacted.end)
+  }
+
+  /** The time of the oldest record that is in no closed segment, in epoch milliseconds; null: there is none. */
+  get openSince(): number | null {
+    const { oldest } = this.#tail
+    return this.segments.growingSince ?? (oldest === undefined ? null : timeOr(oldest, this.#parts.now()))
+  }
+
+  /** {@link dueWork} */
+  dueCompaction(rules: CompactionRules): DueWork | null {
+    return dueWork(this.segments.closed(this.#settled), this.#compacted, rules)
+  }
+
+  /** {@link Compaction.run}, if that is due. `replaced`: {@link CompactedLog.replaced}. */
+  async compact(rules: CompactionRules, replaced: CompactedLog['replaced']): Promise<boolean> {
+    const work = this.dueCompaction(rules)
+    if (work === null) return false
+    const { segments, aborted, producers } = this
+    const reached: CompactedLog['reached'] = (end, tombstones) => {
+      this.#compacted.reached(end, tombstones, this.#parts.now())
+      this.transactions.forgetBefore(end)
+      this.#changed()
+    }
+    const segmentBytes = Math.min(this.limits.segmentBytes, this.#parts.segmentBytes)
+    const log = { segments, aborted, producers, compacted: this.#compacted, segmentBytes, reached, replaced }
+    return new Compaction(log, rules, work).run()
   }
 
   // Reading.
 
-  /** Returns whole batches from the one with `offset` on: at least one, then as many as fit. Empty at the end. Throws {@link DamagedRecords}. */
-  read(offset: number, bytesMax: number): Buffer[] | Promise<Buffer[]> {
-    if (offset < this.#settled) return this.#readSettled(offset, bytesMax)
-    return fitting(this.#tail.from(offset), bytesMax)
+  /**
+   * Returns whole batches from the one with `offset` on: at least one, then as many as fit. Empty at the end. Without
+   * `lending` they belong to the caller. Throws {@link DamagedRecords}.
+   */
+  read(offset: number, bytesMax: number, lending?: Lending): Buffer[] | Promise<Buffer[]> {
+    if (!this.isInMemory(offset)) return this.#readSettled(offset, bytesMax, lending)
+    const batches = fitting(this.#tail.from(offset), bytesMax)
+    if (lending === undefined) return batches.map(batch => pool.copyOut(batch))
+    for (const batch of batches) lending.loan.hold(batch)
+    return batches
   }
 
-  async #readSettled(offset: number, bytesMax: number): Promise<Buffer[]> {
-    const batches = await this.segments.read(offset, bytesMax).catch((error: unknown) => {
+  isInMemory(offset: number): boolean {
+    return offset >= this.#settled || this.#tail.hasSettled(offset)
+  }
+
+  async #readSettled(offset: number, bytesMax: number, lending?: Lending): Promise<Buffer[]> {
+    const batches = await this.segments.read(offset, bytesMax, lending).catch((error: unknown) => {
       // The file may have been deleted meanwhile.
       if (offset < this.#start || offset >= this.#end) return []
       throw this.#noted(error, offset)
     })
-
     // The segments may end with a gap. The next batches are then in memory.
     const gap = this.gaps.next(offset)
-    if (batches.length === 0 && gap !== undefined && gap.from <= offset) return this.read(gap.to, bytesMax)
+    if (batches.length === 0 && gap !== undefined && gap.from <= offset)
+      return this.read(gap.to, bytesMax, lending)
 
     const base = batches[0] === undefined ? offset : baseOffsetOf(batches[0])
     if (base <= offset || this.lacks(offset, base)) return batches
     throw this.#noted(new DamagedRange(this.segments.folder, offset, base), offset)
+  }
+
+  /**
+   * Counts the records before this offset that consumers get: no markers, and none that was aborted or compacted away.
+   * Null: an index has to be built first. Throws {@link DamagedRecords}.
+   */
+  async countBefore(to: number): Promise<number | null> {
+    const range = { from: this.#start, to }
+    if (to <= range.from) return 0
+    const settled = Math.min(to, this.#settled)
+    const lost = this.gaps.inside(range).reduce((sum, gap) => sum + gap.to - gap.from, 0)
+    const unsettled = [...this.#tail.unsettled(to)]
+      .filter(batch => hiddenIn(batch) > 0)
+      .map(batch => pool.copyOut(batch))
+    const [aborted, inSegments, ...inTail] = await Promise.all([
+      this.aborted.recordsIn({ from: Math.max(range.from, this.#compacted.end), to }),
+      settled > range.from ? this.segments.hiddenIn({ ...range, to: settled }) : 0,
+      ...unsettled.map(async batch => hiddenIn(batch) - (await hiddenInPart(batch, range.from))),
+    ])
+    if (inSegments === null) return null
+    return Math.max(0, to - range.from - lost - aborted - inTail.reduce((sum, one) => sum + one, inSegments))
   }
 
   /** True if all records from the offset `from` up to `to` are known to be missing: they were deleted, or lost with the journal. */
@@ -436,9 +641,12 @@ export class PartitionLog {
     return error
   }
 
-  /** Reads all that is in segments, so that damage is noticed before the records are needed. `pause` is awaited after each batch. */
-  async check(pause: (bytes: number) => Promise<void>): Promise<void> {
-    for (const { base } of this.segments.state)
+  /**
+   * Reads the segments that were not checked since a time (epoch milliseconds), so that damage is noticed before the
+   * records are needed. `pause` is awaited after each batch.
+   */
+  async check(pause: (bytes: number) => Promise<void>, since = Number.POSITIVE_INFINITY): Promise<void> {
+    for (const base of this.segments.uncheckedSince(since))
       try {
         await this.segments.check(base, batch => pause(batch.length))
         this.segments.note(base, false)
@@ -476,19 +684,35 @@ export class PartitionLog {
 
   // After a start.
 
-  /** Takes a batch from the journal. `known`: the checkpoint already has what the batch tells of its producer. Returns how many bytes are to be settled. */
-  recover(batch: Buffer, known: boolean): number {
-    const offset = baseOffsetOf(batch)
-    if (offset < this.#end && !this.continues(batch)) return 0
-    this.recoverEnd(offset)
-    this.#add(batch, OLD_PART)
-    this.#durableEnd = this.#end
+  /** Takes a batch from the journal. Returns how many bytes are to be settled. */
+  recover(batch: Buffer): number {
+    if (!this.#recoverHeader(batch)) return 0
+    this.#tail.add(batch, OLD_PART)
+    return batch.length
+  }
 
+  /** Takes batches that went past the journal. All before them are in segments, too. Returns the bytes of those that were waiting for that. */
+  recoverPlaced({ segments, headers }: Placed): number {
+    if (lastOffsetOf(headers.at(-1)!) < this.#settled) return 0
+    this.segments.recover(segments, this.#settled)
+    for (const header of headers) this.#recoverHeader(header)
+    this.#settled = this.#end
+    this.segments.dropBefore(this.#start, this.#settled)
+    return this.#tail.cut(0)
+  }
+
+  /** False: the log has the batch already. */
+  #recoverHeader(batch: Buffer): boolean {
     const header = headerOf(batch)
+    const offset = header.baseOffset
+    if (offset < this.#end && !this.continues(batch)) return false
+    this.recoverEnd(offset)
+    this.#end = header.lastOffset + 1
+    this.#durableEnd = this.#end
     // The entry that began the epoch may have been in a damaged frame.
     this.recoverEpoch({ epoch: header.leaderEpoch, start: offset })
-    if (!known) learnBatch(this, batch, header, this.#parts.now())
-    return batch.length
+    if (offset >= this.#learnedEnd) learnBatch(this, batch, header, this.#parts.now())
+    return true
   }
 
   /** Takes the end that the log had according to the journal. Returns whether records before it were not found: they are lost. */

@@ -18,21 +18,35 @@ export function isPassing(error: unknown): boolean {
 export class Patience {
   readonly #parts: PatienceParts
   #hasEnded = false
+  /** The errors for which work waits now. */
+  readonly #waiting = new Set<unknown>()
 
   constructor(parts: PatienceParts) {
     this.#parts = parts
   }
 
+  /** The error for which work has waited longest; null: none waits. */
+  get error(): unknown {
+    return this.#waiting.values().next().value ?? null
+  }
+
   /** Runs `work`, and tries again while there is no space. Each attempt must write everything again: a failed one may have lost data. */
   async run<T>(work: () => Promise<T>): Promise<T> {
-    for (let isFirst = true; ; isFirst = false) {
-      try {
-        return await work()
-      } catch (error) {
-        if (this.#hasEnded || !isPassing(error)) throw error
-        if (isFirst) this.#parts.waits(error)
+    let first: unknown = null
+    try {
+      for (;;) {
+        try {
+          return await work()
+        } catch (error) {
+          if (this.#hasEnded || !isPassing(error)) throw error
+          if (first === null) this.#parts.waits(error)
+          first ??= error
+          this.#waiting.add(first)
+        }
+        await sleep(this.#parts.clock, AGAIN_MS)
       }
-      await sleep(this.#parts.clock, AGAIN_MS)
+    } finally {
+      this.#waiting.delete(first)
     }
   }
 

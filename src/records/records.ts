@@ -1,80 +1,100 @@
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { assert } from '../base/assert.ts'
-import type { CompactionRules } from './compaction/compaction.ts'
+import { inParallel } from '../base/in-parallel.ts'
+import { pool } from '../base/memory-pool.ts'
+import type { Checkpoint, SavedLog } from './checkpoint/checkpoint.ts'
+import { COPIES, DamagedCheckpoint, FORMAT } from './checkpoint/checkpoint.ts'
+import { CheckpointWriter } from './checkpoint/checkpoint-writer.ts'
+import { Checkpointer } from './checkpoint/checkpointer.ts'
+import { readCheckpoint } from './checkpoint/read-checkpoint.ts'
+import { NoRoom } from './compaction/compaction.ts'
+import type { CompactionRules } from './compaction/compaction-rules.ts'
 import type { Gap } from './gaps.ts'
-import { type Checkpoint, DamagedCheckpoint, readCheckpoint, writeCheckpoint } from './journal/checkpoint.ts'
+import { Bypass } from './journal/bypass.ts'
 import { Journal, type JournalStart } from './journal/journal.ts'
 import type { JournalEntry } from './journal/journal-frame.ts'
-import { partName, sequenceOf } from './journal/journal-part.ts'
 import { type FoundJournal, readJournal } from './journal/journal-recovery.ts'
 import { JournalReplay } from './journal/journal-replay.ts'
+import { placedBytes } from './journal/placed-batches.ts'
+import { Renewals } from './journal/renewals.ts'
 import { emptyLog, type LogState } from './log-state.ts'
 import { RecordsMeasures } from './measures.ts'
-import type { RepairKind } from './partition-log.ts'
+import type { RepairKind, SharedLogParts } from './partition-log.ts'
 import { PartitionLog } from './partition-log.ts'
 import { isPassing, Patience } from './patience.ts'
-import { EXPIRY_MS } from './producers.ts'
-import type { RecordsOptions, RecordsParts } from './records-parts.ts'
+import { ProducerTable } from './producers/producer-table.ts'
+import type { RecordsLimits, RecordsOptions, RecordsParts } from './records-parts.ts'
+import { RECORDS_LIMITS } from './records-parts.ts'
+import { removeLogFolder } from './segments/log-folder.ts'
 import { OpenFiles } from './segments/open-files.ts'
+import { RowFiles } from './segments/row-files.ts'
 import { DamagedRecords } from './segments/segment-file.ts'
-import { removeLogFolder } from './segments/segments.ts'
-import { PIECE_BYTES, Settler } from './segments/settler.ts'
+import { Settler } from './segments/settler.ts'
 
-const MIB = 1024 * 1024
 /** The end of a {@link folderName}. Other entries among the logs are somebody else's, and stay. */
 const LOG_FOLDER = /-\d+\.\d+$/
-const OPEN_FILES_MAX = 300
-/** Maximum number of producers that all logs remember together. */
-const PRODUCERS_MAX = 500_000
-/** Largest part of the journal: after a crash it is read in one piece, and Node reads no file of 2 GiB. */
-const PART_BYTES_MAX = 1024 * MIB
+/** What has changed gets into a checkpoint after this time, even if the journal is far from full. */
+const CHECKPOINT_MS = 60_000
+/** While a checkpoint is under way, no more is flushed if the journal has so many parts. */
+const PARTS_MAX = 4
+/** A part of the journal takes this share of the free space at most. */
+const FREE_SHARE = 1 / 16
+const NOTHING = Buffer.alloc(0)
 
 /**
  * Entry point of this room: the partition logs of one disk. New batches go to the journal first, synced together with those of all other logs, and later
  * to a segment of their own log.
  *
  * ```
- *  checkpoint, checkpoint.copy           the state of every log                           (checkpoint.ts)
+ *  checkpoint                            the format of the folder                         (format-file.ts)
+ *  checkpoint.a, checkpoint.b            the state of every log, twice                    (sections.ts)
  *  journal/0000000007.journal            batches of all logs that are in no segment yet   (journal-part.ts, journal-frame.ts)
  *  logs/<topic id>-3.12/00...0.log       batches of partition 3; 12 is the log's number   (segments.ts)
  *  logs/<topic id>-3.12/00...0.4.log     the same, rewritten by compaction                (compaction.ts)
+ *  logs/<topic id>-3.12/00...0.index     offsets and times in that segment                (segment-index.ts)
+ *  logs/<topic id>-3.12/00...1.aborted   aborted transactions                             (aborted-index.ts)
  * ```
  */
 export class Records {
   readonly measures = new RecordsMeasures()
-  readonly #options: RecordsOptions
+  readonly #limits: RecordsLimits
   readonly #parts: RecordsParts
-  readonly #journalFolder: string
   readonly #logsFolder: string
   readonly #files: OpenFiles
   readonly #logs = new Map<number, PartitionLog>()
+  readonly #shared: SharedLogParts
   readonly #patience: Patience
-  readonly #settler: Settler
   readonly #journal: Journal
+  readonly #bypass: Bypass
+  readonly #settler: Settler
+  readonly #checkpointer: Checkpointer
+  readonly #renewals: Renewals
   /** Callbacks of logs that are being deleted: called when the deletion is durable. */
   readonly #deletions = new Map<number, () => void>()
   /** Logs that are being cut. Until such a log has its new number, the journal can take no entry about it. */
   readonly #cutting = new Map<PartitionLog, Promise<void>>()
   /** Callbacks of logs that are being cut, by the numbers that they get. */
   readonly #cuts = new Map<number, () => void>()
-  /** Callbacks of logs whose starts are moving, in the order of the journal. */
-  readonly #starts: (() => void)[] = []
+  /** Callbacks of logs whose starts are moving, by their entries. */
+  readonly #starts = new Map<JournalEntry, () => void>()
   /** The log that is being compacted; one at a time. */
   #compacting: { readonly log: PartitionLog; readonly done: Promise<unknown> } | null = null
   #nextLog: number
-  #checkpointBytes = 0
+  #lookedAt: number
   #hasFailed = false
+  #failure: unknown = null
   #isClosed = false
 
-  /** Opens the logs of a disk, and recovers what a crash has left. Throws {@link DamagedCheckpoint} and what the disk throws. */
+  /** Opens the logs of a disk, and recovers what a crash has left. Throws {@link UnreadableCheckpoint} and what the disk throws. */
   static async open(options: RecordsOptions, parts: RecordsParts): Promise<Records> {
     const { disk, events, salt } = parts
     const journal = join(options.folder, 'journal')
     for (const folder of [journal, join(options.folder, 'logs')]) await disk.makeFolder(folder)
     const checkpoint = await readCheckpoint(disk, options.folder)
     const start = checkpoint?.journal ?? { sequence: 1, frame: 1, salt }
-    const found = await readJournal(disk, journal, start, checkpoint?.oldestPart)
-    if (checkpoint === null && found.paths.length > 0) throw new DamagedCheckpoint(options.folder, 'missing')
+    const found = await readJournal(disk, journal, start, checkpoint ?? {})
+    if (checkpoint === null && found.paths.length > 0)
+      throw new DamagedCheckpoint(join(options.folder, COPIES[0]!), 'missing')
     for (const text of found.damage) events.damaged(text)
 
     const records = new Records(options, parts, checkpoint, found.next)
@@ -88,39 +108,99 @@ export class Records {
     checkpoint: Checkpoint | null,
     start: JournalStart,
   ) {
-    const { segmentBytes = 1024 * MIB, partBytesMin = 16 * MIB, unsettledBytesMax = 64 * MIB } = options
-    this.#options = options
+    const { folder, ...given } = options
+    const limits = { ...RECORDS_LIMITS, ...given }
+    const { disk, clock, events, freeBytes = () => Number.POSITIVE_INFINITY } = parts
+    const { measures } = this
+    const failed = (error: unknown): void => this.#fail(error)
+    const look = (): void => this.#settler.look()
+    const patience = new Patience({ clock, waits: error => events.waits(error) })
+    this.#limits = limits
     this.#parts = parts
-    this.#journalFolder = join(options.folder, 'journal')
-    this.#logsFolder = join(options.folder, 'logs')
-    this.#files = new OpenFiles(parts.disk, options.openFilesMax ?? OPEN_FILES_MAX)
+    this.#patience = patience
+    this.#logsFolder = join(folder, 'logs')
     this.#nextLog = checkpoint?.nextLog ?? 1
+    this.#lookedAt = clock.epoch()
+    this.#files = new OpenFiles({ disk, max: limits.openFilesMax, synced: look, failed })
 
-    const { clock, events } = parts
-    this.#patience = new Patience({ clock, waits: error => events.waits(error) })
     const journalParts = {
       ...parts,
-      patience: this.#patience,
-      measures: this.measures,
-      folder: this.#journalFolder,
-      roundBytesMax: options.roundBytesMax,
-      // Each part costs a checkpoint. So parts are larger if there are very many logs.
-      partBytes: () => Math.min(Math.max(partBytesMin, 16 * this.#checkpointBytes), PART_BYTES_MAX),
+      ...limits,
+      patience,
+      measures,
+      failed,
+      folder: join(folder, 'journal'),
+      partBytesMax: () => Math.min(limits.partBytesMax, FREE_SHARE * freeBytes()),
       written: (entries: readonly JournalEntry[], part: number) => this.#written(entries, part),
-      failed: (error: unknown) => this.#fail(error),
     }
-    this.#journal = new Journal(journalParts, start)
-
-    this.#settler = new Settler({
-      segmentBytes,
-      unsettledBytesMax,
-      pieceBytes: options.pieceBytes ?? PIECE_BYTES,
-      patience: this.#patience,
-      settledBefore: part => this.#dropBefore(part),
-      failed: error => this.#fail(error),
+    const journal = new Journal(journalParts, start)
+    this.#journal = journal
+    this.#bypass = new Bypass({
+      failed,
+      batchBytesMin: limits.placedBytesMin,
+      journal: entry => journal.add(entry),
+      settled: bytes => this.#settler.settled(bytes),
     })
+    this.#settler = new Settler({
+      ...limits,
+      patience,
+      failed,
+      batches: () => this.#shared.tails.batches,
+      isAhead: () => this.#isFlushingAhead,
+      settledBefore: part => void (this.#isClosed || this.#hasFailed || this.#checkpointer.save(part)),
+    })
+    const pause = (): Promise<void> => new Promise(resolve => clock.afterPending(resolve))
+    this.#checkpointer = new Checkpointer({
+      journal,
+      patience,
+      measures,
+      failed,
+      writer: new CheckpointWriter({ ...limits, disk, folder, pause }, checkpoint?.number ?? 0),
+      files: this.#files,
+      logs: () => this.#logs.values(),
+      nextLog: () => this.#nextLog,
+      ended: look,
+    })
+    const renewed = (part: number): void => this.#settler.wrote([], part)
+    this.#renewals = new Renewals({ journal, renewed, apartMs: limits.renewalMs, now: () => clock.epoch() })
 
+    this.#shared = this.#sharedParts()
     for (const state of checkpoint?.logs ?? []) this.#add(state)
+    this.#shared.producerTable.sort()
+  }
+
+  #sharedParts(): SharedLogParts {
+    const { disk, clock, events } = this.#parts
+    const limits = this.#limits
+    const evicted = (idleMs: number): void => {
+      this.measures.evictedProducers += 1
+      events.producerEvicted?.(idleMs)
+    }
+    return {
+      disk,
+      files: this.#files,
+      rows: new RowFiles(this.#files, limits.indexBytesMax),
+      producerTable: new ProducerTable({ max: limits.producersMax, evicted }),
+      tails: { spareBytes: limits.unsettledBytesMax / 3, batches: 0 },
+      segmentBytes: limits.segmentBytes,
+      intervalBytes: limits.indexIntervalBytes,
+      unstoredBytesMax: limits.unstoredBytesMax,
+      pageRows: { min: limits.abortedRowsMin, max: limits.abortedRowsMax },
+      now: () => clock.epoch(),
+      indexLost: path => events.indexLost?.(path),
+      changed: log => this.#checkpointer.changed(log),
+      journal: (log, entry) => {
+        assert(!this.#isClosed, 'nothing is written to records that are closed')
+        this.#settler.admitted(entry.bytes.length)
+        this.#bypass.add(log, entry)
+      },
+    }
+  }
+
+  /** Flushing waits for the syncs of a checkpoint file by file, and producers for that: so they are slowed down evenly. */
+  get #isFlushingAhead(): boolean {
+    const { isRunning, parts } = this.#checkpointer
+    return isRunning && (this.#files.unsyncedBytes > 2 * this.#limits.partBytesMax || parts > PARTS_MAX)
   }
 
   get logs(): Iterable<PartitionLog> {
@@ -148,9 +228,25 @@ export class Records {
     return this.#journal.next.frame
   }
 
-  /** {@link Journal.writing}. */
+  /** A number that identifies the write that is under way; null: there is none. */
   get writing(): number | null {
-    return this.#journal.writing
+    const placing = this.#bypass.writing
+    return placing === null ? this.#journal.writing : -placing
+  }
+
+  /** {@link Patience.error} */
+  get awaitedError(): unknown {
+    return this.#patience.error
+  }
+
+  /** {@link Renewals.hasDeleted} */
+  get journalHasDeleted(): boolean {
+    return this.#renewals.hasDeleted
+  }
+
+  /** Pairs of a producer and a log that are remembered. */
+  get producerCount(): number {
+    return this.#shared.producerTable.count
   }
 
   /** Files of segments that are open now. */
@@ -164,6 +260,7 @@ export class Records {
     const log = this.#add(emptyLog(number, topicId, partition))
     const entry = { log: number, offset: 0, epoch: partition, bytes: Buffer.from(topicId) }
     this.#journal.add({ kind: 'create', ...entry })
+    this.#checkpointer.changed(log)
     return log
   }
 
@@ -175,10 +272,10 @@ export class Records {
     const { number } = log
     await new Promise<void>(resolve => {
       this.#deletions.set(number, resolve)
-      this.#journal.add({ kind: 'delete', log: number, offset: 0, epoch: 0, bytes: Buffer.alloc(0) })
+      this.#bypass.add(log, { kind: 'delete', log: number, offset: 0, epoch: 0, bytes: NOTHING })
     })
     await this.#settler.forget(log)
-    await log.segments.delete()
+    await log.removeAll()
   }
 
   /**
@@ -196,13 +293,14 @@ export class Records {
     // A rewrite could join batches across the cut.
     log.segments.giveUp()
     const offset = await log.batchBefore(inside)
+    await log.prepareCut(offset)
 
     const number = this.#nextLog++
     await new Promise<void>(resolve => {
       this.#cuts.set(number, resolve)
-      this.#journal.add({ kind: 'cut', log: number, offset, epoch: log.number, bytes: Buffer.alloc(0) })
+      this.#bypass.add(log, { kind: 'cut', log: number, offset, epoch: log.number, bytes: NOTHING })
     })
-    await log.segments.removeUnknown().catch(error => this.#fail(error))
+    await log.removeUnknown().catch(error => this.#fail(error))
   }
 
   /**
@@ -214,15 +312,46 @@ export class Records {
     if (offset <= log.start) return
     const paths = log.startAt(offset)
     await new Promise<void>(resolve => {
-      this.#starts.push(resolve)
-      this.#journal.add({ kind: 'start', log: log.number, offset, epoch: 0, bytes: Buffer.alloc(0) })
+      const entry = { kind: 'start', log: log.number, offset, epoch: 0, bytes: NOTHING } as const
+      this.#starts.set(entry, resolve)
+      this.#bypass.add(log, entry)
     })
+    this.#renewals.deleted(log, offset)
     await log.segments.removeFiles(paths).catch(error => this.#fail(error))
   }
 
-  /** {@link PartitionLog.compact}. Damaged segments stay as they are: the next reader notices the damage. */
-  async compact(log: PartitionLog, rules: CompactionRules): Promise<void> {
-    await this.#writeAnew(log, () => log.compact(rules))
+  /** {@link PartitionLog.compact}. Resolves with the error if it could not go on: nothing is lost by that. Null: there is none. */
+  async compact(log: PartitionLog, rules: CompactionRules): Promise<unknown> {
+    let failure: unknown = null
+    const replaced = ({ to }: Gap, bytes: number): Promise<void> => {
+      this.measures.compactionBytes += bytes
+      this.#renewals.deleted(log, to)
+      return this.#isClosed ? Promise.resolve() : this.#checkpointer.save()
+    }
+    await this.#writeAnew(
+      log,
+      () => log.compact(rules, replaced).then(() => false),
+      error => (failure = error),
+    )
+    return failure
+  }
+
+  /** Lets later records of the log begin a new segment. Resolves when all that are durable now are in closed ones. */
+  async roll(log: PartitionLog): Promise<void> {
+    if (this.#isClosed || log.isDeleted) return
+    await this.#settler.settle(log, log.durableEnd)
+    log.segments.close()
+  }
+
+  /** Does the work that only time brings about. To be called every few seconds. Resolves when it is done. */
+  async look(): Promise<void> {
+    if (this.#isClosed || this.#hasFailed) return
+    const now = this.#parts.clock.epoch()
+    this.#shared.producerTable.expire(now)
+    await this.#renewals.look().catch(error => this.#fail(error))
+    if (Math.abs(now - this.#lookedAt) < CHECKPOINT_MS || this.#isClosed) return
+    this.#lookedAt = now
+    if (this.#checkpointer.hasChanges) await this.#checkpointer.save()
   }
 
   /** {@link PartitionLog.checkTransactions}. The result is in the next checkpoint. */
@@ -258,14 +387,19 @@ export class Records {
     return this.#writeAnew(log, () => log.repair(range, batches, kind))
   }
 
-  /** Runs work that replaces segments of the log. Resolves with whether any were replaced. */
-  async #writeAnew(log: PartitionLog, work: () => Promise<boolean>): Promise<boolean> {
+  /** Runs work that replaces segments of the log. Resolves with whether any were replaced. `stopped` is told why not. */
+  async #writeAnew(
+    log: PartitionLog,
+    work: () => Promise<boolean>,
+    stopped: (error: unknown) => unknown = () => {},
+  ): Promise<boolean> {
     const isGoing = this.#deletions.has(log.number) || this.#logs.get(log.number) !== log
     if (this.#isClosed || this.#compacting !== null || this.#cutting.has(log) || isGoing) return false
 
     const done = work().catch((error: unknown) => {
       // Nothing has changed: what could not be written is tried again later.
-      if (!(error instanceof DamagedRecords) && !isPassing(error)) this.#fail(error)
+      if (error instanceof DamagedRecords || error instanceof NoRoom || isPassing(error)) stopped(error)
+      else this.#fail(error)
       return false
     })
     this.#compacting = { log, done }
@@ -273,7 +407,7 @@ export class Records {
     this.#compacting = null
 
     // The old files are deleted when a checkpoint names the new ones.
-    if (hasChanged && !this.#isClosed) this.#settler.checkpointSoon()
+    if (hasChanged && !this.#isClosed) void this.#checkpointer.save()
     return hasChanged
   }
 
@@ -293,28 +427,15 @@ export class Records {
     this.#isClosed = true
     this.#patience.end()
     await this.#stopCompacting()
+    await this.#bypass.idle()
     await this.#journal.close()
     await this.#settler.settleAll()
-    if (!this.#hasFailed)
-      await this.#dropBefore(this.#journal.next.sequence).catch(error => this.#fail(error))
+    if (!this.#hasFailed) await this.#checkpointer.save(this.#journal.next.sequence)
     await this.#files.close()
   }
 
-  #add(state: LogState): PartitionLog {
-    const { disk, clock } = this.#parts
-    const folder = join(this.#logsFolder, folderName(state))
-    const log = new PartitionLog(state, {
-      disk,
-      files: this.#files,
-      folder,
-      journal: entry => {
-        assert(!this.#isClosed, 'nothing is written to records that are closed')
-        this.#settler.admitted(entry.bytes.length)
-        this.#journal.add(entry)
-      },
-      now: () => clock.epoch(),
-    })
-
+  #add(state: SavedLog): PartitionLog {
+    const log = new PartitionLog(state, this.#shared, join(this.#logsFolder, folderName(state)))
     this.#logs.set(log.number, log)
     return log
   }
@@ -322,27 +443,31 @@ export class Records {
   #written(entries: readonly JournalEntry[], part: number): void {
     const written = new Set<PartitionLog>()
     const deleted: number[] = []
-
-    for (const { kind, log: number, offset, epoch, bytes } of entries) {
+    for (const entry of entries) {
+      const { kind, log: number, offset, epoch, bytes, end } = entry
       if (kind === 'delete') deleted.push(number)
       if (kind === 'start') {
         const log = this.#logs.get(number)
         if (log !== undefined) log.durableStart = offset
-        this.#starts.shift()!()
+        this.#starts.get(entry)!()
+        this.#starts.delete(entry)
       }
       if (kind === 'cut') {
         this.#renumber(epoch, number, offset)
         this.#cuts.get(number)!()
         this.#cuts.delete(number)
       }
+      if (end === undefined) continue
 
-      if (kind !== 'batch') continue
       const log = this.#logs.get(number)!
-      log.written(offset, part)
-      this.measures.bytes += bytes.length
+      log.written(end, part)
       written.add(log)
+      if (kind === 'batch') this.#renewals.wrote(log, offset)
+      this.measures.bytes += kind === 'batch' ? bytes.length : placedBytes(bytes)
+      pool.release(bytes)
     }
 
+    this.#renewals.wroteTo(part)
     this.#settler.wrote(written, part)
     for (const log of written) log.onDurable()
     for (const number of deleted) this.#deleted(number)
@@ -359,6 +484,12 @@ export class Records {
   }
 
   #deleted(number: number): void {
+    const log = this.#logs.get(number)
+    if (log !== undefined) {
+      log.isDeleted = true
+      this.#checkpointer.deleted(log)
+      this.#renewals.deleted(log)
+    }
     this.#logs.delete(number)
     this.#deletions.get(number)!()
     this.#deletions.delete(number)
@@ -367,63 +498,15 @@ export class Records {
   #fail(error: unknown): void {
     if (this.#hasFailed) return
     this.#hasFailed = true
+    this.#failure = error
     // A stop does not wait for space. The journal keeps what could not be settled.
     if (!this.#isClosed || !isPassing(error)) this.#parts.events.failed(error)
-  }
-
-  /** Writes a checkpoint, and deletes the parts of the journal before this one: everything that they hold is in segments. */
-  async #dropBefore(part: number): Promise<void> {
-    const { disk } = this.#parts
-    const sequences = (await disk.list(this.#journalFolder)).flatMap(name => sequenceOf(name) ?? [])
-
-    // A part that is just being begun may not be durable yet.
-    await this.#checkpoint(sequences.find(one => one >= part && one < this.#journal.next.sequence))
-
-    // Each part is deleted durably before the next one, so that a crash leaves no gap between them.
-    for (const sequence of sequences.filter(one => one < part)) {
-      await disk.remove(join(this.#journalFolder, partName(sequence)))
-      await disk.syncFolder(this.#journalFolder)
-    }
-  }
-
-  /** Writes a checkpoint, and deletes the files of segments that were replaced. See {@link Checkpoint.oldestPart}. */
-  async #checkpoint(oldestPart: number | undefined): Promise<void> {
-    const { disk, clock } = this.#parts
-    this.#forgetProducers()
-    const pause = (): Promise<void> => new Promise(resolve => clock.afterPending(resolve))
-    const replaced = Array.from(this.#logs.values(), ({ segments }) => ({
-      segments,
-      paths: segments.replaced,
-    }))
-
-    this.#checkpointBytes = await writeCheckpoint(
-      { disk, folder: this.#options.folder, pause },
-      {
-        format: 1,
-        journal: this.#journal.next,
-        ...(oldestPart === undefined ? {} : { oldestPart }),
-        nextLog: this.#nextLog,
-        logs: Array.from(this.#logs.values(), log => log.state),
-      },
-    )
-
-    for (const { segments, paths } of replaced) if (paths.length > 0) await segments.removeReplaced(paths)
-  }
-
-  /** Forgets producers that have written nothing for a day. If there are still too many, it forgets more, the ones that wrote longest ago first. */
-  #forgetProducers(): void {
-    const now = this.#parts.clock.epoch()
-    const all = Array.from(this.#logs.values(), ({ producers }) => producers)
-    for (let idleMs = EXPIRY_MS; idleMs > 1; idleMs /= 2) {
-      for (const producers of all) producers.expire(now, idleMs)
-      if (all.reduce((sum, { count }) => sum + count, 0) <= PRODUCERS_MAX) return
-    }
   }
 
   // After a start.
 
   /**
-   * Replays the journal. Its batches are settled in the background. If the journal is damaged or its last frame is unfinished, they are settled
+   * Replays the journal. Its batches are settled in the background. If the journal is damaged, unfinished or of an older format, they are settled
    * before this resolves.
    */
   async #recover(checkpoint: Checkpoint | null, found: FoundJournal): Promise<void> {
@@ -434,23 +517,25 @@ export class Records {
       admitted: bytes => this.#settler.admitted(bytes),
       damaged: text => this.#parts.events.damaged(text),
     })
-    replay.run(found)
+    await replay.run(found)
     this.#nextLog = replay.nextLog
     this.#tellLost(replay.lost)
 
     for (const log of this.#logs.values()) log.forgetLost()
-    await this.#removeLeftovers(replay.inJournal)
-
     const { paths, damage, isUnfinished, next } = found
-    if (paths.length === 0 && damage.length === 0 && checkpoint !== null) return
+    await this.#removeLeftovers(paths.length > 0 ? this.#logs.values() : [])
+
+    const isCurrent = checkpoint?.format === FORMAT && damage.length === 0
+    if (paths.length === 0 && isCurrent) return
+    for (const log of replay.inJournal) this.#checkpointer.changed(log)
     this.#settler.wrote(replay.inJournal, 1)
     // A new part begins, so everything in older ones must be settled.
-    if (paths.length > 0 && damage.length === 0 && !isUnfinished)
-      return this.#settler.wrote([], next.sequence)
+    if (isCurrent && !isUnfinished) return this.#settler.wrote([], next.sequence)
+
     await this.#settler.settleAll()
+    if (!this.#hasFailed) await this.#checkpointer.save(next.sequence)
     // The journal stays: it is the only place that has these records.
-    if (this.#hasFailed) throw new Error('what the journal has could not be written to segments')
-    await this.#patience.run(() => this.#dropBefore(this.#journal.next.sequence))
+    if (this.#hasFailed) throw this.#failure
   }
 
   /** Reports the logs that may have lost something; null: any log may have. */
@@ -462,11 +547,12 @@ export class Records {
   }
 
   /** Removes files that a crash has left behind: segments that no checkpoint knew yet, and logs that were deleted. */
-  async #removeLeftovers(inJournal: Iterable<PartitionLog>): Promise<void> {
+  async #removeLeftovers(written: Iterable<PartitionLog>): Promise<void> {
     const { disk } = this.#parts
     const compacted = [...this.#logs.values()].filter(({ compactedEnd }) => compactedEnd > 0)
-    for (const log of new Set([...inJournal, ...compacted])) await log.segments.removeUnknown()
-    const known = new Set(Array.from(this.#logs.values(), log => folderName(log.state)))
+    await inParallel([...new Set([...written, ...compacted])], 4, log => log.removeUnknown())
+    await this.#journal.removeLeftovers()
+    const known = new Set(Array.from(this.#logs.values(), log => basename(log.segments.folder)))
     for (const name of await disk.list(this.#logsFolder))
       if (!known.has(name) && LOG_FOLDER.test(name))
         await removeLogFolder({ disk, files: this.#files, folder: join(this.#logsFolder, name) })

@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
-import { readCheckpoint } from './journal/checkpoint.ts'
+import { readCheckpoint } from './checkpoint/read-checkpoint.ts'
 import type { JournalEntry } from './journal/journal-frame.ts'
 import { readJournal } from './journal/journal-recovery.ts'
 import type { LogOwner } from './records-parts.ts'
+import { isSegmentName } from './segments/segment.ts'
 import { readBatches } from './segments/segment-file.ts'
 
 const READ_BYTES = 1024 * 1024
@@ -28,7 +29,7 @@ export async function* storedBatches(
   for (const name of await disk.list(logs)) {
     const owner = ownerOf(name)
     if (owner === null || !wants(owner)) continue
-    for (const file of await disk.list(join(logs, name)))
+    for (const file of (await disk.list(join(logs, name))).filter(isSegmentName))
       yield* segmentBatches(disk, join(logs, name, file), owner)
   }
   yield* journalBatches(disk, folder, wants)
@@ -64,7 +65,7 @@ async function* journalBatches(
   if (checkpoint === null) return
 
   const path = join(folder, 'journal')
-  const { frames } = await readJournal(disk, path, checkpoint.journal)
+  const { frames } = await readJournal(disk, path, checkpoint.journal, { format: checkpoint.format })
   const owners = new Map<number, LogOwner>(checkpoint.logs.map(log => [log.log, log]))
 
   for (const { entries } of frames)

@@ -1,92 +1,144 @@
 import { lowerBound } from '../base/lower-bound.ts'
+import { pool } from '../base/memory-pool.ts'
 import { baseOffsetOf, lastOffsetOf } from '../protocol/kafka/record-batch.ts'
-import { spanOf } from './segments/segment-file.ts'
+import { timeOr } from './segments/segment-file.ts'
 
 /** `part`: the part of the journal that has the batch; null while it is not durable. */
-export type TailBatch = { readonly bytes: Buffer; readonly last: number; part: number | null }
+type TailBatch = { readonly bytes: Buffer; readonly last: number; part: number | null }
 
-/** The newest batches of a log: they are in memory and in the journal, and in no segment yet. */
+/** What the tails of one disk share: the bytes that they may still keep of settled batches, and the number of all others. */
+export type TailMemory = { spareBytes: number; batches: number }
+
+/**
+ * The newest batches of a log, in memory: those that are in no segment yet. Settled ones stay until they are
+ * committed, if there is memory for them, since followers are about to ask.
+ *
+ * Their memory is used again ({@link pool}). So a batch from here is good only until the next `await`.
+ */
 export class Tail {
+  readonly #memory: TailMemory
   #batches: TailBatch[] = []
+  /** Number of batches at the front that are settled. */
+  #settled = 0
   #bytes = 0
 
-  /** The batches, oldest first. A caller may keep this list for a while: batches that are dropped or cut later stay in it. */
-  get batches(): readonly TailBatch[] {
-    return this.#batches
+  constructor(memory: TailMemory) {
+    this.#memory = memory
   }
 
+  /** Bytes of the batches that are not settled. All that follows is about these, too, unless it says otherwise. */
   get bytes(): number {
     return this.#bytes
   }
 
   get isEmpty(): boolean {
-    return this.#batches.length === 0
+    return this.#batches.length === this.#settled
   }
 
+  get oldest(): Buffer | undefined {
+    return this.#batches[this.#settled]?.bytes
+  }
+
+  get newest(): Buffer | undefined {
+    return this.isEmpty ? undefined : this.#batches.at(-1)!.bytes
+  }
+
+  /** The part of the journal that has the oldest batch; null: none has. */
+  get oldestPart(): number | null {
+    return this.#batches[this.#settled]?.part ?? null
+  }
+
+  /** Takes a batch, and releases it when it is not needed any more. */
   add(bytes: Buffer, part: number | null): void {
     this.#batches.push({ bytes, last: lastOffsetOf(bytes), part })
     this.#bytes += bytes.length
+    this.#memory.batches += 1
   }
 
   #indexOf(offset: number): number {
     return lowerBound(this.#batches.length, i => this.#batches[i]!.last < offset)
   }
 
-  /** Notes that the journal has the batch with this offset, in this part. Returns the offset after the batch. */
-  written(offset: number, part: number): number {
-    const batch = this.#batches[this.#indexOf(offset)]!
-    batch.part = part
-    return batch.last + 1
+  /** Notes that the journal has the batch with this last offset, in this part. It may be settled already. */
+  written(last: number, part: number): void {
+    const batch = this.#batches[this.#indexOf(last)]
+    if (batch?.last === last) batch.part = part
   }
 
+  /** True if a settled batch with this offset is here. */
+  hasSettled(offset: number): boolean {
+    const at = this.#indexOf(offset)
+    return at < this.#settled && baseOffsetOf(this.#batches[at]!.bytes) <= offset
+  }
+
+  /** Yields the batches from the one with this offset on, settled or not. */
   *from(offset: number): Iterable<Buffer> {
     const batches = this.#batches
     for (let i = this.#indexOf(offset); i < batches.length; i++) yield batches[i]!.bytes
   }
 
-  /** Yields the durable batches: all before the first one that is not. */
-  *durable(): Iterable<Buffer> {
-    for (const { bytes, part } of this.#batches) {
-      if (part === null) return
+  /** Yields the batches before this offset; left out: all before the first one that is not durable. */
+  *unsettled(before?: number): Iterable<Buffer> {
+    for (let i = this.#settled; i < this.#batches.length; i++) {
+      const { bytes, last, part } = this.#batches[i]!
+      if (before === undefined ? part === null : last >= before) return
       yield bytes
     }
   }
 
+  /** Yields all batches. */
+  all(): Iterable<Buffer> {
+    return this.unsettled(Number.POSITIVE_INFINITY)
+  }
+
   /** Returns the offset of the oldest batch with records since this time; null: there is none. Times are epoch milliseconds. */
   firstSince(since: number, now: number): number | null {
-    const found = this.#batches.find(({ bytes }) => spanOf(bytes, now).latest >= since)
-    return found === undefined ? null : baseOffsetOf(found.bytes)
+    for (const batch of this.all()) if (timeOr(batch, now) >= since) return baseOffsetOf(batch)
+    return null
   }
 
   bytesFrom(offset: number): number {
-    return bytesOf(this.#batches.slice(this.#indexOf(offset)))
+    return bytesIn(this.#batches.slice(Math.max(this.#settled, this.#indexOf(offset))))
   }
 
-  /** Drops the oldest batches. Returns their bytes, and the offset after them. */
-  drop(count: number): { readonly bytes: number; readonly end: number } {
-    const dropped = this.#batches.slice(0, count)
-    const bytes = bytesOf(dropped)
-    this.#batches = this.#batches.slice(count)
+  /** Notes that the oldest batches are settled. Returns their bytes, and the offset after them. */
+  settle(count: number): { readonly bytes: number; readonly end: number } {
+    const settled = this.#batches.slice(this.#settled, this.#settled + count)
+    const bytes = bytesIn(settled)
+    this.#settled += count
+    this.#memory.batches -= count
     this.#bytes -= bytes
-    return { bytes, end: dropped.at(-1)!.last + 1 }
+    this.#memory.spareBytes -= bytes
+    if (this.#memory.spareBytes < 0) this.forgetSettled()
+    return { bytes, end: settled.at(-1)!.last + 1 }
   }
 
-  /** Counts the oldest batches that are durable and have only records before this offset. */
-  countBefore(offset: number): number {
-    const kept = this.#batches.findIndex(({ last, part }) => part === null || last >= offset)
-    return kept < 0 ? this.#batches.length : kept
+  /** Releases the settled batches before this offset; left out: all of them. */
+  forgetSettled(before = Number.POSITIVE_INFINITY): void {
+    if (this.#settled === 0) return
+    const gone = this.#batches.splice(0, Math.min(this.#settled, this.#indexOf(before)))
+    this.#settled -= gone.length
+    this.#memory.spareBytes += release(gone)
   }
 
-  /** Drops the batches whose last record is at this offset or after it. Returns how many bytes they had. */
+  /** Drops the batches whose last record is at this offset or after it. Returns how many of their bytes were not settled. */
   cut(offset: number): number {
-    const kept = this.#indexOf(offset)
-    const bytes = bytesOf(this.#batches.slice(kept))
-    this.#batches = this.#batches.slice(0, kept)
+    this.forgetSettled()
+    const cut = this.#batches.splice(this.#indexOf(offset))
+    const bytes = release(cut)
+    this.#memory.batches -= cut.length
     this.#bytes -= bytes
     return bytes
   }
 }
 
-function bytesOf(batches: readonly TailBatch[]): number {
+function bytesIn(batches: readonly TailBatch[]): number {
   return batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
+}
+
+/** Returns their bytes. */
+function release(batches: readonly TailBatch[]): number {
+  const bytes = bytesIn(batches)
+  for (const batch of batches) pool.release(batch.bytes)
+  return bytes
 }

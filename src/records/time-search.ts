@@ -1,3 +1,4 @@
+import { pool } from '../base/memory-pool.ts'
 import { lastOffsetOf, maxTimestampOf } from '../protocol/kafka/record-batch.ts'
 import type { Segments } from './segments/segments.ts'
 import type { Tail } from './tail.ts'
@@ -14,33 +15,46 @@ export async function batchSince(
   { segments, tail, start }: Searched,
   timestamp: number,
 ): Promise<Buffer | null> {
-  // Batches of the tail that are settled during the search are still in this list.
-  const unsettled = tail.batches.map(({ bytes }) => bytes)
+  // The tail is searched first: its batches may be settled while the segments are read.
   const matches = (batch: Buffer): boolean =>
     maxTimestampOf(batch) >= timestamp && lastOffsetOf(batch) >= start
-  return (await segments.firstSince(timestamp, start)) ?? unsettled.find(matches) ?? null
+  const unsettled = copyOf([...tail.all()].find(matches))
+  return (await segments.firstSince(timestamp, start)) ?? unsettled
 }
 
 /** The batch with the largest timestamp; null: there is none. */
 export async function latestBatch({ segments, tail, start }: Searched): Promise<Buffer | null> {
-  const unsettled = tail.batches.map(({ bytes }) => bytes).filter(batch => lastOffsetOf(batch) >= start)
+  const unsettled = copyOf(latestOf([...tail.all()].filter(batch => lastOffsetOf(batch) >= start)))
   const settled = await latestSettled(segments, start)
-  const batches = [...(settled === null ? [] : [settled]), ...unsettled]
-  return batches.reduce<Buffer | null>(
-    (latest, batch) => (latest !== null && maxTimestampOf(latest) >= maxTimestampOf(batch) ? latest : batch),
-    null,
+  return latestOf([settled, unsettled].filter(batch => batch !== null)) ?? null
+}
+
+/** Returns the first of the batches with the largest timestamp. */
+function latestOf(batches: readonly Buffer[]): Buffer | undefined {
+  return batches.reduce<Buffer | undefined>(
+    (latest, batch) =>
+      latest !== undefined && maxTimestampOf(latest) >= maxTimestampOf(batch) ? latest : batch,
+    undefined,
   )
+}
+
+function copyOf(batch: Buffer | undefined): Buffer | null {
+  return batch === undefined ? null : pool.copyOut(batch)
 }
 
 async function latestSettled(segments: Segments, start: number): Promise<Buffer | null> {
   const [first, ...others] = await segments.maxTimestamps()
   if (first === undefined) return null
-  const found = await segments.firstSince(Math.max(first, ...others), start)
+  const found = await segments.firstSince(others.reduce(larger, first), start)
   if (found !== null) return found
   // The batch with the latest timestamp of all is deleted. It is in the oldest segment, where the log begins now.
   let latest: Buffer | null = null
   for await (const batch of segments.oldest(start))
     if (latest === null || maxTimestampOf(batch) > maxTimestampOf(latest)) latest = batch
-  const later = Math.max(...others)
+  const later = others.reduce(larger, Number.NEGATIVE_INFINITY)
   return latest !== null && maxTimestampOf(latest) >= later ? latest : segments.firstSince(later, start)
+}
+
+function larger(a: number, b: number): number {
+  return Math.max(a, b)
 }

@@ -42,3 +42,11 @@ export function keepHeapTight(): void {
 export function collectBuffersRarely(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit')
 }
+
+/**
+ * Returns the environment for a node process. Node's pool has four threads by default: the syncs of segments would
+ * take them all, and the journal would wait behind those.
+ */
+export function withThreads(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { UV_THREADPOOL_SIZE: '12', ...env }
+}

@@ -2,6 +2,7 @@ import type { Clock } from '../io/clock.ts'
 import type { SessionAnswer } from '../io/session.ts'
 import { type BrokerStatus, isActiveStatus } from '../metadata/broker.ts'
 import type { HeartbeatAnswer } from '../protocol/rest/schemas.ts'
+import type { StorageHealth } from '../protocol/rest/storage-health.ts'
 import type { ControllerRequest, ControllerSession } from './controller-session.ts'
 import type { MetadataCopy } from './copy/metadata-copy.ts'
 import type { BrokerEvents } from './events.ts'
@@ -69,6 +70,7 @@ export class Heartbeats {
       wantShutdown?: true
       pairedMetadataServiceId: number | null
       resources?: Readonly<Record<string, number>>
+      health?: { readonly records: StorageHealth }
     },
   ): Promise<HeartbeatOutcome> {
     const { image, head } = this.#copy

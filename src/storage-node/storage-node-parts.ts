@@ -1,6 +1,7 @@
 import type { Clock } from '../io/clock.ts'
 import type { Disk } from '../io/disk.ts'
 import type { Respond, SessionDialer } from '../io/session.ts'
+import type { StorageHealth } from '../protocol/rest/storage-health.ts'
 import type { MetadataCopy } from './copy/metadata-copy.ts'
 import type { DiskWatchParts } from './disk-watch.ts'
 import type { BrokerEvents } from './events.ts'
@@ -36,6 +37,7 @@ export type StorageNodeHooks = Pick<RegistrationOptions, 'listeners'> & {
   readonly respond: Respond
   /** Called when the metadata has changed, or this process may have become one that serves. */
   readonly changed?: () => void
+  readonly health?: () => StorageHealth
   /** Returns why the node cannot take records; null: it can. */
   readonly recordsFault?: () => string | null
 }

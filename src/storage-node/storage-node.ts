@@ -346,6 +346,7 @@ export class StorageNode {
       pairedMetadataServiceId: this.#pairing.pairedId,
       ...(wantShutdown ? { wantShutdown } : {}),
       ...(resources === undefined ? {} : { resources: resources() }),
+      ...(this.#hooks?.health === undefined ? {} : { health: { records: this.#hooks.health() } }),
     })
   }
 

@@ -40,7 +40,9 @@ export class Gate {
       const failure = this.#hit(fault => isMeant(fault, seen))
       if (failure?.drop === 'before') return CLOSE
 
-      const response = await (failure?.error ? refuse(request, failure.error, answer) : answer(request.body))
+      const response = await (failure?.error
+        ? refuse(request, failure.error, answer)
+        : answer(withoutSession(request)))
       const delayMs = (slow?.delayMs ?? 0) + (failure?.delayMs ?? 0)
       if (delayMs > 0) await pause(delayMs)
       return failure?.drop === 'after' ? CLOSE : response
@@ -144,6 +146,13 @@ export class Gate {
     for (const client of this.#clients.keys()) if (!client.isOpen) this.#clients.delete(client)
     for (const [id, client] of this.#members) if (!client.isOpen) this.#members.delete(id)
   }
+}
+
+/** In a fetch session, clients name only the partitions that have moved. Faults and `seen` need all, so no session is opened. */
+function withoutSession({ api, body }: Request): object {
+  return api === 'Fetch' && (body as RequestOf<typeof fetch>).sessionEpoch === 0
+    ? { ...body, sessionEpoch: -1 }
+    : body
 }
 
 function isMeant({ brokerId, api, failure }: Fault, { api: asked, topics, clientId }: SeenRequest): boolean {

@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path'
 import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
+import { inOnePiece } from '../io/async-disk.ts'
 import type { Disk, DiskFile } from '../io/disk.ts'
 
 const PAGE_BYTES = 64 * 1024
@@ -137,7 +138,7 @@ export function asyncDisk(disk: MemoryDisk): AsyncDisk {
   const fileOf = (file: MemoryFile): AsyncFile => ({
     size: async () => file.size,
     read: async (target, position) => file.read(target, position),
-    write: (bytes, position) => file.write(bytes, position),
+    write: (bytes, position) => file.write(inOnePiece(bytes), position),
     writeDurably: (bytes, position) => file.writeDurably(bytes, position),
     sync: () => file.sync(),
     close: async () => {},

@@ -1,3 +1,4 @@
+import type { Loan } from '../../base/memory-pool.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { ProducerIds } from '../../coordinators/producer-ids.ts'
@@ -8,6 +9,7 @@ import type { RequestServer } from '../../io/request-server.ts'
 import type { AnyApi, Api, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
 import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
 import type { ControllerRequests } from '../../storage-node/controller-requests.ts'
+import type { FetchSessions } from './records/fetch-sessions.ts'
 
 /** Everything that the handlers of Kafka's APIs work with. */
 export type KafkaContext = {
@@ -30,7 +32,8 @@ export type KafkaContext = {
     readonly space: () => { readonly diskBytesTotal: number; readonly diskBytesFree: number }
   }
   /** Memory for records that are read from logs. */
-  readonly memory: Pick<RequestServer, 'reserve'>
+  readonly memory: Pick<RequestServer, 'reserve' | 'memoryBytesMax'>
+  readonly fetchSessions: FetchSessions
 }
 
 /** Version of a request, and the client that sent it. */
@@ -40,6 +43,8 @@ export type KafkaCall = {
   readonly client: Client
   /** Says that the request has changed all that it will. The next Produce of the connection then begins before the answer. */
   readonly tookEffect: () => void
+  /** Ends when the answer is sent. */
+  readonly loan: Loan
 }
 
 /** Returned by `handle` instead of a response: the client wants none. */

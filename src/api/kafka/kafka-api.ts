@@ -1,4 +1,5 @@
 import { Histogram, LATENCY_BOUNDS_MS } from '../../base/histogram.ts'
+import { Loan } from '../../base/memory-pool.ts'
 import type { ClosingReason } from '../../io/closing.ts'
 import type { Client, Response } from '../../io/request-connection.ts'
 import type { AnyApi, Api } from '../../protocol/kafka/apis/api.ts'
@@ -178,22 +179,23 @@ export class KafkaApi {
   readonly latencies = new Map(HANDLERS.map(({ api }) => [api.name, new Histogram(LATENCY_BOUNDS_MS)]))
   readonly #context: KafkaContext
   readonly #onBug: (error: unknown, name: string) => void
-  readonly #gate: KafkaGate
+  readonly #gate: KafkaGate | undefined
   readonly #handlers = new Map(HANDLERS.map(one => [one.api.key, one]))
   readonly #throttle = new Throttle()
 
-  constructor(
-    context: KafkaContext,
-    onBug: (error: unknown, name: string) => void,
-    gate: KafkaGate = ({ body }, answer) => answer(body),
-  ) {
+  constructor(context: KafkaContext, onBug: (error: unknown, name: string) => void, gate?: KafkaGate) {
     this.#context = context
     this.#onBug = onBug
     this.#gate = gate
   }
 
   /** Never rejects. A request that cannot be answered closes the connection, as with Kafka. */
-  async answer(request: Buffer, client: Client, tookEffect: () => void = () => {}): Promise<Response> {
+  async answer(
+    request: Buffer,
+    client: Client,
+    tookEffect: () => void = () => {},
+    loan = new Loan(),
+  ): Promise<Response> {
     const { clock } = this.#context.broker
     const began = clock.monotonic()
     let name = 'a request'
@@ -226,7 +228,11 @@ export class KafkaApi {
           `it sent ${name}; versions ${min} to ${found.api.versions.max} are served. Upgrade the client, or let it ask for the versions`,
         )
 
-      const handled = this.#handle(found, { ...header, client, tookEffect }, reader)
+      const handled = this.#handle(
+        found,
+        { version: header.version, clientId, client, tookEffect, loan },
+        reader,
+      )
       const beganMs = clock.monotonic() - began
       const content = await handled
 
@@ -266,25 +272,22 @@ export class KafkaApi {
     return heldMs
   }
 
-  async #handle(
-    { api, handle }: KafkaHandler,
-    { version, clientId, client, tookEffect }: KafkaCall,
-    reader: WireReader,
-  ): Promise<Answer<object>> {
+  async #handle({ api, handle }: KafkaHandler, call: KafkaCall, reader: WireReader): Promise<Answer<object>> {
+    const { version } = call
     if (version < api.versions.min || version > api.versions.max) return TOO_NEW
     if (version >= api.flexible) skipTags(reader)
     const request = api.request(version).read(reader)
     const served = api.key === apiVersions.key ? null : this.#context.broker.served()
     if (served !== null) await served
-    const call = { version, clientId, client, tookEffect }
+    if (this.#gate === undefined) return handle(this.#context, request as never, call)
     return this.#gate({ ...call, api: api.name, body: request }, async body =>
       handle(this.#context, body as never, call),
     )
   }
 }
 
-/** True for Produce, the only request that may begin while earlier ones of its connection wait for their syncs. */
-export function mayOverlap(request: Buffer): boolean {
+/** Produce is the only request that may begin while earlier ones of its connection wait for their syncs. Its handler keeps nothing of it. */
+export function isProduce(request: Buffer): boolean {
   return request.length >= 2 && request.readInt16BE() === handleProduce.api.key
 }
 
@@ -330,11 +333,13 @@ function encoded(
   if (content === NO_RESPONSE || content === CLOSE) return content
   const version = content === TOO_NEW ? 0 : asked
   const writer = new WireWriter()
+  // The length is known last.
+  writer.i32(0)
   writer.i32(correlationId)
   // The header of ApiVersions never has tags: a client reads it before it knows what we speak.
   if (version >= flexible && key !== apiVersions.key) writer.varint(0)
   response(version).write(writer, content as Record<string, unknown>)
-  const length = Buffer.allocUnsafe(4)
-  length.writeInt32BE(writer.length)
-  return [length, ...writer.finish()]
+  const pieces = writer.finishPieces()
+  ;(pieces[0] as Buffer).writeInt32BE(writer.length - 4)
+  return pieces
 }

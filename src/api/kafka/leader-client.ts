@@ -26,7 +26,8 @@ export class LeaderClient {
   serve(): void {
     this.broker.peers.serve(KAFKA, async body => {
       const response = await this.#api.answer(body, STORAGE_NODE)
-      return response ?? []
+      // This client takes no ranges of files.
+      return (response ?? []) as readonly Buffer[]
     })
   }
 

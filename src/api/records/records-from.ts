@@ -99,7 +99,7 @@ function startOf(from: Exclude<From, { kind: 'offsets' }>, first: number, end: n
 const TOGETHER = 100
 
 /** Resolves with an offset for each partition: the first one at or after a time, or that of {@link EARLIEST} or {@link LATEST}. */
-async function offsetsOf(
+export async function offsetsOf(
   client: LeaderClient,
   topic: string,
   partitions: readonly number[],

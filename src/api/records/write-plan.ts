@@ -4,7 +4,7 @@ import { partitionOfKey } from '../../protocol/kafka/partitioner.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/kafka/record-batch.ts'
 import { batchWith, contentBytes, type NewRecord } from '../../protocol/kafka/records.ts'
 import { parseRecordLine } from '../../protocol/rest/record-line.ts'
-import { BATCHES_KEPT } from '../../records/producers.ts'
+import { BATCHES_KEPT } from '../../records/producers/producer-table.ts'
 import { type BatchFault, type BatchLimits, checkBatch } from '../kafka/records/batch-faults.ts'
 import { recordOf } from './record-lines.ts'
 

@@ -23,7 +23,7 @@ import { storagePartition } from './storage/partition.ts'
 import { storagePartitions } from './storage/partitions.ts'
 import { ping } from './storage/ping.ts'
 import { positions } from './storage/positions.ts'
-import { readRecords, writeRecords } from './storage/records.ts'
+import { readRecords, removeRecords, writeRecords } from './storage/records.ts'
 import { storageStatus } from './storage/status.ts'
 import {
   abortCoordinatedTransaction,
@@ -48,6 +48,7 @@ export const STORAGE = [
   logs,
   logEnds,
   readRecords,
+  removeRecords,
   writeRecords,
   listCoordinatedGroups,
   describeCoordinatedGroup,

@@ -1,3 +1,4 @@
+import type { Compactor } from '../../broker/cleanup/compactor.ts'
 import type { KeptLogs } from '../../broker/cleanup/kept-logs.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
 import type { LostRecords } from '../../broker/repair/lost-records.ts'
@@ -18,6 +19,7 @@ export type StorageContext = {
   /** Null: this node has no replica of the partition. */
   readonly logOf: (topicId: string, partition: number) => HeldPartition | null
   readonly lostRecords: () => LostRecords
+  readonly compactor: () => Pick<Compactor, 'delayOf'>
   readonly keptLogs: () => KeptLogs
   readonly groups: () => GroupCoordinator
   readonly transactions: () => TransactionCoordinator

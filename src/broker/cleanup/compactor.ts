@@ -1,30 +1,47 @@
-import { type Clock, sleep, type Timer } from '../../io/clock.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Clock, Timer } from '../../io/clock.ts'
+import { sleep } from '../../io/clock.ts'
 import { COMPACTION_KEEPS_PRODUCERS } from '../../metadata/features.ts'
 import { INTERNAL_TOPICS } from '../../metadata/internal-topics.ts'
 import type { Topic } from '../../metadata/topic.ts'
-import { configList, configNumber } from '../../metadata/topic-config.ts'
-import { type CompactionRules, dueSegments } from '../../records/compaction/compaction.ts'
+import { configNumber } from '../../metadata/topic-config.ts'
+import type { CompactionRules } from '../../records/compaction/compaction-rules.ts'
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
+import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
 import type { Place } from '../place.ts'
+import { isCompacted, isDeleting } from './cleanup-policy.ts'
 import type { CompactedEnds } from './compacted-ends.ts'
 
 /** Compaction works for 10 ms, and then rests for as long as it has worked. Clients need the disk and the cores, too. */
 const WORK_MS = 10
+/** Longer work was waiting, or a leap of the clock. */
+const REST_MS_MAX = 200
+/** A compaction that has failed is tried again after this time. Each attempt may read the whole partition. */
+const AGAIN_MS = 60_000
 
 export type CompactorParts = {
   readonly place: Place
   readonly clock: Clock
-  readonly limits: Pick<BrokerLimits, 'compactEveryMs' | 'repeatedMs' | 'compactionBytes'>
+  readonly limits: Pick<BrokerLimits, 'compactEveryMs' | 'repeatedMs' | 'compactionBytes' | 'keyBytes'>
   readonly records: Records
   readonly compactedEnds: CompactedEnds
+  readonly events: Pick<RecordEvents, 'compacted' | 'notCompacted'>
   readonly held: () => Iterable<HeldPartition>
-  /** True if the disk has space to rewrite segments. */
-  readonly hasSpace: () => boolean
+  /** Returns the bytes that a compaction may write now. */
+  readonly room: () => number
   /** Left out: the compaction works in this thread. */
   readonly rewriter?: Rewriter
+}
+
+/** Why a replica keeps records that are due to go. `since`: epoch milliseconds. */
+export type CompactionDelay = {
+  readonly kind: 'failed' | 'transaction' | 'replicas' | 'queue'
+  readonly reason: string
+  readonly since: number
 }
 
 /** Compacts topics with `cleanup.policy=compact`: the newest record of each key stays. Each replica does so by itself, one partition after the other. */
@@ -34,6 +51,11 @@ export class Compactor {
   #isStopped = false
   /** Start of the work after the last rest, in milliseconds of the monotonic clock. */
   #workingSince = 0
+  readonly #delays = new WeakMap<HeldPartition, CompactionDelay>()
+  readonly #failedAt = new WeakMap<HeldPartition, number>()
+  #running: { readonly held: HeldPartition; readonly since: number } | null = null
+  /** Compactions that have failed. */
+  failures = 0
 
   constructor(parts: CompactorParts) {
     this.#parts = parts
@@ -45,6 +67,30 @@ export class Compactor {
     this.#timer.cancel()
   }
 
+  /** Returns the bytes of a replica that wait for a compaction, due or not. */
+  backlogOf(held: HeldPartition): number {
+    return this.#configOf(held) === null ? 0 : held.log.dirtyBytes
+  }
+
+  /** Null: nothing is late. */
+  delayOf(held: HeldPartition): CompactionDelay | null {
+    const config = this.#configOf(held)
+    if (config === null) return null
+    const running = this.#running
+    const isLong = running !== null && this.#parts.clock.epoch() - running.since > AGAIN_MS
+    if (!isLong || held.log.dueCompaction(this.#rulesFor(held, config)) === null)
+      return this.#delays.get(held) ?? null
+    const reason =
+      running.held === held
+        ? 'its compaction is still under way'
+        : `it waits for the compaction of ${this.#nameOf(running.held)}`
+    return { kind: 'queue', reason, since: running.since }
+  }
+
+  #nameOf({ topicId, id }: HeldPartition): string {
+    return `${this.#parts.place.image.topicById(topicId)?.name ?? topicId}-${id}`
+  }
+
   #lookLater(): Timer {
     return this.#parts.clock.timer(this.#parts.limits.compactEveryMs, () => {
       return this.look().finally(() => {
@@ -54,68 +100,143 @@ export class Compactor {
   }
 
   async look(): Promise<void> {
-    const { place, held } = this.#parts
     this.#workingSince = this.#parts.clock.monotonic()
-    for (const one of [...held()]) {
-      const topic = place.image.topicById(one.topicId)
-      // Coordinators rewrite the logs of internal topics by themselves.
-      if (
-        this.#isStopped ||
-        !this.#parts.hasSpace() ||
-        topic === undefined ||
-        INTERNAL_TOPICS.has(topic.name) ||
-        !one.hasLog
-      )
-        continue
-
-      const config = place.image.configOf(topic, place.brokerId)
-      if (isCompacted(config)) await this.#compact(one, config)
+    for (const held of [...this.#parts.held()]) {
+      const config = this.#isStopped ? null : this.#configOf(held)
+      if (config !== null) await this.#lookAt(held, config)
     }
-
     this.#parts.rewriter?.end()
   }
 
-  async #compact(held: HeldPartition, config: Topic['config']): Promise<void> {
+  /** Null: the replica is not compacted. Coordinators rewrite the logs of internal topics by themselves. */
+  #configOf(held: HeldPartition): Topic['config'] | null {
+    const { image, brokerId } = this.#parts.place
+    const topic = image.topicById(held.topicId)
+    if (topic === undefined || INTERNAL_TOPICS.has(topic.name) || !held.hasLog) return null
+    const config = image.configOf(topic, brokerId)
+    return isCompacted(config) ? config : null
+  }
+
+  async #lookAt(held: HeldPartition, config: Topic['config']): Promise<void> {
     const { records, compactedEnds, clock } = this.#parts
     const { log } = held
+    if (clock.monotonic() - (this.#failedAt.get(held) ?? -AGAIN_MS) < AGAIN_MS) return
     if (!log.transactions.isChecked) await records.checkTransactions(log)
     // Compaction would delete records that only seem to be aborted.
-    if (!log.transactions.isChecked) return
-    if (dueSegments(log.segments, log.compactedEnd, this.#rulesFor(held, config)).length === 0) return
+    if (!log.transactions.isChecked) return this.#delay(held, 'failed', 'its transactions could not be read')
+    // No later record may come that would begin the next segment.
+    if (this.#now - (log.openSince ?? this.#now) > log.limits.segmentMs) await records.roll(log)
 
-    const askedAt = clock.monotonic()
-    const compactedElsewhere = await compactedEnds.ofOthers(held)
-    // Waiting for answers is no work.
-    this.#workingSince += clock.monotonic() - askedAt
+    let compactedElsewhere = 0
+    if (log.dueCompaction(this.#rulesFor(held, config)) !== null) {
+      const askedAt = clock.monotonic()
+      compactedElsewhere = await compactedEnds.ofOthers(held)
+      // Waiting for answers is no work.
+      this.#workingSince += clock.monotonic() - askedAt
+      // The rules are made again: the log may have been cut meanwhile.
+      if (
+        this.#isStopped ||
+        !(await this.#compact(held, { ...this.#rulesFor(held, config), compactedElsewhere }))
+      )
+        return
+    }
+    this.#noteRest(held, this.#rulesFor(held, config), compactedElsewhere)
+  }
 
-    // The rules are made again: the log may have been cut meanwhile.
-    if (!this.#isStopped) await records.compact(log, { ...this.#rulesFor(held, config), compactedElsewhere })
+  /** False: it has failed. */
+  async #compact(held: HeldPartition, rules: CompactionRules): Promise<boolean> {
+    const { records, events, clock } = this.#parts
+    const { topicId, id: partition, bytes: before } = held
+    const written = records.measures.compactionBytes
+    this.#running = { held, since: clock.epoch() }
+    const error = await records.compact(held.log, rules)
+    this.#running = null
+    if (records.measures.compactionBytes > written)
+      events.compacted({ topicId, partition, before, after: held.bytes })
+    if (error === null) return true
+
+    const reason = messageOf(error)
+    this.failures += 1
+    this.#failedAt.set(held, clock.monotonic())
+    this.#delay(held, 'failed', reason)
+    events.notCompacted({ topicId, partition, reason })
+    // Only a reader marks a segment as damaged, and so has it repaired.
+    if (error instanceof DamagedRecords) await held.log.check(() => this.#pause())
+    return false
+  }
+
+  /** Notes what keeps the work that is still due. */
+  #noteRest(held: HeldPartition, rules: CompactionRules, compactedElsewhere: number): void {
+    const { log, lastStableOffset, highWatermark } = held
+    const due = log.dueCompaction(rules)
+    if (
+      due === null &&
+      lastStableOffset < highWatermark &&
+      log.dueCompaction({ ...rules, before: highWatermark }) !== null
+    )
+      this.#delay(
+        held,
+        'transaction',
+        `a transaction is open from offset ${lastStableOffset}, and nothing behind it is compacted`,
+      )
+    else if (
+      due === null &&
+      highWatermark < log.settled &&
+      log.dueCompaction({ ...rules, before: log.settled }) !== null
+    )
+      this.#delay(held, 'replicas', `the records from offset ${highWatermark} on are not committed`)
+    else if (due?.tombstones.some(({ end }) => end > compactedElsewhere))
+      this.#delay(
+        held,
+        'replicas',
+        'its tombstones stay until every other replica is there, and has compacted the records before them',
+      )
+    else this.#delays.delete(held)
+  }
+
+  #delay(held: HeldPartition, kind: CompactionDelay['kind'], reason: string): void {
+    const before = this.#delays.get(held)
+    this.#delays.set(held, {
+      kind,
+      reason,
+      since: before?.kind === kind ? before.since : this.#parts.clock.epoch(),
+    })
   }
 
   readonly #pause = async (): Promise<void> => {
     const { clock } = this.#parts
     const workedMs = clock.monotonic() - this.#workingSince
     if (workedMs < WORK_MS || this.#isStopped) return
-    await sleep(clock, workedMs)
+    await sleep(clock, Math.min(workedMs, REST_MS_MAX))
     this.#workingSince = clock.monotonic()
   }
 
-  #rulesFor({ lastStableOffset }: HeldPartition, config: Topic['config']): CompactionRules {
-    const { clock, place, limits, rewriter } = this.#parts
-    const now = clock.epoch() - place.clockAheadMs
+  /** The earlier of this node's time and the controller's. */
+  get #now(): number {
+    return this.#parts.clock.epoch() - this.#parts.place.clockAheadMs
+  }
+
+  #rulesFor({ lastStableOffset, log }: HeldPartition, config: Topic['config']): CompactionRules {
+    const { place, limits, rewriter, room } = this.#parts
+    const now = this.#now
+    const keepsProducers = place.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS
+    const lagMs = Math.max(
+      keepsProducers ? 0 : limits.repeatedMs,
+      configNumber(config, 'min.compaction.lag.ms'),
+    )
     return {
       ...(rewriter === undefined ? {} : { rewriter }),
+      ...(isDeleting(config) ? { joinedMsMax: log.limits.segmentMs } : {}),
       before: lastStableOffset,
-      olderThan: now - Math.max(limits.repeatedMs, configNumber(config, 'min.compaction.lag.ms')),
+      olderThan: lagMs === 0 ? Number.POSITIVE_INFINITY : now - lagMs,
+      overdueBefore: now - configNumber(config, 'max.compaction.lag.ms'),
       deletedBefore: now - configNumber(config, 'delete.retention.ms'),
       dirtyRatio: configNumber(config, 'min.cleanable.dirty.ratio'),
-      keepsProducers: place.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS,
+      keepsProducers,
+      room,
       pieceBytes: limits.compactionBytes,
+      keyBytes: limits.keyBytes,
       pause: this.#pause,
     }
   }
-}
-
-function isCompacted(config: Topic['config']): boolean {
-  return configList(config, 'cleanup.policy').includes('compact')
 }

@@ -3,9 +3,9 @@ import { markerBatch } from '../../protocol/kafka/end-marker.ts'
 import { stamp } from '../../protocol/kafka/record-batch.ts'
 import { rewrittenBatch } from '../../protocol/kafka/rewritten-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
+import type { Aborted } from '../../records/producers/transactions.ts'
 import type { Records } from '../../records/records.ts'
 import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
-import type { EndedTransaction } from '../../records/transactions.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Place } from '../place.ts'
@@ -89,7 +89,11 @@ export class LostRecords {
       if (to <= from) throw new DamagedRecords('the log was cut meanwhile')
 
       lost.push({ from, to })
-      return standIns({ from, to }, leaderEpoch, log.transactions.aborted(from, to))
+      // If the index of aborted transactions is lost too, only these records could give it back.
+      const aborted = await held
+        .abortedBetween(from, to)
+        .catch(error => (error instanceof DamagedRange ? [] : Promise.reject(error)))
+      return standIns({ from, to }, leaderEpoch, aborted)
     })
   }
 
@@ -122,7 +126,7 @@ export class LostRecords {
 async function standIns(
   { from, to }: Gap,
   leaderEpoch: number,
-  aborted: readonly EndedTransaction[],
+  aborted: readonly Aborted[],
 ): Promise<Buffer[]> {
   const empty = (base: number, end: number): Promise<Buffer> =>
     rewrittenBatch({ base, last: end - 1, leaderEpoch, latest: -1, codec: 0, mayHideMarker: true }, [])

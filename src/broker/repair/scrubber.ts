@@ -8,6 +8,8 @@ const PAUSE_MS = 250
 
 export type ScrubberParts = {
   readonly clock: Clock
+  /** Epoch milliseconds, by the clock of the records. */
+  readonly now: () => number
   readonly limits: Pick<BrokerLimits, 'scrubFirstMs' | 'scrubEveryMs'>
   readonly held: () => Iterable<HeldPartition>
 }
@@ -34,16 +36,16 @@ export class Scrubber {
 
   #roundIn(ms: number): Timer {
     return this.#parts.clock.timer(ms, () => {
-      void this.look().then(() => {
-        if (!this.#isStopped) this.#timer = this.#roundIn(this.#parts.limits.scrubEveryMs)
+      void this.look(this.#parts.now() - this.#parts.limits.scrubEveryMs).then(() => {
+        if (!this.#isStopped) this.#timer = this.#roundIn(this.#parts.limits.scrubFirstMs)
       })
     })
   }
 
-  /** Reads all segments once. */
-  async look(): Promise<void> {
+  /** Reads the segments that were not checked since this time; left out: all. The checkpoint has these times, so a start loses no progress. */
+  async look(since = Number.POSITIVE_INFINITY): Promise<void> {
     for (const held of [...this.#parts.held()])
-      if (held.hasLog && !this.#isStopped) await held.log.check(this.#pause)
+      if (held.hasLog && !this.#isStopped) await held.log.check(this.#pause, since)
   }
 
   readonly #pause = async (bytes: number): Promise<void> => {

@@ -47,10 +47,19 @@ export class IsrKeeper {
 
   #watchLag(): void {
     this.#lagTimer = this.#parts.clock.timer(this.#parts.limits.lagMs / 2, () => {
-      for (const held of this.#parts.led()) if (held.end > held.highWatermark) this.#due.add(held)
-      if (this.#due.size > 0) this.#lookIn(0)
+      this.#lookAtLag()
       this.#watchLag()
     })
+  }
+
+  #lookAtLag(): void {
+    for (const held of this.#parts.led()) if (held.end > held.highWatermark) this.#due.add(held)
+    if (this.#due.size > 0) this.#lookIn(0)
+  }
+
+  /** Called with each heartbeat at least. Followers that copy nothing leave without the usual wait. */
+  metadataChanged(): void {
+    if (this.#parts.place.image.brokers().some(({ fault }) => fault?.copies === false)) this.#lookAtLag()
   }
 
   #lookIn(ms: number): void {

@@ -1,5 +1,5 @@
-import { owned } from '../../base/bytes.ts'
 import { messageOf } from '../../base/errors.ts'
+import { pool } from '../../base/memory-pool.ts'
 import type { Clock, Timer } from '../../io/clock.ts'
 import type { Hello, Session, SessionDialer } from '../../io/session.ts'
 import { fetch, plainFetch } from '../../protocol/kafka/apis/fetch.ts'
@@ -15,7 +15,6 @@ import {
 } from '../../protocol/kafka/record-batch.ts'
 import { WireReader } from '../../protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../protocol/kafka/wire-writer.ts'
-import { PIECE_BYTES } from '../../records/segments/settler.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { ReplicationEvents } from '../events.ts'
 import type { Fetcher, HeldPartition } from '../held-partition.ts'
@@ -225,6 +224,7 @@ export class ReplicaFetcher implements Fetcher {
       if (this.#session !== session) return
       this.#asked -= 1
       this.#took(readAnswer(body as Buffer))
+      pool.release(body as Buffer)
       this.#sendSoon()
     } catch (error) {
       if (this.#session === session) this.#dialled!.close(messageOf(error))
@@ -259,7 +259,7 @@ export class ReplicaFetcher implements Fetcher {
     if (isForLongerLog(held, bytes, fetched.gapFrom)) return
     if (isInside(held, bytes)) return void this.#goBack(followed, baseOffsetOf(bytes))
 
-    const fault = replicate(held, toKeep(bytes), followed.epoch)
+    const fault = replicate(held, bytes, followed.epoch)
     if (logStartOffset > held.start && logStartOffset <= held.end) void this.#delete(followed, logStartOffset)
     if (fault !== null) this.#askAgain(followed, fault)
     else if (held.end > followed.told.offset) this.#settling.add(followed)
@@ -334,11 +334,6 @@ function isInside(held: HeldPartition, records: Buffer): boolean {
   return (
     isWhole && baseOffsetOf(records) < end && lastOffsetOf(records) >= end && (start < end || held.bytes > 0)
   )
-}
-
-/** Returns bytes that the log may keep. A single large batch is not copied: it soon moves to a segment, which frees the leader's answer. */
-function toKeep(records: Buffer): Buffer {
-  return records.length >= PIECE_BYTES && batchBytes(records) === records.length ? records : owned(records)
 }
 
 /** Appends whole batches that follow what is here. Null: all is well; else what is wrong with the next one. */

@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from '../../base/deferred.ts'
+import { Loan } from '../../base/memory-pool.ts'
 import type { Clock } from '../../io/clock.ts'
 import type { Session, SessionAnswer } from '../../io/session.ts'
 import type { Member } from '../../partition/replica.ts'
@@ -56,7 +57,8 @@ export class ReplicaSession {
       for (const wanted of partitions) this.#name(topicId, wanted)
     if (this.#ready.size === 0) await this.#news(request.maxWaitMs)
     if (this.#ready.size === 0) this.#tellCommitted()
-    return { status: 200, body: answerOf(await this.#read(request.maxBytes)) }
+    const loan = new Loan()
+    return { status: 200, body: answerOf(await this.#read(request.maxBytes, loan)), sent: () => loan.end() }
   }
 
   /** Closes the session: this node serves nobody any more. */
@@ -143,7 +145,7 @@ export class ReplicaSession {
    * Reads the partitions that have something new, each in its turn, until the answer is full. A partition that was answered is not answered again
    * until it is named again.
    */
-  async #read(bytesMax: number): Promise<Found[]> {
+  async #read(bytesMax: number, loan: Loan): Promise<Found[]> {
     const found: Found[] = []
     let left = bytesMax
     for (const position of this.#ready) {
@@ -152,7 +154,7 @@ export class ReplicaSession {
       if (this.#isHeldUp(position)) continue
 
       const { end } = position.held!
-      const one = await read(position, left)
+      const one = await read(position, left, loan)
       if (one === null) continue
 
       found.push({ topicId: position.topicId, partition: one })
@@ -201,7 +203,11 @@ class Position implements Follower {
 type Found = { readonly topicId: string; readonly partition: typeof fetched }
 
 /** Reads records for a follower. Null: this node leads no more in the epoch in which it was asked. */
-async function read({ held, wanted }: Position, bytesMax: number): Promise<typeof fetched | null> {
+async function read(
+  { held, wanted }: Position,
+  bytesMax: number,
+  loan: Loan,
+): Promise<typeof fetched | null> {
   const { partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes } = wanted
   const isOver = (): boolean => !held!.replica.isLeader || held!.replica.epoch !== currentLeaderEpoch
   if (isOver()) return null
@@ -217,7 +223,13 @@ async function read({ held, wanted }: Position, bytesMax: number): Promise<typeo
   if (divergingEpoch !== null) return { ...answer, divergingEpoch }
 
   const allowed = Math.min(bytesMax, partitionMaxBytes)
-  const found = await held!.read({ offset: fetchOffset, bytesMax: allowed, upTo: 'logEnd', passesGaps: true })
+  const found = await held!.read({
+    offset: fetchOffset,
+    bytesMax: allowed,
+    upTo: 'logEnd',
+    passesGaps: true,
+    lending: { loan },
+  })
   if (isOver()) return null
   if (found.kind === 'outOfRange') return outOfRange(answer, held!.start)
   if (found.kind === 'damaged') return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }

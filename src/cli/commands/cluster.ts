@@ -1,5 +1,7 @@
 import type { Command } from 'commander'
+import { counted } from '../../base/counted.ts'
 import type { BrokerView, ClusterSummary } from '../../protocol/rest/schemas.ts'
+import type { StorageHealth } from '../../protocol/rest/storage-health.ts'
 import { readAtController } from '../controller-read.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { sheet } from '../table.ts'
@@ -38,12 +40,27 @@ function clusterText({
     ],
     ['metadata version', version],
     ['brokers', brokersText(brokers)],
+    ...brokers.flatMap(troubleRows),
     ['topics', topics],
     [
       'partitions',
       `${total}, ${leaderless} without a leader, ${underReplicated} under-replicated, ${movesText(moving, waitingToMove)}`,
     ],
   ])
+}
+
+/** Says why a broker cannot write or read. */
+function troubleRows({ brokerId, status, fault, health }: BrokerView): [string, string][] {
+  if (status === 'OFFLINE') return []
+  const told = (health?.records ?? {}) as StorageHealth
+  const { reason } = fault ?? told.fault ?? {}
+  const texts = [
+    ...(reason === undefined ? [] : [`takes no records: ${reason}`]),
+    ...(told.damaged === undefined
+      ? []
+      : [`has damaged records in ${counted(told.damaged.count, 'partition')}`]),
+  ]
+  return texts.map(text => [`broker ${brokerId}`, `${text} (dmq explain broker ${brokerId})`])
 }
 
 function movesText(moving: number, waiting: number): string {

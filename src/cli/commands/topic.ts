@@ -10,6 +10,7 @@ import { clusterOptions, inSession } from '../session.ts'
 import { sheet, table } from '../table.ts'
 import { timeText } from '../views.ts'
 import { damage } from './topic-damage.ts'
+import { deleteRecords } from './topic-delete-records.ts'
 
 type LogView = TopicLogs['partitions'][number]
 /** `log`: null if the leader did not answer; left out if no leader was asked. */
@@ -27,6 +28,7 @@ export function topic(program: Command): void {
   describe(group)
   alter(group)
   remove(group)
+  deleteRecords(group)
   damage(group)
 }
 
@@ -214,8 +216,9 @@ function heldEntry({ partitions }: TopicWithLogs): [string, string][] {
   const logs = partitions.flatMap(({ log }) => log ?? [])
   if (logs.length === 0) return []
 
-  // Compaction leaves out offsets, and the markers of transactions have some as well.
-  const records = logs.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0)
+  // A leader that does not know the count has more offsets than records, or as many.
+  const records = logs.reduce((sum, log) => sum + (log.records ?? log.endOffset - log.startOffset), 0)
+  const upTo = logs.every(log => typeof log.records === 'number') ? '' : 'up to '
   const bytes = logs.reduce((sum, log) => sum + log.bytes, 0)
   const silent = partitions.length - logs.length
   const without =
@@ -224,7 +227,7 @@ function heldEntry({ partitions }: TopicWithLogs): [string, string][] {
   return [
     [
       'holds',
-      `${records === 0 ? 'no records' : `up to ${counted(records, 'record')}`}, ${sizeText(bytes)}${without}`,
+      `${records === 0 ? 'no records' : `${upTo}${counted(records, 'record')}`}, ${sizeText(bytes)}${without}`,
     ],
   ]
 }
@@ -233,7 +236,7 @@ function partitionTable({ partitions }: TopicWithLogs): string {
   const asksLogs = partitions.some(({ log }) => log !== undefined)
   const headers = [
     ...['PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'ISR', 'ELR', 'OFFLINE'],
-    ...(asksLogs ? ['OFFSETS', 'SIZE', 'LAST RECORD'] : []),
+    ...(asksLogs ? ['OFFSETS', 'RECORDS', 'SIZE', 'LAST RECORD'] : []),
   ]
 
   const ids = (list: readonly number[]): string => (list.length === 0 ? '-' : list.join(','))
@@ -259,8 +262,13 @@ function partitionTable({ partitions }: TopicWithLogs): string {
 }
 
 function logCells(log: LogView | null): (string | number | null)[] {
-  if (log === null) return [null, null, null]
-  return [`${log.startOffset} to ${log.endOffset}`, sizeText(log.bytes), timeText(log.lastRecordAt)]
+  if (log === null) return [null, null, null, null]
+  return [
+    `${log.startOffset} to ${log.endOffset}`,
+    log.records ?? null,
+    sizeText(log.bytes),
+    timeText(log.lastRecordAt),
+  ]
 }
 
 function configLine(config: Readonly<Record<string, string>>): string {

@@ -61,7 +61,7 @@ export class StorageNodes {
     const told = await Promise.any(asked).catch((error: AggregateError) => messageOf(error.errors[0]))
     if (typeof told !== 'string')
       this.#known = told.brokers
-        .filter(({ status }) => status === 'ONLINE')
+        .filter(({ status }) => status === 'ONLINE' || status === 'DRAINING')
         .map(({ host, port }) => httpUrl(host, port))
 
     const first = this.#known.indexOf(this.#last ?? '') + 1

@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../../io/clock.ts'
 import type { HttpSender } from '../../io/http-client.ts'
 import { type Broker, type BrokerRegistration, type Drain, isActiveStatus } from '../../metadata/broker.ts'
 import { isRefilled } from '../../metadata/commands/note-refill.ts'
+import { hasFault } from '../../metadata/commands/note-write-fault.ts'
 import type { RegisterBrokerCommand } from '../../metadata/commands/register-broker.ts'
 import {
   isRepeat,
@@ -12,11 +13,13 @@ import {
 } from '../../metadata/commands/register-broker.ts'
 import {
   DAMAGE_IS_PER_PARTITION,
+  FULL_DISKS_YIELD,
   JOURNAL_LENGTHS_ARE_KEPT,
   MISSING_DISKS_ARE_KEPT,
 } from '../../metadata/features.ts'
 import { returningDisk } from '../../metadata/missing-disks.ts'
 import type { MetadataState } from '../../metadata-node/metadata-state.ts'
+import { storageHealthIn } from '../../protocol/rest/storage-health.ts'
 import type { ControllerEvents } from '../events.ts'
 import { ownWrite, type Proposer, type Write } from '../proposer.ts'
 import { liveIncarnation } from './incarnation-probe.ts'
@@ -201,7 +204,11 @@ export class BrokerLifecycle {
     this.sessions.reported(brokerId, reportOf(heartbeat))
     if (heartbeat.wantFence === true) await this.#setStatus(broker, 'OFFLINE', 'it asked to be fenced')
     else if (heartbeat.wantShutdown === true) return this.#shutDown(broker)
-    else await this.#unfence(broker, heartbeat.metadataVersion)
+    else {
+      // First, so that a broker which starts with a full disk does not lead for a moment.
+      await this.#noteFault(broker, heartbeat)
+      await this.#unfence(broker, heartbeat.metadataVersion)
+    }
     this.#noteRefill(broker)
     return { broker: this.#current(broker), mayStop: false }
   }
@@ -209,6 +216,23 @@ export class BrokerLifecycle {
   async #unfence(broker: Broker, metadataVersion: number): Promise<void> {
     const caughtUp = broker.incarnationId === null || metadataVersion >= broker.brokerEpoch
     if (broker.status === 'OFFLINE' && caughtUp) await this.#setStatus(broker, 'ONLINE', 'heartbeats arrive')
+  }
+
+  /** If the command is lost, the next heartbeat proposes it again. */
+  async #noteFault(broker: Broker, { health }: Heartbeat): Promise<void> {
+    const { proposer, metadata } = this.#parts
+    const told = storageHealthIn(health)
+    const fault = told?.fault ?? null
+    if (
+      told === null ||
+      hasFault(broker, fault) ||
+      metadata.image.cluster.features['metadata.version']! < FULL_DISKS_YIELD
+    )
+      return
+    const { brokerId, brokerEpoch } = broker
+    await proposer
+      .propose({ type: 'NoteWriteFaultCommand', brokerId, brokerEpoch, fault }, ownWrite('heartbeat'))
+      .catch(() => {})
   }
 
   /** The heartbeat does not wait for it. If the command is lost, the next heartbeat proposes it again. */

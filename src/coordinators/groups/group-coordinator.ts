@@ -7,6 +7,7 @@ import { clusterNumber } from '../../metadata/cluster-config.ts'
 import type { Image } from '../../metadata/image.ts'
 import { GROUPS_TOPIC } from '../../metadata/internal-topics.ts'
 import { CoordinatorLog } from '../runtime/coordinator-log.ts'
+import type { IdLimit } from '../runtime/shards.ts'
 import { type ShardError, Shards } from '../runtime/shards.ts'
 import { ClusterTopics } from './cluster-topics.ts'
 import { GroupShard } from './group-shard.ts'
@@ -34,6 +35,7 @@ export type GroupCoordinatorParts = {
   /** Creates the topic, if there is none. Resolves when that was tried. */
   readonly createTopic: () => Promise<void>
   readonly uuid: () => string
+  readonly limit?: IdLimit | undefined
   /** Logs are rewritten from this size on; left out: 1 MiB. */
   readonly logBytesMin?: number | undefined
 }
@@ -56,10 +58,12 @@ export class GroupCoordinator extends Shards<GroupShard> {
     createTopic,
     uuid,
     logBytesMin,
+    limit,
   }: GroupCoordinatorParts) {
     const topics = new ClusterTopics(() => broker.place.image, clock)
-    const make = (held: HeldPartition): GroupShard =>
+    const make = (held: HeldPartition, mayAdd: (id: string) => boolean): GroupShard =>
       new GroupShard({
+        mayAdd,
         log: new CoordinatorLog(held, GROUP_CODEC, clock, logBytesMin),
         clock,
         initialDelayMs,
@@ -68,7 +72,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
         retentionMs: () =>
           MINUTE_MS * clusterNumber(broker.place.image.cluster.config, 'offsets.retention.minutes'),
       })
-    super({ broker, clock, topic: GROUPS_TOPIC, make, createTopic })
+    super({ broker, clock, topic: GROUPS_TOPIC, make, createTopic, limit })
 
     this.topics = topics
     this.heartbeatMs = heartbeatMs

@@ -1,3 +1,4 @@
+import { refusedJoin } from '../../groups/classic/answers.ts'
 import { Group } from '../../groups/classic/group.ts'
 import type {
   Caller,
@@ -40,6 +41,8 @@ export type GroupShardParts = {
   readonly clock: Clock
   readonly initialDelayMs: number
   readonly topics: ClusterTopics
+  /** False: this node takes no further group. */
+  readonly mayAdd: (id: string) => boolean
   /** True if the topic is still the one that was read. */
   readonly isCurrent: (offset: TopicPartition & CommittedOffset) => boolean
   /** Kafka's `offsets.retention.minutes`, in milliseconds. Offsets that nobody needed for this long are forgotten. */
@@ -76,6 +79,15 @@ export class GroupShard implements Shard {
 
   get groups(): Iterable<KeptGroup> {
     return this.#groups.values()
+  }
+
+  get size(): number {
+    return this.#groups.size
+  }
+
+  /** True if the group is new, and there is no room for it. */
+  #isOneTooMany(id: string): boolean {
+    return !this.#groups.has(id) && !this.#parts.mayAdd(id)
   }
 
   group(id: string): KeptGroup | undefined {
@@ -152,6 +164,7 @@ export class GroupShard implements Shard {
 
   /** Null: this node is not the coordinator any more. */
   join(id: string, request: JoinRequest): Promise<JoinAnswer | null> {
+    if (this.#isOneTooMany(id)) return Promise.resolve(refusedJoin(request.memberId, 'POLICY_VIOLATION'))
     return this.#members.join(this.#of(id), request)
   }
 
@@ -174,6 +187,7 @@ export class GroupShard implements Shard {
     id: string,
     request: ConsumerHeartbeat,
   ): Promise<GroupError | ShardError | HeartbeatAnswer> {
+    if (this.#isOneTooMany(id)) return Promise.resolve('POLICY_VIOLATION')
     return this.#members.consumerHeartbeat(this.#of(id), request)
   }
 
@@ -186,6 +200,7 @@ export class GroupShard implements Shard {
     offsets: readonly (TopicPartition & CommittedOffset)[],
   ): Promise<GroupError | null> {
     if (!this.#groups.has(id) && caller.generation >= 0) return 'GROUP_ID_NOT_FOUND'
+    if (this.#isOneTooMany(id)) return 'POLICY_VIOLATION'
     const kept = this.#of(id)
     const error = kept.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
     const records = error === null ? offsets.map(each => offsetRecord(id, each, each)) : []
@@ -211,6 +226,7 @@ export class GroupShard implements Shard {
     const error = this.#faultInTransaction(id, caller, offsets)
     if (error !== null) return error
     if (offsets.length === 0) return null
+    if (this.#isOneTooMany(id)) return 'POLICY_VIOLATION'
     const records = offsets.map(each => offsetRecord(id, each, each))
     const written = (): void => this.#pending.add(transaction, records)
     return (await this.log.write({ records, transaction }, { written })) ? null : this.log.whyNot

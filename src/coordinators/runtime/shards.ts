@@ -14,15 +14,22 @@ export interface Shard {
   readonly log: Pick<CoordinatorLog<never>, 'held' | 'isOurs' | 'isLoaded' | 'resign'>
   /** Resolves when the shard knows everything that the partition keeps. */
   readonly loading: Promise<void>
+  /** The number of its groups, or of its transactional ids. */
+  readonly size: number
   /** Forgets what nobody needs any more. `now`: epoch milliseconds, by which things are old. */
   sweep(now: number): void
 }
+
+/** Most ids that all shards of this node take. Those that a shard finds in its log are loaded all the same. */
+export type IdLimit = { readonly max: number; readonly refused: (id: string) => void }
 
 export type ShardsParts<S> = {
   readonly broker: Broker
   readonly clock: Clock
   readonly topic: string
-  readonly make: (held: HeldPartition) => S
+  /** `mayAdd` says whether a shard may keep another id. */
+  readonly make: (held: HeldPartition, mayAdd: (id: string) => boolean) => S
+  readonly limit?: IdLimit | undefined
   /** Creates the topic, if there is none. Resolves when that was tried. */
   readonly createTopic: () => Promise<void>
 }
@@ -114,13 +121,21 @@ export class Shards<S extends Shard> {
     this.#shards.delete(partition)
     if (held === null) return null
 
-    const shard = this.#parts.make(held)
+    const shard = this.#parts.make(held, this.#mayAdd)
     this.#shards.set(partition, shard)
     // If loading fails, the next request tries again.
     shard.loading.catch(() => {
       if (this.#shards.get(partition) === shard) this.#shards.delete(partition)
     })
     return shard
+  }
+
+  readonly #mayAdd = (id: string): boolean => {
+    const { limit } = this.#parts
+    if (limit === undefined || this.#shards.values().reduce((sum, { size }) => sum + size, 0) < limit.max)
+      return true
+    limit.refused(id)
+    return false
   }
 
   #led(partition: number): HeldPartition | null {

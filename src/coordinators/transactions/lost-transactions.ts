@@ -3,7 +3,7 @@ import type { HeldPartition } from '../../broker/held-partition.ts'
 import type { Clock, Timer } from '../../io/clock.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/internal-topics.ts'
 import { KAFKA_ERRORS } from '../../protocol/kafka/error-codes.ts'
-import type { TransactionInDoubt } from '../../records/transactions.ts'
+import type { TransactionInDoubt } from '../../records/producers/transactions.ts'
 import type { MarkerWriter } from './marker-writer.ts'
 import { LIST, OUTCOME } from './transaction-coordinator.ts'
 

@@ -18,7 +18,7 @@ import {
 import { compiledPattern } from '../groups/topic-pattern.ts'
 import type { ProducerIds } from '../producer-ids.ts'
 import { CoordinatorLog } from '../runtime/coordinator-log.ts'
-import type { ShardError } from '../runtime/shards.ts'
+import type { IdLimit, ShardError } from '../runtime/shards.ts'
 import { Shards } from '../runtime/shards.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { TRANSACTION_CODEC } from './stored-transactions.ts'
@@ -50,6 +50,7 @@ export type TransactionCoordinatorParts = {
   readonly producerIds: ProducerIds
   /** Creates the topic, if there is none. Resolves when that was tried. */
   readonly createTopic: () => Promise<void>
+  readonly limit?: IdLimit | undefined
   /** Logs are rewritten from this size on; left out: 1 MiB. */
   readonly logBytesMin?: number | undefined
 }
@@ -62,13 +63,13 @@ type Asked = RequestOf<typeof addPartitionsToTxn>['transactions'][number]
 export class TransactionCoordinator extends Shards<TransactionShard> {
   readonly #clock: Clock
 
-  constructor({ broker, clock, producerIds, createTopic, logBytesMin }: TransactionCoordinatorParts) {
+  constructor({ broker, clock, producerIds, createTopic, logBytesMin, limit }: TransactionCoordinatorParts) {
     const markers = new MarkerSender(broker, clock)
-    const make = (held: HeldPartition): TransactionShard => {
+    const make = (held: HeldPartition, mayAdd: (id: string) => boolean): TransactionShard => {
       const log = new CoordinatorLog(held, TRANSACTION_CODEC, clock, logBytesMin)
-      return new TransactionShard({ log, clock, producerIds, markers })
+      return new TransactionShard({ log, clock, producerIds, markers, mayAdd })
     }
-    super({ broker, clock, topic: TRANSACTIONS_TOPIC, make, createTopic })
+    super({ broker, clock, topic: TRANSACTIONS_TOPIC, make, createTopic, limit })
     this.#clock = clock
 
     VERIFY.serve(broker.peers, async ({ transactions }) => ({

@@ -36,10 +36,16 @@ export type TransactionShardParts = {
   readonly clock: Clock
   readonly producerIds: ProducerIds
   readonly markers: MarkerSender
+  /** False: this node takes no further transactional id. */
+  readonly mayAdd: (id: string) => boolean
 }
 
 /** Reason why a request for a transaction fails: the rules forbid it, or its result cannot be written here and now. */
-export type TransactionFault = TransactionError | 'NOT_COORDINATOR' | 'COORDINATOR_NOT_AVAILABLE'
+export type TransactionFault =
+  | TransactionError
+  | 'POLICY_VIOLATION'
+  | 'NOT_COORDINATOR'
+  | 'COORDINATOR_NOT_AVAILABLE'
 
 type OwnerOrFault = Owner | TransactionFault | 'COORDINATOR_LOAD_IN_PROGRESS'
 
@@ -77,6 +83,10 @@ export class TransactionShard implements Shard {
     })
   }
 
+  get size(): number {
+    return this.#all.size
+  }
+
   /** Yields all transactions, with their ids. */
   *transactions(): Generator<readonly [id: string, transaction: Transaction]> {
     for (const { id, transaction } of this.#all.values()) if (transaction !== null) yield [id, transaction]
@@ -108,6 +118,7 @@ export class TransactionShard implements Shard {
 
   /** Gives the id to a producer. Earlier producers with this id are fenced. */
   async own(id: string, beginning: Omit<Beginning, 'newId'>): Promise<OwnerOrFault> {
+    if (!this.#all.has(id) && !this.#parts.mayAdd(id)) return 'POLICY_VIOLATION'
     const owner = await this.#decideWithId(id, (known, now, newId) =>
       owned(known, { ...beginning, newId }, now),
     )

@@ -50,7 +50,7 @@ export class WriteCheck {
   }
 
   async #check({ topic, held }: Led, writer: Writer): Promise<number> {
-    const before = held.producers.of(writer.producerId)
+    const before = held.producers.markersOf(writer.producerId)
     const target = { topic: topic.name, partition: held.id }
     const errorCode = writer.addsPartition
       ? await this.#coordinators.add(writer, target)
@@ -62,7 +62,9 @@ export class WriteCheck {
     const known = producers.of(writer.producerId)
     if (known !== undefined && known.epoch > writer.producerEpoch) return KAFKA_ERRORS.PRODUCER_FENCED
     if (writer.addsPartition) return errorCode
-    const hasEnded = known !== before && transactions.open.get(writer.producerId) === undefined
+    const hasEnded =
+      producers.markersOf(writer.producerId) !== before &&
+      transactions.open.get(writer.producerId) === undefined
     return hasEnded ? KAFKA_ERRORS.INVALID_TXN_STATE : errorCode
   }
 

@@ -4,6 +4,7 @@ import { type DrainProgress, drainProgress } from '../../controller/moves/drain-
 import type { History } from '../../history/history.ts'
 import type { Broker } from '../../metadata/broker.ts'
 import type { Image } from '../../metadata/image.ts'
+import type { StorageHealth } from '../../protocol/rest/storage-health.ts'
 import { awayFinding } from './away.ts'
 import { caseOf } from './case.ts'
 import { type Finding, finding } from './finding.ts'
@@ -11,10 +12,12 @@ import { type Held, heldBy, NAMED_MAX, type Some } from './held-replicas.ts'
 import { whyDiskMissing } from './missing-disk.ts'
 import { statusEntry } from './past.ts'
 import { whyNotInSync } from './replica.ts'
+import { storageFindings } from './storage-findings.ts'
 
 export type Known = {
   /** Only the controller knows it. */
   readonly lateness?: Lateness | null
+  readonly health?: StorageHealth | null
   /** Progress of a drain or a decommission. Default: as the image shows it. */
   readonly progress?: DrainProgress
 }
@@ -24,13 +27,14 @@ export function* explainBroker(
   image: Image,
   history: History,
   broker: Broker,
-  { lateness = null, progress = drainProgress(image, broker) }: Known = {},
+  { lateness = null, health = null, progress = drainProgress(image, broker) }: Known = {},
 ): Generator<void, Finding[]> {
   const held = yield* heldBy(image, broker.brokerId)
   const findings = [
     ...statusOf(image, history, broker),
     ...[whyDiskMissing(image, broker)].filter(one => one !== null),
     ...(lateness === null ? [] : [lateFinding(broker, lateness)]),
+    ...(image.isActive(broker.brokerId) ? storageFindings(broker, health) : []),
     ...drainFindings(broker, progress),
     ...withoutLeader(image, broker, held),
     ...notInSync(image, history, broker, held),

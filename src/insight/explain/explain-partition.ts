@@ -5,28 +5,43 @@ import type { Image, TopicPartition } from '../../metadata/image.ts'
 import { isMoving, isWaiting } from '../../metadata/reassignment.ts'
 import { bitOf, countOf, minIsrOf, type Reassignment } from '../../metadata/replication.ts'
 import { minInsyncReplicas } from '../../metadata/topic-config.ts'
+import type { CompactionDelayView } from '../../protocol/rest/storage-health.ts'
 import { whyAway } from './away.ts'
 import { type Case, caseOf, isAdded, isInSync } from './case.ts'
 import { type Finding, finding } from './finding.ts'
 import { whyNobodyLeads } from './no-leader.ts'
 import { originOf } from './past.ts'
 import { whyNotInSync } from './replica.ts'
+import { compactionDelayed, recordsDamaged, whyCannotWrite } from './storage-findings.ts'
 
 /** A transaction whose outcome nobody knows, as the leader of its partition tells. */
 export type Undecided = { readonly producerId: number; readonly firstOffset: number }
+
+/** What only the leader of a partition knows. */
+export type AtLeader = {
+  readonly lostTransactions?: readonly Undecided[]
+  readonly isDamaged?: boolean
+  readonly compactionDelay?: CompactionDelayView
+}
 
 /** Explains everything that is not as it should be with a partition, or says that all is well. */
 export function explainPartition(
   image: Image,
   history: History,
   place: TopicPartition,
-  undecided: readonly Undecided[] = [],
+  { lostTransactions = [], isDamaged = false, compactionDelay }: AtLeader = {},
 ): Finding[] {
   const one = caseOf(image, history, place)
-  const { partition } = one
+  const { partition, name } = one
+  const { leader } = partition
   const findings = [
     ...(partition.leader === null ? [whyNobodyLeads(one)] : shortOfReplicas(one)),
-    ...undecided.map(transaction => lostTransaction(one.name, transaction)),
+    ...[leader === null ? null : whyCannotWrite(image.broker(leader)!)].filter(found => found !== null),
+    ...lostTransactions.map(transaction => lostTransaction(name, transaction)),
+    ...(isDamaged && leader !== null ? [recordsDamaged(leader, [name])] : []),
+    ...(compactionDelay !== undefined && leader !== null
+      ? [compactionDelayed(name, leader, compactionDelay)]
+      : []),
     ...ledByAnother(one),
     ...moving(one),
   ]
@@ -95,6 +110,8 @@ function ledByAnother(one: Case): Finding[] {
 function whyItDoesNotLead(one: Case, preferred: number): Finding {
   const { image, partition, name } = one
   const broker = image.broker(preferred)!
+  const cannotWrite = whyCannotWrite(broker)
+  if (cannotWrite !== null) return cannotWrite
   if (image.isDraining(preferred))
     return finding(
       'BROKER_DRAINS',

@@ -39,6 +39,10 @@ export type FindingCode =
   | 'COMMITTED_LAST'
   | 'TRANSACTION_LOST'
   | 'DISK_MISSING'
+  | 'CANNOT_WRITE'
+  | 'DISK_FILLS'
+  | 'RECORDS_DAMAGED'
+  | 'COMPACTION_DELAYED'
 
 /** Time and version at which something came about, as far as they are known. */
 export type Origin = { readonly since?: number; readonly version?: number }

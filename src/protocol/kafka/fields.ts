@@ -132,17 +132,23 @@ export const bool = new Field<boolean>(
 
 /** A UUID, as text with hyphens. All zeros: there is none. */
 export const NO_UUID = '00000000-0000-0000-0000-000000000000'
-export const uuid = new Field<string>(
-  () => ({
-    read: reader =>
-      reader
-        .bytes(16)!
-        .toString('hex')
-        .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'),
-    write: (writer, value) => writer.bytes(Buffer.from(value.replaceAll('-', ''), 'hex')),
-  }),
-  NO_UUID,
-)
+export const uuid = new Field<string>(() => {
+  // Messages name the same topic again and again.
+  let [text, bytes] = [NO_UUID, Buffer.alloc(16)]
+  return {
+    read(reader) {
+      const read = reader.bytes(16)!
+      if (read.equals(bytes)) return text
+      bytes = Buffer.alloc(16, read)
+      text = read.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+      return text
+    },
+    write(writer, value) {
+      if (value !== text) [text, bytes] = [value, Buffer.from(value.replaceAll('-', ''), 'hex')]
+      writer.bytes(bytes)
+    },
+  }
+}, NO_UUID)
 
 /** The older form of lengths has no space for longer texts, and a text that one version reads may have to be written in another. */
 const TEXT_BYTES_MAX = 32_767
@@ -186,14 +192,14 @@ export const bytes = new Field<Buffer>(
   Buffer.alloc(0),
 )
 
-/** Bytes that lie in several buffers. This is for writing only. */
+/** Bytes that lie in several buffers. They are read as one. A writer may also be given ranges of files. */
 export const pieces = new Field<readonly Buffer[]>(
   shape => ({
     read: reader => [notNull(reader.bytes(readLength(reader, shape, reader => reader.i32())), shape)],
     write(writer, value) {
       const length = value.reduce((sum, piece) => sum + piece.length, 0)
       writeLength(writer, length, shape, length => writer.i32(length))
-      for (const piece of value) writer.bytes(piece)
+      writer.pieces(value)
     },
   }),
   [],
@@ -257,19 +263,29 @@ function structCodec<F extends Fields>(
   const plain = present.filter(({ tag }) => tag === null)
   const tagged = present.filter(({ tag }) => tag !== null)
 
-  return {
-    read(reader) {
-      const value: Record<string, unknown> = { ...initial }
-      for (const { name, codec } of plain) value[name] = codec.read(reader)
-      if (flexible) readTagged(reader, tagged, value)
-      return value as Message<F>
-    },
-    write(writer, value: Readonly<Record<string, unknown>>) {
-      for (const { name, codec, initial } of plain)
-        codec.write(writer, value[name] === undefined ? initial : value[name])
-      if (flexible) writeTagged(writer, tagged, value)
-    },
-  }
+  const place = (name: string): number => plain.findIndex(one => one.name === name)
+  const read = (name: string): string =>
+    place(name) < 0 ? `initial.${name}` : `codec${place(name)}.read(reader)`
+  const isSaid = tagged.map(
+    ({ name }) => `(value.${name} !== undefined && value.${name} !== initial.${name})`,
+  )
+  // A loop over the fields would meet every struct at the same places, and V8 would look up each name every time. So
+  // each struct gets functions of its own. Their text has only the names of our tables.
+  const source = `
+    ${plain.map((_, i) => `const codec${i} = plain[${i}].codec`).join('\n')}
+    return {
+      read(reader) {
+        const value = { ${Object.keys(fields).map(name => `${name}: ${read(name)}`)} }
+        ${flexible ? 'readTagged(reader, tagged, value)' : ''}
+        return value
+      },
+      write(writer, value) {
+        ${plain.map(({ name }, i) => `codec${i}.write(writer, value.${name} === undefined ? initial.${name} : value.${name})`).join('\n')}
+        ${flexible ? `if (${isSaid.join(' || ') || false}) writeTagged(writer, tagged, value); else writer.varint(0)` : ''}
+      },
+    }`
+  const parts = { plain, tagged, initial, readTagged, writeTagged }
+  return new Function(...Object.keys(parts), source)(...Object.values(parts)) as Codec<Message<F>>
 }
 
 /** Reads tagged fields. Unknown tags are of a newer release, and skipped. */

@@ -71,6 +71,10 @@ export function timeOf(buffer: Buffer, at = 0): number {
   return Math.max(readI64(buffer, at + 27), maxTimestampOf(buffer, at))
 }
 
+export function recordCountOf(batch: Buffer): number {
+  return batch.readInt32BE(57)
+}
+
 export function leaderEpochOf(buffer: Buffer, at = 0): number {
   return buffer.readInt32BE(at + 12)
 }

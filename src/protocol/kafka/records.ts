@@ -181,37 +181,59 @@ export function recordBytes(
   offset: number,
   laterMs: number,
 ): Buffer {
-  const content = Buffer.concat([
-    // No attributes.
-    ...[Buffer.from([0]), varintOf(laterMs), varintOf(offset)],
-    ...[...withLength(key), ...withLength(value), varintOf(headers.length)],
-    ...headers.flatMap(({ name, value }) => [...withLength(Buffer.from(name)), ...withLength(value)]),
-  ])
-  return Buffer.concat([varintOf(content.length), content])
+  const named = headers.map(header => ({ name: Buffer.from(header.name), value: header.value }))
+  const fixed = ATTRIBUTES_BYTES + varintBytes(laterMs) + varintBytes(offset) + varintBytes(named.length)
+  const length = named.reduce(
+    (sum, header) => sum + fieldBytes(header.name) + fieldBytes(header.value),
+    fixed + fieldBytes(key) + fieldBytes(value),
+  )
+  const record = Buffer.allocUnsafe(varintBytes(length) + length)
+  // No attributes.
+  let at = record.writeUInt8(0, writeVarint(record, length, 0))
+  at = writeVarint(record, offset, writeVarint(record, laterMs, at))
+  at = writeField(record, value, writeField(record, key, at))
+  at = writeVarint(record, named.length, at)
+  for (const header of named) at = writeField(record, header.value, writeField(record, header.name, at))
+  return record
 }
 
-function withLength(bytes: Buffer | null): Buffer[] {
-  return bytes === null ? [varintOf(-1)] : [varintOf(bytes.length), bytes]
+function fieldBytes(bytes: Buffer | null): number {
+  return bytes === null ? 1 : varintBytes(bytes.length) + bytes.length
 }
 
-/** Writes a signed varint, as records have them (zigzag). */
-function varintOf(value: number): Buffer {
-  const bytes: number[] = []
-  let rest = value < 0 ? -2 * value - 1 : 2 * value
-  while (rest >= 0x80) {
-    bytes.push((rest % 0x80) | 0x80)
-    rest = Math.floor(rest / 0x80)
-  }
-  return Buffer.from([...bytes, rest])
+/** Writes bytes behind their length. Returns the position after them. */
+function writeField(target: Buffer, bytes: Buffer | null, from: number): number {
+  const at = writeVarint(target, bytes?.length ?? -1, from)
+  if (bytes !== null) target.set(bytes, at)
+  return at + (bytes?.length ?? 0)
+}
+
+function zigzag(value: number): number {
+  return value < 0 ? -2 * value - 1 : 2 * value
+}
+
+function varintBytes(value: number): number {
+  let bytes = 1
+  for (let rest = zigzag(value); rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes += 1
+  return bytes
+}
+
+/** Writes a signed varint, as records have them. Returns the position after it. */
+function writeVarint(target: Buffer, value: number, from: number): number {
+  let at = from
+  let rest = zigzag(value)
+  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) target[at++] = (rest % 0x80) | 0x80
+  target[at] = rest
+  return at + 1
 }
 
 const VARLONG_BYTES_MAX = 10
 
 function varint(batch: Buffer, cursor: Cursor): number {
   let value = 0
-  for (let i = 0; i < VARLONG_BYTES_MAX && cursor.at < cursor.end; i++) {
+  for (let i = 0, unit = 1; i < VARLONG_BYTES_MAX && cursor.at < cursor.end; i++, unit *= 0x80) {
     const byte = batch[cursor.at++]!
-    value += (byte & 0x7f) * 2 ** (7 * i)
+    value += (byte & 0x7f) * unit
     if (byte < 0x80) break
   }
   return value % 2 === 0 ? value / 2 : -(value + 1) / 2

@@ -48,9 +48,9 @@ export class WireReader {
 
   varint(): number {
     let value = 0
-    for (let i = 0; i < VARINT_BYTES_MAX; i++) {
+    for (let i = 0, unit = 1; i < VARINT_BYTES_MAX; i++, unit *= 0x80) {
       const byte = this.#buffer[this.#take(1)]!
-      value += (byte & 0x7f) * 2 ** (7 * i)
+      value += (byte & 0x7f) * unit
       if (byte < 0x80) return value
     }
     throw new MalformedMessage('a length has more than five bytes')

@@ -1,3 +1,5 @@
+import type { Piece } from '../../base/file-range.ts'
+import { FileRange } from '../../base/file-range.ts'
 import { writeI64 } from './record-batch.ts'
 
 /**
@@ -5,7 +7,7 @@ import { writeI64 } from './record-batch.ts'
  * sent together.
  */
 export class WireWriter {
-  readonly #parts: Buffer[] = []
+  readonly #parts: Piece[] = []
   #buffer: Buffer
   #at = 0
   /** Bytes of the parts that are complete. */
@@ -71,7 +73,26 @@ export class WireWriter {
       this.#at += value.copy(this.#buffer, this.#at)
       return
     }
-    this.#parts.push(this.#buffer.subarray(0, this.#at), value)
+    this.#attach(value)
+  }
+
+  /** Writes pieces without a copy. Those that lie side by side in memory become one. */
+  pieces(all: readonly Piece[]): void {
+    for (let i = 0; i < all.length; ) {
+      const first = all[i++]!
+      if (first instanceof FileRange) {
+        this.#attach(first)
+        continue
+      }
+      let { length } = first
+      while (i < all.length && beginsAt(all[i]!, first, length)) length += all[i++]!.length
+      this.bytes(length === first.length ? first : Buffer.from(first.buffer, first.byteOffset, length))
+    }
+  }
+
+  #attach(value: Piece): void {
+    if (this.#at > 0) this.#parts.push(this.#buffer.subarray(0, this.#at))
+    this.#parts.push(value)
     this.#before += this.#at + value.length
     this.#buffer = this.#buffer.subarray(this.#at)
     this.#at = 0
@@ -82,7 +103,12 @@ export class WireWriter {
     return new WireWriter(64)
   }
 
+  /** For a message without ranges of files. */
   finish(): Buffer[] {
+    return this.finishPieces() as Buffer[]
+  }
+
+  finishPieces(): Piece[] {
     return [...this.#parts, this.#buffer.subarray(0, this.#at)]
   }
 
@@ -97,3 +123,10 @@ export class WireWriter {
 /** Shorter byte strings are cheaper to copy than to send as pieces of their own. */
 const COPIED_BYTES_MAX = 1_024
 const MORE_BYTES = 512
+
+/** True if a piece begins so many bytes behind the beginning of `first`. */
+function beginsAt(piece: Piece, first: Buffer, bytes: number): boolean {
+  return (
+    Buffer.isBuffer(piece) && piece.byteOffset === first.byteOffset + bytes && piece.buffer === first.buffer
+  )
+}

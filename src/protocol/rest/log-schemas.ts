@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { closed, Id, Nullable, Text, Time } from './fields.ts'
+import { CompactionDelaySchema } from './storage-health.ts'
 
 /** Content of the partition logs of a cluster. Only storage nodes know it: they are asked whenever a client wants to know. */
 const PartitionName = { topic: Text(249), partition: Id }
@@ -17,6 +18,9 @@ const LogSize = {
   endOffset: Type.Integer({ description: 'the offset after the last committed record' }),
   bytes: Bytes,
   lastRecordAt: Nullable(Time),
+  records: Type.Optional(
+    Nullable(Type.Integer({ description: 'those that consumers get; null: not known now' })),
+  ),
 }
 const Behind = Type.Object({
   brokerId: Id,
@@ -44,6 +48,8 @@ export const LogsAnswer = Type.Object({
       ...LogSize,
       behind: Type.Array(Behind),
       lostTransactions: Type.Optional(Type.Array(LostTransaction)),
+      isDamaged: Type.Optional(Type.Boolean()),
+      compactionDelay: Type.Optional(CompactionDelaySchema),
     }),
   ),
 })

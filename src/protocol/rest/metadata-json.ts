@@ -90,7 +90,12 @@ function checked(cluster: ClusterRow): ClusterRow {
 function brokerOf(broker: Broker): Broker {
   const { status, statusReason, statusSince, drain, brokerEpoch, registeredAt, modifiedAt } = broker
   const state = { status, statusReason, statusSince, drain, brokerEpoch, registeredAt, modifiedAt }
-  return { ...registrationOf(broker), ...state, ...diskHistoryOf(broker) }
+  return {
+    ...registrationOf(broker),
+    ...state,
+    ...diskHistoryOf(broker),
+    ...(broker.fault === undefined ? {} : { fault: broker.fault }),
+  }
 }
 
 function partitionOf(topicId: string, view: PartitionView): Partition {

@@ -113,3 +113,26 @@ export const PASSING_ERRORS = [
   // The leader has not heard of a new topic or partition yet.
   'UNKNOWN_TOPIC_OR_PARTITION',
 ] as const
+
+export const DeletionQuery = Type.Object(
+  {
+    before: Type.String({
+      maxLength: 100,
+      description: 'an offset, a time as 2026-12-24T18:00:00Z, or latest for all records',
+    }),
+    partition: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000_000 })),
+    validateOnly: Type.Optional(Type.Boolean({ description: 'true: says what would be deleted' })),
+  },
+  closed,
+)
+
+export const DeletedRecords = Type.Object({
+  partitions: Type.Array(
+    Type.Object({
+      partition: Type.Integer(),
+      from: Type.Integer({ description: 'the offset at which it began' }),
+      to: Type.Integer({ description: 'the offset at which it begins now' }),
+    }),
+  ),
+})
+export type DeletedRecords = Static<typeof DeletedRecords>

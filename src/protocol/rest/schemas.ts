@@ -262,6 +262,16 @@ export const BrokerSchema = Type.Object({
   pairedMetadataServiceId: Nullable(Id),
   resources: Type.Record(Type.String(), Type.Number()),
   listeners: Type.Array(ListenerSchema),
+  fault: Type.Optional(
+    Type.Object(
+      {
+        reason: Type.String(),
+        copies: Type.Boolean({ description: 'false: nor from its leaders' }),
+        since: Time,
+      },
+      { description: 'why it takes no records of clients' },
+    ),
+  ),
   diskMissingSince: Type.Optional(
     Type.Integer({ description: 'it has started without its disk, and is not refilled yet' }),
   ),

@@ -1,23 +1,44 @@
+import type { Gap } from '../gaps.ts'
+
 export type CompactedState = {
   /** End of the compacted part, an offset: before it, only the newest record of each key is kept. Left out: 0. */
   readonly compacted?: number
-  /** The part before the offset `end` is compacted since the time `since` (epoch milliseconds). Left out: there is no such part. */
-  readonly thinned?: Thinned
+  /** Oldest first. Left out by older releases, which knew only `thinned`. */
+  readonly tombstones?: readonly Tombstones[]
+  readonly thinned?: { readonly end: number; readonly since: number }
+  /** Tombstones and markers before this offset have stayed long enough. Left out: 0. */
+  readonly outlived?: number
+  /** The offset of the first batch whose keys cannot be read. Left out: there is none. */
+  readonly unreadable?: number
 }
 
-type Thinned = { readonly end: number; readonly since: number }
+/** Offsets with tombstones or markers, whose older records are gone since the time `since` (epoch milliseconds). */
+export type Tombstones = { readonly from: number; readonly end: number; readonly since: number }
+
+const RANGES_MAX = 256
 
 /**
- * The compacted part of a log, and since when it is compacted. A record without a value says that its key was deleted. It stays for a time after the
- * older records of the key were removed, so that consumers that had read those learn of the deletion (KIP-534).
+ * The compacted part of a log, and where it has tombstones. A record without a value says that its key was deleted. It
+ * stays for a time after the older records of the key were removed, so that consumers that had read those learn of the
+ * deletion (KIP-534).
  */
 export class CompactedPart {
   #end: number
-  #thinned: Thinned | null
+  #tombstones: readonly Tombstones[]
+  #outlived: number
+  #unreadable: number
 
-  constructor({ compacted = 0, thinned }: CompactedState) {
+  /** `now`: epoch milliseconds. */
+  constructor({ compacted = 0, tombstones, thinned, outlived = 0, unreadable }: CompactedState, now: number) {
     this.#end = compacted
-    this.#thinned = thinned ?? null
+    const known = thinned?.end ?? 0
+    const guessed = [
+      { from: 0, end: known, since: thinned?.since ?? now },
+      { from: known, end: compacted, since: now },
+    ]
+    this.#tombstones = tombstones ?? guessed.filter(({ from, end }) => from < end)
+    this.#outlived = outlived
+    this.#unreadable = unreadable ?? Number.POSITIVE_INFINITY
   }
 
   get end(): number {
@@ -25,24 +46,41 @@ export class CompactedPart {
   }
 
   get state(): CompactedState {
-    return {
-      ...(this.#end === 0 ? {} : { compacted: this.#end }),
-      ...(this.#thinned === null ? {} : { thinned: this.#thinned }),
-    }
+    if (this.#end === 0) return {}
+    const unreadable = Number.isFinite(this.#unreadable) ? { unreadable: this.#unreadable } : {}
+    return { compacted: this.#end, tombstones: this.#tombstones, outlived: this.#outlived, ...unreadable }
   }
 
-  /** Returns the offset up to which the older records of all keys were removed before this time; 0: there is none. */
-  thinnedBefore(time: number): number {
-    return this.#thinned !== null && this.#thinned.since < time ? this.#thinned.end : 0
+  get outlived(): number {
+    return this.#outlived
   }
 
-  /**
-   * Notes that the log is compacted up to `end` now. Only one time is kept. So later records without a value wait until the earlier ones may be
-   * deleted, and then for their own time.
-   */
-  reached(end: number, now: number, deletedBefore: number): void {
-    this.#end = end
-    if (this.#thinned === null || this.#thinned.since < deletedBefore) this.#thinned = { end, since: now }
+  /** Any later tombstone may be for a key of that batch, and any later marker for the batch itself. So they all stay. */
+  get unreadable(): number {
+    return this.#unreadable
+  }
+
+  /** Returns the tombstones before this offset whose older records were removed before this time. */
+  due(time: number, offset: number): readonly Tombstones[] {
+    const later = this.#tombstones.findIndex(({ since, from }) => since >= time || from >= offset)
+    return this.#tombstones
+      .slice(0, later < 0 ? undefined : later)
+      .map(one => ({ ...one, end: Math.min(one.end, offset) }))
+  }
+
+  /** Notes that the log is compacted up to `end` now. `found`: the offsets of tombstones and markers among the new records. */
+  reached(end: number, found: Gap | null, now: number): void {
+    const range = found && { from: Math.max(found.from, this.#end), end: Math.min(found.to, end), since: now }
+    this.#end = Math.max(this.#end, end)
+    if (range !== null && range.from < range.end)
+      this.#tombstones = joinedIfMany([...this.#tombstones, range])
+  }
+
+  /** Notes that tombstones and markers before this offset are gone, unless something else keeps them. */
+  removedBefore(offset: number, unreadable: number): void {
+    this.#outlived = Math.max(this.#outlived, offset)
+    this.#forgetBefore(offset)
+    this.#unreadable = Math.min(this.#unreadable, unreadable)
   }
 
   /**
@@ -57,7 +95,31 @@ export class CompactedPart {
   }
 
   cut(offset: number): void {
-    this.#end = Math.min(this.#end, offset)
-    if (this.#thinned !== null && this.#thinned.end > offset) this.#thinned = null
+    if (offset >= this.#end) return
+    this.#end = offset
+    this.#outlived = Math.min(this.#outlived, offset)
+    this.#tombstones = this.#tombstones
+      .filter(({ from }) => from < offset)
+      .map(one => ({ ...one, end: Math.min(one.end, offset) }))
+    if (this.#unreadable >= offset) this.#unreadable = Number.POSITIVE_INFINITY
   }
+
+  startAt(offset: number): void {
+    this.#forgetBefore(offset)
+    if (this.#unreadable < offset) this.#unreadable = Number.POSITIVE_INFINITY
+  }
+
+  #forgetBefore(offset: number): void {
+    this.#tombstones = this.#tombstones
+      .filter(({ end }) => end > offset)
+      .map(one => ({ ...one, from: Math.max(one.from, offset) }))
+  }
+}
+
+/** Joins the two ranges that are closest in time, if there are too many. The earlier one then waits for the later. */
+function joinedIfMany(ranges: readonly Tombstones[]): readonly Tombstones[] {
+  if (ranges.length <= RANGES_MAX) return ranges
+  const apart = ranges.slice(1).map(({ since }, i) => since - ranges[i]!.since)
+  const first = apart.indexOf(Math.min(...apart))
+  return ranges.toSpliced(first, 2, { ...ranges[first + 1]!, from: ranges[first]!.from })
 }

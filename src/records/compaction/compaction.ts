@@ -1,137 +1,233 @@
-import { headerOf, isControl, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
-import type { Producers } from '../producers.ts'
-import type { Segment } from '../segments/segment.ts'
-import type { Segments } from '../segments/segments.ts'
-import type { Transactions } from '../transactions.ts'
+import { sizeText } from '../../base/size-text.ts'
+import {
+  baseOffsetOf,
+  headerOf,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+} from '../../protocol/kafka/record-batch.ts'
+import type { Gap } from '../gaps.ts'
+import type { AbortedIndex } from '../producers/aborted-index.ts'
+import type { Producers } from '../producers/producers.ts'
+import { isAbortedBy } from '../producers/transactions.ts'
+import { DamagedRecords } from '../segments/segment-file.ts'
+import type { ClosedSegment, Segments } from '../segments/segments.ts'
+import type { CompactedPart } from './compacted-part.ts'
+import type { CompactionRules, DueWork } from './compaction-rules.ts'
 import { LastBatches } from './last-batches.ts'
-import { type OldBatch, RecordRewriter, type Rewriter } from './rewriter.ts'
+import type { OldBatch, Rewriter } from './rewriter.ts'
+import { KEY_BYTES, RecordRewriter } from './rewriter.ts'
+import type { Scanned } from './segment-groups.ts'
+import { bytesIn, neighbours, worthRewriting } from './segment-groups.ts'
 
 /** Bytes that the rewriter is given at a time. */
 export const COMPACTION_BYTES = 256 * 1024
 
-/** All times are epoch milliseconds. */
-export type CompactionRules = {
-  /** Records from this offset on are not touched. For all records before it, it is known whether they are committed or aborted. */
-  readonly before: number
-  /** Segments with newer records than this are not touched either: producers may send those again. */
-  readonly olderThan: number
-  /** Tombstones and markers are deleted if the records before them were compacted before this time: consumers had time to read them. */
-  readonly deletedBefore: number
-  /** Tombstones and markers stay from this offset on: another replica may have the records that they end. Left out: there is no such replica. */
-  readonly compactedElsewhere?: number
-  /** Minimum share of the log, from 0 to 1, that must be new since the last compaction. */
-  readonly dirtyRatio: number
-  /** False: no batch keeps its producer, because a replica may run a release that misreads such a batch. Left out: true. */
-  readonly keepsProducers?: boolean
-  /** Left out: {@link COMPACTION_BYTES}. */
-  readonly pieceBytes?: number
-  /** Awaited after each piece: clients need the disk, too. */
-  readonly pause?: () => Promise<void>
-  /** Left out: the compaction works in this thread. */
-  readonly rewriter?: Rewriter
+/** Thrown when the disk has no room for the next segment. The ones before it are compacted. */
+export class NoRoom extends Error {
+  override name = 'NoRoom'
+
+  constructor(bytes: number, room: number) {
+    super(
+      `its next segment needs ${sizeText(bytes)} while it is rewritten, and the disk has room for ${sizeText(Math.max(0, room))}`,
+    )
+  }
 }
 
-type Parts = CompactionRules & {
+/** A log, as far as compaction needs it. */
+export type CompactedLog = {
   readonly segments: Segments
-  readonly transactions: Transactions
+  readonly aborted: AbortedIndex
   readonly producers: Producers
-  /** Offset up to which the log was compacted before. */
-  readonly compacted: number
-  /** Offset before which tombstones and markers have stayed long enough. */
-  readonly outlived: number
+  readonly compacted: CompactedPart
   readonly segmentBytes: number
-  /** Called at the moment when the segments are replaced, with the offset up to which the log is compacted now. */
-  readonly reached: (end: number) => void
-}
-
-/**
- * Rewrites old segments with only the newest record of each key, as Kafka's log cleaner does. Records keep their offsets, and batches cover all
- * offsets that they covered before, so that no gap is taken for damage. Resolves with whether any were rewritten.
- */
-export async function compact(parts: Parts): Promise<boolean> {
-  const { segments, compacted, segmentBytes, outlived, compactedElsewhere = outlived } = parts
-  const closed = dueSegments(segments, compacted, parts)
-  if (closed.length === 0) return false
-
-  const { rewriter = new RecordRewriter() } = parts
-  const pass = { ...parts, rewriter, closed, last: new LastBatches(parts.producers) }
-  const haveGone = segments.watch()
-  await rewriter.begin(Math.min(outlived, compactedElsewhere))
-  if (haveGone()) return false
-  const end = await learn(pass, haveGone)
-  // The newest record of a key may have been truncated: then the one before it stays.
-  if (haveGone()) return false
-  return segments.replace(closed, rewritten(pass), segmentBytes, { done: () => parts.reached(end) })
-}
-
-/** One compaction of the segments `closed`. */
-type Pass = Parts & {
-  readonly rewriter: Rewriter
-  readonly closed: readonly Segment[]
-  readonly last: LastBatches
-}
-
-/** Returns the segments that a compaction would rewrite now; none if too little is new since the offset `compacted`. */
-export function dueSegments(
-  segments: Segments,
-  compacted: number,
-  rules: CompactionRules,
-): readonly Segment[] {
-  const closed = segments.closedBefore(rules.before, rules.olderThan)
-  const dirty = bytesOf(closed.filter(({ base }) => base >= compacted))
-  return dirty === 0 || dirty < rules.dirtyRatio * bytesOf(closed) ? [] : closed
-}
-
-function bytesOf(segments: readonly Segment[]): number {
-  return segments.reduce((sum, { bytes }) => sum + bytes, 0)
-}
-
-/** Resolves with the offset up to which the newest record of each key is known. */
-async function learn(pass: Pass, haveGone: () => boolean): Promise<number> {
-  let end = pass.compacted
-  for await (const piece of piecesOf(pass, pass.compacted)) {
-    for (const { bytes } of piece) pass.last.note(bytes, headerOf(bytes))
-    const hasSpace = await pass.rewriter.learn(piece)
-    end = lastOffsetOf(piece.at(-1)!.bytes) + 1
-    await pass.pause?.()
-    if (!hasSpace || haveGone()) break
-  }
-  return end
-}
-
-async function* rewritten(pass: Pass): AsyncGenerator<Buffer> {
-  const { rewriter } = pass
-  for await (const piece of piecesOf(pass)) {
-    await pass.pause?.()
-    for (const batch of await rewriter.rewrite(piece)) yield asBuffer(batch)
-  }
-  for (const batch of await rewriter.finish()) yield asBuffer(batch)
+  /** Called when the log is compacted up to this offset. `tombstones`: {@link Learned.tombstones}. */
+  readonly reached: (end: number, tombstones: Gap | null) => void
+  /** Called when segments were replaced by so many bytes. Resolves when the old files are gone. */
+  readonly replaced: (range: Gap, bytes: number) => Promise<void>
 }
 
 type Piece = (OldBatch & { readonly bytes: Buffer })[]
 
-async function* piecesOf(pass: Pass, from = 0): AsyncGenerator<Piece> {
-  const { segments, closed, transactions, last, keepsProducers = true, pieceBytes = COMPACTION_BYTES } = pass
-  let piece: Piece = []
-  let bytes = 0
+/**
+ * One compaction of a log: only the newest record of each key stays, as with Kafka's log cleaner. Records keep their
+ * offsets, and batches cover all offsets that they covered before, so that no gap is taken for damage.
+ *
+ * It learns the keys of the new records. Then it goes through the segments from the oldest on, and replaces a few
+ * at a time. So it needs only their room, and a crash or a cut between two of them leaves a log that is right.
+ */
+export class Compaction {
+  readonly #log: CompactedLog
+  readonly #rules: CompactionRules
+  readonly #work: DueWork
+  readonly #rewriter: Rewriter
+  readonly #last: LastBatches
+  /** Tells whether others have removed, cut or replaced segments. The newest record of a key may be gone then. */
+  #isOver: () => boolean
+  #learned: { readonly end: number; readonly tombstones: Gap | null }
+  #hasReplaced = false
 
-  for await (const batch of segments.batchesIn(closed, from)) {
-    const header = headerOf(batch)
-    piece.push({
-      bytes: batch,
-      isAborted: transactions.isAborted(batch),
-      keepsHeader: (keepsProducers || isControl(batch)) && last.has(batch, header),
-    })
-    bytes += batch.length
-    if (bytes < pieceBytes) continue
-    yield piece
-    piece = []
-    bytes = 0
+  constructor(log: CompactedLog, rules: CompactionRules, work: DueWork) {
+    this.#log = log
+    this.#rules = rules
+    this.#work = work
+    this.#rewriter = rules.rewriter ?? new RecordRewriter()
+    this.#last = new LastBatches(log.producers)
+    this.#isOver = log.segments.watch()
+    this.#learned = { end: work.dirty.from, tombstones: null }
   }
 
-  if (piece.length > 0) yield piece
-}
+  /** Resolves with whether any segment was replaced. Throws {@link DamagedRecords} and {@link NoRoom}. */
+  async run(): Promise<boolean> {
+    try {
+      await this.#run()
+    } catch (error) {
+      // The files that it was reading may be deleted.
+      if (!(error instanceof DamagedRecords && this.#isOver())) throw error
+    }
+    return this.#hasReplaced
+  }
 
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  async #run(): Promise<void> {
+    const { compacted, segmentBytes } = this.#log
+    const { dirty, tombstones } = this.#work
+    const { compactedElsewhere = Number.POSITIVE_INFINITY, joinedMsMax = Number.POSITIVE_INFINITY } =
+      this.#rules
+    const outlived = Math.min(tombstones.at(-1)?.end ?? compacted.outlived, compactedElsewhere)
+    await this.#rewriter.begin({
+      dirty,
+      outlived,
+      keyBytes: this.#rules.keyBytes ?? KEY_BYTES,
+      unreadable: compacted.unreadable,
+    })
+    await this.#learn()
+
+    for (const run of neighbours(this.#concerned(), { segmentBytes, segmentMs: joinedMsMax })) {
+      const scanned: Scanned[] = []
+      for (const one of run) scanned.push({ ...one, changes: await this.#changes(one) })
+      for (const group of worthRewriting(scanned)) await this.#replace(group)
+      const unreadable = await this.#rewriter.unreadable()
+      if (this.#isOver()) return
+      this.#reached(run)
+      compacted.removedBefore(Math.min(outlived, run.at(-1)!.end), unreadable)
+    }
+  }
+
+  /** Returns the segments from which something may go. */
+  #concerned(): readonly ClosedSegment[] {
+    const { closed, dirty, tombstones } = this.#work
+    const hasKeys = dirty.from < dirty.to
+    const [from, to] = hasKeys ? [0, this.#learned.end] : [tombstones[0]!.from, tombstones.at(-1)!.end]
+    return closed.filter(({ segment, end }) => end > from && segment.base < to)
+  }
+
+  async #learn(): Promise<void> {
+    const { closed, dirty } = this.#work
+    if (dirty.from === dirty.to) return
+    for await (const piece of this.#pieces(
+      closed.filter(({ end }) => end > dirty.from),
+      dirty.from,
+    )) {
+      const { count, tombstones } = await this.#rewriter.learn(piece)
+      for (const { bytes } of piece.slice(0, count)) this.#last.note(bytes, headerOf(bytes))
+      if (count > 0) this.#learned = { end: lastOffsetOf(piece[count - 1]!.bytes) + 1, tombstones }
+      if (count < piece.length) return
+    }
+    // The last segment may end with a gap.
+    this.#learned = { ...this.#learned, end: dirty.to }
+  }
+
+  async #changes(one: ClosedSegment): Promise<boolean> {
+    // The file may still have batches that were cut off.
+    if (one.segment.cut !== undefined) return true
+    for await (const piece of this.#pieces([one])) if (await this.#rewriter.changes(piece)) return true
+    return false
+  }
+
+  async #replace(group: readonly Scanned[]): Promise<void> {
+    const { segments, segmentBytes, replaced } = this.#log
+    if (!(await this.#hasRoomFor(group)) || this.#isOver()) return
+    let bytes = 0
+    const done = (): void => {
+      this.#isOver = segments.watch()
+      this.#hasReplaced = true
+      this.#reached(group)
+    }
+    const batches = this.#rewritten(group, length => (bytes += length))
+    if (
+      await segments.replace(
+        group.map(({ segment }) => segment),
+        batches,
+        segmentBytes,
+        { done },
+      )
+    )
+      await replaced({ from: group[0]!.segment.base, to: group.at(-1)!.end }, bytes)
+  }
+
+  /** If the old size does not fit, it finds out the new one: compaction is needed most when the disk is full. */
+  async #hasRoomFor(group: readonly Scanned[]): Promise<boolean> {
+    const { room = () => Number.POSITIVE_INFINITY } = this.#rules
+    if (bytesIn(group) <= room()) return true
+    if (!group.some(({ changes }) => changes)) return false
+    let bytes = 0
+    for await (const _ of this.#rewritten(group, length => (bytes += length)));
+    if (bytes > room()) throw new NoRoom(bytes, room())
+    return true
+  }
+
+  #reached(group: readonly ClosedSegment[]): void {
+    const { end, tombstones } = this.#learned
+    this.#log.reached(Math.min(end, group.at(-1)!.end), tombstones)
+  }
+
+  async *#rewritten(
+    group: readonly ClosedSegment[],
+    count: (bytes: number) => unknown,
+  ): AsyncGenerator<Buffer> {
+    const counted = ({ buffer, byteOffset, byteLength }: Uint8Array): Buffer => {
+      count(byteLength)
+      return Buffer.from(buffer, byteOffset, byteLength)
+    }
+    for await (const piece of this.#pieces(group)) yield* (await this.#rewriter.rewrite(piece)).map(counted)
+    yield* (await this.#rewriter.finish()).map(counted)
+  }
+
+  /** Ends early if the compaction is over. */
+  async *#pieces(closed: readonly ClosedSegment[], from = 0): AsyncGenerator<Piece> {
+    const { pieceBytes = COMPACTION_BYTES, pause } = this.#rules
+    let batches: Buffer[] = []
+    let bytes = 0
+    for await (const batch of this.#log.segments.batchesIn(
+      closed.map(({ segment }) => segment),
+      from,
+    )) {
+      if (this.#isOver()) return
+      batches.push(batch)
+      bytes += batch.length
+      if (bytes < pieceBytes) continue
+      yield await this.#judged(batches)
+      await pause?.()
+      batches = []
+      bytes = 0
+    }
+    if (batches.length > 0) yield await this.#judged(batches)
+    await pause?.()
+  }
+
+  async #judged(batches: readonly Buffer[]): Promise<Piece> {
+    const { keepsProducers = true } = this.#rules
+    const aborted = batches.some(isTransactional)
+      ? await this.#log.aborted.between(baseOffsetOf(batches[0]!), lastOffsetOf(batches.at(-1)!) + 1)
+      : []
+    const byProducer = Map.groupBy(aborted, ({ producerId }) => producerId)
+    return batches.map(batch => {
+      const header = headerOf(batch)
+      return {
+        bytes: batch,
+        isAborted: isAbortedBy(byProducer.get(header.producerId) ?? [], batch),
+        keepsHeader: (keepsProducers || isControl(batch)) && this.#last.has(batch, header),
+      }
+    })
+  }
 }

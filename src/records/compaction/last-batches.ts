@@ -1,6 +1,6 @@
 import type { BatchHeader } from '../../protocol/kafka/record-batch.ts'
 import { isControl } from '../../protocol/kafka/record-batch.ts'
-import type { Producers } from '../producers.ts'
+import type { Producers } from '../producers/producers.ts'
 
 /** Offsets of a producer's last batch of records, and of its last marker. */
 type Last = { records?: number; marker?: number }
@@ -20,7 +20,7 @@ export class LastBatches {
 
   /** Notes a batch that was not compacted before. */
   note(batch: Buffer, { producerId, baseOffset }: BatchHeader): void {
-    if (this.#producers.of(producerId) === undefined) return
+    if (!this.#producers.has(producerId)) return
     const last = this.#last.get(producerId) ?? {}
     last[kindOf(batch)] = baseOffset
     this.#last.set(producerId, last)

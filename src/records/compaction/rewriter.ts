@@ -1,5 +1,12 @@
 import { decompressed } from '../../protocol/kafka/compression.ts'
-import { headerOf, isControl } from '../../protocol/kafka/record-batch.ts'
+import {
+  baseOffsetOf,
+  headerOf,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+  NO_PRODUCER,
+} from '../../protocol/kafka/record-batch.ts'
 import { contentBytes, type ReadRecord, recordsIn } from '../../protocol/kafka/records.ts'
 import {
   type Covered,
@@ -7,11 +14,11 @@ import {
   rewrittenBatch,
   thinnedBatch,
 } from '../../protocol/kafka/rewritten-batch.ts'
+import type { Gap } from '../gaps.ts'
+import { KeyTable } from './key-table.ts'
 
-/** Maximum memory for keys, in bytes. Records whose keys do not fit are compacted the next time. */
-const KEY_BYTES_MAX = 64 * 1024 * 1024
-/** Bytes that a key takes in memory, beside its own. */
-const KEY_OVERHEAD = 100
+/** Memory for keys, in bytes, unless a pass names another amount. It holds five million. */
+export const KEY_BYTES = 112 * 1024 * 1024
 /** Bytes that a record takes in memory, beside its content. */
 const RECORD_OVERHEAD = 100
 /** Maximum bytes of records in a joined batch. Readers refuse to decompress very large batches. */
@@ -31,56 +38,127 @@ export type OldBatch = {
  * of its own.
  */
 export type Rewriter = {
-  /** Begins another log. Tombstones and markers have stayed long enough before the offset `outlived`. */
-  begin(outlived: number): Promise<void>
-  /** First step: learns the keys of all batches, in their order. False: there is no memory for more keys, and later records stay as they are. */
-  learn(batches: readonly OldBatch[]): Promise<boolean>
-  /** Second step: takes the same batches again. Resolves with the new batches that are complete so far. */
+  /** Begins another log. */
+  begin(pass: PassFacts): Promise<void>
+  /** First step: learns the keys of the new batches, in their order, until there is no memory for more. */
+  learn(batches: readonly OldBatch[]): Promise<Learned>
+  /** True if a rewrite would remove something from these batches. */
+  changes(batches: readonly OldBatch[]): Promise<boolean>
+  /** Takes batches that follow each other. Resolves with the new batches that are complete so far. */
   rewrite(batches: readonly OldBatch[]): Promise<Uint8Array[]>
   /** Resolves with the new batches that are left. */
   finish(): Promise<Uint8Array[]>
+  /** Resolves with the offset of the first batch that could not be read; infinite: there was none. */
+  unreadable(): Promise<number>
   /** Frees its memory, until another log begins. */
   end(): void
 }
 
-export type RewriterLimits = { readonly keyBytesMax: number; readonly batchBytes: number }
+export type PassFacts = {
+  /** The offsets whose keys are to be learned. */
+  readonly dirty: Gap
+  /** Tombstones and markers before this offset have stayed long enough. */
+  readonly outlived: number
+  /** Memory for keys. */
+  readonly keyBytes: number
+  /** {@link CompactedPart.unreadable} */
+  readonly unreadable: number
+}
+
+/** `count`: how many of the batches were learned. `tombstones`: the offsets of all tombstones and markers so far; null: there are none. */
+export type Learned = { readonly count: number; readonly tombstones: Gap | null }
 
 type Open = { readonly covered: Covered; readonly records: ReadRecord[]; bytes: number }
 
 export class RecordRewriter implements Rewriter {
-  /** The offset of the newest record of each key. */
-  #newest = new Map<string, number>()
-  #keyBytes = 0
+  #newest = new KeyTable(0, 0, 0)
   #outlived = 0
+  #unreadable = Number.POSITIVE_INFINITY
+  /** Batches from this offset on were not learned, and stay as they are. */
+  #learnedEnd = 0
+  #tombstones: Gap | null = null
   /** The new batch that is being filled. Batches that follow each other become one, as long as that is not too large. */
   #open: Open | null = null
 
-  readonly #limits: RewriterLimits
+  readonly #batchBytes: number
 
-  constructor(limits: RewriterLimits = { keyBytesMax: KEY_BYTES_MAX, batchBytes: BATCH_BYTES }) {
-    this.#limits = limits
+  constructor(batchBytes = BATCH_BYTES) {
+    this.#batchBytes = batchBytes
   }
 
-  async begin(outlived: number): Promise<void> {
+  async begin({ dirty, outlived, keyBytes, unreadable }: PassFacts): Promise<void> {
     this.end()
+    this.#newest = new KeyTable(dirty.to - dirty.from, keyBytes, dirty.from)
     this.#outlived = outlived
+    this.#unreadable = unreadable
+    this.#learnedEnd = dirty.from
   }
 
   end(): void {
-    this.#newest = new Map()
-    this.#keyBytes = 0
+    this.#newest.free()
+    this.#newest = new KeyTable(0, 0, 0)
+    this.#tombstones = null
     this.#open = null
   }
 
-  async learn(batches: readonly OldBatch[]): Promise<boolean> {
-    for (const batch of batches)
-      for (const { key, offset } of (await countingRecords(batch)) ?? []) {
-        if (key === null) continue
-        const name = key.toString('latin1')
-        if (!this.#newest.has(name)) this.#keyBytes += name.length + KEY_OVERHEAD
-        this.#newest.set(name, offset)
-      }
-    return this.#keyBytes <= this.#limits.keyBytesMax
+  async learn(batches: readonly OldBatch[]): Promise<Learned> {
+    let count = 0
+    while (count < batches.length && (await this.#learn(batches[count]!))) count += 1
+    return { count, tombstones: this.#tombstones }
+  }
+
+  /** False: its keys do not fit. */
+  async #learn(old: OldBatch): Promise<boolean> {
+    const batch = bufferOf(old)
+    const [base, last] = [baseOffsetOf(batch), lastOffsetOf(batch)]
+    const records = (await this.#recordsOf(old)) ?? []
+    if (!this.#newest.hasSpace(records.length, last)) {
+      if (!this.#newest.isEmpty) return false
+      // Every pass gets on by one batch at least.
+      this.#newest = new KeyTable(records.length, Number.POSITIVE_INFINITY, base)
+    }
+    for (const { key, offset } of records)
+      if (key !== null && offset >= this.#learnedEnd) this.#newest.set(key, offset)
+    if (isControl(batch) || records.some(({ value }) => value === null))
+      this.#tombstones = { from: this.#tombstones?.from ?? base, to: last + 1 }
+    this.#learnedEnd = last + 1
+    return true
+  }
+
+  async changes(batches: readonly OldBatch[]): Promise<boolean> {
+    for (const old of batches) {
+      const records = await this.#recordsToJudge(old)
+      if (records === null) continue
+      const batch = bufferOf(old)
+      // Records of a transaction must count without their marker, which goes later.
+      const isOfProducer =
+        isTransactional(batch) ||
+        (records.length === 0 && headerOf(batch).producerId !== NO_PRODUCER && !old.keepsHeader)
+      if (isOfProducer || !records.every(record => this.#isNeeded(record))) return true
+    }
+    return false
+  }
+
+  async unreadable(): Promise<number> {
+    return this.#unreadable
+  }
+
+  /** Returns the records that count. Null: the batch stays as it is. */
+  async #recordsToJudge(old: OldBatch): Promise<ReadRecord[] | null> {
+    const batch = bufferOf(old)
+    const base = baseOffsetOf(batch)
+    const markerStays = isControl(batch) && (old.keepsHeader || !this.#hasOutlived(base))
+    return markerStays || base >= this.#learnedEnd ? null : this.#recordsOf(old)
+  }
+
+  async #recordsOf(old: OldBatch): Promise<ReadRecord[] | null> {
+    const records = await countingRecords(old)
+    if (records === null) this.#unreadable = Math.min(this.#unreadable, baseOffsetOf(bufferOf(old)))
+    return records
+  }
+
+  #hasOutlived(offset: number): boolean {
+    return offset < Math.min(this.#outlived, this.#unreadable)
   }
 
   async rewrite(batches: readonly OldBatch[]): Promise<Uint8Array[]> {
@@ -92,13 +170,8 @@ export class RecordRewriter implements Rewriter {
   async #take(old: OldBatch): Promise<Uint8Array[]> {
     const batch = bufferOf(old)
     const next = coveredBy(batch)
-    const records = await countingRecords(old)
-    // The keys of an unreadable batch are unknown. Any later tombstone may be for one of them, so all later tombstones stay.
-    // So do markers: the batch may be part of a transaction.
-    if (records === null) this.#outlived = 0
-    const isMarker = isControl(batch)
-    const markerStays = isMarker && (old.keepsHeader || next.base >= this.#outlived)
-    if (records === null || markerStays) return [...(await this.finish()), batch]
+    const records = await this.#recordsToJudge(old)
+    if (records === null) return [...(await this.finish()), batch]
 
     const needed = records.filter(record => this.#isNeeded(record))
     if (old.keepsHeader) return [...(await this.finish()), await thinnedBatch(batch, needed)]
@@ -108,7 +181,7 @@ export class RecordRewriter implements Rewriter {
       return [...(await this.finish()), await rewrittenBatch(next, needed)]
 
     next.hasAppendTime = false
-    next.mayHideMarker ||= isMarker
+    next.mayHideMarker ||= isControl(batch)
     const bytes = needed.reduce((sum, record) => sum + RECORD_OVERHEAD + contentBytes(record), 0)
     const done = this.#hasSpace(next, bytes) ? [] : await this.finish()
     this.#add(next, needed, bytes)
@@ -117,7 +190,7 @@ export class RecordRewriter implements Rewriter {
 
   #hasSpace(next: Covered, bytes: number): boolean {
     const open = this.#open
-    return open !== null && open.bytes + bytes <= this.#limits.batchBytes && follows(next, open.covered)
+    return open !== null && open.bytes + bytes <= this.#batchBytes && follows(next, open.covered)
   }
 
   #add(next: Covered, needed: readonly ReadRecord[], bytes: number): void {
@@ -140,8 +213,8 @@ export class RecordRewriter implements Rewriter {
   /** True if the record stays. One without a key always does: no newer record can replace it. */
   #isNeeded({ key, value, offset }: ReadRecord): boolean {
     if (key === null) return true
-    if ((this.#newest.get(key.toString('latin1')) ?? -1) > offset) return false
-    return value !== null || offset >= this.#outlived
+    if (this.#newest.get(key) > offset) return false
+    return value !== null || !this.#hasOutlived(offset)
   }
 }
 

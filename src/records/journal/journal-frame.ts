@@ -1,17 +1,20 @@
 import { crc32 } from 'node:zlib'
 import { readU64, writeU64 } from '../../base/bytes.ts'
-import { BATCH_HEADER_BYTES, baseOffsetOf, isSound, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
+import { BATCH_HEADER_BYTES, isSound } from '../../protocol/kafka/record-batch.ts'
+import type { PartContent } from './sectors.ts'
 
 /** One event of a partition log. Each log has its own number, which is never used again. */
 export type JournalEntry = {
-  readonly kind: 'batch' | 'create' | 'delete' | 'epoch' | 'cut' | 'start'
+  readonly kind: 'batch' | 'create' | 'delete' | 'epoch' | 'cut' | 'start' | 'placed'
   readonly log: number
   /** The first offset of the batch or epoch. For `cut`: the new end of the log. For `start`: its new start, after records were deleted from its front. */
   readonly offset: number
   /** The leader epoch. For `create`: the number of the partition. For `cut`: the number that the log had before. */
   readonly epoch: number
-  /** The batch. For `create`: the id of the topic. */
+  /** The batch. For `create`: the id of the topic. For `placed`: where batches lie that have gone past the journal (placed-batches.ts). */
   readonly bytes: Buffer
+  /** For `batch` and `placed`: the offset after the last record. */
+  readonly end?: number
 }
 
 /** The end of a log after a frame was written: the offset after its last record. */
@@ -28,8 +31,8 @@ export type LogEnd = { readonly log: number; readonly end: number }
  * 20  u32  number of ends
  * 24  u32  CRC-32 of the header, 0 to 3 and 8 to 23
  * 28  u32  number of frames before this one that the ends cover; older releases wrote 0xFFFFFFFF, and meant one
- * 32       entries, 32 bytes each: u32 kind, u32 log, u64 offset, i32 epoch, u32 bytes, u32 CRC-32 of the first 61 bytes,
- *          u32 number of records, 0xFFFFFFFF where it is no batch
+ * 32       entries, 32 bytes each: u32 kind, u32 log, u64 offset, i32 epoch, u32 bytes, u32 CRC-32 of these (of a batch: of its
+ *          header), u32 number of offsets, 0xFFFFFFFF where it has no records
  *          ends of the logs that the frames before have touched, 12 bytes each: u32 log, u64 end
  *          the bytes of the entries; then 0xFF up to a multiple of 8
  * ```
@@ -41,9 +44,8 @@ const HEADER_BYTES = 32
 const ENTRY_BYTES = 32
 const END_BYTES = 12
 export const FRAME_ALIGNMENT = 8
-const SECTOR_BYTES = 512
 const FILL = 0xffff_ffff
-const KINDS = ['batch', 'create', 'delete', 'epoch', 'cut', 'start'] as const
+const KINDS = ['batch', 'create', 'delete', 'epoch', 'cut', 'start', 'placed'] as const
 
 export type Frame = {
   readonly number: number
@@ -65,11 +67,13 @@ export function frameBytes({ entries, ends }: Pick<Frame, 'entries' | 'ends'>): 
   return Math.ceil(bytes / FRAME_ALIGNMENT) * FRAME_ALIGNMENT
 }
 
-/** Writes the frame into `space` if that is large enough, else into new memory. */
-export function encodeFrame(frame: Frame, salt: number, space = Buffer.alloc(0)): Buffer {
+/** Writes the frame into `bytes`, which must have its length. */
+export function encodeFrame(
+  frame: Frame,
+  salt: number,
+  bytes: Buffer = Buffer.alloc(frameBytes(frame)),
+): Buffer {
   const { number, entries, ends } = frame
-  const length = frameBytes(frame)
-  const bytes = length <= space.length ? space.subarray(0, length) : Buffer.allocUnsafeSlow(length)
   bytes.writeUInt32LE(bytes.length, 0)
   writeU64(bytes, number, 8)
   bytes.writeUInt32LE(entries.length, 16)
@@ -92,15 +96,19 @@ export function encodeFrame(frame: Frame, salt: number, space = Buffer.alloc(0))
 }
 
 function writeEntry(target: Buffer, entry: JournalEntry, at: number): number {
-  const { kind, log, offset, epoch, bytes } = entry
+  const { kind, log, offset, epoch, bytes, end } = entry
   target.writeUInt32LE(KINDS.indexOf(kind), at)
   target.writeUInt32LE(log, at + 4)
   writeU64(target, offset, at + 8)
   target.writeInt32LE(epoch, at + 16)
   target.writeUInt32LE(bytes.length, at + 20)
-  target.writeUInt32LE(crc32(bytes.subarray(0, BATCH_HEADER_BYTES)), at + 24)
-  target.writeUInt32LE(kind === 'batch' ? lastOffsetOf(bytes) + 1 - baseOffsetOf(bytes) : FILL, at + 28)
+  target.writeUInt32LE(entryChecksum(entry), at + 24)
+  target.writeUInt32LE(end === undefined ? FILL : end - offset, at + 28)
   return at + ENTRY_BYTES
+}
+
+function entryChecksum({ kind, bytes }: JournalEntry): number {
+  return crc32(kind === 'batch' ? bytes.subarray(0, BATCH_HEADER_BYTES) : bytes)
 }
 
 /** Returns the frame that begins at `at`; null: none does, or its header or its tables are damaged. */
@@ -122,10 +130,9 @@ export function decodeFrame(part: Buffer, at: number, salt: number): FoundFrame 
     const entry = readEntry(part, row, payload)
     payload += entry.bytes.length
     entries.push(entry)
-    const isBatch = entry.kind === 'batch'
-    const isWhole = part.readUInt32LE(row + 24) === crc32(entry.bytes.subarray(0, BATCH_HEADER_BYTES))
-    const end = entry.offset + (isBatch ? part.readUInt32LE(row + 28) : 0)
-    lost.push(isWhole && (!isBatch || isSound(entry.bytes)) ? null : { log: entry.log, end })
+    const isWhole = part.readUInt32LE(row + 24) === entryChecksum(entry)
+    const end = entry.end ?? entry.offset
+    lost.push(isWhole && (entry.kind !== 'batch' || isSound(entry.bytes)) ? null : { log: entry.log, end })
   }
   const ends = readEnds(part, at + HEADER_BYTES + entryCount * ENTRY_BYTES, endCount)
   const retold = part.readUInt32LE(at + 28)
@@ -133,10 +140,12 @@ export function decodeFrame(part: Buffer, at: number, salt: number): FoundFrame 
 }
 
 function readEntry(part: Buffer, row: number, payload: number): JournalEntry {
+  const [offset, offsets] = [readU64(part, row + 8), part.readUInt32LE(row + 28)]
   return {
     kind: KINDS[part.readUInt32LE(row)]!,
     log: part.readUInt32LE(row + 4),
-    offset: readU64(part, row + 8),
+    offset,
+    ...(offsets === FILL ? {} : { end: offset + offsets }),
     epoch: part.readInt32LE(row + 16),
     bytes: part.subarray(payload, payload + part.readUInt32LE(row + 20)),
   }
@@ -161,25 +170,28 @@ function headerChecksum(part: Buffer, at: number): number {
  * True if the write of the last frame, which begins at `at`, may have been interrupted. Then at least one sector of the frame is still all zero. If
  * the header is damaged, the length of the frame is not known: only the sectors of the header are checked.
  */
-export function isUnfinished(part: Buffer, at: number): boolean {
+export function isUnfinished({ bytes: part, sectorBytes }: PartContent, at: number): boolean {
   const header = at + HEADER_BYTES
   if (header > part.length) return true
-  const sectorEnd = Math.ceil(header / SECTOR_BYTES) * SECTOR_BYTES
+  const sectorEnd = Math.ceil(header / sectorBytes) * sectorBytes
   const end = isHeaderSound(part, at) ? at + part.readUInt32LE(at) : sectorEnd
-  return hasZeroSector(part, at, Math.min(end, part.length))
+  return hasZeroSector(part, at, Math.min(end, part.length), sectorBytes)
 }
 
 /** True if a sector from `from` to `to` is all zero, as it was before anything was written there. */
-function hasZeroSector(part: Buffer, from: number, to: number): boolean {
+function hasZeroSector(part: Buffer, from: number, to: number, sectorBytes: number): boolean {
   for (let start = from; start < to; ) {
-    const end = Math.min(to, start + SECTOR_BYTES - (start % SECTOR_BYTES))
+    const end = Math.min(to, start + sectorBytes - (start % sectorBytes))
     if (isZero(part, start, end)) return true
     start = end
   }
   return false
 }
 
+export const ZEROS_BYTES = 64 * 1024
+const ZEROS = Buffer.alloc(ZEROS_BYTES)
+
+/** For up to {@link ZEROS_BYTES}. */
 export function isZero(part: Buffer, from: number, to: number): boolean {
-  for (let i = from; i < to; i++) if (part[i] !== 0) return false
-  return true
+  return ZEROS.compare(part, from, to, 0, to - from) === 0
 }

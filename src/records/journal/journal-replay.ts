@@ -1,16 +1,17 @@
+import type { Checkpoint } from '../checkpoint/checkpoint.ts'
 import type { LogState } from '../log-state.ts'
 import { emptyLog } from '../log-state.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import type { Checkpoint } from './checkpoint.ts'
 import type { JournalEntry, LogEnd } from './journal-frame.ts'
 import type { FoundJournal } from './journal-recovery.ts'
+import { decodePlaced } from './placed-batches.ts'
 
 export type JournalReplayParts = {
   /** All logs, by their numbers. At first these are the logs of the checkpoint. */
   readonly logs: Map<number, PartitionLog>
   /** Adds a log to `logs`. */
   readonly add: (state: LogState) => PartitionLog
-  /** {@link PartitionLog.cut}. Undefined: no log has the number `before`. */
+  /** {@link PartitionLog.cut}, after {@link PartitionLog.prepareCut}. Undefined: no log has the number `before`. */
   readonly cut: (before: number, number: number, offset: number) => PartitionLog | undefined
   /** Called with the number of additional bytes to settle; negative: fewer. */
   readonly admitted: (bytes: number) => void
@@ -22,8 +23,6 @@ export class JournalReplay {
   readonly #parts: JournalReplayParts
   /** Number of the first log that is newer than the checkpoint. Lower numbers that the checkpoint does not know belong to deleted logs. */
   readonly #firstNew: number
-  /** Ends of the logs as the checkpoint has them. */
-  readonly #ends: ReadonlyMap<number, number>
   /** Number of a frame: the ones before it were written before the checkpoint. */
   readonly #firstFrame: number
   /** Numbers that no log has any more. */
@@ -38,7 +37,6 @@ export class JournalReplay {
     this.#parts = parts
     this.#firstNew = checkpoint?.nextLog ?? 1
     this.#nextLog = this.#firstNew
-    this.#ends = new Map(checkpoint?.logs.map(({ log, end }) => [log, end]))
     this.#firstFrame = checkpoint?.journal.frame ?? 0
   }
 
@@ -52,12 +50,14 @@ export class JournalReplay {
     return this.#isUntold ? null : [...this.#hurt].filter(log => this.#parts.logs.get(log.number) === log)
   }
 
-  run({ frames, isUntold }: FoundJournal): void {
+  async run({ frames, isUntold }: FoundJournal): Promise<void> {
     this.#isUntold = isUntold
     for (const { number, missing, entries, ends, lost } of frames) {
       if (missing > 0) for (const end of ends) this.#noteLost(end, number <= this.#firstFrame)
       for (const [i, entry] of entries.entries()) {
         const end = lost[i] ?? null
+        if (end === null && entry.kind === 'cut')
+          await this.#parts.logs.get(entry.epoch)?.prepareCut(entry.offset)
         if (end === null) this.#take(entry)
         else this.#noteLost(end, number < this.#firstFrame)
       }
@@ -94,13 +94,14 @@ export class JournalReplay {
     }
     if (kind === 'delete') {
       logs.delete(number)
+      log.producers.clear()
       this.#gone.add(number)
       this.inJournal.delete(log)
-      admitted(-log.unsettledBytes)
+      admitted(-log.discardTail())
     }
 
-    if (kind !== 'batch') return
-    admitted(log.recover(bytes, offset < (this.#ends.get(number) ?? 0)))
+    if (kind !== 'batch' && kind !== 'placed') return
+    admitted(kind === 'batch' ? log.recover(bytes) : -log.recoverPlaced(decodePlaced(bytes)))
     this.inJournal.add(log)
   }
 

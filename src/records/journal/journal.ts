@@ -1,23 +1,32 @@
-import type { AsyncDisk, AsyncFile } from '../../io/async-disk.ts'
+import type { Deferred } from '../../base/deferred.ts'
+import { deferred } from '../../base/deferred.ts'
+import type { AsyncDisk } from '../../io/async-disk.ts'
+import { blockMemory } from '../../io/async-disk.ts'
 import type { Clock } from '../../io/clock.ts'
 import type { RecordsMeasures } from '../measures.ts'
 import type { Patience } from '../patience.ts'
 import { encodeFrame, frameBytes, type JournalEntry } from './journal-frame.ts'
-import { beginPart, PART_HEADER_BYTES, preparePart } from './journal-part.ts'
+import type { PartWriter } from './journal-part.ts'
+import { fileBytesFor, sequenceOf } from './journal-part.ts'
+import { PartFiles } from './part-files.ts'
 import { RecentEnds } from './recent-ends.ts'
 
 /** A round takes about this many bytes. Further entries wait for the next round, so that one burst does not delay everybody. */
-const ROUND_BYTES_MAX = 4 * 1024 * 1024
+export const ROUND_BYTES_MAX = 4 * 1024 * 1024
+const SPACE_BYTES = ROUND_BYTES_MAX + 1024 * 1024
+/** Each part costs a checkpoint. If half of one is filled in less than this time, the next one is four times as large. */
+const QUICK_MS = 15_000
 
 export type JournalParts = {
   readonly disk: AsyncDisk
   readonly folder: string
   readonly clock: Pick<Clock, 'afterPending' | 'monotonic'>
   readonly measures: RecordsMeasures
-  /** Returns the best size for the next part at this moment, in bytes. */
-  readonly partBytes: () => number
-  /** Left out: {@link ROUND_BYTES_MAX}, which it may not exceed. */
-  readonly roundBytesMax?: number | undefined
+  /** A part has this size on a quiet node. It is larger where that fills quickly, up to what `partBytesMax` returns. */
+  readonly partBytesMin: number
+  readonly partBytesMax: () => number
+  /** {@link ROUND_BYTES_MAX} at most. */
+  readonly roundBytesMax: number
   readonly patience: Patience
   /** Called when entries are durable, in the part with this sequence. They come in the order in which they were added. */
   readonly written: (entries: readonly JournalEntry[], part: number) => void
@@ -35,13 +44,6 @@ export type JournalStart = {
   readonly salt: number
 }
 
-type Part = {
-  readonly sequence: number
-  readonly path: string
-  readonly file: AsyncFile
-  readonly bytes: number
-}
-
 /**
  * One journal for all partition logs of a disk: one synced write serves all producers that wait. Entries that arrive while a round is written make up
  * the next one.
@@ -51,19 +53,26 @@ type Part = {
 export class Journal {
   readonly #parts: JournalParts
   #next: JournalStart
-  #part: Part | null = null
-  #end = 0
-  #prepared: { readonly file: Promise<AsyncFile>; readonly bytes: number } | null = null
+  readonly #files: PartFiles
+  #part: PartWriter | null = null
+  #begunAt = 0
+  /** The size for the next part, and whether it was chosen during the present one. */
+  #nextBytes: number
+  #isNextChosen = false
+  /** Set while the present part is to end before the next round. */
+  #renewal: Deferred<number> | null = null
   readonly #recent = new RecentEnds()
   #waiting: JournalEntry[] = []
   /** Memory for the round that is being written; there is only one at a time. New memory for each would keep the garbage collector busy. */
-  readonly #space = Buffer.allocUnsafeSlow(ROUND_BYTES_MAX + 1024 * 1024)
+  #space: Buffer | null = null
   #writing: Promise<void> | null = null
   #hasEnded = false
 
   constructor(parts: JournalParts, start: JournalStart) {
     this.#parts = parts
     this.#next = start
+    this.#files = new PartFiles(parts.disk, parts.folder)
+    this.#nextBytes = parts.partBytesMin
   }
 
   /** The next part and frame, once all added entries are written. */
@@ -80,6 +89,10 @@ export class Journal {
   add(entry: JournalEntry): void {
     if (this.#hasEnded) return
     this.#waiting.push(entry)
+    this.#writeSoon()
+  }
+
+  #writeSoon(): void {
     if (this.#writing !== null) return
     // Everything else that arrives in this turn of the event loop joins the same round.
     this.#writing = new Promise<void>(resolve => this.#parts.clock.afterPending(resolve)).then(() =>
@@ -92,16 +105,47 @@ export class Journal {
     while (this.#writing !== null) await this.#writing
   }
 
+  /** {@link PartFiles.removeLeftovers} */
+  removeLeftovers(): Promise<void> {
+    return this.#files.removeLeftovers()
+  }
+
+  /** Takes the parts before this one out of the journal. Each is gone durably before the next one, so that a crash leaves no gap between them. */
+  async dropBefore(part: number): Promise<void> {
+    for (const sequence of await this.sequences())
+      if (sequence < part) await this.#files.drop(sequence, this.#nextBytes)
+  }
+
+  /** Returns the parts that are on the disk, oldest first. */
+  async sequences(): Promise<number[]> {
+    return (await this.#parts.disk.list(this.#parts.folder)).flatMap(name => sequenceOf(name) ?? [])
+  }
+
+  /**
+   * Goes on in a new file, and deletes the old ones when their parts are dropped: they may hold records that are
+   * deleted elsewhere. Resolves with the sequence of the first new part. Rejects if there is no space for it.
+   */
+  async renew(): Promise<number> {
+    if (this.#part?.isHalfFull === false && this.#ageMs > QUICK_MS) this.#choose(this.#part.fileBytes / 4)
+    await this.#files.prepare(this.#nextBytes, true)
+    if (this.#hasEnded) return this.#next.sequence
+    this.#renewal ??= deferred()
+    this.#writeSoon()
+    return this.#renewal.promise
+  }
+
   async close(): Promise<void> {
     await this.idle()
     this.#hasEnded = true
     await this.#part?.file.close()
-    await (await this.#prepared?.file.catch(() => null))?.close()
+    await this.#files.idle()
+    await this.#files.retire()
   }
 
   async #writeAll(): Promise<void> {
     try {
-      while (this.#waiting.length > 0) await this.#writeRound(this.#takeRound())
+      while (this.#waiting.length > 0 || this.#renewal !== null)
+        await (this.#renewal === null ? this.#writeRound(this.#takeRound()) : this.#endPart(this.#renewal))
     } catch (error) {
       this.#hasEnded = true
       this.#waiting = []
@@ -110,67 +154,68 @@ export class Journal {
     this.#writing = null
   }
 
+  async #endPart(renewal: Deferred<number>): Promise<void> {
+    await this.#part?.file.close()
+    this.#part = null
+    await this.#files.retire()
+    this.#renewal = null
+    renewal.resolve(this.#next.sequence)
+  }
+
   #takeRound(): JournalEntry[] {
     let bytes = 0
     let count = 0
-    while (
-      count < this.#waiting.length &&
-      (count === 0 || bytes < (this.#parts.roundBytesMax ?? ROUND_BYTES_MAX))
-    )
+    while (count < this.#waiting.length && (count === 0 || bytes < this.#parts.roundBytesMax))
       bytes += this.#waiting[count++]!.bytes.length
     return this.#waiting.splice(0, count)
   }
 
   async #writeRound(entries: readonly JournalEntry[]): Promise<void> {
     const frame = { number: this.#next.frame, entries, ends: this.#recent.all, retold: this.#recent.frames }
-    const part = await this.#parts.patience.run(() => this.#partFor(frameBytes(frame)))
-    const bytes = encodeFrame(frame, this.#next.salt, this.#space)
-    const { clock, measures } = this.#parts
+    const bytes = frameBytes(frame)
+    const { clock, measures, patience } = this.#parts
+    const part =
+      this.#part?.fits(bytes) === true ? this.#part : await patience.run(() => this.#beginPart(bytes))
+    this.#space ??=
+      part.file.writeBlocks === undefined ? Buffer.allocUnsafeSlow(SPACE_BYTES) : blockMemory(SPACE_BYTES)
+
     const began = clock.monotonic()
-    await part.file.writeDurably(bytes, this.#end)
+    await part.write(bytes, target => encodeFrame(frame, this.#next.salt, target), this.#space)
     measures.roundMs.observe(clock.monotonic() - began)
 
-    this.#end += bytes.length
     this.#next = { ...this.#next, frame: this.#next.frame + 1 }
-    this.#recent.wrote(entries, bytes.length)
-    if (this.#end > part.bytes / 2) this.#prepare(0)
+    this.#recent.wrote(entries, bytes)
+    if (part.isHalfFull && !this.#isNextChosen) this.#prepareNext(part)
     this.#parts.written(entries, part.sequence)
   }
 
-  async #partFor(bytes: number): Promise<Part> {
-    if (this.#part !== null && this.#end + bytes <= this.#part.bytes) return this.#part
-
-    const { disk, folder } = this.#parts
-    const prepared = this.#prepare(PART_HEADER_BYTES + bytes)
-    this.#prepared = null
-    const file = await prepared.file
-
-    const { sequence, frame: firstFrame } = this.#next
-    const path = await beginPart(disk, folder, file, { sequence, firstFrame })
+  async #beginPart(frameBytes: number): Promise<PartWriter> {
+    const bytesMin = Math.max(this.#parts.partBytesMin, fileBytesFor(frameBytes))
+    const part = await this.#files.begin(this.#next, bytesMin, Math.max(bytesMin, this.#nextBytes))
     await this.#part?.file.close()
-
-    this.#part = { sequence, path, file, bytes: prepared.bytes }
-    this.#end = PART_HEADER_BYTES
-    this.#next = { ...this.#next, sequence: sequence + 1 }
-    return this.#part
+    this.#part = part
+    this.#begunAt = this.#parts.clock.monotonic()
+    this.#isNextChosen = false
+    this.#next = { ...this.#next, sequence: part.sequence + 1 }
+    return part
   }
 
-  /** Prepares the next part while the current one is still in use. Prepares a new one if a batch is larger than the one that is ready. */
-  #prepare(leastBytes: number): { readonly file: Promise<AsyncFile>; readonly bytes: number } {
-    const before = this.#prepared
-    if (before !== null && before.bytes >= leastBytes) return before
+  get #ageMs(): number {
+    return this.#parts.clock.monotonic() - this.#begunAt
+  }
 
-    const { disk, folder, partBytes } = this.#parts
-    const bytes = Math.max(partBytes(), leastBytes)
-    const gone = before === null ? Promise.resolve() : before.file.then(file => file.close())
-    const file = gone.then(() => preparePart(disk, folder, bytes))
-    // A part that could not be prepared is tried again when it is needed: there may be space for it by then. Only the caller that needs it gets the
-    // error.
-    file.catch(() => {
-      if (this.#prepared?.file === file) this.#prepared = null
-    })
+  /** Prepares the next part while the present one is still in use. */
+  #prepareNext({ fileBytes }: PartWriter): void {
+    this.#isNextChosen = true
+    this.#choose(this.#ageMs < QUICK_MS ? 4 * fileBytes : fileBytes)
+    // It is tried again when it is needed: there may be space for it by then.
+    this.#files.prepare(this.#nextBytes).catch(() => {})
+  }
 
-    this.#prepared = { file, bytes }
-    return this.#prepared
+  /** Parts have few sizes, so that their files can be used again. */
+  #choose(bytes: number): void {
+    const { partBytesMin, partBytesMax } = this.#parts
+    const doublings = Math.floor(Math.log2(Math.min(bytes, partBytesMax()) / partBytesMin))
+    this.#nextBytes = partBytesMin * 2 ** Math.max(0, doublings)
   }
 }

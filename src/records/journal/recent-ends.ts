@@ -44,9 +44,9 @@ export class RecentEnds {
 
 function endsOf(entries: readonly JournalEntry[]): ReadonlyMap<number, number> {
   const ends = new Map<number, number>()
-  for (const { kind, log, offset, epoch, bytes } of entries) {
+  for (const { kind, log, offset, epoch, end = offset } of entries) {
     if (kind === 'cut') ends.delete(epoch)
-    raise(ends, log, kind === 'batch' ? offset + bytes.readInt32BE(23) + 1 : offset)
+    raise(ends, log, end)
   }
   return ends
 }

@@ -1,9 +1,9 @@
+import type { Loan } from '../../base/memory-pool.ts'
 import type { AsyncFile } from '../../io/async-disk.ts'
 import {
   BATCH_HEADER_BYTES,
   BATCH_LENGTH_END,
   batchBytes,
-  lastOffsetOf,
   timeOf,
 } from '../../protocol/kafka/record-batch.ts'
 import { readAroundErrors } from '../read-readable.ts'
@@ -33,23 +33,35 @@ export class DamagedRange extends DamagedRecords {
 
   constructor(path: string, from: number, to: number) {
     const range = Number.isFinite(to) ? `offsets ${from} to ${to - 1}` : `offset ${from} and later`
-    super(`${path}: the disk does not return what was written at ${range}; it is failing`)
+    super(
+      `${path}: the disk does not return what was written at ${range}; it is failing, or the file was removed`,
+    )
     this.to = to
   }
 }
 
-type Span = { readonly first: number; readonly latest: number; readonly end: number }
+/** Thrown in place of reading a batch that is larger than the memory which the reader has for it. */
+export class LargeBatch extends Error {
+  override name = 'LargeBatch'
+  readonly bytes: number
 
-/** Returns for whole batches: the time of the first, the latest time, and the offset after the last record. A batch without a time counts as written `now`. */
-export function spanOf(batches: Buffer, now: number): Span {
-  const times: number[] = []
-  let end = 0
-  for (let at = 0; at < batches.length; at += batchBytes(batches, at)) {
-    const time = timeOf(batches, at)
-    times.push(time < 0 ? now : time)
-    end = lastOffsetOf(batches, at) + 1
+  constructor(bytes: number) {
+    super(`a batch has ${bytes} bytes`)
+    this.bytes = bytes
   }
-  return { first: times[0]!, latest: times.reduce((latest, time) => Math.max(latest, time)), end }
+}
+
+/** The terms of a reader that gives its batches back. It gets them without a copy, in memory that is used again. */
+export type Lending = {
+  readonly loan: Loan
+  /** A larger batch on the disk throws {@link LargeBatch}. Left out: any size is read. */
+  readonly batchBytesMax?: number
+}
+
+/** Returns the time of a batch. One without a time counts as written `now`. */
+export function timeOr(batch: Buffer, now: number): number {
+  const time = timeOf(batch)
+  return time < 0 ? now : time
 }
 
 /** Copies batches that fill only a small part of what was read: else they would keep all of it in memory. */
@@ -76,13 +88,17 @@ export async function readBatches(
   position: number,
   end: number,
   bytesMax: number,
+  lending?: Lending,
 ): Promise<Buffer[]> {
-  const chunk = Buffer.allocUnsafe(Math.min(Math.max(bytesMax, BATCH_LENGTH_END), end - position))
+  const bytes = Math.min(Math.max(bytesMax, BATCH_LENGTH_END), end - position)
+  const chunk = lending?.loan.take(bytes) ?? Buffer.allocUnsafe(bytes)
   const count = await readAroundErrors(file, chunk, position)
   if (count < BATCH_LENGTH_END) return []
   const first = batchBytes(chunk)
-  if (first > count && first <= end - position && first > chunk.length)
-    return readBatches(file, position, end, first)
+  if (first > count && first <= end - position && first > chunk.length) {
+    if (first > (lending?.batchBytesMax ?? first)) throw new LargeBatch(first)
+    return readBatches(file, position, end, first, lending)
+  }
 
   const batches: Buffer[] = []
   for (let at = 0; at + BATCH_LENGTH_END <= count; ) {
@@ -96,12 +112,4 @@ export async function readBatches(
 
 export function bytesOf(batches: readonly Buffer[]): number {
   return batches.reduce((sum, batch) => sum + batch.length, 0)
-}
-
-/** Copies the batches into `space`, one after the other. A single one is not copied. */
-export function joined(batches: readonly Buffer[], space: Buffer): Buffer {
-  if (batches.length === 1) return batches[0]!
-  let bytes = 0
-  for (const batch of batches) bytes += batch.copy(space, bytes)
-  return space.subarray(0, bytes)
 }

@@ -1,21 +1,45 @@
-import { join } from 'node:path'
-import type { AsyncDisk } from '../../io/async-disk.ts'
-import { baseOffsetOf } from '../../protocol/kafka/record-batch.ts'
+import { FileRange } from '../../base/file-range.ts'
+import { lowerBound } from '../../base/lower-bound.ts'
+import type { Loan } from '../../base/memory-pool.ts'
+import type { AsyncFile } from '../../io/async-disk.ts'
+import { isAbsent } from '../../io/descriptors.ts'
+import { lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import type { Gap } from '../gaps.ts'
+import type { GrownSegment } from './grown-segments.ts'
+import { GrownSegments, growTo } from './grown-segments.ts'
+import type { FolderParts } from './log-folder.ts'
+import { removeFiles } from './log-folder.ts'
 import type { OpenFiles } from './open-files.ts'
-import { isSegmentName, pathOf, type Segment, type SegmentState, segmentFrom, stateOf } from './segment.ts'
-import { spanOf } from './segment-file.ts'
+import {
+  extend,
+  indexPath,
+  type Segment,
+  type SegmentState,
+  segmentFor,
+  segmentFrom,
+  stateOf,
+} from './segment.ts'
+import type { Lending, SegmentLimits } from './segment-file.ts'
+import { bytesOf, SCAN_BYTES, timeOr } from './segment-file.ts'
 import { SegmentIndex } from './segment-index.ts'
+import type { ReaderParts } from './segment-reader.ts'
 import { SegmentReader } from './segment-reader.ts'
 import type { LogFacts } from './sound-runs.ts'
 
-export type SegmentsParts = {
-  readonly disk: AsyncDisk
-  readonly files: OpenFiles
-  readonly folder: string
-  /** Epoch milliseconds. */
-  readonly now: () => number
-}
+export type SegmentsParts = FolderParts &
+  ReaderParts & {
+    /** Rows of an index go to its file when they cover this many bytes of the segment. */
+    readonly unstoredBytesMax: number
+  }
+
+/** A segment that gets no more batches. `end`: the offset at which the log goes on behind it. */
+export type ClosedSegment = { readonly segment: Segment; readonly end: number }
+
+/** Batches in a file, from the offset `from` up to `to`. */
+export type TrustedRange = { readonly range: FileRange; readonly from: number; readonly to: number }
+
+/** Batches of this size, on average, are copied together before they are written. */
+const JOINED_BYTES_MAX = 1_024
 
 /** Keeps the state of a log in step with its segments: no reader and no checkpoint may see one without the other. */
 export type Swap = {
@@ -43,13 +67,21 @@ export class Segments {
   /** Files that compaction has replaced. The checkpoint still names them, so a restart may need them. */
   readonly #replaced = new Set<string>()
 
+  readonly grown = new GrownSegments()
+
   constructor(
     parts: SegmentsParts,
     known: readonly SegmentState[],
     log: LogFacts & { readonly settled: number },
   ) {
     this.#parts = parts
-    this.#reader = new SegmentReader(parts.files, log, segment => this.#offsetAfter(segment, log.settled))
+    // The index of a segment that was removed meanwhile is not missed.
+    const indexLost = (path: string): void => {
+      if (this.#segments.some(one => indexPath(one.path) === path)) parts.indexLost(path)
+    }
+    this.#reader = new SegmentReader({ ...parts, indexLost }, log, segment =>
+      this.#offsetAfter(segment, log.settled),
+    )
     this.#segments = known.map(state => segmentFrom(parts.folder, state))
     this.#round = known.reduce((latest, { round = 0 }) => Math.max(latest, round), 0)
   }
@@ -80,47 +112,81 @@ export class Segments {
     }, 0)
   }
 
-  /**
-   * Appends whole batches, which must follow the last ones. They are durable when it resolves. Begins a new segment if the last one would exceed its
-   * limits.
-   */
-  async append(batches: Buffer, segmentBytesMax: number, segmentMsMax: number): Promise<void> {
+  /** The time of the first batch in the segment that grows; null: none does. */
+  get growingSince(): number | null {
     const last = this.#segments.at(-1)
-    const { latest, end } = spanOf(batches, this.#parts.now())
+    return last === undefined || this.#isClosed(last) ? null : last.first
+  }
 
-    const isFull = last === undefined || last.bytes + batches.length > segmentBytesMax
-    const isOver = last?.cut !== undefined || last === this.#closed
-    if (isFull || latest - last.first > segmentMsMax || isOver) return this.#roll(batches)
+  #isClosed(last: Segment): boolean {
+    return last === this.#closed || last.isDamaged === true || last.round !== undefined
+  }
 
-    this.#growing = last
+  /**
+   * Appends whole batches, which must follow the last ones. They are durable after {@link OpenFiles.sync}. Begins a
+   * new segment if the last one would exceed its limits. `done` is called at the moment when they are part of the state.
+   */
+  async append(batches: readonly Buffer[], limits: SegmentLimits, done: () => void): Promise<void> {
+    const { disk, files, folder, now } = this.#parts
+    const last = this.#segments.at(-1)
+    const goesOn = last !== undefined && this.#takes(last, batches, limits)
+    const segment = goesOn ? last : segmentFor(folder, batches[0]!, now())
+    const isSmall = bytesOf(batches) < batches.length * JOINED_BYTES_MAX
+
+    this.#growing = segment
     try {
-      await this.#parts.files.use(last.path, file => file.writeDurably(batches, last.bytes))
+      if (!goesOn) await disk.makeFolder(folder)
+      // After a cut, the new file may have the name of a file that compaction has replaced. That name must not be deleted any more.
+      this.#replaced.delete(segment.path)
+      await files.write(segment.path, isSmall ? Buffer.concat(batches) : batches, segment.bytes)
+    } catch (error) {
+      if (!goesOn || !isAbsent(error)) throw error
+      // Somebody has removed the file. Its readers find the damage.
+      this.close()
+      return await this.append(batches, limits, done)
     } finally {
       this.#growing = null
     }
 
-    if (last.index.end.position === last.bytes) last.index.add(batches)
-    last.bytes += batches.length
-    last.latest = Math.max(last.latest, latest)
-    this.#end = end
+    this.#end = lastOffsetOf(batches.at(-1)!) + 1
+    this.grown.grows(segment, this.#end)
+    extend(segment, batches, this.#parts)
+    if (!goesOn) this.#segments.push(segment)
+    done()
   }
 
-  async #roll(batches: Buffer): Promise<void> {
-    const { disk, files, folder } = this.#parts
-    const base = baseOffsetOf(batches)
-    const path = pathOf(folder, base)
+  #takes(last: Segment, batches: readonly Buffer[], { segmentBytes, segmentMs }: SegmentLimits): boolean {
+    if (last.cut !== undefined || this.#isClosed(last) || last.bytes + bytesOf(batches) > segmentBytes)
+      return false
+    const now = this.#parts.now()
+    return !batches.some(batch => timeOr(batch, now) - last.first > segmentMs)
+  }
 
-    await disk.makeFolder(folder)
-    // After a cut, the new file may have the name of a file that compaction has replaced. That name must not be deleted any more.
-    this.#replaced.delete(path)
-    await files.use(path, file => file.writeDurably(batches, 0), 'create')
-    await disk.syncFolder(folder)
+  /** Takes what the journal tells of segments, after a start. `settled`: all records before it are known already. */
+  recover(told: readonly GrownSegment[], settled: number): void {
+    for (const grown of told.filter(({ end }) => end > settled)) {
+      const { end: _, rows: __, indexEnd: ___, ...state } = grown
+      if (this.#segments.at(-1)?.base !== state.base)
+        this.#segments.push(segmentFrom(this.#parts.folder, { ...state, bytes: 0 }))
+      growTo(this.#segments.at(-1)!, grown)
+    }
+  }
 
-    const index = new SegmentIndex(base)
-    index.add(batches)
-    const { first, latest, end } = spanOf(batches, this.#parts.now())
-    this.#segments.push({ base, path, first, latest, bytes: batches.length, index, indexing: null })
-    this.#end = end
+  /** Writes the newest rows of the indexes to their files. */
+  async storeIndexes(): Promise<void> {
+    const { rows, unstoredBytesMax } = this.#parts
+    for (const segment of [...this.#segments]) {
+      const { index, path } = segment
+      const unstored = index.unstored(unstoredBytesMax)
+      if (unstored === null || !this.#segments.includes(segment)) continue
+      try {
+        index.wasStored(await rows.append(indexPath(path), index.stored, unstored))
+      } catch (error) {
+        if (!isAbsent(error)) throw error
+        segment.index = new SegmentIndex(segment.base)
+      }
+      if (!this.#segments.includes(segment)) await removeFiles(this.#parts, [indexPath(path)])
+    }
   }
 
   /** Returns the first offset of the oldest segment that stays; null: none does. */
@@ -144,37 +210,85 @@ export class Segments {
     return dropped.map(({ path }) => path)
   }
 
-  /** Removes files that are not needed any more. Reads that are under way may go on; after them nobody opens the files. */
-  async removeFiles(paths: readonly string[]): Promise<void> {
-    for (const path of paths) await this.#parts.disk.remove(path)
-    await this.#parts.files.close(paths)
+  /** Removes segments that are not needed any more, with their indexes. */
+  removeFiles(paths: readonly string[]): Promise<void> {
+    return removeFiles(
+      this.#parts,
+      paths.flatMap(path => [indexPath(path), path]),
+    )
+  }
+
+  /** Returns the last segment that begins at or before this offset. */
+  #holding(offset: number): Segment | undefined {
+    return this.#segments[this.#countUpTo(offset) - 1]
+  }
+
+  #countUpTo(offset: number): number {
+    return lowerBound(this.#segments.length, i => this.#segments[i]!.base <= offset)
   }
 
   /** Reads whole batches from the one with `offset` on: at least one, then as many as fit. Empty: there are none here. */
-  async read(offset: number, bytesMax: number): Promise<Buffer[]> {
-    const segment = this.#segments.findLast(({ base }) => base <= offset) ?? this.#segments[0]
+  async read(offset: number, bytesMax: number, lending?: Lending): Promise<Buffer[]> {
+    const segment = this.#holding(offset) ?? this.#segments[0]
     if (segment === undefined) return []
-
     try {
-      const batches = await this.#reader.read(segment, offset, bytesMax)
+      const batches = await this.#reader.read(segment, offset, bytesMax, lending)
       if (batches.length > 0) return batches
     } catch (error) {
       // Compaction may have replaced the segment meanwhile, and removed its file.
       if (this.#segments.includes(segment)) throw error
     }
-    return this.#readNext(segment, offset, bytesMax)
+    const at = this.#segments.indexOf(segment)
+    const next = at < 0 ? offset : this.#segments[at + 1]?.base
+    return next === undefined ? [] : this.read(next, bytesMax, lending)
   }
 
-  #readNext(segment: Segment, offset: number, bytesMax: number): Promise<Buffer[]> {
-    const at = this.#segments.indexOf(segment)
-    if (at < 0) return this.read(offset, bytesMax)
-    const next = this.#segments[at + 1]
-    return next === undefined ? Promise.resolve([]) : this.read(next.base, bytesMax)
+  /** {@link SegmentReader.trustedStretch}. Its file stays open until the loan ends. Null: the batches must be read. */
+  async trustedRange(
+    offset: number,
+    end: number,
+    bytesMax: number,
+    loan: Loan,
+  ): Promise<TrustedRange | null> {
+    const segment = this.#holding(offset)
+    const stretch =
+      segment && (await this.#reader.trustedStretch(segment, offset, end, bytesMax).catch(() => null))
+    if (!stretch || !this.#segments.includes(segment)) return null
+    const { from, to } = stretch
+    return new Promise(resolve => {
+      const lend = async ({ descriptor }: AsyncFile): Promise<void> => {
+        if (descriptor === undefined) return resolve(null)
+        const range = new FileRange(descriptor, from.position, to.position - from.position)
+        resolve({ range, from: from.offset, to: to.offset })
+        await new Promise<void>(ended => loan.whenEnded(ended))
+      }
+      this.#parts.files.use(segment.path, lend).catch(() => resolve(null))
+    })
+  }
+
+  /** Counts the offsets in this range that have no record for consumers. Null: that would need a long read. */
+  hiddenIn({ from, to }: Gap): Promise<number | null> {
+    return this.#whileTheyStay(async () => {
+      let hidden = 0
+      for (const segment of this.#segments.slice(
+        Math.max(0, this.#countUpTo(from) - 1),
+        this.#countUpTo(to - 1),
+      )) {
+        if (
+          segment.bytes - segment.index.bytes > SCAN_BYTES ||
+          !(await this.#reader.indexOf(segment)).isExact
+        )
+          return null
+        hidden +=
+          (await this.#reader.hiddenBefore(segment, to)) - (await this.#reader.hiddenBefore(segment, from))
+      }
+      return hidden
+    })
   }
 
   /** Returns the offset at which the log goes on after this segment. `settled`: all records before it are in segments. */
   #offsetAfter(segment: Segment, settled: number): number {
-    return this.#segments.find(({ base }) => base > segment.base)?.base ?? Math.max(this.#end ?? 0, settled)
+    return this.#segments[this.#countUpTo(segment.base)]?.base ?? Math.max(this.#end ?? 0, settled)
   }
 
   /** First offsets of the segments that are damaged, as far as that is known. */
@@ -184,12 +298,13 @@ export class Segments {
 
   /** Notes whether the segment that holds this offset is damaged. Returns whether that is news. */
   note(offset: number, isDamaged: boolean): boolean {
-    const segment = this.#segments.findLast(({ base }) => base <= offset)
+    const segment = this.#holding(offset)
     if (segment === undefined || (segment.isDamaged ?? false) === isDamaged) return false
     segment.isDamaged = isDamaged
     if (segment === this.#segments.at(-1)) this.close()
     // The disk gives back what it did not before, so the index may lack batches.
-    if (!isDamaged) segment.index = new SegmentIndex(segment.base)
+    if (!isDamaged && !segment.index.isExact) segment.index = new SegmentIndex(segment.base)
+    this.#parts.changed()
     return true
   }
 
@@ -205,7 +320,7 @@ export class Segments {
   ranges(settled: number, from = Number.POSITIVE_INFINITY): readonly Gap[] {
     const last = this.#segments.at(-1)
     const bounds = this.#segments.map(({ base }) => base)
-    const isClosed = (last === this.#closed || last?.isDamaged === true) && last !== this.#growing
+    const isClosed = last !== undefined && this.#isClosed(last) && last !== this.#growing
     if (last === undefined) bounds.push(settled)
     else if (isClosed) bounds.push(Math.max(this.#end ?? 0, settled))
     if (from < bounds[0]!) bounds.unshift(from)
@@ -223,12 +338,24 @@ export class Segments {
     return this.replace(old, batches, segmentBytesMax, swap)
   }
 
+  /** Returns the first offsets of the segments that were not checked since this time, or are damaged. */
+  uncheckedSince(time: number): number[] {
+    const now = this.#parts.now()
+    const isDue = ({ checkedAt, isDamaged }: Segment): boolean =>
+      checkedAt === undefined || checkedAt < time || checkedAt > now || isDamaged === true
+    return this.#segments.filter(isDue).map(({ base }) => base)
+  }
+
   /** Reads all of the segment that begins at this offset; `look` is awaited for each batch. Throws {@link DamagedRecords}. */
   async check(base: number, look: (batch: Buffer) => Promise<void>): Promise<void> {
     const segment = this.#segments.find(one => one.base === base)
     if (segment === undefined) return
     try {
+      // A file that somebody has removed can still be read through a descriptor that was open then.
+      await this.#parts.files.closeIfIdle(segment.path)
       for await (const batch of this.batchesIn([segment])) await look(batch)
+      segment.checkedAt = this.#parts.now()
+      this.#parts.changed()
     } catch (error) {
       // The segment may have been removed or rewritten meanwhile.
       if (this.#segments.includes(segment)) throw error
@@ -266,22 +393,19 @@ export class Segments {
   cut(offset: number): void {
     this.#end = null
     this.#version += 1
+    this.grown.cut(offset)
     while ((this.#segments.at(-1)?.base ?? -1) >= offset) this.#segments.pop()
     const last = this.#segments.at(-1)
     if (last === undefined) return
     last.cut = Math.min(offset, last.cut ?? offset)
-    last.index = new SegmentIndex(last.base)
+    if (!last.index.isExact) last.index = new SegmentIndex(last.base)
   }
 
   // Compaction.
 
-  /** Returns the segments to which nothing more is written, and whose records are all before this offset and this time (epoch milliseconds). */
-  closedBefore(offset: number, time: number): readonly Segment[] {
-    const open = this.#segments.findIndex(({ latest }, i) => {
-      const next = this.#segments[i + 1]
-      return next === undefined || next.base > offset || (Number.isFinite(latest) && latest >= time)
-    })
-    return this.#segments.slice(0, open)
+  /** Returns the segments to which nothing more is written. `settled`: all records before it are in segments. */
+  closed(settled: number): ClosedSegment[] {
+    return this.ranges(settled).map(({ to }, i) => ({ segment: this.#segments[i]!, end: to }))
   }
 
   /** Returns a function that tells whether segments have been removed, cut or replaced since, or are about to be. */
@@ -314,8 +438,7 @@ export class Segments {
         await this.#write(batch, fresh, round, segmentBytesMax)
       }
 
-      for (const { path } of fresh) await this.#parts.files.use(path, file => file.sync())
-      await this.#parts.disk.syncFolder(this.#parts.folder)
+      await this.#parts.files.sync(fresh.map(({ path }) => path))
       while (this.#version === version) {
         const preparing = swap.prepare?.() ?? null
         if (preparing === null) break
@@ -327,6 +450,7 @@ export class Segments {
       for (const { path } of old) this.#replaced.add(path)
       this.#version += 1
       swap.done()
+      this.#parts.changed()
       return true
     } catch (error) {
       // The new files are removed as well by whoever cuts or deletes the log.
@@ -339,28 +463,12 @@ export class Segments {
 
   async #write(batch: Buffer, fresh: Segment[], round: number, segmentBytesMax: number): Promise<void> {
     const { files, folder, now } = this.#parts
-    const { first, latest } = spanOf(batch, now())
     const last = fresh.at(-1)
     const isFull = last === undefined || last.bytes + batch.length > segmentBytesMax
-    const base = baseOffsetOf(batch)
-    const segment: Segment = isFull
-      ? {
-          base,
-          path: pathOf(folder, base, round),
-          round,
-          first,
-          latest,
-          bytes: 0,
-          index: new SegmentIndex(base),
-          indexing: null,
-        }
-      : last
-
+    const segment = isFull ? segmentFor(folder, batch, now(), round) : last
     if (isFull) fresh.push(segment)
-    await files.use(segment.path, file => file.write(batch, segment.bytes), isFull ? 'create' : 'existing')
-    segment.index.add(batch)
-    segment.bytes += batch.length
-    segment.latest = Math.max(segment.latest, latest)
+    await files.write(segment.path, batch, segment.bytes)
+    extend(segment, [batch], this.#parts)
   }
 
   /** Files that the next checkpoint does not name any more. {@link removeReplaced} deletes them when it is written. */
@@ -379,33 +487,19 @@ export class Segments {
     this.#version += 1
   }
 
-  async #unknownPaths(): Promise<string[]> {
-    const { disk, folder } = this.#parts
-    const found = (await disk.list(folder)).filter(isSegmentName).map(name => join(folder, name))
-    const known = new Set([...this.#segments.map(({ path }) => path), ...this.#replaced])
-    return found.filter(path => !known.has(path))
+  /** The paths of all files that belong to these segments, or did until a moment ago. */
+  get paths(): string[] {
+    return [...this.#segments.map(({ path }) => path), ...this.#replaced].flatMap(path => [
+      path,
+      indexPath(path),
+    ])
   }
 
-  /** Removes files that belong to none of these segments. A crash or a cut has left them behind. */
-  async removeUnknown(): Promise<void> {
+  /** Forgets all segments: the log is deleted. */
+  clear(): void {
+    this.#segments.length = 0
     this.giveUp()
-    await this.removeFiles(await this.#unknownPaths())
   }
-
-  /** Deletes all files of the log. */
-  async delete(): Promise<void> {
-    await this.removeFiles(this.#segments.splice(0).map(({ path }) => path))
-    await removeLogFolder(this.#parts)
-  }
-}
-
-/** Removes the segments that are left in the folder of a log, and the folder, unless somebody has put other files there. */
-export async function removeLogFolder({ disk, files, folder }: Omit<SegmentsParts, 'now'>): Promise<void> {
-  const names = await disk.list(folder)
-  const paths = names.filter(isSegmentName).map(name => join(folder, name))
-  for (const path of paths) await disk.remove(path)
-  await files.close(paths)
-  if (paths.length === names.length) await disk.removeFolder(folder)
 }
 
 /** True if a range begins and ends where some of these ranges do. A range that was found before a cut or a compaction may not. */

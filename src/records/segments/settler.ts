@@ -1,37 +1,46 @@
-import { type Deferred, deferred } from '../../base/deferred.ts'
+import type { Deferred } from '../../base/deferred.ts'
+import { deferred } from '../../base/deferred.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Patience } from '../patience.ts'
 
-/** Bytes that are written to a segment at a time. Smaller pieces cost more than they are worth, larger ones hold up the journal. */
+/** A log is flushed when it has this many bytes. Smaller pieces cost more than they are worth. */
 export const PIECE_BYTES = 256 * 1024
+/** Pieces that a log may bring to one write. */
+const PIECES_AT_ONCE = 4
+/** Writes at a time. Each needs a turn of the event loop, and under load turns are long. */
+const WRITES_MAX = 8
+/** Memory that a batch takes beside its bytes, about. */
+const BATCH_OVERHEAD = 400
 
 export type SettlerParts = {
-  readonly segmentBytes: number
   /** {@link PIECE_BYTES}, or fewer. */
   readonly pieceBytes: number
-  /** Producers wait when more bytes than this are in no segment yet. They go on when no more than half of this is left. */
+  /** Producers wait while more bytes than this are in no segment yet. From half of it on, every log is flushed. */
   readonly unsettledBytesMax: number
   readonly patience: Patience
-  /** Called when everything in the parts before this one is in segments. Those parts can be deleted. */
-  readonly settledBefore: (part: number) => Promise<void>
+  /** Returns the number of batches that are in no segment yet. */
+  readonly batches: () => number
+  /** True while the syncs of segments are too far behind. {@link Settler.look} must be called when that may have changed. */
+  readonly isAhead: () => boolean
+  /** Called when everything in the parts before this one is in segments. */
+  readonly settledBefore: (part: number) => void
   readonly failed: (error: unknown) => void
 }
 
 /**
  * Moves batches from the journal to segments, in the background. When a new part has begun, it moves everything that is left in older ones. Logs with
- * many bytes are moved at any time.
+ * many bytes are moved at any time. It syncs nothing: the next checkpoint does.
  */
 export class Settler {
   readonly #parts: SettlerParts
-  /** Memory for the piece that is being written. There is only one at a time, as in the journal. */
-  readonly #space: Buffer
-  /** Logs with batches that are in no segment yet. */
+  /** Logs with batches that are in no segment yet, the one that has waited longest first. */
   readonly #unsettled = new Set<PartitionLog>()
   readonly #large = new Set<PartitionLog>()
   /** Logs that may still have batches that are only in journal parts before {@link #keptFrom}. */
   #old = new Set<PartitionLog>()
-  /** Logs for which a caller waits until nothing is left to settle. */
-  readonly #urgent = new Set<PartitionLog>()
+  /** Logs for which callers wait, each with their number. */
+  readonly #urgent = new Map<PartitionLog, number>()
+  readonly #writing = new Map<PartitionLog, Promise<void>>()
   #progress: Deferred<void> | null = null
   #bytes = 0
   /** The newest part of the journal. */
@@ -41,15 +50,10 @@ export class Settler {
   #isDropDue = false
   #takesAll = false
   #hasFailed = false
-  /** True: more logs may have become due after the last look. */
-  #looksAgain = false
-  #working: Promise<void> | null = null
-  #piece: { readonly log: PartitionLog; readonly done: Promise<void> } | null = null
   #capacity: Deferred<void> | null = null
 
   constructor(parts: SettlerParts) {
     this.#parts = parts
-    this.#space = Buffer.allocUnsafeSlow(Math.min(parts.pieceBytes, parts.segmentBytes))
   }
 
   /** Bytes that were admitted and are in no segment yet. */
@@ -62,15 +66,13 @@ export class Settler {
     this.#bytes += bytes
   }
 
-  /**
-   * Resolves when few enough bytes wait to be settled. Null: no need to wait. While anybody waits, later callers
-   * wait behind them. Otherwise those could keep the buffer full, and the first ones would never go on.
-   */
+  /** Resolves when few enough bytes wait to be settled. Null: no need to wait. */
   capacity(): Promise<void> | null {
-    if (this.#capacity === null && this.#bytes <= this.#parts.unsettledBytesMax) return null
+    if (this.#bytes <= this.#parts.unsettledBytesMax) return null
     this.#capacity ??= deferred()
-    this.#start()
-    return this.#capacity.promise
+    const { promise } = this.#capacity
+    this.look()
+    return promise
   }
 
   /** Notes that the journal has more of these logs, in this part. */
@@ -81,98 +83,89 @@ export class Settler {
     }
     // No part before the first one could be deleted.
     if (this.#newest === 0) this.#keptFrom = part
-    this.#newest = part
-    this.#start()
+    this.#newest = Math.max(this.#newest, part)
+    this.look()
+  }
+
+  /** Notes that so many bytes have left the memory of a log. */
+  settled(bytes: number): void {
+    this.#bytes -= bytes
+    this.#progress?.resolve()
+    this.#progress = null
+    // Producers go on as soon as there is room, and not when much is free: so they wait often, and never long.
+    if (this.#bytes > this.#parts.unsettledBytesMax) return
+    this.#capacity?.resolve()
+    this.#capacity = null
   }
 
   /** Stops settling a log. Nothing more of it is written when it resolves. The journal must have no more writes of it to report. */
   async forget(log: PartitionLog): Promise<void> {
     for (const set of [this.#unsettled, this.#large, this.#old]) set.delete(log)
-    if (this.#piece?.log === log) await this.#piece.done
-    this.#settled(log.unsettledBytes)
-  }
-
-  /** Has a checkpoint written soon, even if no part of the journal can be deleted. */
-  checkpointSoon(): void {
-    this.#isDropDue = true
-    this.#start()
+    await this.#writing.get(log)
+    this.settled(log.discardTail())
+    this.look()
   }
 
   /** Has a piece of this log settled soon, however small it is. */
   settleSoon(log: PartitionLog): void {
     this.#large.add(log)
-    this.#start()
+    this.look()
   }
 
-  /** Resolves when all of this log is in segments. Nobody may write to it meanwhile. */
-  async settle(log: PartitionLog): Promise<void> {
-    while (log.unsettledBytes > 0 && !this.#hasFailed) {
-      this.#urgent.add(log)
-      this.#start()
+  /** Resolves when the records of this log before an offset are in segments. */
+  async settle(log: PartitionLog, offset = log.end): Promise<void> {
+    this.#urgent.set(log, (this.#urgent.get(log) ?? 0) + 1)
+    while (log.unsettledBytes > 0 && log.settled < offset && !this.#hasFailed) {
       this.#progress ??= deferred()
-      await this.#progress.promise
+      const { promise } = this.#progress
+      this.look()
+      await promise
     }
-    this.#urgent.delete(log)
+    const callers = this.#urgent.get(log)! - 1
+    if (callers === 0) this.#urgent.delete(log)
+    else this.#urgent.set(log, callers)
   }
 
   /** Settles everything that is durable. Nothing may be written meanwhile. */
   async settleAll(): Promise<void> {
     this.#takesAll = true
-    this.#start()
-    while (this.#working !== null) await this.#working
+    this.look()
+    while (this.#writing.size > 0) await Promise.all(this.#writing.values())
     this.#takesAll = false
   }
 
-  #start(): void {
-    this.#looksAgain = this.#working !== null
-    if (this.#looksAgain || this.#hasFailed) return
-    this.#working = this.#work().finally(() => {
-      this.#working = null
-      if (this.#looksAgain) this.#start()
-    })
-  }
-
-  async #work(): Promise<void> {
-    try {
-      for (let log = await this.#next(); log !== null; log = await this.#next()) {
-        // It may have been forgotten since it was chosen.
-        if (!this.#unsettled.has(log)) continue
-        this.#piece = { log, done: this.#settle(log) }
-        await this.#piece.done
-        this.#piece = null
-      }
-    } catch (error) {
-      this.#hasFailed = true
-      this.#progressed()
-      this.#parts.failed(error)
+  /** Begins the writes that are due. */
+  look(): void {
+    while (!this.#hasFailed && this.#writing.size < WRITES_MAX) {
+      const log = this.#next()
+      if (log === null) return
+      this.#writing.set(log, this.#settle(log))
     }
   }
 
   /** Returns the next log to settle. Logs that need the oldest parts of the journal come first: else the journal could grow without limit. */
-  async #next(): Promise<PartitionLog | null> {
+  #next(): PartitionLog | null {
+    const isAhead = !this.#takesAll && this.#parts.isAhead()
     const old = this.#nextOld()
-    if (old !== null) return old
-
-    if (this.#isDropDue) {
+    if (this.#old.size === 0 && this.#isDropDue) {
       this.#isDropDue = false
-      await this.#parts.patience.run(() => this.#parts.settledBefore(this.#keptFrom))
+      this.#parts.settledBefore(this.#keptFrom)
     }
-
-    if (this.#newest > this.#keptFrom) {
+    if (this.#old.size === 0 && this.#newest > this.#keptFrom) {
       this.#keptFrom = this.#newest
       this.#old = new Set(this.#unsettled)
       this.#isDropDue = true
       return this.#next()
     }
-
-    return this.#nextUrgent() ?? this.#nextLarge() ?? this.#nextOfAll()
+    const urgent = this.#firstReady(this.#urgent.keys())
+    return isAhead ? urgent : (urgent ?? old ?? this.#nextLarge() ?? this.#nextOfAll())
   }
 
   #nextOld(): PartitionLog | null {
     for (const log of this.#old) {
       const { oldestPart } = log
-      if (oldestPart !== null && oldestPart < this.#keptFrom) return log
-      this.#old.delete(log)
+      if (oldestPart === null || oldestPart >= this.#keptFrom) this.#old.delete(log)
+      else if (!this.#writing.has(log)) return log
     }
     return null
   }
@@ -180,44 +173,44 @@ export class Settler {
   /** Returns the next large log, and removes it from the list. {@link wrote} puts it back when the journal has more of it. */
   #nextLarge(): PartitionLog | null {
     for (const log of this.#large) {
+      if (this.#writing.has(log)) continue
       this.#large.delete(log)
-      if (log.oldestPart !== null) return log
+      if (this.#isReady(log)) return log
     }
     return null
   }
 
-  #nextUrgent(): PartitionLog | null {
-    for (const log of this.#urgent) if (log.oldestPart !== null) return log
+  /** Returns any log with durable batches, while memory is short or everything is to be settled. Otherwise null. */
+  #nextOfAll(): PartitionLog | null {
+    const isShort = this.#bytes + this.#parts.batches() * BATCH_OVERHEAD > this.#parts.unsettledBytesMax / 2
+    return isShort || this.#takesAll ? this.#firstReady(this.#unsettled) : null
+  }
+
+  #firstReady(logs: Iterable<PartitionLog>): PartitionLog | null {
+    for (const log of logs) if (this.#isReady(log)) return log
     return null
   }
 
-  /** Returns any log with durable batches, while producers wait or everything is to be settled. Otherwise null. */
-  #nextOfAll(): PartitionLog | null {
-    if (this.#capacity === null && !this.#takesAll) return null
-    for (const log of this.#unsettled) if (log.oldestPart !== null) return log
-    return null
+  #isReady(log: PartitionLog): boolean {
+    return log.oldestPart !== null && !this.#writing.has(log) && this.#unsettled.has(log)
   }
 
   async #settle(log: PartitionLog): Promise<void> {
-    const { patience, segmentBytes } = this.#parts
+    const { patience, pieceBytes, failed } = this.#parts
     // Deleting a log makes space, so a log that was forgotten meanwhile waits no longer.
-    const settle = async () => (this.#unsettled.has(log) ? log.settle(this.#space, segmentBytes) : 0)
-    this.#settled(await patience.run(settle))
-    this.#progressed()
-    if (log.unsettledBytes === 0) this.#unsettled.delete(log)
+    const settle = async () => (this.#unsettled.has(log) ? log.settle(PIECES_AT_ONCE * pieceBytes) : 0)
+    const bytes = await patience.run(settle).catch((error: unknown) => {
+      this.#hasFailed = true
+      failed(error)
+      return 0
+    })
+    this.#writing.delete(log)
     // A log that was forgotten meanwhile stays forgotten.
-    else if (log.unsettledBytes >= this.#parts.pieceBytes && this.#unsettled.has(log)) this.#large.add(log)
-  }
-
-  #progressed(): void {
-    this.#progress?.resolve()
-    this.#progress = null
-  }
-
-  #settled(bytes: number): void {
-    this.#bytes -= bytes
-    if (this.#capacity === null || this.#bytes > this.#parts.unsettledBytesMax / 2) return
-    this.#capacity.resolve()
-    this.#capacity = null
+    if (this.#unsettled.delete(log) && log.unsettledBytes > 0) {
+      this.#unsettled.add(log)
+      if (log.unsettledBytes >= pieceBytes) this.#large.add(log)
+    }
+    this.settled(bytes)
+    this.look()
   }
 }

@@ -12,6 +12,7 @@ import {
 import type { Gaps } from '../gaps.ts'
 import { readAroundErrors } from '../read-readable.ts'
 import type { Segment } from './segment.ts'
+import type { Lending } from './segment-file.ts'
 import { bytesOf, readBatches, SCAN_BYTES } from './segment-file.ts'
 import type { BatchPlace } from './segment-index.ts'
 
@@ -40,8 +41,9 @@ export type RunParts = {
   readonly log: LogFacts
   /** Returns the offset at which the log goes on after the segment. It changes while the segment grows. */
   readonly nextOffset: () => number
-  /** Works with the file of the segment. */
-  readonly reading: <T>(work: (file: AsyncFile) => Promise<T>) => Promise<T>
+  /** Works with the file of the segment. Null: there is no such file. */
+  readonly reading: <T>(work: (file: AsyncFile) => Promise<T>) => Promise<T | null>
+  readonly lending?: Lending | undefined
 }
 
 /**
@@ -52,6 +54,7 @@ export async function* soundRuns(parts: RunParts, from: BatchPlace, bytesMax: nu
   const { segment, reading } = parts
   for (let next = from; next.position < segment.bytes && !isCutOff(parts, next.offset); ) {
     const run = await reading(file => runAt(parts, file, next, bytesMax))
+    if (run === null) return yield { position: segment.bytes, batches: [], damagedFrom: next.offset }
     yield { ...run, batches: run.batches.filter(batch => !isCutOff(parts, baseOffsetOf(batch))) }
 
     const last = run.batches.at(-1)
@@ -62,7 +65,7 @@ export async function* soundRuns(parts: RunParts, from: BatchPlace, bytesMax: nu
 
 async function runAt(parts: RunParts, file: AsyncFile, from: BatchPlace, bytesMax: number): Promise<Run> {
   const { position, offset } = from
-  const found = await readBatches(file, position, parts.segment.bytes, bytesMax)
+  const found = await readBatches(file, position, parts.segment.bytes, bytesMax, parts.lending)
   const firstDoubtful = found.findIndex((batch, i) => {
     const expected = i === 0 ? offset : lastOffsetOf(found[i - 1]!) + 1
     return !isGenuine(parts, batch) || !isInLine(parts.log, expected, batch, found[i + 1])

@@ -1,4 +1,5 @@
 import type { KafkaApi } from '../../api/kafka/kafka-api.ts'
+import type { FetchSessions } from '../../api/kafka/records/fetch-sessions.ts'
 import type { RequestServer } from '../../io/request-server.ts'
 import type { Records } from '../../records/records.ts'
 import type { Exposition } from './exposition.ts'
@@ -6,10 +7,15 @@ import type { Exposition } from './exposition.ts'
 type Watched = {
   readonly api: Pick<KafkaApi, 'latencies'>
   readonly server: Pick<RequestServer, 'connections' | 'memoryBytes'>
+  readonly fetchSessions: Pick<FetchSessions, 'count'>
 }
 
 /** Metrics of Kafka's clients. */
-export function kafkaMetrics(exposition: Exposition, { api, server }: Watched): void {
+export function kafkaMetrics(exposition: Exposition, { api, server, fetchSessions }: Watched): void {
+  exposition.gauge(
+    { name: 'dmq_kafka_fetch_sessions', help: 'Fetch sessions of consumers.' },
+    () => fetchSessions.count,
+  )
   exposition.latencies(
     {
       name: 'dmq_kafka_request_duration_seconds',
@@ -28,7 +34,7 @@ export function kafkaMetrics(exposition: Exposition, { api, server }: Watched): 
   exposition.gauge(
     {
       name: 'dmq_kafka_memory_bytes',
-      help: 'Requests and long answers that are under way; at 256 MiB long requests wait.',
+      help: 'Requests and long answers that are under way; at their budget long requests wait.',
     },
     () => server.memoryBytes,
   )
@@ -47,7 +53,7 @@ export function recordsMetrics(
   exposition.gauge(
     {
       name: 'dmq_records_unsettled_bytes',
-      help: 'Bytes of record batches that are in no segment yet; at 64 MiB producers wait.',
+      help: 'Bytes of record batches that are in no segment yet; at their budget producers wait.',
     },
     () => records.unsettledBytes,
   )

@@ -138,6 +138,27 @@ export const OPTIONS = {
     'a metadata node refuses writes while less is free on the disk of its data directory, and a storage node records while less than twice as much is',
     { min: 0, max: 2 ** 50, default: 128 * 1024 * 1024 },
   ),
+  memoryBytes: spec(
+    'storage.memory-bytes',
+    'memory',
+    'integer',
+    "the memory of a storage node, from which all its buffers and limits follow (default: the container's limit, or 512MiB)",
+    { min: 256 * 1024 * 1024, max: 2 ** 44 },
+  ),
+  sendfile: spec(
+    'storage.sendfile',
+    'sendfile',
+    { oneOf: ['true', 'false'] },
+    'whether records go from their files to consumers without a copy, where the platform can do that',
+    { default: 'true' },
+  ),
+  spoilsMemory: spec(
+    'storage.spoil-memory',
+    'spoil-memory',
+    { oneOf: ['true', 'false'] },
+    'whether memory is filled with rubbish before it is used again, so that tests notice who still reads it',
+    { default: 'false', hidden: true },
+  ),
   snapshotBytes: spec(
     'kraft.snapshot-bytes',
     'snapshot-bytes',

@@ -1,6 +1,7 @@
 import type { KafkaContext } from '../../api/kafka/handler.ts'
-import { KafkaApi, type KafkaGate, mayOverlap } from '../../api/kafka/kafka-api.ts'
+import { isProduce, KafkaApi, type KafkaGate } from '../../api/kafka/kafka-api.ts'
 import { LeaderClient } from '../../api/kafka/leader-client.ts'
+import { FetchSessions } from '../../api/kafka/records/fetch-sessions.ts'
 import type { RecordAccess } from '../../api/records/record-access.ts'
 import { TopicWriter } from '../../api/records/topic-writer.ts'
 import { FatalError, messageOf } from '../../base/errors.ts'
@@ -17,15 +18,17 @@ import type { StorageNode } from '../../storage-node/storage-node.ts'
 import type { Exposition } from '../metrics/exposition.ts'
 import { kafkaMetrics } from '../metrics/kafka.ts'
 import type { KafkaListener } from './kafka-listeners.ts'
+import type { MemoryBudgets } from './memory-budgets.ts'
 
 const MIB = 1024 * 1024
 const REQUEST_BYTES_MAX = 100 * MIB
-const MEMORY_BYTES_MAX = 256 * MIB
 
 export type KafkaServerOptions = {
   readonly listeners: readonly KafkaListener[]
   /** Set when topics that clients name are created if there are none. */
   readonly createsTopics: boolean
+  readonly budgets: Pick<MemoryBudgets, 'requestBytes' | 'fetchedPartitions'>
+  readonly sendsFiles: boolean
 }
 
 export type KafkaParts = {
@@ -52,21 +55,24 @@ export type KafkaServer = {
 }
 
 export async function startKafkaServer(
-  { listeners, createsTopics }: KafkaServerOptions,
+  { listeners, createsTopics, budgets, sendsFiles }: KafkaServerOptions,
   { sockets, clock, node, coordinators, broker, disk, quorum, gate, onBug, onClosing, scrape }: KafkaParts,
 ): Promise<KafkaServer> {
   const server = sockets.requestServer(
     {
       requestBytesMax: REQUEST_BYTES_MAX,
-      memoryBytesMax: MEMORY_BYTES_MAX,
+      memoryBytesMax: budgets.requestBytes,
       connectionsMax: connectionsMax(),
-      mayOverlap,
+      mayOverlap: isProduce,
+      isReused: isProduce,
+      sendsFiles,
       onClosing,
     },
     clock,
-    (request, from, tookEffect) => api.answer(request, from, tookEffect),
+    (request, from, tookEffect, loan) => api.answer(request, from, tookEffect, loan),
   )
 
+  const fetchSessions = new FetchSessions(budgets.fetchedPartitions, node.incarnationId)
   const api = new KafkaApi(
     {
       broker,
@@ -74,6 +80,7 @@ export async function startKafkaServer(
       controller: node.controller,
       createsTopics,
       memory: server,
+      fetchSessions,
       disk,
       quorum,
       recordsFromLevel: RECORDS_ARE_HELD,
@@ -86,7 +93,7 @@ export async function startKafkaServer(
   const writer = new TopicWriter(client, () => coordinators.producerIds.next())
 
   const listening = await Promise.all(listeners.map(listener => listen(server, listener)))
-  kafkaMetrics(scrape, { api, server })
+  kafkaMetrics(scrape, { api, server, fetchSessions })
 
   return { listeners: listening, records: { client, writer }, stop: () => server.close() }
 }

@@ -10,6 +10,7 @@ export type SpaceParts = { readonly disk: Disk; readonly clock: Clock; readonly 
 export class RecordsSpace {
   readonly #forClients: FreeSpaceWatch
   readonly #forCopies: FreeSpaceWatch
+  readonly #reserve: number
 
   /** Clients are refused while less than twice the minimum is free. Below the minimum nothing is copied from other nodes, either. */
   constructor(
@@ -18,6 +19,7 @@ export class RecordsSpace {
     broker: Broker,
   ) {
     const { folder, freeBytesMin } = options
+    this.#reserve = 2 * freeBytesMin
     this.#forClients = new FreeSpaceWatch({ folder, freeBytesMin: 2 * freeBytesMin }, parts, {
       lowDisk(free, least) {
         broker.writeFault = `the disk of broker ${broker.place.brokerId} has ${free} bytes left, of which ${least} are its reserve`
@@ -44,6 +46,21 @@ export class RecordsSpace {
     })
   }
 
+  /** True while clients are refused. */
+  get isLow(): boolean {
+    return this.#forClients.isLow
+  }
+
+  /** True while nothing is copied either. */
+  get isFull(): boolean {
+    return this.#forCopies.isLow
+  }
+
+  /** Bytes until clients are refused, as of the last second. */
+  get roomForClients(): number {
+    return (this.#forClients.freeBytes ?? Number.POSITIVE_INFINITY) - this.#reserve
+  }
+
   /** Reason why clients are refused. Null: there is space. */
   get fault(): string | null {
     const { isLow, freeBytes } = this.#forClients
@@ -54,4 +71,18 @@ export class RecordsSpace {
     this.#forClients.stop()
     this.#forCopies.stop()
   }
+}
+
+/** Returns the free space now. If the system cannot tell, the write itself will. */
+export function freeBytesIn(disk: Disk, folder: string): number {
+  try {
+    return disk.freeBytes(folder)
+  } catch {
+    return Number.POSITIVE_INFINITY
+  }
+}
+
+/** Returns the bytes that a compaction may write. It frees space, so it may use the reserve, except what a metadata node on the same disk needs. */
+export function roomForCompaction(freeBytes: number, freeBytesMin: number): number {
+  return freeBytes - freeBytesMin / 4
 }

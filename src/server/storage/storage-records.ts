@@ -3,12 +3,13 @@ import { join } from 'node:path'
 import { counted } from '../../base/counted.ts'
 import { FatalError, messageOf } from '../../base/errors.ts'
 import type { LogEvent } from '../../base/log-events.ts'
+import { sizeText } from '../../base/size-text.ts'
 import type { RecordEvents, ReplicationEvents } from '../../broker/events.ts'
 import type { AsyncDisk } from '../../io/async-disk.ts'
 import type { Clock } from '../../io/clock.ts'
-import { DamagedCheckpoint } from '../../records/journal/checkpoint.ts'
+import { UnreadableCheckpoint } from '../../records/checkpoint/checkpoint.ts'
 import { Records } from '../../records/records.ts'
-import type { LogOwner, RecordsEvents } from '../../records/records-parts.ts'
+import type { LogOwner, RecordsEvents, RecordsLimits } from '../../records/records-parts.ts'
 import type { Log } from '../log/logger.ts'
 
 /** Returns the folder of the records in the data directory of a storage node. */
@@ -22,6 +23,8 @@ export type RecoveryParts = {
   /** Clock by which records and producers grow old. */
   readonly ages: Clock
   readonly log: Log
+  readonly limits?: Partial<RecordsLimits>
+  readonly freeBytes?: () => number
   /** {@link RecordsEvents.lost} */
   readonly lost: RecordsEvents['lost']
   /** Called when nothing more can be made durable. */
@@ -44,21 +47,44 @@ export async function recoverRecords(
     parts.fatal(
       new FatalError(`${folder}: cannot be written (${messageOf(error)}): no record is durable any more`),
     )
-  const events = { damaged, lost: parts.lost, waits, failed }
+  const indexLost = (path: string): void =>
+    log('warn', 'index.rebuilt', `${path} is missing or damaged, and is made again from the records`, {
+      path,
+    })
+  const events = {
+    damaged,
+    lost: parts.lost,
+    waits,
+    failed,
+    indexLost,
+    producerEvicted: evictionLogger(log, clock),
+  }
+  const { limits, freeBytes = () => Number.POSITIVE_INFINITY } = parts
 
   const { monotonic, afterPending, timer } = clock
   try {
     return await Records.open(
-      { folder },
+      { ...limits, folder },
       {
         disk,
+        freeBytes,
         events,
         salt: randomInt(2 ** 32),
         clock: { monotonic, afterPending, timer, epoch: ages.epoch },
       },
     )
   } catch (error) {
-    throw error instanceof DamagedCheckpoint ? new FatalError(error.message) : error
+    throw error instanceof UnreadableCheckpoint ? new FatalError(error.message) : error
+  }
+}
+
+function evictionLogger(log: Log, clock: Clock): (idleMs: number) => void {
+  let saidAt = Number.NEGATIVE_INFINITY
+  return idleMs => {
+    if (clock.monotonic() - saidAt < 60_000) return
+    saidAt = clock.monotonic()
+    const text = `producers are forgotten after ${Math.floor(idleMs / 1_000)} idle seconds instead of a day, for lack of memory. A later retry would be stored twice. Let clients keep their producers, or raise --memory`
+    log('warn', 'producers.evicted', text, { idleMs })
   }
 }
 
@@ -125,6 +151,15 @@ export function recordsLogger(log: Log, nameOf: TopicNames): RecordEvents & Repl
         () =>
           `the transaction of producer ${event.producerId} from offset ${event.first} had lost its marker, and has its outcome now`,
       ),
+    compacted: event =>
+      ofPartition(
+        'debug',
+        'compaction.done',
+        event,
+        () => `compacted from ${sizeText(event.before)} to ${sizeText(event.after)}`,
+      ),
+    notCompacted: event =>
+      ofPartition('error', 'compaction.failed', event, () => `compaction cannot go on: ${event.reason}`),
     deleted: event =>
       log(
         'info',

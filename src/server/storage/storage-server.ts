@@ -5,12 +5,15 @@ import { RequestMeasures } from '../../api/http/request-measures.ts'
 import type { KafkaGate } from '../../api/kafka/kafka-api.ts'
 import { storageApi, storageSessionApi } from '../../api/rest/storage-api.ts'
 import type { StorageContext } from '../../api/rest/storage-context.ts'
+import { counted } from '../../base/counted.ts'
+import { pool } from '../../base/memory-pool.ts'
 import { Broker, type BrokerParts } from '../../broker/broker.ts'
 import { KeptLogs } from '../../broker/cleanup/kept-logs.ts'
 import type { Coordinators } from '../../coordinators/coordinators.ts'
 import { startCoordinators } from '../../coordinators/coordinators.ts'
 import type { LostTransaction } from '../../coordinators/transactions/lost-transactions.ts'
 import type { Clock } from '../../io/clock.ts'
+import { openFilesMax } from '../../io/descriptors.ts'
 import type { HttpClient } from '../../io/http-client.ts'
 import { CONTROLLER_SESSION, REPLICATION_SESSION } from '../../io/session.ts'
 import type { SessionNetwork } from '../../io/session-network.ts'
@@ -25,10 +28,12 @@ import { StorageNode } from '../../storage-node/storage-node.ts'
 import { watchClosings } from '../closed-connections.ts'
 import { front } from '../front.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
+import type { Log } from '../log/logger.ts'
 import { coordinatorMetrics } from '../metrics/coordinators.ts'
 import { recordsMetrics } from '../metrics/kafka.ts'
 import { partitionLogMetrics } from '../metrics/partition-logs.ts'
 import { storageMetrics } from '../metrics/storage-metrics.ts'
+import { upkeepMetrics } from '../metrics/upkeep.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import { keySource, keysText, reloadClusterKey } from '../options/cluster-key.ts'
 import type { Options } from '../options/options.ts'
@@ -37,8 +42,10 @@ import { VERSION } from '../version.ts'
 import { createInternalTopic } from './internal-topics.ts'
 import { kafkaListeners, warnOfOpenListeners } from './kafka-listeners.ts'
 import { type KafkaServer, startKafkaServer } from './kafka-server.ts'
+import { budgetsOf, defaultMemoryBytes } from './memory-budgets.ts'
 import { quorumAt } from './quorum-view.ts'
-import { RecordsSpace } from './records-space.ts'
+import { RecordsHealth } from './records-health.ts'
+import { freeBytesIn, RecordsSpace, roomForCompaction } from './records-space.ts'
 import { brokerLogger } from './storage-events.ts'
 import type { TopicNames } from './storage-records.ts'
 import { logMissing, recordsFolder, recordsLogger, recoverRecords } from './storage-records.ts'
@@ -80,7 +87,21 @@ export async function startStorageServer(
     registration.lost(logs)
     losses.push(logs)
   }
-  const records = await recoverRecords(recordsIn, { disk: asyncDisk, clock, ages, log, lost, fatal })
+  const budgets = budgetsOf(options.memoryBytes ?? defaultMemoryBytes())
+  pool.limits = { ...pool.limits, idleBytesMax: budgets.idleBytes, spoils: options.spoilsMemory === 'true' }
+  const limits = { ...budgets.records, openFilesMax: openFilesMax() }
+  const freeBytesMin = options.freeBytesMin!
+  const freeBytes = (): number => freeBytesIn(disk, recordsIn)
+  const records = await recoverRecords(recordsIn, {
+    disk: asyncDisk,
+    clock,
+    ages,
+    log,
+    limits,
+    freeBytes,
+    lost,
+    fatal,
+  })
 
   const http = sockets.http()
   const node = newStorageNode(options, setup, { ...parts, records, registration, http })
@@ -95,34 +116,47 @@ export async function startStorageServer(
     clock,
     ages,
     dialer: replication,
+    limits: { keyBytes: budgets.keyBytes },
+    room: () => roomForCompaction(freeBytes(), freeBytesMin),
     events: recordsLogger(log, nameOf),
     keptLogs: new KeptLogs({ disk, folder: recordsIn, records }),
     ...(rewriter === undefined ? {} : { rewriter }),
   })
-  const freeBytesMin = options.freeBytesMin!
   const space = new RecordsSpace({ folder: recordsIn, freeBytesMin }, { disk, clock, log }, broker)
 
+  const health = new RecordsHealth({ broker, records, space, ages })
   const requests = new RequestMeasures()
   const scrape = storageMetrics(self.id, node, requests)
   const onClosing = watchClosings(log, clock, scrape)
   recordsMetrics(scrape, records)
   partitionLogMetrics(scrape, broker)
+  upkeepMetrics(scrape, { broker, records, health })
 
   const coordinators = startCoordinators(
-    { groupDelayMs: options.groupDelayMs!, groupHeartbeatMs: options.groupHeartbeatMs! },
+    {
+      groupDelayMs: options.groupDelayMs!,
+      groupHeartbeatMs: options.groupHeartbeatMs!,
+      coordinatedMax: budgets.coordinatedMax,
+    },
     {
       broker,
       clock: ages,
       uuid: parts.random.uuid,
       allocateProducerIds: () => node.controller.allocateProducerIds(),
       createTopic: name => createInternalTopic(name, node, services.storage.length),
+      full: fullLogger(log, clock, budgets.coordinatedMax),
       transactionLost: event => log('error', 'transaction.lost', lostTransactionText(event), event),
     },
   )
   coordinatorMetrics(scrape, coordinators)
 
   const kafka = await startKafkaServer(
-    { listeners, createsTopics: options.autoCreateTopics === 'true' },
+    {
+      listeners,
+      createsTopics: options.autoCreateTopics === 'true',
+      budgets,
+      sendsFiles: options.sendfile === 'true',
+    },
     {
       sockets,
       clock,
@@ -156,6 +190,7 @@ export async function startStorageServer(
       if (node.serves && level >= PRODUCER_IDS_ARE_GIVEN) coordinators.producerIds.stockUp()
     },
     recordsFault: () => space.fault,
+    health: () => health.report,
   })
 
   return {
@@ -221,6 +256,20 @@ function newStorageNode(
   )
 }
 
+function fullLogger(
+  log: Log,
+  clock: Clock,
+  max: number,
+): (kind: 'group' | 'transactional id', id: string) => void {
+  let saidAt = Number.NEGATIVE_INFINITY
+  return (kind, id) => {
+    if (clock.monotonic() - saidAt < 60_000) return
+    saidAt = clock.monotonic()
+    const text = `the ${kind} ${JSON.stringify(id.slice(0, 200))} is refused: this node coordinates ${counted(max, kind)}, as many as its memory allows. Do clients take a new one for each run? Else raise --memory`
+    log('error', 'coordinator.full', text, { kind, max })
+  }
+}
+
 function lostTransactionText({ topic, partition, producerId, first }: LostTransaction): string {
   const name = `${topic}-${partition}`
   return `${name}: nobody knows how the transaction of producer ${producerId} from offset ${first} has ended, and read_committed consumers wait behind it. Decide with: dmq transaction resolve ${name} ${first} --commit, or --abort`
@@ -235,6 +284,7 @@ function recordsContext(
     logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
     lostRecords: () => broker.lostRecords,
     keptLogs: () => broker.keptLogs,
+    compactor: () => broker.compactor,
     groups: () => coordinators.groups,
     transactions: () => coordinators.transactions,
     lostTransactions: () => coordinators.lostTransactions,

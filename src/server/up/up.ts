@@ -13,7 +13,7 @@ import { withHome } from '../../io/text-file.ts'
 import type { MirrorAddress } from '../../mirror/address.ts'
 import { mirrorAddress } from '../../mirror/address.ts'
 import type { FeaturesSchema } from '../../protocol/rest/feature-schemas.ts'
-import { missingHeapFlags } from '../heap-flags.ts'
+import { missingHeapFlags, withThreads } from '../heap-flags.ts'
 import { LOCAL_KEY_FILE } from '../options/cluster-key.ts'
 import { EXIT, outlivesHangUp } from '../process.ts'
 import { PACKAGE_FOLDER } from '../version.ts'
@@ -167,7 +167,7 @@ function startNode(
   const args = [...heap, MAIN, ...nodeArguments(kind, service, resolve(folder)), ...more]
   const terminal = process.stdout.isTTY === true
   const env = {
-    ...process.env,
+    ...withThreads(process.env),
     ...given,
     DMQ_SUPERVISED: '1',
     ...(terminal ? { LOG_FORMAT: process.env.LOG_FORMAT ?? 'story', FORCE_COLOR: '1' } : {}),

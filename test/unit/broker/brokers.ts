@@ -94,6 +94,8 @@ export class Brokers {
         damaged: ignored,
         givenUp: ignored,
         resolved: ignored,
+        compacted: ignored,
+        notCompacted: ignored,
         repaired: ({ brokerId }) => this.repaired.push(brokerId),
         deleted: ignored,
         kept: ignored,

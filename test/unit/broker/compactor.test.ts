@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Compactor, type CompactorParts } from '../../../src/broker/cleanup/compactor.ts'
 import { BROKER_LIMITS } from '../../../src/broker/limits.ts'
-import type { CompactionRules } from '../../../src/records/compaction/compaction.ts'
+import type { CompactionRules } from '../../../src/records/compaction/compaction-rules.ts'
 
 test('compaction rests as long as it has worked, and not for every batch', async () => {
   let now = 1_000

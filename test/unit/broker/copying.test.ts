@@ -197,7 +197,7 @@ test('a follower that was away goes on, although its leader has written anew wha
   const leader = brokers.held(1)
   assert.notEqual(leader.log, log)
   const rules = { before: 90, olderThan: Number.POSITIVE_INFINITY, deletedBefore: 0, dirtyRatio: 0 }
-  await leader.log.compact(rules)
+  await leader.log.compact(rules, async () => {})
   assert.ok((await contentOf(leader.log)).length < 30)
 
   brokers.setStatus(2, 'ONLINE')
@@ -232,7 +232,7 @@ test('a follower goes back to where a batch of its leader begins, although its d
   write(40)
   await brokers.start(1)
   const rules = { before: 40, olderThan: Number.POSITIVE_INFINITY, deletedBefore: 0, dirtyRatio: 0 }
-  await brokers.held(1).log.compact(rules)
+  await brokers.held(1).log.compact(rules, async () => {})
 
   brokers.setStatus(2, 'ONLINE')
   await brokers.start(2)

@@ -11,6 +11,7 @@ import { Client } from '../api/kafka/client.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { contentOf } from '../records/store.ts'
+import { hasAborted } from '../records/transactional.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
 
 const COUNT = 20
@@ -203,6 +204,6 @@ test('records of an aborted transaction that come back into a gap are known to b
 
   await replicas.held(1).log.check(async () => {})
   await replicas.isWhole()
-  assert.equal(replicas.held(1).log.transactions.hasAborted(producer.producerId, 7), true)
+  assert.equal(hasAborted(replicas.held(1).log, producer.producerId, 7), true)
   assert.equal(replicas.held(1).lastStableOffset, COUNT)
 })

@@ -302,8 +302,8 @@ for (const [what, compacted] of [
     for (const id of [1, 2]) await brokers.start(id)
     for (const id of compacted) {
       const { log } = brokers.held(id)
-      assert.ok(await log.compact({ ...RULES, before: 60, deletedBefore: 0 }))
-      assert.ok(await log.compact({ ...LATER, before: 76 }))
+      assert.ok(await log.compact({ ...RULES, before: 60, deletedBefore: 0 }, async () => {}))
+      assert.ok(await log.compact({ ...LATER, before: 76 }, async () => {}))
     }
 
     const { log } = brokers.held(1)
@@ -324,6 +324,6 @@ for (const [what, compacted] of [
     await others(brokers, 100)
     await brokers.start(1)
     const later = brokers.held(1).log
-    assert.ok(await later.compact({ ...LATER, before: 92 }))
+    assert.ok(await later.compact({ ...LATER, before: 92 }, async () => {}))
     assert.deepEqual(left(await valuesIn(later)), left(known), 'nor later')
   })

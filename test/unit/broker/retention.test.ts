@@ -20,7 +20,13 @@ test('records that followers lack are kept, however old or many they are', async
     brokers.broker(2).mayCopy(false)
     for (let i = 0; i < 3; i++) write()
     const { place } = brokers.broker(1)
-    const retention = new Retention({ place, clock: nodeClock, held: () => [held] })
+    const retention = new Retention({
+      isCopying: () => true,
+      startOf: async () => null,
+      place,
+      clock: nodeClock,
+      held: () => [held],
+    })
     retention.stop()
     await retention.look()
     assert.deepEqual([held.start, held.end], [3, 6])
@@ -45,7 +51,13 @@ test('a clock that is ahead of the controller makes no record old', async () => 
       () => held.highWatermark === 1,
     )
     const { place } = brokers.broker(1)
-    const retention = new Retention({ place, clock, held: () => [held] })
+    const retention = new Retention({
+      isCopying: () => true,
+      startOf: async () => null,
+      place,
+      clock,
+      held: () => [held],
+    })
     retention.stop()
     await retention.look()
     assert.equal(held.end - held.start, kept)

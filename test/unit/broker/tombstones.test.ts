@@ -55,7 +55,8 @@ async function compact(brokers: Brokers, brokerId: number): Promise<void> {
     records: brokers.records(brokerId),
     clock: nodeClock,
     held: () => [brokers.held(brokerId)],
-    hasSpace: () => true,
+    room: () => Number.POSITIVE_INFINITY,
+    events: { compacted() {}, notCompacted() {} },
     compactedEnds: endsOf(brokers, brokerId),
   })
   await compactor.look()

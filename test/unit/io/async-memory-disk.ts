@@ -1,4 +1,5 @@
 import type { AsyncDisk, AsyncFile } from '../../../src/io/async-disk.ts'
+import { inOnePiece } from '../../../src/io/async-disk.ts'
 import type { DiskFile } from '../../../src/io/disk.ts'
 import type { MemoryDisk } from './memory-disk.ts'
 
@@ -25,7 +26,7 @@ function fileOf(file: DiskFile): AsyncFile {
   return {
     size: async () => file.size,
     read: async (target, position) => file.read(target, position),
-    write: (bytes, position) => file.write(bytes, position),
+    write: (bytes, position) => file.write(inOnePiece(bytes), position),
     writeDurably: (bytes, position) => file.writeDurably(bytes, position),
     sync: () => file.sync(),
     close: async () => file.close(),

@@ -24,9 +24,9 @@ const turn = () => new Promise(resolve => setImmediate(resolve))
 
 /** Serves requests that may overlap, and that take effect at once. */
 function serveOverlapping(handle: Handle, options: Options = {}, clock: ServerClock = nodeClock) {
-  const overlapping: Handle = (bytes, from, tookEffect) => {
+  const overlapping: Handle = (bytes, from, tookEffect, loan) => {
     tookEffect()
-    return handle(bytes, from, tookEffect)
+    return handle(bytes, from, tookEffect, loan)
   }
   return serve(overlapping, { ...options, mayOverlap: () => true }, clock)
 }

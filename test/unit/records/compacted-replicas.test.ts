@@ -3,12 +3,12 @@ import { test } from 'node:test'
 import { baseOffsetOf, headerOf, isControl, NO_PRODUCER } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
+import { Transactions } from '../../../src/records/producers/transactions.ts'
 import type { Records } from '../../../src/records/records.ts'
-import { Transactions } from '../../../src/records/transactions.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { append, fill, RULES, recordsOf } from './compacted.ts'
 import { contentOf, logOf, openRecords } from './store.ts'
-import { inTransaction, lostMarker, marker, SEVEN, visibleKeys } from './transactional.ts'
+import { hasAborted, inTransaction, lostMarker, marker, SEVEN, visibleKeys } from './transactional.ts'
 
 const EXPIRED = { deletedBefore: Number.POSITIVE_INFINITY }
 
@@ -40,7 +40,7 @@ class Replica {
     await this.restart()
   }
 
-  compact(rules = {}): Promise<void> {
+  compact(rules = {}): Promise<unknown> {
     return this.records.compact(this.log, { ...RULES, before: this.log.end, ...rules })
   }
 
@@ -91,7 +91,7 @@ test('compaction: markers go when every replica has compacted them, except the l
   await one.write(...ended(0, 'commit'), ...ended(1, 'abort'), ...ended(2, 'commit'))
   await one.compact(EXPIRED)
   assert.deepEqual(await one.markers(), [1, 3, 5])
-  assert.deepEqual(one.log.transactions.aborted(0, one.log.end), [], 'the aborted record is gone')
+  assert.deepEqual(one.log.transactions.abortedLately(0, one.log.end), [], 'the aborted record is gone')
 
   const last = one.log.end + 1
   await one.write(...ended(3, 'commit'))
@@ -181,7 +181,7 @@ test('a transaction that passes a hole which may hide its marker is in doubt: a 
   assert.deepEqual(transactions.inDoubt, [{ producerId: 7, epoch: 0, first: 0, hole: 1 }])
   assert.equal(transactions.lastStableOffset(one.log.end), 0)
   assert.deepEqual(
-    [0, 2].map(offset => transactions.hasAborted(7, offset)),
+    [0, 2].map(offset => hasAborted({ transactions }, 7, offset)),
     [false, true],
   )
 
@@ -202,5 +202,5 @@ test('a state of an older release that took a later abort for the end of a trans
   await one.records.checkTransactions(one.log)
   await one.restart()
   const { isChecked, inDoubt } = one.log.transactions
-  assert.deepEqual([isChecked, inDoubt.length, one.log.transactions.hasAborted(7, 0)], [true, 1, false])
+  assert.deepEqual([isChecked, inDoubt.length, hasAborted(one.log, 7, 0)], [true, 1, false])
 })

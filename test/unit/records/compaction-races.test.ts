@@ -4,6 +4,7 @@ import { Chance } from '../../../simulator/chance.ts'
 import { decompressed } from '../../../src/protocol/kafka/compression.ts'
 import { baseOffsetOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith, recordsIn, sealedBatch } from '../../../src/protocol/kafka/records.ts'
+import type { PassFacts } from '../../../src/records/compaction/rewriter.ts'
 import { RecordRewriter } from '../../../src/records/compaction/rewriter.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import type { Records } from '../../../src/records/records.ts'
@@ -31,8 +32,8 @@ class SlowRewriter extends RecordRewriter {
     return result
   }
 
-  override begin(outlived: number) {
-    return this.#slowly(() => super.begin(outlived))
+  override begin(pass: PassFacts) {
+    return this.#slowly(() => super.begin(pass))
   }
   override learn(batches: Parameters<RecordRewriter['learn']>[0]) {
     return this.#slowly(() => super.learn(batches))
@@ -180,7 +181,7 @@ for (const what of ['old records go', 'the logs are closed'])
     const { records, log } = await full()
     const rewriter = new RecordRewriter()
     let learnt = 0
-    rewriter.learn = async () => ++learnt > 0
+    rewriter.learn = async () => ({ count: ++learnt, tombstones: null })
     rewriter.begin = async () => {
       await turns(1)
       if (what === 'old records go') log.startAt(9)
@@ -218,7 +219,7 @@ test('long headers count: batches stay small, and a deleted key stays deleted', 
   const rewriter = new RecordRewriter()
   const rewritten = async (old: readonly Uint8Array[], outlived: number): Promise<Buffer[]> => {
     const all = old.map(bytes => ({ bytes, isAborted: false, keepsHeader: false }))
-    await rewriter.begin(outlived)
+    await rewriter.begin({ dirty: { from: 0, to: 401 }, outlived, keyBytes: 100_000, unreadable: Infinity })
     await rewriter.learn(all)
     return [...(await rewriter.rewrite(all)), ...(await rewriter.finish())] as Buffer[]
   }

@@ -12,7 +12,7 @@ import {
   TRANSACTIONAL,
 } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith, recordsIn, sealedBatch } from '../../../src/protocol/kafka/records.ts'
-import type { CompactionRules } from '../../../src/records/compaction/compaction.ts'
+import type { CompactionRules } from '../../../src/records/compaction/compaction-rules.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { MemoryDisk, outages } from '../io/memory-disk.ts'
 import { append, compressedBy, fill, newest, RULES, recordsOf, type Said, said } from './compacted.ts'
@@ -151,7 +151,7 @@ test('a transaction that was aborted after part of it was compacted never counts
       left.filter(({ key }) => /[a-h]/.test(`${key}`)).map(({ value }) => `${value}`),
       ['kept'],
     )
-    assert.deepEqual(log.transactions.aborted(0, log.end), [], 'no record of it is left to hide')
+    assert.deepEqual(log.transactions.abortedLately(0, log.end), [], 'no record of it is left to hide')
     await written(disk, log => fill(log, 9))
   }
 })
@@ -243,7 +243,7 @@ test('a log that was compacted is cut to its beginning: what comes there next is
   await written(disk, log => fill(log, 30))
   const { records } = await openRecords(disk)
   const log = logOf(records, 't')
-  assert.ok(await log.compact({ ...RULES, before: log.end }))
+  assert.ok(await log.compact({ ...RULES, before: log.end }, async () => {}))
   await records.cut(log, 0)
   await append(log, said([{ key: 'a', value: 'new' }]))
   // This cut removes nothing, but it brings the record into a segment.
@@ -286,6 +286,7 @@ test('a log that is read, deleted or closed while it is compacted is none the wo
   const [log, other] = [records.create('t', 0), records.create('gone', 0)]
   for (const one of [log, other]) await fill(one, 40)
   const expected = newest(await recordsOf(log))
+  await records.roll(log)
   const rules = { ...RULES, before: 40 }
   const reading = recordsOf(log)
   await records.compact(log, rules)
@@ -298,7 +299,7 @@ test('a log that is read, deleted or closed while it is compacted is none the wo
   assert.equal((await recordsOf(logOf(records, 't'))).at(-1)!.offset, 79)
   await records.close()
   const files = disk.list('/data/logs').flatMap(name => disk.list(`/data/logs/${name}`))
-  assert.ok(files.length < 12, `${files}`)
+  assert.equal(files.length, logOf(records, 't').state.segments.length, `${files}`)
 })
 
 test('power fails or the process is killed at any moment of a compaction: nothing durable is missing', async t => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BATCH_HEADER_BYTES, baseOffsetOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
-import { readCheckpoint } from '../../../src/records/journal/checkpoint.ts'
+import { readCheckpoint } from '../../../src/records/checkpoint/read-checkpoint.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { DamagedRecords } from '../../../src/records/segments/segment-file.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
@@ -162,8 +162,10 @@ for (const [what, offset, damagedAt] of [
   })
 
 test('a search by time does not pass damaged records, which may have that time', async () => {
-  const { log } = await damaged((segment, at) => void segment.fill(0, at, at + 100))
-  await assert.rejects(log.firstSince(2_000), DamagedRecords)
+  const { records, log } = await damaged((segment, at) => void segment.fill(0, at, at + 100))
+  assert.equal(await log.firstSince(2_000), null, 'the index knows that none is as new')
+  await records.deleteBefore(log, 1)
+  await assert.rejects(log.firstSince(1_000), DamagedRecords)
 })
 
 test('a damaged segment does not keep its log, nor any other, from being written', async () => {

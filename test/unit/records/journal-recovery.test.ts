@@ -4,6 +4,7 @@ import { nodeClock } from '../../../src/io/node-clock.ts'
 import { Journal, type JournalStart } from '../../../src/records/journal/journal.ts'
 import { encodeFrame } from '../../../src/records/journal/journal-frame.ts'
 import { readJournal } from '../../../src/records/journal/journal-recovery.ts'
+import { positionOf, withoutStamps } from '../../../src/records/journal/sectors.ts'
 import { RecordsMeasures } from '../../../src/records/measures.ts'
 import { Patience } from '../../../src/records/patience.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
@@ -15,7 +16,12 @@ import { contentOf, durable, logOf, openRecords, type SMALL } from './store.ts'
 
 const FIRST_PART = '/data/journal/0000000001.journal'
 const HEADER_BYTES = 512
-const OPTIONS: typeof SMALL = { folder: '/data', partBytesMin: 8 * 1024, segmentBytes: 64 * 1024 }
+const OPTIONS: typeof SMALL = {
+  folder: '/data',
+  partBytesMin: 8 * 1024,
+  partBytesMax: 8 * 1024,
+  segmentBytes: 64 * 1024,
+}
 
 type Frame = { readonly at: number; readonly bytes: number }
 
@@ -34,10 +40,15 @@ async function written(): Promise<{ disk: MemoryDisk; frames: Frame[] }> {
   return { disk: left, frames: framesIn(left.readFile(FIRST_PART)) }
 }
 
-function framesIn(part: Buffer): Frame[] {
+/** Returns the places of the frames in the file of the first part. */
+function framesIn(file: Buffer): Frame[] {
+  const content = withoutStamps(file.subarray(HEADER_BYTES), 1, 17)
   const frames: Frame[] = []
-  for (let at = HEADER_BYTES; part.readUInt32LE(at) > 0; at += frames.at(-1)!.bytes)
-    frames.push({ at, bytes: part.readUInt32LE(at) })
+  for (let at = 0; content.bytes.readUInt32LE(at) > 0; ) {
+    const from = positionOf(content, at)
+    at += content.bytes.readUInt32LE(at)
+    frames.push({ at: HEADER_BYTES + from, bytes: positionOf(content, at) - from })
+  }
   return frames
 }
 
@@ -48,7 +59,9 @@ function journalOn(disk: MemoryDisk, folder: string, start: JournalStart): Journ
     clock: { afterPending: (callback: () => void) => void setImmediate(callback), monotonic: () => 0 },
     measures: new RecordsMeasures(),
     patience: new Patience({ clock: nodeClock, waits: () => assert.fail() }),
-    partBytes: () => 1_024,
+    partBytesMin: 1_536,
+    partBytesMax: () => 1_536,
+    roundBytesMax: 100_000,
     written: () => {},
     failed: (error: unknown) => assert.fail(error as Error),
   }
@@ -210,7 +223,8 @@ test('the oldest part that the checkpoint needs is gone: the loss is told, once'
   do {
     log.append(batchOf({ payload: 'x'.repeat(800) }), 1)
     await durable(log)
-  } while (running.list('/data/journal').includes('0000000001.journal'))
+  } while (!running.list('/data/journal').includes('0000000002.journal'))
+  while (running.list('/data/journal').includes('0000000001.journal')) await new Promise(setImmediate)
   const disk = running.killed()
   disk.remove('/data/journal/0000000002.journal')
 
@@ -234,7 +248,14 @@ test('a part that is missing, or whose header is damaged, is told, and the other
   disk.makeFolder('/journal')
   const journal = journalOn(disk, '/journal', { sequence: 1, frame: 1, salt: 17 })
   for (let i = 0; i < 3; i++) {
-    journal.add({ kind: 'batch', log: 1, offset: i, epoch: 0, bytes: batchOf({ payload: 'x'.repeat(400) }) })
+    journal.add({
+      kind: 'batch',
+      log: 1,
+      offset: i,
+      epoch: 0,
+      end: i + 1,
+      bytes: batchOf({ payload: 'x'.repeat(400) }),
+    })
     await journal.idle()
   }
   disk.remove('/journal/0000000002.journal')

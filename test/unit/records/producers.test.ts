@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { headerOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
-import { Producers } from '../../../src/records/producers.ts'
+import { Producers } from '../../../src/records/producers/producers.ts'
 import { batchOf } from './batches.ts'
 
 const DAY_MS = 24 * 3_600_000

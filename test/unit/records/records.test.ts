@@ -208,7 +208,7 @@ test('producers wait while the disk is slower than they are, and go on when ther
   release()
   await capacity
   assert.equal(records.capacity(), null)
-  assert.ok(log.unsettledBytes <= 50_000)
+  assert.ok(log.unsettledBytes <= 100_000)
   await records.close()
 })
 

@@ -27,10 +27,13 @@ test('an index leads to a place close before the batch, for each offset and each
   const isClose = (from: number, found: number): boolean => from <= found && found - from < 2 * INTERVAL_BYTES
   for (const { batch, position } of batches)
     for (let one = baseOffsetOf(batch); one <= lastOffsetOf(batch); one++)
-      assert.ok(isClose(index.placeOf(one).position, position), `offset ${one}`)
+      assert.ok(isClose(index.recentRow(row => row.offset <= one)!.position, position), `offset ${one}`)
   for (let time = 0; time < 2_000; time++) {
     const first = batches.find(({ batch }) => maxTimestampOf(batch) >= time)
     if (first !== undefined)
-      assert.ok(isClose(index.placeOfTime(time).position, first.position), `time ${time}`)
+      assert.ok(
+        isClose(index.recentRow(row => row.maxTimestamp < time)!.position, first.position),
+        `time ${time}`,
+      )
   }
 })

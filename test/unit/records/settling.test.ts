@@ -263,7 +263,7 @@ test('old records go while a segment gets more of them: what is kept is not in a
     append(log, 5)
     await durable(log)
     const release = disk.hold()
-    const settling = log.settle(Buffer.alloc(1_000), 100_000)
+    const settling = log.settle(1_000)
     const deleting = records.deleteBefore(log, start)
     release()
     await Promise.all([settling, deleting])
@@ -290,12 +290,18 @@ test('a search by time finds a batch that is settled meanwhile', async () => {
   for (const batch of [five, nine]) log.append(batch, 1)
   await durable(log)
   const [found, latest] = [log.firstSince(5), log.latest()]
-  await log.settle(Buffer.alloc(1), 1)
+  await log.settle(1)
   assert.deepEqual([await found, await latest], [five, nine])
 })
 
-test('capacity: a later producer waits behind those that wait, though the buffer is no longer full', async () => {
-  const options = { folder: '/data', partBytesMin: 1_000_000, unsettledBytesMax: 4 * PIECE.length }
+test('capacity: producers go on as soon as there is room, and not when much is free', async () => {
+  const options = {
+    folder: '/data',
+    partBytesMin: 1_000_000,
+    pieceBytes: 1_000,
+    placedBytesMin: 2 ** 30,
+    unsettledBytesMax: 4.5 * PIECE.length,
+  }
   const { records } = await openRecordsOn(slowDisk(new MemoryDisk()), options)
   const log = records.create('topic', 0)
   log.beginEpoch(1)
@@ -303,10 +309,8 @@ test('capacity: a later producer waits behind those that wait, though the buffer
   const first = records.capacity()
   assert.notEqual(first, null)
 
-  while (records.unsettledBytes > options.unsettledBytesMax) await turn()
-  assert.ok(records.unsettledBytes > options.unsettledBytesMax / 2)
-  assert.equal(records.capacity(), first)
   await first
+  assert.equal(records.unsettledBytes, 4 * batchOf({ payload: PIECE }).length)
   assert.equal(records.capacity(), null)
   await records.close()
 })

@@ -8,7 +8,12 @@ import { asyncDisk } from '../io/async-memory-disk.ts'
 import type { MemoryDisk } from '../io/memory-disk.ts'
 
 /** Options so small that a few batches fill a part of the journal, or a segment. */
-export const SMALL = { folder: '/data', partBytesMin: 4 * 1024, segmentBytes: 3 * 1024 }
+export const SMALL = {
+  folder: '/data',
+  partBytesMin: 4 * 1024,
+  partBytesMax: 4 * 1024,
+  segmentBytes: 3 * 1024,
+}
 
 export type Opened = {
   readonly records: Records

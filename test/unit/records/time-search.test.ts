@@ -21,7 +21,7 @@ test('files go while a search by time is on its way: it finds what is left', asy
     {
       ...plain,
       async open(path, mode) {
-        if (mode === 'existing') await opening
+        if (path.endsWith('.log')) await opening
         return plain.open(path, mode)
       },
     },

@@ -3,6 +3,7 @@ import { isControl, lastOffsetOf, TRANSACTIONAL } from '../../../src/protocol/ka
 import { batchWith, recordsIn } from '../../../src/protocol/kafka/records.ts'
 import { rewrittenBatch } from '../../../src/protocol/kafka/rewritten-batch.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
+import { isAbortedBy } from '../../../src/records/producers/transactions.ts'
 import { contentOf } from './store.ts'
 
 export const SEVEN = { producerId: 7, producerEpoch: 0 }
@@ -25,11 +26,21 @@ export function lostMarker(base: number, leaderEpoch: number): Promise<Buffer> {
 /** Returns the keys that a consumer with read_committed gets, without those that only fill segments. */
 export async function visibleKeys(log: PartitionLog): Promise<string[]> {
   const end = log.transactions.lastStableOffset(log.end)
+  const aborted = await log.aborted.between(0, end)
   const counts = (batch: Buffer) =>
-    lastOffsetOf(batch) < end && !isControl(batch) && !log.transactions.isAborted(batch)
+    lastOffsetOf(batch) < end && !isControl(batch) && !isAbortedBy(aborted, batch)
   const keys = (await contentOf(log))
     .filter(counts)
     .flatMap(recordsIn)
     .map(({ key }) => `${key}`)
   return keys.filter(key => !/^\d$/.test(key))
+}
+
+/** True if the record at this offset was written in a transaction that was aborted, and that no file has yet. */
+export function hasAborted(
+  { transactions }: Pick<PartitionLog, 'transactions'>,
+  producerId: number,
+  offset: number,
+): boolean {
+  return transactions.abortedLately(offset, offset + 1).some(one => one.producerId === producerId)
 }

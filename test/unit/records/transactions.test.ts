@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { TRANSACTIONAL } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
-import { Transactions } from '../../../src/records/transactions.ts'
+import { Transactions } from '../../../src/records/producers/transactions.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
 import { durable, openRecords } from './store.ts'
 
@@ -57,7 +57,7 @@ function assertSame(transactions: Transactions, log: readonly Batch[], committed
   for (let from = start; from < log.length; from++)
     for (let to = from + 1; to <= log.length; to++)
       assert.deepEqual(
-        transactions.aborted(from, to).map(({ producerId, first }) => ({ producerId, first })),
+        transactions.abortedLately(from, to).map(({ producerId, first }) => ({ producerId, first })),
         all
           .filter(({ kind, marker, first }) => kind === 'abort' && marker >= from && first < to)
           .map(({ producerId, first }) => ({ producerId, first })),

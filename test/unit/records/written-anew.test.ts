@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
 import { baseOffsetOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
-import { type LogParts, PartitionLog } from '../../../src/records/partition-log.ts'
+import type { SharedLogParts } from '../../../src/records/partition-log.ts'
+import { PartitionLog } from '../../../src/records/partition-log.ts'
 import { DamagedRecords } from '../../../src/records/segments/segment-file.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
@@ -173,7 +174,7 @@ test('a repair of the last segment loses nothing that is written meanwhile, even
     await log.check(pause)
     log.append(batchOf({ payload: 'meanwhile' }), 0)
     await durable(log)
-    await log.settle(Buffer.alloc(4096), SMALL.segmentBytes)
+    await log.settle(4_096)
     yield* batches.slice(range.from, range.to)
   }
 
@@ -187,7 +188,7 @@ test('a damaged last segment does not seem to have the batches that could not be
   await durable(log)
 
   faults.push('ENOSPC')
-  await assert.rejects(log.settle(Buffer.alloc(4096), SMALL.segmentBytes), { code: 'ENOSPC' })
+  await assert.rejects(log.settle(4_096), { code: 'ENOSPC' })
   assert.deepEqual(log.damaged, [range])
 })
 
@@ -210,6 +211,6 @@ test('a gap before a batch that never became durable is forgotten: new records g
   log.skipTo(22)
   log.replicate(behind)
 
-  const recovered = new PartitionLog(log.state, { folder: '/data' } as LogParts)
+  const recovered = new PartitionLog(log.state, { now: () => 0 } as SharedLogParts, '/data')
   assert.deepEqual([recovered.end, recovered.gaps.all], [20, []])
 })

@@ -12,8 +12,9 @@ const batches = ['a', 'b', 'a', 'c'].map((key, offset) => {
 })
 
 async function rewrittenBy(rewriter: Rewriter): Promise<string[]> {
-  await rewriter.begin(0)
-  assert.equal(await rewriter.learn(batches), true)
+  await rewriter.begin({ dirty: { from: 0, to: 4 }, outlived: 0, keyBytes: 1_000, unreadable: Infinity })
+  assert.deepEqual(await rewriter.learn(batches), { count: 4, tombstones: null })
+  assert.equal(await rewriter.changes(batches), true)
   const done = [...(await rewriter.rewrite(batches)), ...(await rewriter.finish())]
   return done.map(bytes => Buffer.from(bytes).toString('hex'))
 }

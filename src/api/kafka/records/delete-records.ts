@@ -1,5 +1,5 @@
 import type { Broker } from '../../../broker/broker.ts'
-import { isDeleting } from '../../../broker/cleanup/retention.ts'
+import { isDeleting } from '../../../broker/cleanup/cleanup-policy.ts'
 import { within } from '../../../io/clock.ts'
 import { INTERNAL_TOPICS } from '../../../metadata/internal-topics.ts'
 import { deleteRecords } from '../../../protocol/kafka/apis/delete-records.ts'

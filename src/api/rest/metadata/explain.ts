@@ -11,9 +11,10 @@ import { GroupParams } from '../../../protocol/rest/group-schemas.ts'
 import { ExplainPartitionParams, FindingsSchema } from '../../../protocol/rest/history-schemas.ts'
 import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import { BrokerParams, ReadQuery } from '../../../protocol/rest/schemas.ts'
+import { storageHealthIn } from '../../../protocol/rest/storage-health.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { groupWithLag } from './consumer-groups.ts'
-import { lostTransactionsIn } from './logs.ts'
+import { logsOf, lostTransactionsIn } from './logs.ts'
 
 export const explainABroker = metadataEndpoint({
   name: 'explainBroker',
@@ -38,8 +39,11 @@ export const explainABroker = metadataEndpoint({
     const broker = knownBroker(context, params.brokerId)
     // Heartbeats are heard at the controller alone.
     const lateness = controller.dutiesOrNull?.brokers.lateness(broker) ?? null
+    const health = storageHealthIn(
+      controller.dutiesOrNull?.brokers.sessions.reportOf(broker.brokerId)?.health,
+    )
     const findings = await inSteps(
-      explainBroker(image, history, broker, { lateness, progress }),
+      explainBroker(image, history, broker, { lateness, health, progress }),
       context.clock,
     )
     return { version: image.version, findings }
@@ -59,11 +63,11 @@ export const explainAPartition = metadataEndpoint({
   async handle(context, { params, query }) {
     await awaitFreshness(context, query)
     const named = { topic: params.topic, partition: params.id }
-    const lost = (await lostTransactionsIn(context, [named]))(named)
+    const [atLeader] = await logsOf(context, [named])
     const { image, history } = context.metadata
     return {
       version: image.version,
-      findings: explainPartition(image, history, knownPartition(context, params), lost),
+      findings: explainPartition(image, history, knownPartition(context, params), atLeader),
     }
   },
 })

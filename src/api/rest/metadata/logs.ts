@@ -28,7 +28,16 @@ export const topicLogs = metadataEndpoint({
       context,
       topic.rows.map((_, partition) => ({ topic: name, partition })),
     )
-    const partitions = found.map(({ topic: _, behind: __, lostTransactions: ___, ...log }) => log)
+    const partitions = found.map(
+      ({ partition, startOffset, endOffset, bytes, lastRecordAt, records = null }) => ({
+        partition,
+        startOffset,
+        endOffset,
+        bytes,
+        lastRecordAt,
+        records,
+      }),
+    )
     return { partitions: partitions.toSorted((a, b) => a.partition - b.partition) }
   },
 })
@@ -81,7 +90,7 @@ function movingIn(image: Image, concerns: (replicas: readonly number[]) => boole
 }
 
 /** Asks the leaders for the logs of their partitions. Logs are missing if their leader does not answer. */
-async function logsOf(context: Context, places: readonly Place[]): Promise<LogsAnswer['logs']> {
+export async function logsOf(context: Context, places: readonly Place[]): Promise<LogsAnswer['logs']> {
   const found = await askLeaders(context, places, (leader, led) =>
     askAboutLogs<LogsAnswer['logs'][number]>(context, leader, '/logs', led, TIMEOUT_MS),
   )

@@ -22,7 +22,13 @@ export const logs = storageEndpoint({
       if (held === null) continue
       const lost = context.lostTransactions().in(held)
       const lostTransactions = lost.map(({ producerId, first }) => ({ producerId, firstOffset: first }))
-      found.push({ ...place, ...(await sizeOf(held)), behind: behind(held), lostTransactions })
+      const compactionDelay = context.compactor().delayOf(held)
+      const troubles = {
+        lostTransactions,
+        isDamaged: held.isDamaged,
+        ...(compactionDelay === null ? {} : { compactionDelay }),
+      }
+      found.push({ ...place, ...(await sizeOf(held)), behind: behind(held), ...troubles })
     }
     return { logs: found }
   },
@@ -30,7 +36,7 @@ export const logs = storageEndpoint({
 
 async function sizeOf(held: HeldPartition) {
   const { start: startOffset, highWatermark: endOffset } = held
-  const size = { startOffset, endOffset, bytes: held.bytes }
+  const size = { startOffset, endOffset, bytes: held.bytes, records: await held.countRecords() }
   // A batch that cannot be read has no known time; all else is known.
   const last = held.end === startOffset ? null : await lastBatch(held)
   const time = last === null ? null : timeOf(last)

@@ -2,6 +2,8 @@ import { Type } from 'typebox'
 import { DmqError } from '../../../base/errors.ts'
 import type { WrittenLine } from '../../../protocol/rest/record-schemas.ts'
 import {
+  DeletedRecords,
+  DeletionQuery,
   LINES,
   NEXT_TICKET,
   RecordsParams,
@@ -12,6 +14,7 @@ import {
 import { ByteParts } from '../../http/answer.ts'
 import type { TopicRecord } from '../../records/partition-cursor.ts'
 import type { RecordAccess } from '../../records/record-access.ts'
+import { deletePlanned, planDeletion } from '../../records/record-deletion.ts'
 import { RecordSearch } from '../../records/record-search.ts'
 import { fromOf } from '../../records/records-from.ts'
 import type { TopicWriter } from '../../records/topic-writer.ts'
@@ -111,6 +114,25 @@ async function write(
     'ticket=new asks for a ticket, and takes no lines: send them with the ticket of its answer',
   )
 }
+
+export const removeRecords = storageEndpoint({
+  name: 'deleteRecords',
+  method: 'DELETE',
+  path: '/records/:topic',
+  schema: {
+    summary: 'Deletes the records before an offset or a time, on all replicas.',
+    params: RecordsParams,
+    querystring: DeletionQuery,
+    response: { 200: DeletedRecords },
+  },
+  async handle(context, { params: { topic }, query }) {
+    const { client } = accessOf(context, topic)
+    const deletion = { client, topic, partitions: partitionsOf(context, topic, query.partition) }
+    const partitions = await planDeletion(deletion, query.before)
+    if (query.validateOnly !== true) await deletePlanned(deletion, partitions)
+    return { partitions }
+  },
+})
 
 function accessOf({ broker, records }: StorageContext, topic: string): RecordAccess {
   if (broker.image.topic(topic) === undefined)

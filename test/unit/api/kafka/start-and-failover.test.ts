@@ -24,7 +24,7 @@ test('a node that has just started answers when it knows the brokers, itself at 
   let answer: Buffer | null = null
   const client = { host: 'here', listener: KAFKA_LISTENER, isOpen: true, hold() {} }
   const answering = api.answer(allTopics, client).then(pieces => {
-    answer = Buffer.concat(pieces!)
+    answer = Buffer.concat(pieces as Buffer[])
   })
   await settle()
   assert.equal(answer, null)

@@ -64,7 +64,7 @@ test('a client that is held up, and opens with a version that we lack, can read 
     }
     const apiVersions99 = Buffer.from('0012006300000001ffff', 'hex')
     const answer = await api.answer(apiVersions99, { host: 'here', listener: 'KAFKA', isOpen: true, hold })
-    return { heldMs, answer: answer && Buffer.concat(answer).toString('hex') }
+    return { heldMs, answer: answer && Buffer.concat(answer as Buffer[]).toString('hex') }
   }
   const free = await answerWith([])
   const held = await answerWith([{ clientId: null, limits: { request_percentage: 1e-9 } }])

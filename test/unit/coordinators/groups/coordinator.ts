@@ -45,6 +45,7 @@ export class Coordinator {
     const log = new CoordinatorLog(this.held, GROUP_CODEC, this.clock)
     const isCurrent = ({ topic }: TopicPartition) => !this.deletedTopics.has(topic)
     return new GroupShard({
+      mayAdd: () => true,
       log,
       clock: this.clock,
       initialDelayMs: 0,

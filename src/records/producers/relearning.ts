@@ -1,8 +1,9 @@
-import { headerOf } from '../protocol/kafka/record-batch.ts'
+import { headerOf } from '../../protocol/kafka/record-batch.ts'
+import { SCAN_BYTES } from '../segments/segment-file.ts'
 import type { ProducerState } from './learn-batch.ts'
 import { learnBatch } from './learn-batch.ts'
 import { Producers } from './producers.ts'
-import { SCAN_BYTES } from './segments/segment-file.ts'
+import type { Aborted } from './transactions.ts'
 import { Transactions } from './transactions.ts'
 
 /** A log, as far as a second reading needs it. */
@@ -23,12 +24,12 @@ export class Relearning {
   readonly #found: ProducerState
   #offset: number
 
-  /** `now`: epoch milliseconds. */
-  constructor(log: RelearnedLog, from: number, now: number) {
+  /** `now`: epoch milliseconds. `recalled`: what {@link AbortedIndex.recall} has returned for `from`. */
+  constructor(log: RelearnedLog, from: number, now: number, recalled: readonly Aborted[]) {
     this.#log = log
     this.#now = now
     this.#offset = Math.max(from, log.start)
-    const transactions = from <= log.start ? new Transactions() : log.transactions.before(from)
+    const transactions = from <= log.start ? new Transactions() : log.transactions.before(from, recalled)
     this.#found = { producers: new Producers(), transactions }
   }
 

@@ -1,7 +1,7 @@
-import { readMarker } from '../protocol/kafka/end-marker.ts'
-import type { BatchHeader } from '../protocol/kafka/record-batch.ts'
-import { isControl, isTransactional, NO_PRODUCER } from '../protocol/kafka/record-batch.ts'
-import { mayHideMarker } from '../protocol/kafka/rewritten-batch.ts'
+import { readMarker } from '../../protocol/kafka/end-marker.ts'
+import type { BatchHeader } from '../../protocol/kafka/record-batch.ts'
+import { isControl, isTransactional, NO_PRODUCER } from '../../protocol/kafka/record-batch.ts'
+import { mayHideMarker } from '../../protocol/kafka/rewritten-batch.ts'
 import type { Producers } from './producers.ts'
 import type { Transactions } from './transactions.ts'
 
@@ -21,8 +21,12 @@ export function learnBatch(
 
   if (!isControl(batch)) {
     // Coordinators write in the name of a producer, and do not number their records.
+    if (isTransactional(batch))
+      transactions.wrote(producerId, baseOffset, producerEpoch, {
+        end: header.lastOffset + 1,
+        records: header.count,
+      })
     if (baseSequence >= 0) producers.add(header, now)
-    if (isTransactional(batch)) transactions.wrote(producerId, baseOffset, producerEpoch)
     return
   }
 

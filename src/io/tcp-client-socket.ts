@@ -1,0 +1,100 @@
+import type { Socket } from 'node:net'
+import type { Piece } from '../base/file-range.ts'
+import type { InPlaceReader } from './in-place-reads.ts'
+import { readInPlace } from './in-place-reads.ts'
+import type { ClientSocket } from './request-connection.ts'
+import { canSendFiles, sendPieces } from './send-file.ts'
+import { freeChunk } from './socket-chunk.ts'
+
+/** The connection of a client over TCP. It reads in place, and sends files, where Node and the system allow that. */
+export class TcpClientSocket implements ClientSocket {
+  readonly remoteAddress: string | undefined
+  readonly #socket: Socket
+  readonly #maySendFiles: boolean
+  /** Null: the socket delivers `data` events, and keeps what was put back by itself. */
+  #reader: InPlaceReader | null = null
+  #putBack: Buffer | null = null
+  #isPaused = false
+
+  constructor(socket: Socket, maySendFiles: boolean) {
+    this.#socket = socket
+    this.#maySendFiles = maySendFiles && !('encrypted' in socket)
+    this.remoteAddress = socket.remoteAddress
+  }
+
+  get writableNeedDrain(): boolean {
+    return this.#socket.writableNeedDrain
+  }
+
+  get sendsFiles(): boolean {
+    return this.#maySendFiles && canSendFiles()
+  }
+
+  read(reader: InPlaceReader): void {
+    // Bytes that were put back come first, so no read may be under way into the place where they belong.
+    const guarded = { ...reader, target: () => (this.#putBack === null ? reader.target() : null) }
+    if (readInPlace(this.#socket, guarded)) this.#reader = reader
+    else
+      this.#socket.on('data', (chunk: Buffer) => {
+        reader.took(chunk, false)
+        if (!this.#isPaused) freeChunk(chunk)
+      })
+    this.#socket.resume()
+  }
+
+  on(event: 'error' | 'close' | 'drain', listener: () => void): void {
+    this.#socket.on(event, listener)
+  }
+
+  isPaused(): boolean {
+    return this.#isPaused
+  }
+
+  pause(): void {
+    this.#isPaused = true
+    this.#socket.pause()
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    if (this.#putBack === null) this.#socket.resume()
+    else process.nextTick(() => this.#deliver())
+  }
+
+  #deliver(): void {
+    const bytes = this.#putBack
+    if (this.#isPaused || bytes === null || this.#socket.destroyed) return
+    this.#putBack = null
+    this.#reader!.took(bytes, false)
+    if (!this.#isPaused) this.resume()
+  }
+
+  unshift(bytes: Buffer): void {
+    if (this.#reader === null) this.#socket.unshift(bytes)
+    else this.#putBack = Buffer.from(bytes)
+  }
+
+  cork(): void {
+    this.#socket.cork()
+  }
+
+  uncork(): void {
+    this.#socket.uncork()
+  }
+
+  write(bytes: Buffer, written?: () => void): void {
+    this.#socket.write(bytes, written)
+  }
+
+  sendPieces(pieces: readonly Piece[]): Promise<void> {
+    return sendPieces(this.#socket, pieces)
+  }
+
+  end(): void {
+    this.#socket.end()
+  }
+
+  destroy(): void {
+    this.#socket.destroy()
+  }
+}

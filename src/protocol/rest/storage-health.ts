@@ -1,0 +1,36 @@
+import { type Static, Type } from 'typebox'
+import { Check } from 'typebox/value'
+
+/** Partitions and topics that a report names, at most. */
+export const NAMED_IN_HEALTH = 5
+
+const Short = Type.String({ maxLength: 1_000 })
+const Some = { maxItems: NAMED_IN_HEALTH }
+
+export const CompactionDelaySchema = Type.Object({
+  kind: Type.String({ description: 'failed, transaction, replicas or queue' }),
+  reason: Short,
+  since: Type.Number({ description: 'epoch milliseconds' }),
+})
+export type CompactionDelayView = Static<typeof CompactionDelaySchema>
+
+/** What a storage node says of its records in each heartbeat, as `health.records`. All that is well is left out. */
+const StorageHealth = Type.Object({
+  fault: Type.Optional(Type.Object({ reason: Short, copies: Type.Boolean() })),
+  filling: Type.Optional(
+    Type.Object({
+      fullInMs: Type.Number(),
+      topics: Type.Array(Type.Object({ topic: Short, bytesPerSecond: Type.Number() }), Some),
+    }),
+  ),
+  damaged: Type.Optional(Type.Object({ count: Type.Integer(), partitions: Type.Array(Short, Some) })),
+  delayed: Type.Optional(
+    Type.Array(Type.Object({ partition: Short, ...CompactionDelaySchema.properties }), Some),
+  ),
+})
+export type StorageHealth = Static<typeof StorageHealth>
+
+/** Null: the heartbeat says nothing of it. Any client may send any `health`. */
+export function storageHealthIn(health: Readonly<Record<string, unknown>> | undefined): StorageHealth | null {
+  return Check(StorageHealth, health?.records) ? (health!.records as StorageHealth) : null
+}

@@ -1,0 +1,104 @@
+import { pool } from '../../base/memory-pool.ts'
+import { BATCH_HEADER_BYTES, isControl } from '../../protocol/kafka/record-batch.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { isPassing } from '../patience.ts'
+import type { JournalEntry } from './journal-frame.ts'
+import { encodePlaced } from './placed-batches.ts'
+
+/** Bytes that are placed at a time, about. */
+const RUN_BYTES_MAX = 16 * 1024 * 1024
+/** A frame has 32 bits for the offsets of an entry. */
+const RUN_OFFSETS_MAX = 2 ** 31
+
+export type BypassParts = {
+  /** A batch of this size or more goes past the journal. */
+  readonly batchBytesMin: number
+  readonly journal: (entry: JournalEntry) => void
+  /** Called with the bytes that have left the memory of a log. */
+  readonly settled: (bytes: number) => void
+  readonly failed: (error: unknown) => void
+}
+
+/**
+ * Passes the entries of logs on to the journal, except large batches. These are synced in their segment, and then the
+ * journal is told where they lie. So they are written once and not twice, for the price of a second sync. Later
+ * entries of the same log wait meanwhile: the journal must have them in their order.
+ */
+export class Bypass {
+  readonly #parts: BypassParts
+  /** Logs that are placing batches, with their entries that wait. */
+  readonly #queues = new Map<PartitionLog, { readonly entries: JournalEntry[]; run: number }>()
+  readonly #working = new Set<Promise<void>>()
+  #runs = 0
+
+  constructor(parts: BypassParts) {
+    this.#parts = parts
+  }
+
+  /** A number of the oldest write that is under way; null: none is. */
+  get writing(): number | null {
+    return this.#queues.size === 0 ? null : Math.min(...this.#queues.values().map(({ run }) => run))
+  }
+
+  add(log: PartitionLog, entry: JournalEntry): void {
+    const waiting = this.#queues.get(log)
+    if (waiting !== undefined) return void waiting.entries.push(entry)
+    if (!this.#isLarge(entry)) return this.#parts.journal(entry)
+    this.#queues.set(log, { entries: [entry], run: 0 })
+    // After a failure the queue stays, so nothing more of the log becomes durable.
+    const working: Promise<void> = this.#drain(log)
+      .catch(this.#parts.failed)
+      .finally(() => this.#working.delete(working))
+    this.#working.add(working)
+  }
+
+  /** Resolves when all entries have reached the journal, or never will. */
+  async idle(): Promise<void> {
+    while (this.#working.size > 0) await Promise.all(this.#working)
+  }
+
+  #isLarge({ kind, bytes }: JournalEntry): boolean {
+    return kind === 'batch' && bytes.length >= this.#parts.batchBytesMin && !isControl(bytes)
+  }
+
+  async #drain(log: PartitionLog): Promise<void> {
+    const queue = this.#queues.get(log)!
+    const { entries } = queue
+    while (entries.length > 0) {
+      queue.run = ++this.#runs
+      if (this.#isLarge(entries[0]!)) await this.#place(log, entries.splice(0, runLength(entries)))
+      else this.#parts.journal(entries.shift()!)
+    }
+    this.#queues.delete(log)
+  }
+
+  async #place(log: PartitionLog, run: readonly JournalEntry[]): Promise<void> {
+    const { settled, journal } = this.#parts
+    const { log: number, offset, epoch } = run[0]!
+    const end = run.at(-1)!.end!
+    const segments = await log
+      .place(end, settled)
+      .catch(error => (isPassing(error) ? null : Promise.reject(error)))
+    // The journal has its space already. Waiting here would hold up the deletions that make room.
+    if (segments === null) return run.forEach(journal)
+    const bytes = encodePlaced({
+      segments,
+      headers: run.map(entry => entry.bytes.subarray(0, BATCH_HEADER_BYTES)),
+    })
+    for (const entry of run) pool.release(entry.bytes)
+    journal({ kind: 'placed', log: number, offset, epoch, bytes, end })
+  }
+}
+
+/** Counts the first entry and the batches behind it that can go with it. A marker cannot: its header does not tell its outcome. */
+function runLength(entries: readonly JournalEntry[]): number {
+  const first = entries[0]!
+  let bytes = 0
+  const count = entries.findIndex(entry => {
+    const isFull = bytes >= RUN_BYTES_MAX
+    bytes += entry.bytes.length
+    const isBatch = entry.kind === 'batch' && !isControl(entry.bytes)
+    return entry !== first && (isFull || !isBatch || entry.end! - first.offset > RUN_OFFSETS_MAX)
+  })
+  return count < 0 ? entries.length : count
+}

@@ -1,0 +1,50 @@
+import { totalmem } from 'node:os'
+import type { RecordsLimits } from '../../records/records-parts.ts'
+
+const MIB = 1024 * 1024
+export const MEMORY_BYTES_DEFAULT = 512 * MIB
+const MEMORY_BYTES_MIN = 256 * MIB
+/** Node itself, the code, the metadata and the threads take this much before any budget. */
+const BASE_BYTES = 128 * MIB
+
+/** Everything that grows with the load of a storage node has a limit here. */
+export type MemoryBudgets = {
+  readonly records: Pick<
+    RecordsLimits,
+    'unsettledBytesMax' | 'partBytesMax' | 'indexBytesMax' | 'producersMax'
+  >
+  /** Keys of a compaction. */
+  readonly keyBytes: number
+  /** Requests and answers that are under way. */
+  readonly requestBytes: number
+  /** Memory that waits to be used again. */
+  readonly idleBytes: number
+  /** Partitions in all fetch sessions. */
+  readonly fetchedPartitions: number
+  /** Groups, and as many transactional ids. */
+  readonly coordinatedMax: number
+}
+
+/** Returns the limit of the container, or the default if there is none. */
+export function defaultMemoryBytes(limit = process.constrainedMemory(), machine = totalmem()): number {
+  return limit > 0 && limit < machine ? Math.max(MEMORY_BYTES_MIN, limit) : MEMORY_BYTES_DEFAULT
+}
+
+/** Shares out the memory. Each figure is what it comes to with the default, and the most that is of any use. */
+export function budgetsOf(memoryBytes: number): MemoryBudgets {
+  const scale = (memoryBytes - BASE_BYTES) / (MEMORY_BYTES_DEFAULT - BASE_BYTES)
+  const share = (usual: number, most: number): number => Math.min(most, Math.round(usual * scale))
+  return {
+    records: {
+      unsettledBytesMax: share(48 * MIB, 256 * MIB),
+      partBytesMax: share(64 * MIB, 256 * MIB),
+      indexBytesMax: share(12 * MIB, 1024 * MIB),
+      producersMax: share(500_000, 10_000_000),
+    },
+    keyBytes: share(112 * MIB, 2048 * MIB),
+    requestBytes: share(96 * MIB, 2048 * MIB),
+    idleBytes: share(32 * MIB, 256 * MIB),
+    fetchedPartitions: share(50_000, 1_000_000),
+    coordinatedMax: share(50_000, 1_000_000),
+  }
+}

@@ -1,0 +1,76 @@
+import type { Broker } from '../../broker/broker.ts'
+import type { Clock } from '../../io/clock.ts'
+import { isFull } from '../../io/descriptors.ts'
+import type { WriteFault } from '../../metadata/broker.ts'
+import type { StorageHealth } from '../../protocol/rest/storage-health.ts'
+import { NAMED_IN_HEALTH } from '../../protocol/rest/storage-health.ts'
+import type { Records } from '../../records/records.ts'
+import { DiskForecast } from './disk-forecast.ts'
+import type { RecordsSpace } from './records-space.ts'
+
+/** A look goes through all replicas. */
+const LOOK_MS = 5_000
+
+export type RecordsHealthParts = {
+  readonly broker: Broker
+  readonly records: Pick<Records, 'awaitedError'>
+  readonly space: RecordsSpace
+  /** Clock by which records grow old. */
+  readonly ages: Clock
+}
+
+/** Gathers what keeps a storage node from writing or reading, now or soon, for its heartbeats and its metrics. */
+export class RecordsHealth {
+  readonly #parts: RecordsHealthParts
+  readonly #forecast = new DiskForecast()
+  #last: { readonly at: number; readonly found: StorageHealth } | null = null
+
+  constructor(parts: RecordsHealthParts) {
+    this.#parts = parts
+  }
+
+  get report(): StorageHealth {
+    const at = this.#parts.ages.monotonic()
+    if (this.#last === null || at - this.#last.at >= LOOK_MS) this.#last = { at, found: this.#look(at) }
+    const { fault } = this
+    return fault === null ? this.#last.found : { ...this.#last.found, fault }
+  }
+
+  /** The text has no figures: each change of it is a command in the metadata log. */
+  get fault(): WriteFault | null {
+    const { records, space } = this.#parts
+    const error = records.awaitedError
+    if (error !== null && !isFull(error))
+      return { reason: 'its process is short of file descriptors or memory', copies: false }
+    if (error !== null || space.isFull) return { reason: 'its disk is full', copies: false }
+    return space.isLow ? { reason: 'its disk is nearly full', copies: true } : null
+  }
+
+  #look(at: number): StorageHealth {
+    const { broker, space } = this.#parts
+    const bytes = new Map<string, number>()
+    const damaged: string[] = []
+    const delayed: NonNullable<StorageHealth['delayed']> = []
+    for (const held of broker.replicas) {
+      const topic = broker.place.image.topicById(held.topicId)?.name
+      if (topic === undefined) continue
+      bytes.set(topic, (bytes.get(topic) ?? 0) + held.bytes)
+      if (held.isDamaged) damaged.push(`${topic}-${held.id}`)
+      const delay = delayed.length < NAMED_IN_HEALTH ? broker.compactor.delayOf(held) : null
+      if (delay !== null)
+        delayed.push({ ...delay, partition: `${topic}-${held.id}`, reason: delay.reason.slice(0, 1_000) })
+    }
+    // Replicas appear when the node begins to serve. That is no growth.
+    const filling =
+      broker.place.serves && !broker.isCatchingUp
+        ? this.#forecast.look(at, bytes, space.roomForClients)
+        : null
+    return {
+      ...(filling === null ? {} : { filling: { ...filling, topics: [...filling.topics] } }),
+      ...(damaged.length === 0
+        ? {}
+        : { damaged: { count: damaged.length, partitions: damaged.slice(0, NAMED_IN_HEALTH) } }),
+      ...(delayed.length === 0 ? {} : { delayed }),
+    }
+  }
+}
