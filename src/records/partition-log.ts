@@ -568,6 +568,7 @@ export class PartitionLog {
     const reached: CompactedLog['reached'] = (end, tombstones) => {
       this.#compacted.reached(end, tombstones, this.#parts.now())
       this.transactions.forgetBefore(end)
+      this.#tail.forgetSettled(end)
       this.#changed()
     }
     const segmentBytes = Math.min(this.limits.segmentBytes, this.#parts.segmentBytes)

@@ -144,7 +144,7 @@ export class Progress {
         for (const { id: memberId, instanceId, generation } of view.members)
           if (isConnected(memberId)) group.commitFault({ memberId, instanceId, generation }, ages.monotonic())
     })
-    // Brokers do this when they write a checkpoint.
+    // Brokers do this every few seconds.
     for (const { broker } of this.#nodes.running)
       for (const held of broker.replicas) held.producers.expire(ages.epoch())
   }

@@ -186,8 +186,8 @@ test('how much a topic holds is told, how far a move is, and how long a broker t
   for (let i = 0; i < 10; i++) await producer.send({ topic: 'large', messages: [{ value }] })
   await producer.disconnect()
   const shown = await pair.dmq('topic', 'describe', 'large')
-  assert.match(shown, /^holds +up to 10 records, 2\.0 MB$/m)
-  assert.match(shown, /^ +0 +1 +0 +1 +1 +- +- +0 to 10 +2\.0 MB +20[\d-]+ [\d:]+Z$/m)
+  assert.match(shown, /^holds +10 records, 2\.0 MB$/m)
+  assert.match(shown, /^ +0 +1 +0 +1 +1 +- +- +0 to 10 +10 +2\.0 MB +20[\d-]+ [\d:]+Z$/m)
 
   await pair.dmq('reassign', 'throttle', '--bytes-per-second', '1000')
   await pair.dmq('broker', 'decommission', '1')

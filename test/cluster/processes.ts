@@ -41,6 +41,10 @@ export class NodeProcess {
     return `http://localhost:${this.entry.port}`
   }
 
+  get pid(): number {
+    return this.#child!.pid!
+  }
+
   get running(): boolean {
     return this.#child !== null && this.#child.exitCode === null && this.#child.signalCode === null
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { codecOf } from '../../src/protocol/kafka/record-batch.ts'
+import { codecOf, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
 import { type Cluster, root, until } from '../cluster/processes.ts'
 import { kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { RawClient } from '../kafka/raw-client.ts'
@@ -38,7 +38,12 @@ describe('unmodified clients', () => {
     const { body } = await cluster.read(`/topics/${topic}`)
     const leader = cluster.storage.find(({ entry }) => entry.id === body.partitions[0].leader)!
     const client = await RawClient.connect(await kafkaPort(cluster, leader))
-    const batches = await batchesAt(client, { topic, partition: 0, fetchOffset: 0 })
+    const batches: Buffer[] = []
+    for (let fetchOffset = 0; ; fetchOffset = lastOffsetOf(batches.at(-1)!) + 1) {
+      const more = await batchesAt(client, { topic, partition: 0, fetchOffset })
+      if (more.length === 0) break
+      batches.push(...more)
+    }
     client.close()
     return batches.map(batch => CODECS[codecOf(batch)]!)
   }

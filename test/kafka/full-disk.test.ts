@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
-import { rmSync, writeFileSync } from 'node:fs'
+import { globSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { produce } from '../../src/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { batchWith } from '../../src/protocol/kafka/records.ts'
-import { Cluster, until } from '../cluster/processes.ts'
+import type { NodeProcess } from '../cluster/processes.ts'
+import { ask, Cluster, until } from '../cluster/processes.ts'
 import { asRoot, mountSmallDisk } from '../cluster/small-disk.ts'
 import { createTopic, kafkaPort } from './kafka-cluster.ts'
 import { RawClient } from './raw-client.ts'
@@ -14,8 +15,8 @@ const MIB = 1024 * 1024
 const ORDER = batchWith([{ key: null, value: Buffer.from('order') }], { timestamp: Date.now() })
 
 /** Sends one record after the other, and returns the answer for each. */
-async function producer(cluster: Cluster, records: Buffer) {
-  const client = await RawClient.connect(await kafkaPort(cluster))
+async function producer(cluster: Cluster, records: Buffer, node = cluster.storage[0]!) {
+  const client = await RawClient.connect(await kafkaPort(cluster, node))
   const send = async () => {
     const topics = [{ name: 'orders', partitions: [{ index: 0, records }] }]
     const answer = await client.ask(produce, 9, { transactionalId: null, acks: -1, timeoutMs: 5_000, topics })
@@ -40,7 +41,7 @@ test(
     assert.equal((await send()).errorCode, KAFKA_ERRORS.NONE)
 
     const other = join(node.folder, 'something-else')
-    writeFileSync(other, Buffer.alloc(130 * MIB))
+    writeFileSync(other, Buffer.alloc(150 * MIB))
     const refused = await until('records are refused', async () => {
       const answer = await send()
       return answer.errorCode === KAFKA_ERRORS.NONE ? null : answer
@@ -93,5 +94,82 @@ test(
     close()
     fill()
     assert.equal(await node.end('SIGTERM'), 0)
+  },
+)
+
+test(
+  'a broker with a full disk hands its leadership over, says why, still deletes, and comes back by itself',
+  asRoot,
+  async t => {
+    const args = ['--min-free-bytes', String(30 * MIB), '--leader-balance-delay-ms', '1']
+    await using cluster = await Cluster.prepare({ metadata: 1, storage: 2, args })
+    for (const node of cluster.storage) node.ownArgs = ['--kafka-port', '0']
+    const [full, other] = cluster.storage as [NodeProcess, NodeProcess]
+    using disk = mountSmallDisk(full.folder, 200 * MIB)
+    if (disk === null) return t.skip('this machine does not allow a mount')
+    await cluster.startAll()
+    await createTopic(cluster, 'orders', {
+      assignments: [[101, 102]],
+      config: { 'min.insync.replicas': '1' },
+    })
+    const isLedBy = (leader: number, inSync: number) =>
+      until(`${leader} leads, with ${inSync} in sync`, async () => {
+        const { body } = await cluster.read('/topics/orders/partitions/0')
+        return body.leader === leader && body.isr.length === inSync
+      })
+    const write = async (node: NodeProcess, records: Buffer) => {
+      const { send, close } = await producer(cluster, records, node)
+      await until('a record is taken', async () => (await send()).errorCode === KAFKA_ERRORS.NONE)
+      close()
+    }
+    await write(full, batchWith([{ key: null, value: Buffer.alloc(900_000) }], { timestamp: Date.now() }))
+
+    const filler = join(full.folder, 'something-else')
+    writeFileSync(filler, Buffer.alloc(180 * MIB))
+    await isLedBy(102, 2)
+    await write(other, ORDER)
+    await isLedBy(102, 1)
+    assert.match(await cluster.dmq('cluster'), /broker 101 +takes no records: its disk is full/)
+    assert.match(
+      await cluster.dmq('explain', 'partition', 'orders-0'),
+      /broker 101 takes no records, and copies none/,
+    )
+
+    await cluster.dmq('topic', 'delete-records', 'orders', '--before', 'latest')
+    await cluster.dmq('topic', 'alter', 'orders', '-c', 'retention.ms=1d')
+    await until(
+      'the follower has deleted too',
+      async () => globSync(`${full.folder}/records/logs/*/*.log`).length === 0,
+    )
+    rmSync(filler)
+    await isLedBy(101, 2)
+    await full.end('SIGKILL')
+  },
+)
+
+test(
+  'on a full disk that a metadata node uses, topics can be altered and deleted, and not created',
+  asRoot,
+  async t => {
+    await using cluster = await Cluster.prepare({
+      metadata: 1,
+      storage: 1,
+      args: ['--min-free-bytes', String(100 * MIB)],
+    })
+    const node = cluster.metadata[0]!
+    using disk = mountSmallDisk(node.folder, 200 * MIB)
+    if (disk === null) return t.skip('this machine does not allow a mount')
+    await cluster.startAll()
+    await createTopic(cluster, 'orders')
+    writeFileSync(join(node.folder, 'something-else'), Buffer.alloc(110 * MIB))
+    await until('the node notices', async () => node.logged('disk.full').length > 0)
+    const created = await ask('POST', `${node.url}/api/v1/metadata/topics`, {
+      topicName: 'more',
+      assignments: [[101]],
+    })
+    assert.equal(created.body.error.code, 'STORAGE_FULL')
+    await cluster.dmq('topic', 'alter', 'orders', '-c', 'retention.ms=1000')
+    await cluster.dmq('topic', 'delete', 'orders')
+    await node.end('SIGKILL')
   },
 )

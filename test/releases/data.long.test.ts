@@ -1,10 +1,14 @@
 // What a release has stored opens, whole, in this one. Each release writes its data here, with its own program.
+
 import assert from 'node:assert/strict'
+import { hash } from 'node:crypto'
+import { globSync, readFileSync, statSync } from 'node:fs'
+import { basename } from 'node:path'
 import { describe, test } from 'node:test'
 import type { Kafka } from 'kafkajs'
 import { installed } from '../cluster/old-release.ts'
 import { Cluster, freePorts, readFrom, until } from '../cluster/processes.ts'
-import { createTopic, kafkaPort, patientClient } from '../kafka/kafka-cluster.ts'
+import { createTopic, kafkaPort, patientClient, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { readAll } from '../kafka/read-all.ts'
 import { RELEASES } from './releases.ts'
 
@@ -135,3 +139,73 @@ async function committedUpTo(kafka: Kafka, topic: string, last: number): Promise
   await consumer.disconnect()
   return numbers
 }
+
+describe('86b3d80 beside this release', { concurrency: true }, () => {
+  const { program, skip } = installed('86b3d80')
+
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const)
+    test(`it ends on a newer folder without changing a file, after ${signal}`, { skip }, async () => {
+      await using cluster = await startKafkaCluster()
+      const node = cluster.storage[0]!
+      await createTopic(cluster, 'plain')
+      const producer = (await patientClient(cluster)).producer()
+      await producer.connect()
+      await producer.send({ topic: 'plain', messages: numbered(0, 100) })
+      await producer.disconnect()
+      await node.end(signal)
+      const files = () =>
+        globSync(`${node.folder}/**`)
+          .filter(path => statSync(path).isFile() && !/lock/.test(basename(path)))
+          .map(path => [path, hash('sha256', readFileSync(path))])
+      const before = files()
+
+      node.start(program)
+      assert.notEqual(await node.ended(), 0)
+      assert.match(node.output, /needs a newer DMQ/)
+      assert.deepEqual(files(), before)
+    })
+
+  test('storage nodes are upgraded one by one under load, and no acknowledged record is lost or doubled', {
+    skip,
+  }, async () => {
+    await using cluster = await Cluster.prepare({ metadata: 1, storage: 3 })
+    const ports = await freePorts(3)
+    for (const [i, node] of cluster.storage.entries()) node.ownArgs = ['--kafka-port', `${ports[i]}`]
+    for (const node of cluster.all) node.start(program)
+    await cluster.ready()
+    await createTopic(cluster, 'plain', { assignments: [[101, 102, 103]] })
+    const producer = (await patientClient(cluster)).producer({ idempotent: true, maxInFlightRequests: 1 })
+    await producer.connect()
+    let [written, isOver] = [0, false]
+    const writing = (async () => {
+      for (; !isOver; written++) {
+        const headers = { padding: 'x'.repeat(written % 50 === 0 ? 300_000 : 100) }
+        await producer.send({ topic: 'plain', messages: [{ value: `${written}`, headers }] })
+      }
+    })()
+    const isWhole = async (): Promise<void> => {
+      const before = written
+      await until('all are in sync, and take records', async () => {
+        const { body } = await cluster.read('/topics/plain/partitions/0')
+        return body.isr?.length === 3 && written > before + 100
+      })
+    }
+
+    for (const [i, node] of [...cluster.storage, ...cluster.metadata].entries()) {
+      await isWhole()
+      await node.end(i === 1 ? 'SIGKILL' : 'SIGTERM')
+      node.start()
+      await cluster.ready()
+    }
+    await isWhole()
+    isOver = true
+    await writing
+    await producer.disconnect()
+    const { leader } = (await cluster.read('/topics/plain/partitions/0')).body
+    const values = await readAll(ports[leader - 101]!, 'plain')
+    assert.deepEqual(
+      values,
+      Array.from({ length: written }, (_, i) => i),
+    )
+  })
+})

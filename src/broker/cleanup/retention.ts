@@ -8,7 +8,7 @@ import { isDeleting } from './cleanup-policy.ts'
 
 /** Time between two looks, and from a change of the metadata to the next one. */
 const EVERY_MS = 30_000
-const SOON_MS = 1_000
+const SOON_MS = 500
 const ASKED_AT_ONCE = 16
 
 export type RetentionParts = {

@@ -88,7 +88,11 @@ export async function startStorageServer(
     losses.push(logs)
   }
   const budgets = budgetsOf(options.memoryBytes ?? defaultMemoryBytes())
-  pool.limits = { ...pool.limits, idleBytesMax: budgets.idleBytes, spoils: options.spoilsMemory === 'true' }
+  pool.limits = {
+    ...pool.limits,
+    idleBytesMax: budgets.idleBytes,
+    spoils: pool.limits.spoils || options.spoilsMemory === 'true',
+  }
   const limits = { ...budgets.records, openFilesMax: openFilesMax() }
   const freeBytesMin = options.freeBytesMin!
   const freeBytes = (): number => freeBytesIn(disk, recordsIn)

@@ -63,7 +63,9 @@ export class Brokers {
   ): void {
     const assignments = Array.from({ length: partitions }, () => brokerIds)
     const topicId = `00000000-0000-4000-8000-${String(this.machine.index).padStart(12, '0')}`
-    this.machine.accept({ type: 'CreateTopicCommand', topicName, topicId, assignments, config })
+    // The batches of tests are from 1970.
+    const kept = { 'retention.ms': '-1', ...config }
+    this.machine.accept({ type: 'CreateTopicCommand', topicName, topicId, assignments, config: kept })
   }
 
   /** Starts a broker. A broker that has run before restarts, and all its records are then in segments. */

@@ -24,19 +24,21 @@ test('compaction rests as long as it has worked, and not for every batch', async
         now += workMs
         await pause!()
       }
+      return null
     },
+    measures: {},
   }
   const log = {
     compactedEnd: 0,
     transactions: { isChecked: true },
-    segments: { closedBefore: () => [{ base: 0, bytes: 100 }] },
+    limits: {},
+    dueCompaction: () => ({ tombstones: [] }),
   }
   const topic = { name: 'keyed', config: { 'cleanup.policy': 'compact' } }
   const compactor = new Compactor({
     limits: BROKER_LIMITS,
     clock,
     records,
-    hasSpace: () => true,
     compactedEnds: { ofOthers: async () => 0 },
     place: { image: { topicById: () => topic, cluster: { features: {} }, configOf: () => topic.config } },
     held: () => [{ topicId: 'id', hasLog: true, lastStableOffset: 0, log }],

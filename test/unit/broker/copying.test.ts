@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
+import { baseOffsetOf } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { MemoryDisk } from '../io/memory-disk.ts'
@@ -216,10 +217,10 @@ test('a follower goes back to where a batch of its leader begins, although its d
   const disk = new MemoryDisk()
   await brokers.start(1)
   await brokers.start(2, asyncDisk(disk))
-  // Each record fills a segment. Compaction joins 14 of them into one batch.
+  // Each record fills a segment. One compaction empties those from 14 on, the next joins them into one batch.
   const write = (end: number): void => {
     for (let i = brokers.held(1).end; i < end; i++) {
-      const record = { key: Buffer.from(`${i}`), value: Buffer.alloc(20_000) }
+      const record = { key: Buffer.from(i >= 14 && i < 30 ? 'again' : `${i}`), value: Buffer.alloc(20_000) }
       appendTo(brokers.held(1), batchWith([record], { timestamp: 1 }))
     }
   }
@@ -227,12 +228,16 @@ test('a follower goes back to where a batch of its leader begins, although its d
   await copied(brokers)
   await brokers.stop(2)
   const folder = `/data/logs/${brokers.machine.image.topic('t')!.id}-0.1`
-  for (const name of disk.list(folder).slice(14))
+  for (const name of disk
+    .list(folder)
+    .filter(name => name.endsWith('.log'))
+    .slice(14))
     disk.damage(`${folder}/${name}`, bytes => void bytes.fill(0))
   write(40)
   await brokers.start(1)
-  const rules = { before: 40, olderThan: Number.POSITIVE_INFINITY, deletedBefore: 0, dirtyRatio: 0 }
-  await brokers.held(1).log.compact(rules, async () => {})
+  const rules = { olderThan: Number.POSITIVE_INFINITY, deletedBefore: 0, dirtyRatio: 0 }
+  for (const before of [35, 40]) await brokers.held(1).log.compact({ ...rules, before }, async () => {})
+  assert.equal(baseOffsetOf((await brokers.held(1).log.read(20, 1))[0]!), 14)
 
   brokers.setStatus(2, 'ONLINE')
   await brokers.start(2)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { leaderEpochOf } from '../../../src/protocol/kafka/record-batch.ts'
+import { lastOffsetOf, leaderEpochOf } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
 import { batchOf } from '../records/batches.ts'
 import { contentOf } from '../records/store.ts'
@@ -41,7 +41,8 @@ async function parted(leaderships: readonly Leadership[]): Promise<Brokers> {
   return brokers
 }
 
-async function assertSame(brokers: Brokers, start = 0): Promise<Buffer[]> {
+/** `from`: the offset from which on the batches are compared. */
+async function assertSame(brokers: Brokers, start = 0, from = start): Promise<Buffer[]> {
   await until(
     () =>
       `both have the same, and know it: ${[1, 2].map(id => [brokers.held(id).end, brokers.held(id).highWatermark])}`,
@@ -53,8 +54,10 @@ async function assertSame(brokers: Brokers, start = 0): Promise<Buffer[]> {
       )
     },
   )
-  const content = await contentOf(brokers.held(1).log)
-  assert.deepEqual(await contentOf(brokers.held(2).log), content)
+  const batchesOf = async (id: number) =>
+    (await contentOf(brokers.held(id).log)).filter(batch => lastOffsetOf(batch) >= from)
+  const content = await batchesOf(1)
+  assert.deepEqual(await batchesOf(2), content)
   return content
 }
 
@@ -126,5 +129,5 @@ test('an unclean election gives up records that a replica has compacted: it has 
   await brokers.start(2)
   await append(2, 9)
   brokers.setStatus(1, 'ONLINE')
-  assert.equal((await assertSame(brokers)).length, 9)
+  assert.equal((await assertSame(brokers, 0, 5)).length, 4)
 })

@@ -253,7 +253,7 @@ test('memory for answers is given to one after the other, and comes back', async
     giveBack()
   })
   await Promise.all(reading)
-  assert.deepEqual([most, server.memoryBytes], [1_200, 0])
+  assert.deepEqual([most, server.memoryBytes], [600, 0])
   socket.destroy()
   await server.close()
 })

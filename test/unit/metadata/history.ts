@@ -70,6 +70,7 @@ export class History {
     if (this.#count % 150 === 0) return { type: 'RaiseLeaderEpochsCommand', time: this.#time(), leap: 1_000 }
     if (this.#count % 60 === 0) return this.#changeQuota()
     if (this.#count % 60 === 45) return this.#changeOwnConfig()
+    if (this.#count % 60 === 13 || this.#count % 60 === 17) return this.#noteWriteFault(image)
     if (this.#count % 60 === 30) return this.#changeConfig()
     if (image.brokers().some(broker => isRefilled(image, broker))) return this.#noteRefill(image)
     if (this.#count % 20 === 7 && image.brokers().some(({ missingDisks }) => missingDisks))
@@ -119,6 +120,15 @@ export class History {
       previousBrokerEpoch:
         before !== undefined && this.#chance.happens(0.6) ? before.brokerEpoch : missingEpoch,
     }
+  }
+
+  #noteWriteFault(image: Image): Command {
+    const faulty = image.brokers().find(({ fault }) => fault !== undefined)
+    const brokerId = faulty?.brokerId ?? this.#chance.pick([this.#brokerId(image), this.#brokerId(image), 99])
+    const fault =
+      faulty === undefined ? { reason: 'its disk is full', copies: this.#chance.happens(0.5) } : null
+    const brokerEpoch = image.broker(brokerId)?.brokerEpoch ?? 0
+    return { type: 'NoteWriteFaultCommand', time: this.#clock, brokerId, brokerEpoch, fault }
   }
 
   #noteRefill(image: Image): Command {

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { seeded } from '../../../simulator/chance.ts'
 import type { AsyncDisk, AsyncFile } from '../../../src/io/async-disk.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
+import type { RecordsOptions } from '../../../src/records/records-parts.ts'
 import { asyncDisk } from '../io/async-memory-disk.ts'
 import { type Fault, failOnce, MemoryDisk, outages } from '../io/memory-disk.ts'
 import { batchOf } from './batches.ts'
@@ -20,6 +21,14 @@ type Ledger = Map<string, { readonly batches: Buffer[]; durable: number }>
 type Moment = { readonly disk: MemoryDisk; readonly ledger: Ledger }
 
 const OUTAGES_MAX = 24
+/** Batches of 900 bytes go past the journal, and segments get indexes. */
+const PLACING = {
+  ...SMALL,
+  placedBytesMin: 900,
+  indexIntervalBytes: 500,
+  unstoredBytesMax: 1,
+  changesBytesMin: 500,
+}
 
 class History {
   readonly disk: MemoryDisk
@@ -31,8 +40,12 @@ class History {
     disk.changed = () => this.moments.push({ disk: disk.killed(), ledger: structuredClone(this.ledger) })
   }
 
-  async run(rounds: readonly Round[], disk = asyncDisk(this.disk)): Promise<void> {
-    const { records } = await openRecordsOn(disk, SMALL)
+  async run(
+    rounds: readonly Round[],
+    disk = asyncDisk(this.disk),
+    options: RecordsOptions = SMALL,
+  ): Promise<void> {
+    const { records } = await openRecordsOn(disk, options)
     const logs = new Map<string, PartitionLog>()
     for (const round of rounds) {
       for (const { log: name, bytes } of round) {
@@ -96,10 +109,10 @@ async function failWhileRecovering(
   for (const left of outages(disk, 4, random)) await check(left, found, `${when}, recovered, failed again`)
 }
 
-async function explore(rounds: readonly Round[]): Promise<number> {
+async function explore(rounds: readonly Round[], options: RecordsOptions): Promise<number> {
   const random = seeded(1)
   const history = new History(new MemoryDisk())
-  await history.run(rounds)
+  await history.run(rounds, undefined, options)
 
   let explored = 0
   for (const [number, { disk, ledger }] of history.moments.entries()) {
@@ -136,12 +149,16 @@ const HISTORIES: Readonly<Record<string, readonly Round[]>> = {
     ],
   ],
   'parts of the journal and segments that follow each other': LONG_HISTORY,
+  'files of the journal that are used again': Array.from({ length: 18 }, () => one('a', 800)),
   'a batch that is larger than all others': [one('a'), one('a', 9_000), one('b')],
 }
 
 for (const [name, rounds] of Object.entries(HISTORIES)) {
   test(`power fails or the process is killed at any moment: ${name}`, async t => {
-    t.diagnostic(`${await explore(rounds)} outages`)
+    t.diagnostic(`${await explore(rounds, SMALL)} outages`)
+  })
+  test(`the same with large batches past the journal: ${name}`, async t => {
+    t.diagnostic(`${await explore(rounds, PLACING)} outages`)
   })
 }
 
@@ -190,11 +207,13 @@ test('any write or sync hangs while other work goes on, and power fails meanwhil
 
 test('an operation of the disk fails at any point, and the process starts again: nothing durable is missing', async t => {
   let failures = 0
-  for (const kind of ['create', 'write', 'sync', 'rename', 'syncFolder', 'remove']) {
+  const kinds = ['create', 'write', 'sync', 'rename', 'syncFolder', 'remove']
+  for (const [kind, options] of kinds.flatMap(one => [[one, SMALL] as const, [one, PLACING] as const])) {
     for (let nth = 1; ; nth++) {
       const hasFailed = await runFailing(
         failOnce(kind, nth, 'EIO', nth % 3 === 0 ? 600 : 0),
         `${kind} ${nth}`,
+        options,
       )
       if (!hasFailed) break
       failures += 1
@@ -205,7 +224,7 @@ test('an operation of the disk fails at any point, and the process starts again:
 })
 
 /** Returns false if the history ended before the operation that was to fail. */
-async function runFailing(fault: Fault, when: string): Promise<boolean> {
+async function runFailing(fault: Fault, when: string, options: RecordsOptions): Promise<boolean> {
   const disk = new MemoryDisk()
   disk.fault = fault
   const ledger: Ledger = new Map([['a', { batches: [], durable: 0 }]])
@@ -213,7 +232,7 @@ async function runFailing(fault: Fault, when: string): Promise<boolean> {
   let hasFailed = false
 
   try {
-    const { records, failures } = await openRecords(disk)
+    const { records, failures } = await openRecords(disk, options)
     const log = records.create('a', 0)
     log.onDurable = () => {
       known.durable = log.durableEnd

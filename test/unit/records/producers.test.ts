@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { headerOf, stamp } from '../../../src/protocol/kafka/record-batch.ts'
+import { ProducerTable } from '../../../src/records/producers/producer-table.ts'
 import { Producers } from '../../../src/records/producers/producers.ts'
 import { batchOf } from './batches.ts'
 
@@ -76,4 +78,37 @@ test('a producer that ended a transaction a moment ago is not forgotten, though 
   producers.ended({ producerId: 7, producerEpoch: 0, coordinatorEpoch: 0, isCommitted: true }, DAY_MS)
   producers.expire(DAY_MS + 1)
   assert.equal(producers.judge(sent(0)).kind, 'duplicate')
+})
+
+test('past the limit of a disk the longest idle go first, in whichever log, and never one with an open transaction', () => {
+  const idle: number[] = []
+  const table = new ProducerTable({ max: 3, evicted: idleMs => idle.push(idleMs) })
+  const [a, b] = [new Producers([], { table, isBusy: id => id === 1 }), new Producers([], { table })]
+  for (const [producers, producerId, time] of [
+    [a, 1, 0],
+    [a, 2, 10],
+    [b, 3, 20],
+    [a, 2, 30],
+    [b, 4, 40],
+  ] as const)
+    producers.add(sent(0, { producerId }), time)
+  assert.deepEqual(
+    [[1, 2].map(id => a.has(id)), [3, 4].map(id => b.has(id)), idle],
+    [[true, true], [false, true], [20]],
+  )
+  table.expire(2 * DAY_MS)
+  assert.deepEqual([a.count, b.count, idle], [1, 0, [20]])
+})
+
+test('a producer with five batches takes less than 200 bytes', () => {
+  const script = `
+    import { Producers } from '${new URL('../../../src/records/producers/producers.ts', import.meta.url)}'
+    import { ProducerTable } from '${new URL('../../../src/records/producers/producer-table.ts', import.meta.url)}'
+    const used = () => (gc(), gc(), process.memoryUsage().heapUsed + process.memoryUsage().arrayBuffers)
+    const [before, producers] = [used(), new Producers([], { table: new ProducerTable({ max: Infinity }) })]
+    for (let i = 0; i < 5 * 70_000; i++)
+      producers.add({ producerId: i % 70_000, producerEpoch: 0, baseSequence: i, baseOffset: 2 ** 40 + i, lastOffset: 2 ** 40 + i }, 1e12)
+    console.log((used() - before) / producers.count)`
+  const bytes = Number(execFileSync(process.execPath, ['--expose-gc', '--input-type=module', '-e', script]))
+  assert.ok(bytes > 100 && bytes < 200, `${bytes} bytes`)
 })

@@ -23,6 +23,10 @@ export type Opened = {
   readonly failures: unknown[]
   /** Errors for which writing has waited. */
   readonly waits: unknown[]
+  /** Paths of the indexes that were made again. */
+  readonly rebuilt: string[]
+  /** Epoch milliseconds; a test may change them. */
+  readonly time: { now: number }
 }
 
 export function openRecords(disk: MemoryDisk, options: RecordsOptions = SMALL): Promise<Opened> {
@@ -33,6 +37,8 @@ export async function openRecordsOn(disk: AsyncDisk, options: RecordsOptions): P
   const damage: string[] = []
   const failures: unknown[] = []
   const waits: unknown[] = []
+  const rebuilt: string[] = []
+  const time = { now: 1_000_000 }
   let lost: string[] | null = []
 
   const records = await Records.open(options, {
@@ -40,7 +46,7 @@ export async function openRecordsOn(disk: AsyncDisk, options: RecordsOptions): P
     salt: 17,
     clock: {
       afterPending: callback => void setImmediate(callback),
-      epoch: () => 1_000_000,
+      epoch: () => time.now,
       monotonic: () => 0,
       timer: (_, callback) => {
         const turn = setImmediate(callback)
@@ -52,12 +58,13 @@ export async function openRecordsOn(disk: AsyncDisk, options: RecordsOptions): P
       lost: logs => {
         lost = logs === null ? null : logs.map(({ topicId, partition }) => `${topicId}-${partition}`)
       },
+      indexLost: path => rebuilt.push(path),
       waits: error => waits.push(error),
       failed: error => failures.push(error),
     },
   })
 
-  return { records, damage, lost, failures, waits }
+  return { records, damage, lost, failures, waits, rebuilt, time }
 }
 
 /** Resolves when everything that was appended to the log is durable. */
@@ -92,4 +99,18 @@ export async function contentOf(log: PartitionLog, bytesMax = 500): Promise<Buff
 export function logOf(records: Records, topicId: string, partition = 0): PartitionLog {
   for (const log of records.logs) if (log.topicId === topicId && log.partition === partition) return log
   assert.fail(`there is no log of ${topicId}-${partition}`)
+}
+
+/** Returns the paths of all files below a folder. */
+export function filesIn(disk: MemoryDisk, folder = '/data'): string[] {
+  return disk.list(folder).flatMap(name => {
+    const path = `${folder}/${name}`
+    return /^(logs|journal)$|-\d+\.\d+$/.test(name) ? filesIn(disk, path) : [path]
+  })
+}
+
+/** Lets a minute pass, so that a checkpoint is written. */
+export async function checkpoint({ records, time }: Opened): Promise<void> {
+  time.now += 60_000
+  await records.look()
 }

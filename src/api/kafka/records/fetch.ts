@@ -6,6 +6,7 @@ import { NO_UUID } from '../../../protocol/kafka/fields.ts'
 import { LargeBatch } from '../../../records/segments/segment-file.ts'
 import type { KafkaCall, KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'
+import type { NamedTopic } from '../named-topic.ts'
 import { topicIn, unknownTopicCode } from '../named-topic.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 import type { Allowance, Fetched } from './fetch-partition.ts'
@@ -62,7 +63,7 @@ async function answer(
     const isDone = isEnough || leftMs <= 0 || session.size === 0 || !isCurrent()
     if (!isDone || id !== 0) session.watch(looked, place.brokerId)
     if (isDone) {
-      const topics = byTopic(id === 0 ? looked : session.tell(looked))
+      const topics = id === 0 ? byTopic(looked, true) : byTopic(session.tell(looked), false)
       return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, sessionId: id, topics, ...hints.endpoints }
     }
     // A request that waits holds no memory.
@@ -131,14 +132,17 @@ async function readAll(
   return looked
 }
 
-/** Puts neighbours of the same topic together. */
-function byTopic(looked: readonly Looked[]) {
+/** Puts neighbours of the same topic together. `asAsked`: only those that the request had together. */
+function byTopic(looked: readonly Looked[], asAsked: boolean) {
   const topics: { name: string; topicId: string; partitions: Fetched[] }[] = []
+  let before: NamedTopic | undefined
   for (const { followed, found } of looked) {
     const { name, topicId = NO_UUID } = followed.topic
     const last = topics.at(-1)
-    if (last?.name === name && last.topicId === topicId) last.partitions.push(found.answer)
+    const isSame = asAsked ? followed.topic === before : last?.name === name && last.topicId === topicId
+    if (isSame) last!.partitions.push(found.answer)
     else topics.push({ name, topicId, partitions: [found.answer] })
+    before = followed.topic
   }
   return topics
 }

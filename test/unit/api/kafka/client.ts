@@ -1,7 +1,9 @@
-import type { KafkaContext, KafkaHandler } from '../../../../src/api/kafka/handler.ts'
+import type { KafkaCall, KafkaContext, KafkaHandler } from '../../../../src/api/kafka/handler.ts'
 import { handleFetch } from '../../../../src/api/kafka/records/fetch.ts'
+import { FetchSessions } from '../../../../src/api/kafka/records/fetch-sessions.ts'
 import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
 import { handleProduce } from '../../../../src/api/kafka/records/produce.ts'
+import { Loan } from '../../../../src/base/memory-pool.ts'
 import type { Broker } from '../../../../src/broker/broker.ts'
 import { KAFKA_LISTENER } from '../../../../src/broker/listener.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../../../src/protocol/kafka/apis/api.ts'
@@ -20,9 +22,8 @@ type Position = {
 export class Client {
   readonly #context: KafkaContext
 
-  constructor(broker: Broker) {
-    const memory = { reserve: async () => () => {} }
-    this.#context = { broker, memory } as unknown as KafkaContext
+  constructor(broker: Broker, fetchedPartitions = 100) {
+    this.#context = contextOf(broker, fetchedPartitions)
   }
 
   async #ask<A extends AnyApi>(
@@ -30,11 +31,7 @@ export class Client {
     version: number,
     request: RequestOf<A>,
   ): Promise<ResponseOf<A>> {
-    return (await handle(
-      this.#context,
-      request as never,
-      { version, client: { listener: KAFKA_LISTENER }, tookEffect() {} } as never,
-    )) as ResponseOf<A>
+    return (await handle(this.#context, request as never, callOf(version))) as ResponseOf<A>
   }
 
   /** Writes one batch to each partition. Returns the error code and the base offset of each. */
@@ -68,4 +65,16 @@ export class Client {
     const { errorCode, offset } = answer.topics[0]!.partitions[0]!
     return [errorCode, offset]
   }
+}
+
+/** Returns what the handlers of records need. */
+export function contextOf(broker: Broker, fetchedPartitions = 100): KafkaContext {
+  const memory = { reserve: async () => () => {}, memoryBytesMax: 2 ** 30 }
+  const fetchSessions = new FetchSessions(fetchedPartitions, 'seed')
+  return { broker, memory, fetchSessions } as unknown as KafkaContext
+}
+
+export function callOf(version: number): KafkaCall {
+  const client = { listener: KAFKA_LISTENER, isOpen: true }
+  return { version, client, tookEffect() {}, loan: new Loan() } as unknown as KafkaCall
 }

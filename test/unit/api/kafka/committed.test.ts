@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { KafkaContext, KafkaHandler } from '../../../../src/api/kafka/handler.ts'
+import type { KafkaHandler } from '../../../../src/api/kafka/handler.ts'
 import { handleFetch } from '../../../../src/api/kafka/records/fetch.ts'
 import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
 import { handleProduce } from '../../../../src/api/kafka/records/produce.ts'
 import { positions } from '../../../../src/api/rest/storage/positions.ts'
 import type { StorageContext } from '../../../../src/api/rest/storage-context.ts'
-import { KAFKA_LISTENER } from '../../../../src/broker/listener.ts'
 import type { AsyncDisk } from '../../../../src/io/async-disk.ts'
 import { type fetched, plainFetch } from '../../../../src/protocol/kafka/apis/fetch.ts'
 import { LATEST } from '../../../../src/protocol/kafka/apis/list-offsets.ts'
@@ -20,16 +19,11 @@ import { asyncDisk } from '../../io/async-memory-disk.ts'
 import { MemoryDisk } from '../../io/memory-disk.ts'
 import { Machine } from '../../metadata/machine.ts'
 import { batchOf } from '../../records/batches.ts'
+import { callOf, contextOf } from './client.ts'
 
 /** Returns the answer for the first requested partition. */
 async function ask<T>(brokers: Brokers, id: number, { handle }: KafkaHandler, request: object): Promise<T> {
-  const memory = { reserve: async () => () => {} }
-  const context = { broker: brokers.broker(id), memory } as unknown as KafkaContext
-  const answer = await handle(
-    context,
-    request as never,
-    { version: 9, client: { listener: KAFKA_LISTENER }, tookEffect() {} } as never,
-  )
+  const answer = await handle(contextOf(brokers.broker(id)), request as never, callOf(9))
   return (answer as { topics: { partitions: T[] }[] }).topics[0]!.partitions[0]!
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { KAFKA_ERRORS } from '../../../../src/protocol/kafka/error-codes.ts'
+import { NO_UUID } from '../../../../src/protocol/kafka/fields.ts'
 import { appendTo, Brokers, until } from '../../broker/brokers.ts'
 import { Machine } from '../../metadata/machine.ts'
 import { batchOf } from '../../records/batches.ts'
@@ -45,8 +46,8 @@ test('a client that has read records which the log has lost is told where the tw
 
 test('a fetch that waits in vain is answered with all partitions, without records or errors', async () => {
   await using brokers = await alone()
-  const client = new Client(brokers.broker(1))
-  // A client that asks for a session gets none, and a full answer each time.
+  const client = new Client(brokers.broker(1), 1)
+  // There is no memory for a session. So a client that asks for one gets none, and a full answer each time.
   for (const sessionEpoch of [0, 0, -1]) {
     const answer = await client.fetch([{ partition: 0 }, { partition: 1 }], { maxWaitMs: 10, sessionEpoch })
     assert.deepEqual([answer.errorCode, answer.sessionId], [NONE, 0])
@@ -79,4 +80,99 @@ test('a fetch that waits for a topic by its id is answered at once when the topi
   brokers.machine.accept({ type: 'DeleteTopicCommand', topicName: 't' })
   brokers.changed()
   assert.equal((await waiting).topics[0]!.partitions[0]!.errorCode, UNKNOWN_TOPIC_ID)
+})
+
+type Answer = Awaited<ReturnType<Client['fetch']>>
+const toldIn = ({ topics }: Answer) =>
+  topics.flatMap(({ partitions }) =>
+    partitions.map(one => [one.partitionIndex, one.errorCode, one.records.length]),
+  )
+
+async function inSession() {
+  const brokers = await alone()
+  const client = new Client(brokers.broker(1))
+  const first = await client.fetch([{ partition: 0 }, { partition: 1 }], { sessionEpoch: 0 })
+  let sessionEpoch = 0
+  const next = (positions: Parameters<Client['fetch']>[0] = [], more = {}) =>
+    client.fetch(positions, { sessionId: first.sessionId, sessionEpoch: ++sessionEpoch, ...more })
+  return { brokers, client, first, next, [Symbol.asyncDispose]: () => brokers[Symbol.asyncDispose]() }
+}
+
+test('in a session only partitions with news are answered, and records come until the client moves on', async () => {
+  await using session = await inSession()
+  const { brokers, first, next } = session
+  assert.deepEqual(
+    [first.sessionId > 0, toldIn(first)],
+    [
+      true,
+      [
+        [0, NONE, 0],
+        [1, NONE, 0],
+      ],
+    ],
+  )
+  assert.deepEqual(toldIn(await next()), [])
+
+  const waiting = next([], { maxWaitMs: 60_000 })
+  await append(brokers, batchOf())
+  assert.deepEqual(toldIn(await waiting), [[0, NONE, 1]])
+  assert.deepEqual(toldIn(await next()), [[0, NONE, 1]])
+  assert.deepEqual(toldIn(await next([{ fetchOffset: 1 }])), [])
+
+  await append(brokers, batchOf())
+  assert.deepEqual(
+    toldIn(await next([], { forgottenTopics: [{ name: 't', topicId: NO_UUID, partitions: [0] }] })),
+    [],
+  )
+})
+
+test('a fetch in a session reads no partition that has no news', async t => {
+  await using session = await inSession()
+  const led = t.mock.method(session.brokers.broker(1), 'led')
+  await session.next([{ partition: 1 }])
+  assert.deepEqual(
+    led.mock.calls.map(call => call.arguments[1]),
+    [1],
+  )
+})
+
+test('partitions of a session take turns when answers are full', async () => {
+  await using session = await inSession()
+  await session.client.produce([batchOf(), batchOf()])
+  const withRecords = async () =>
+    toldIn(await session.next([], { maxBytes: 1 }))
+      .filter(told => told[2]! > 0)
+      .map(told => told[0])
+  assert.deepEqual([await withRecords(), await withRecords(), await withRecords()], [[0], [1], [0]])
+})
+
+test('a session hears of deleted records, and of another leader', async () => {
+  await using session = await inSession()
+  const { brokers, next } = session
+  await append(brokers, batchOf())
+  await next([{ fetchOffset: 1 }])
+  await brokers.held(1).deleteBefore(1)
+  assert.equal((await next()).topics[0]!.partitions[0]!.logStartOffset, 1)
+  const waiting = next([], { maxWaitMs: 60_000 })
+  brokers.setStatus(1, 'OFFLINE')
+  assert.deepEqual(toldIn(await waiting).sort(), [
+    [0, NOT_LEADER_OR_FOLLOWER, 0],
+    [1, NOT_LEADER_OR_FOLLOWER, 0],
+  ])
+})
+
+test('a wrong epoch is refused, and a session that was closed is not found', async () => {
+  await using session = await inSession()
+  const {
+    client,
+    next,
+    first: { sessionId },
+  } = session
+  assert.equal(
+    (await client.fetch([], { sessionId, sessionEpoch: 2 })).errorCode,
+    KAFKA_ERRORS.INVALID_FETCH_SESSION_EPOCH,
+  )
+  assert.equal((await next()).errorCode, NONE)
+  assert.equal((await client.fetch([{}], { sessionId, sessionEpoch: -1 })).sessionId, 0)
+  assert.equal((await next()).errorCode, KAFKA_ERRORS.FETCH_SESSION_ID_NOT_FOUND)
 })
