@@ -3,13 +3,13 @@
 // A light client writes single records at a fixed rate, with acks=all, and reads them. DMQ has synced each record on all brokers before
 // anybody reads it. Kafka has not, unless it is told to: that is the third row. Needs Java 17 and Maven.
 //
-// In the second table, others write records of 1 KB to another topic meanwhile.
+// In the second table, others write records of 1 KB to another topic meanwhile. In the third, the consumer reads 500 partitions of one broker, of which one gets the records.
 import { setTimeout } from 'node:timers/promises'
 import { listOffsets } from '../src/protocol/kafka/apis/list-offsets.ts'
 import { produce } from '../src/protocol/kafka/apis/produce.ts'
 import { batchWith } from '../src/protocol/kafka/records.ts'
 import { createTopic, type Target, withTargets } from './lib/kafka-targets.ts'
-import { fetchOnce } from './lib/light-consumer.ts'
+import { Session } from './lib/light-consumer.ts'
 import { writeLightly } from './lib/light-producer.ts'
 import { frameOf, Link, partitionsByPort } from './lib/link.ts'
 import { machineLine } from './lib/machine.ts'
@@ -26,15 +26,16 @@ const values = benchOptions('latency', 'How long does a record take from its pro
   rounds: [3, 'measurements of each; the median counts'],
 })
 const LOAD_PARTITIONS = 48
+const WIDE_PARTITIONS = 500
 const LATEST = -1
 
 const beside = (target: Target): Target => ({ ...target, topic: 'load' })
 
 /** Returns the time of each record. It is written when it is due, whether or not those before it are answered. */
 async function latenciesOf({ port, topic }: Target, rate = values.rate): Promise<number[]> {
-  const [leader] = (await partitionsByPort(port, topic)).keys()
-  using writer = await Link.to(leader!)
-  using reader = await Link.to(leader!)
+  const [leader, partitions] = [...(await partitionsByPort(port, topic))].find(([, led]) => led.includes(0))!
+  using writer = await Link.to(leader)
+  using reader = await Link.to(leader)
   const wanted = { replicaId: -1, topics: [{ name: topic, partitions: [{ timestamp: LATEST }] }] as never }
   const end = await reader.ask(
     listOffsets,
@@ -46,9 +47,13 @@ async function latenciesOf({ port, topic }: Target, rate = values.rate): Promise
   const [sent, times, answers]: [number[], number[], Promise<unknown>[]] = [[], [], []]
 
   async function read(): Promise<void> {
-    const offsets = new Map([[0, end]])
+    const session = new Session(
+      reader,
+      topic,
+      new Map(partitions.map(index => [index, index === 0 ? end : 0])),
+    )
     while (times.length < count)
-      await fetchOnce(reader, topic, offsets, () => times.push(performance.now() - sent[times.length]!))
+      await session.fetch(() => times.push(performance.now() - sent[times.length]!))
   }
   const reading = read()
   const records = batchWith([{ key: null, value: Buffer.alloc(100, 'x') }], { timestamp: Date.now() })
@@ -100,5 +105,20 @@ await withTargets({ brokers: values.brokers, partitions: 1 }, async targets => {
     `beside ${values.load} MB/s`,
     plain,
     await inWarmTurns(plain, values.rounds, underLoad, figuresOf),
+  )
+
+  const wide = plain.map(target => ({ ...target, topic: 'wide' }))
+  for (const target of wide)
+    await createTopic(target, { brokers: values.brokers, partitions: values.brokers * WIDE_PARTITIONS })
+  await inWarmTurns(
+    wide,
+    0,
+    target => latenciesOf(target, 500),
+    () => ({}),
+  )
+  printRuns(
+    `${WIDE_PARTITIONS} partitions`,
+    wide,
+    await inWarmTurns(wide, values.rounds, latenciesOf, figuresOf),
   )
 })

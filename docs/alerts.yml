@@ -206,12 +206,12 @@ groups:
           summary: Heartbeats of {{ $labels.instance }} fail.
           runbook: Does it reach the controller? After the session timeout the broker is fenced.
       - alert: DmqJournalFull
-        expr: dmq_records_unsettled_bytes > 48 * 1024 * 1024
+        expr: dmq_records_unsettled_bytes > 0.75 * dmq_records_unsettled_limit_bytes
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: Storage node {{ $labels.instance }} gets records faster than its disk takes them.
-          runbook: Producers wait at 64 MiB. Is the disk slow, or busy with something else? More storage nodes share the load after dmq rebalance.
+          runbook: Producers are slowed down. Is the disk slow, or busy with something else? More storage nodes share the load after dmq rebalance.
       - alert: DmqRecordsDamaged
         expr: dmq_records_damaged_logs > 0
         for: 10m
@@ -233,6 +233,27 @@ groups:
         annotations:
           summary: Storage node {{ $labels.instance }} refuses records, since its disk is nearly full.
           runbook: Make room, shorten the retention of large topics, or move partitions to other brokers.
+      - alert: DmqRecordsDiskFilling
+        expr: dmq_records_disk_full_in_seconds < 86400
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: At today's rate the disk of storage node {{ $labels.instance }} is full in {{ $value | humanizeDuration }}.
+          runbook: dmq explain broker names the topics that fill it. Shorten their retention, or move partitions to other brokers.
+      - alert: DmqCompactionDelayed
+        expr: dmq_compaction_delayed_logs > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: Storage node {{ $labels.instance }} keeps records that compaction is due to remove.
+          runbook: dmq explain broker says what it waits for, such as room, an open transaction or a replica that is away.
+      - alert: DmqProducersForgotten
+        expr: increase(dmq_records_producers_evicted_total[1h]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Storage node {{ $labels.instance }} forgets producers before their time. Their retries may be stored twice.
+          runbook: Find the program that makes a producer for each record, or give the node more --memory.
       - alert: DmqLogsKept
         expr: dmq_records_kept_logs > 0
         for: 1h

@@ -146,11 +146,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     where: [{ steps: /CreateTopics 7: .*to validate$/, paths: /hasId$/ }],
   },
   {
-    what: 'A fetch that asks for a session gets none',
-    why: 'The protocol allows that, and clients then name all their partitions each time',
-    where: [{ steps: /asks for a session$/, paths: /^hasSession$/ }],
-  },
-  {
     what: 'A follower serves only clients that name a rack, and sends them to the leader for offsets that it does not have',
     why: 'Kafka serves any client there, and says `OFFSET_OUT_OF_RANGE`. Clients ask the leader after both',
     where: [{ steps: /Fetch 1[56]: at a follower$|at the follower, past the end$/ }],

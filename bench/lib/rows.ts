@@ -36,7 +36,8 @@ export function printRuns(
   console.log(`\n${table([title, ...headings, 'ratio to DMQ'], rows)}`)
 }
 
-function cellOf(values: readonly number[]): number | null {
+/** Returns the median, rounded. */
+export function cellOf(values: readonly number[]): number | null {
   const value = median(values)
   if (!Number.isFinite(value)) return null
   return value >= 100 ? Math.round(value) : Number(value.toPrecision(3))

@@ -223,6 +223,10 @@ export class Records {
     return this.#settler.bytes
   }
 
+  get unsettledBytesMax(): number {
+    return this.#limits.unsettledBytesMax
+  }
+
   /** The number of the journal's next frame. It never decreases on one disk, unless the disk loses synced data. */
   get nextFrame(): number {
     return this.#journal.next.frame

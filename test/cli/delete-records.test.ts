@@ -27,7 +27,10 @@ test('records are deleted before an offset or a time, and bad requests delete no
     [['keyed', '--before', 'latest'], /cleanup.policy=compact,delete/],
   ] as const)
     await assert.rejects(remove(...args), ({ stderr }: any) => text.test(stderr))
-  assert.match(await remove('t', '--before', '2d', '--dry-run'), /WOULD DELETE.*\n0 +0 to 1 +2\n1 +0 to 1 +2/)
+  assert.match(
+    await remove('t', '--before', '2d', '--dry-run'),
+    /WOULD DELETE.*\n +0 +0 to 1 +2\n +1 +0 to 1 +2/,
+  )
   assert.deepEqual(await counts(), [3, 3])
 
   await remove('t', '-p', '1', '--before', '1')

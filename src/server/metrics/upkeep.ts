@@ -5,7 +5,7 @@ import type { Exposition } from './exposition.ts'
 
 type Watched = {
   readonly broker: Pick<Broker, 'replicas' | 'compactor'>
-  readonly records: Pick<Records, 'measures' | 'producerCount'>
+  readonly records: Pick<Records, 'measures' | 'producerCount' | 'unsettledBytesMax'>
   readonly health: Pick<RecordsHealth, 'report'>
 }
 
@@ -34,6 +34,13 @@ export function upkeepMetrics(exposition: Exposition, { broker, records, health 
   exposition.counter(
     { name: 'dmq_compaction_written_bytes_total', help: 'Bytes that compaction has written.' },
     () => measures.compactionBytes,
+  )
+  exposition.gauge(
+    {
+      name: 'dmq_records_unsettled_limit_bytes',
+      help: 'The budget for record batches that are in no segment yet.',
+    },
+    () => records.unsettledBytesMax,
   )
   exposition.gauge(
     { name: 'dmq_records_checkpoint_bytes', help: 'Bytes of the last checkpoint.' },

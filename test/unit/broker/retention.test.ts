@@ -6,7 +6,10 @@ import { batchOf } from '../records/batches.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
 
 test('records that followers lack are kept, however old or many they are', async () => {
-  for (const config of [{ 'retention.ms': '1000' }, { 'retention.bytes': '0' }]) {
+  for (const config of [
+    { 'retention.ms': '1000' },
+    { 'retention.bytes': '0', 'retention.ms': '604800000' },
+  ]) {
     await using brokers = new Brokers()
     brokers.createTopic('t', 1, config)
     for (const id of [1, 2]) await brokers.start(id)
@@ -42,7 +45,7 @@ test('a clock that is ahead of the controller makes no record old', async () => 
   ] as const) {
     await using brokers = new Brokers()
     brokers.clockAheadMs = clockAheadMs
-    brokers.createTopic('t', 1, {}, [1])
+    brokers.createTopic('t', 1, { 'retention.ms': '604800000' }, [1])
     await brokers.start(1)
     const held = brokers.held(1)
     appendTo(held, batchOf({ timestamp: Date.now() }))

@@ -284,11 +284,12 @@ test(
 )
 
 test(
-  'a broker is DRAINING exactly while it would be ONLINE, and somebody wants it drained',
+  'a broker is DRAINING exactly while it would be ONLINE, and somebody wants it drained or it cannot write',
   inEachRun(() => (_, image) => {
-    for (const { status, drain } of image.brokers()) {
-      assert(status !== 'ONLINE' || drain === null)
-      assert(status !== 'DRAINING' || drain !== null)
+    for (const { status, drain, fault } of image.brokers()) {
+      const hasCause = drain !== null || fault !== undefined
+      assert(status !== 'ONLINE' || !hasCause)
+      assert(status !== 'DRAINING' || hasCause)
       if (drain !== null) count(`${status} brokers in ${drain.mode}`)
     }
   }),

@@ -19,12 +19,12 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'flush.messages': 'No effect: every record is synced before it is acknowledged.',
   'flush.ms': 'No effect: every record is synced before it is acknowledged.',
   'follower.replication.throttled.replicas': NO_LIST,
-  'index.interval.bytes': 'No effect: indexes are in memory.',
+  'index.interval.bytes': 'No effect: all indexes have the same density.',
   'internal.segment.bytes': 'No effect: segment.bytes takes small values itself.',
   'leader.replication.throttled.replicas': NO_LIST,
   'local.retention.bytes': NO_TIERS,
   'local.retention.ms': NO_TIERS,
-  'max.compaction.lag.ms': 'No effect: compaction goes by the share of new records alone.',
+  'max.compaction.lag.ms': 'The age at which records are compacted, however few are new.',
   'max.decompressed.message.bytes': 'The largest record that is taken in a compressed batch, in bytes.',
   'max.message.bytes': 'The largest batch of records that is taken, in bytes, as compressed by its producer.',
   'message.timestamp.after.max.ms':
@@ -45,9 +45,9 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'retention.bytes': 'The oldest records of a partition are deleted when it has more bytes; -1: no limit.',
   'retention.ms': 'Records are deleted when they are older; -1: no limit.',
   'segment.bytes': 'A new segment begins at about this size. Old records are deleted by whole segments.',
-  'segment.index.bytes': 'No effect: indexes are in memory.',
+  'segment.index.bytes': 'No effect: an index is as long as its segment needs.',
   'segment.jitter.ms': 'No effect: segments begin with the records that fill them.',
-  'segment.ms': 'The longest time that the records of one segment span.',
+  'segment.ms': 'The age at which a segment is closed.',
   'unclean.leader.election.enable': 'A replica that lacks records may lead when no other is left.',
 }
 
