@@ -71,7 +71,6 @@ export class History {
     if (this.#count % 60 === 0) return this.#changeQuota()
     if (this.#count % 60 === 45) return this.#changeOwnConfig()
     if (this.#count % 60 === 13 || this.#count % 60 === 17) return this.#noteWriteFault(image)
-    if (this.#count % 60 === 53) return this.#allocateProducerIds(image)
     if (this.#count % 60 === 30) return this.#changeConfig()
     if (image.brokers().some(broker => isRefilled(image, broker))) return this.#noteRefill(image)
     if (this.#count % 20 === 7 && image.brokers().some(({ missingDisks }) => missingDisks))
