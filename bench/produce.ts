@@ -2,10 +2,10 @@
 //
 // Both clusters have the same number of brokers, and a copy of each record on every broker. A light client writes to them in turns, with
 // acks=all, when Kafka is warm. DMQ syncs before it acknowledges. Kafka does so only if it is told to. The limit of the disk is what dd
-// writes to it, synced, shared by all copies. Needs Java 17 and Maven.
+// writes to it, synced, shared by all copies. Needs Java 17, Maven, and about 70 GB of disk.
 //
 // The last table is about one client that waits for each acknowledgement. Its limit is one synced write and two round trips.
-import { inTurns, type Target, withTargets } from './lib/kafka-targets.ts'
+import { inTurns, type Target, withNewTopics, withTargets } from './lib/kafka-targets.ts'
 import { type Load, writeLightly } from './lib/light-producer.ts'
 import { diskWriteRate, syncedWriteMs } from './lib/limits.ts'
 import { machineLine } from './lib/machine.ts'
@@ -22,8 +22,9 @@ const values = benchOptions(
     brokers: [3, 'of each, and copies of each record'],
     partitions: [48, 'of the topic'],
     bytes: [[100, 1_000, 1_000_000], 'of a record'],
-    seconds: [4, 'of each measurement'],
+    seconds: [3, 'of each measurement'],
     rounds: [3, 'measurements of each; the median counts'],
+    only: ['', 'a part of the titles of the tables to print'],
   },
 )
 const ONE_BY_ONE = 1_000
@@ -56,8 +57,17 @@ async function oneByOne({ port, topic, folder }: Target): Promise<Figures> {
 console.log(machineLine())
 await withTargets(values, async targets => {
   const plain = targets.slice(0, 2)
-  await compare('64 producers of single records', plain, { recordBytes: 100, loneProducers: 64 })
-  for (const recordBytes of values.bytes) await compare(`${recordBytes} bytes`, plain, { recordBytes })
-  await compare('1000 bytes, idempotent', targets, { recordBytes: 1_000, isIdempotent: true })
-  printRuns('one client', targets, await inTurns(targets, values.rounds, oneByOne))
+  const loads: [string, readonly Target[], Load][] = [
+    ['64 producers of single records', plain, { recordBytes: 100, loneProducers: 64 }],
+    ...values.bytes.map((recordBytes): [string, Target[], Load] => [
+      `${recordBytes} bytes`,
+      plain,
+      { recordBytes },
+    ]),
+    ['1 KB, idempotent', targets, { recordBytes: 1_000, isIdempotent: true }],
+  ]
+  for (const [title, some, load] of loads)
+    if (title.includes(values.only)) await withNewTopics(some, values, fresh => compare(title, fresh, load))
+  if ('one client'.includes(values.only))
+    printRuns('one client', targets, await inTurns(targets, values.rounds, oneByOne))
 })

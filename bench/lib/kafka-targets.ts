@@ -20,6 +20,9 @@ export type Target = {
 /** Size of each cluster. Every broker has a copy of each record. */
 export type Shape = { readonly brokers: number; readonly partitions: number }
 
+const TOPIC_COMMAND = 'org.apache.kafka.tools.TopicCommand'
+const SYNCED = ['--config', 'flush.messages=1']
+
 type Stop = () => Promise<unknown>
 
 /**
@@ -59,12 +62,16 @@ async function startOurs(folder: string, { brokers, partitions }: Shape, stops: 
 }
 
 async function startTheirs(folder: string, { brokers, partitions }: Shape, stops: Stop[]): Promise<Target[]> {
-  const servers = await startKafka(folder, brokers)
+  const servers = await startKafka(folder, brokers, () => [
+    `transaction.state.log.replication.factor=${Math.min(3, brokers)}`,
+    `transaction.state.log.min.isr=${Math.min(2, brokers)}`,
+    'log.segment.delete.delay.ms=1000',
+  ])
   stops.push(() => Promise.all(servers.map(server => server.end('SIGKILL'))))
   const ports = servers.map(({ port }) => port)
   const port = ports[0]!
   await createTopic({ port, topic: 'bench' }, { brokers, partitions })
-  await createTopic({ port, topic: 'synced' }, { brokers, partitions }, ['--config', 'flush.messages=1'])
+  await createTopic({ port, topic: 'synced' }, { brokers, partitions }, SYNCED)
   return [
     { name: 'Kafka', servers, port, ports, topic: 'bench', folder },
     { name: 'Kafka, synced', servers, port, ports, topic: 'synced', folder },
@@ -77,10 +84,24 @@ export async function createTopic(
   { brokers, partitions }: Shape,
   more: readonly string[] = [],
 ): Promise<void> {
-  await runKafka('org.apache.kafka.tools.TopicCommand', [
+  await runKafka(TOPIC_COMMAND, [
     ...['--bootstrap-server', `127.0.0.1:${port}`, '--create', '--topic', topic],
     ...['--partitions', String(partitions), '--replication-factor', String(brokers), ...more],
   ])
+}
+
+/** Gives each target a new topic while `work` runs, so that the disk holds the records of one measurement only. */
+export async function withNewTopics(
+  targets: readonly Target[],
+  shape: Shape,
+  work: (targets: readonly Target[]) => Promise<void>,
+): Promise<void> {
+  const fresh = targets.map(target => ({ ...target, topic: `${target.topic}-${Date.now()}` }))
+  for (const target of fresh)
+    await createTopic(target, shape, target.topic.startsWith('synced') ? SYNCED : [])
+  await work(fresh)
+  for (const { port, topic } of fresh)
+    await runKafka(TOPIC_COMMAND, ['--bootstrap-server', `127.0.0.1:${port}`, '--delete', '--topic', topic])
 }
 
 /** Measures all targets in turns, so that a slow minute of the machine hits them all. Returns the runs of each, without the first round, which warms up. */

@@ -90,8 +90,6 @@ export async function startKafka(
     places.map(place =>
       startBroker(join(folder, `${place.id}`), place, voters, [
         `offsets.topic.replication.factor=${Math.min(3, brokers)}`,
-        `transaction.state.log.replication.factor=${Math.min(3, brokers)}`,
-        `transaction.state.log.min.isr=${Math.min(2, brokers)}`,
         ...more(place.id),
       ]),
     ),

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
+import { diskSpace } from '../../src/io/disk-space.ts'
 import { cpuOf, type Target } from './kafka-targets.ts'
 import { ticksIn } from './machine.ts'
 import { numberIn } from './proc.ts'
@@ -8,6 +9,8 @@ import type { Figures } from './rows.ts'
 /** Java is warm when its compiler takes less than this share of the processor time. */
 const JIT_SHARE_MAX = 0.06
 const WARMING_ROUNDS_MAX = 40
+/** One measurement can write this much, and Kafka fills a disk to its last byte. */
+const FREE_BYTES_MIN = 12e9
 
 /** What a measurement has cost. */
 export type Cost = { readonly seconds: number; readonly serverUs: number; readonly diskBytes: number }
@@ -46,6 +49,8 @@ export async function inWarmTurns<T>(
   async function measure(target: Target): Promise<Figures> {
     // Kafka leaves its records in the page cache. The next round must not share the disk with them.
     execFileSync('sync')
+    if (diskSpace(target.folder).diskBytesFree < FREE_BYTES_MIN)
+      throw new Error('less than 12 GB of the disk are left: free some, or lower --seconds or --rounds')
     const before = {
       at: performance.now(),
       server: cpuOf(target),

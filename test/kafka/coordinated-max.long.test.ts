@@ -24,7 +24,8 @@ const KINDS: Record<string, (client: RawClient, name: string) => Promise<number>
     return (await client.ask(offsetCommit, 5, request as never)).topics[0]!.partitions[0]!.errorCode
   },
   'transactional ids': async (client, transactionalId) =>
-    (await client.ask(initProducerId, 1, { transactionalId, transactionTimeoutMs: 60_000 } as never)).errorCode,
+    (await client.ask(initProducerId, 1, { transactionalId, transactionTimeoutMs: 60_000 } as never))
+      .errorCode,
 }
 
 for (const [keyType, [kind, use]] of Object.entries(KINDS).entries())
@@ -44,7 +45,10 @@ for (const [keyType, [kind, use]] of Object.entries(KINDS).entries())
 
     const numbers = Array.from({ length: MOST }, (_, i) => i)
     await inParallel(numbers, clients.length, async i => assert.equal(await codeOf(i), KAFKA_ERRORS.NONE))
-    assert.deepEqual([await codeOf(MOST), await codeOf(0)], [KAFKA_ERRORS.POLICY_VIOLATION, KAFKA_ERRORS.NONE])
+    assert.deepEqual(
+      [await codeOf(MOST), await codeOf(0)],
+      [KAFKA_ERRORS.POLICY_VIOLATION, KAFKA_ERRORS.NONE],
+    )
     await until('it is logged', async () => /coordinator\.full.*--memory/.test(cluster.storage[0]!.output))
     for (const client of clients) client.close()
   })
