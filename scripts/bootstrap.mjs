@@ -9,7 +9,7 @@
 
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, lstatSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -19,12 +19,63 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
 /** Runs `npm ci` in `folder` unless its lock file is the one that was installed there last. Returns whether it is in place now. */
 function install(folder, what) {
-  const lock = createHash('sha256')
+  if (isInstalled(folder)) return true
+  return alone(() => isInstalled(folder) || installNow(folder, what))
+}
+
+function lockOf(folder) {
+  return createHash('sha256')
     .update(readFileSync(join(folder, 'package-lock.json')))
     .digest('hex')
+}
+
+function stampIn(folder) {
+  return join(folder, 'node_modules', '.installed-lock')
+}
+
+function isInstalled(folder) {
+  return existsSync(stampIn(folder)) && readFileSync(stampIn(folder), 'utf8') === lockOf(folder)
+}
+
+/** Does the work while no other command of this clone installs: `npm ci` begins by emptying the folder. */
+function alone(work) {
+  const turn = join(root, '.installing')
+  for (let waits = 0; !takeTurn(turn); waits++) {
+    if (waits === 0) console.error(`Waiting for another command that installs here (${turn})...`)
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200)
+  }
+  const giveBack = () => rmSync(turn, { force: true })
+  process.once('exit', giveBack)
+  try {
+    return work()
+  } finally {
+    process.off('exit', giveBack)
+    giveBack()
+  }
+}
+
+/** The file has the pid of its owner. That of a process that is gone is removed. */
+function takeTurn(turn) {
+  try {
+    writeFileSync(turn, `${process.pid}`, { flag: 'wx' })
+    return true
+  } catch (error) {
+    if (error.code !== 'EEXIST') fail(`cannot install in ${root}: ${error.message}`)
+  }
+  try {
+    const owner = Number(readFileSync(turn, 'utf8'))
+    // The file is empty for a moment after it is made.
+    const isLeft = owner > 0 ? owner === process.pid : Date.now() - lstatSync(turn).mtimeMs > 10_000
+    if (isLeft) rmSync(turn, { force: true })
+    else if (owner > 0) process.kill(owner, 0)
+  } catch (error) {
+    if (error.code === 'ESRCH') rmSync(turn, { force: true })
+  }
+  return false
+}
+
+function installNow(folder, what) {
   const modules = join(folder, 'node_modules')
-  const stamp = join(modules, '.installed-lock')
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === lock) return true
   if (lstatSync(modules, { throwIfNoEntry: false })?.isSymbolicLink())
     fail(
       `${modules} is a symbolic link, and installing would empty the folder behind it. Remove the link, then run this again.`,
@@ -32,6 +83,8 @@ function install(folder, what) {
   console.error(`Installing ${what} (once)...`)
   const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm'
   const args = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']
+  // Under `npm install --global` or `npm pack --dry-run`, such settings come along in the environment.
+  args.push('--global=false', '--location=project', '--dry-run=false', '--include=dev')
   const shell = process.platform === 'win32'
   const result = spawnSync(npm, args, { cwd: folder, shell, stdio: ['ignore', 'ignore', 'inherit'] })
   // Optional packages, as those of Node are, may be missing although npm is content: the next start tries again.
@@ -40,7 +93,7 @@ function install(folder, what) {
   )
   const isThere = packages.length > 0 || existsSync(pinnedNode())
   if (result.status !== 0 || !isThere) return false
-  writeFileSync(stamp, lock)
+  writeFileSync(stampIn(folder), lockOf(folder))
   return true
 }
 
@@ -54,7 +107,12 @@ function isAtLeast(version) {
   return process.versions.node.localeCompare(version, 'en', { numeric: true }) >= 0
 }
 
-const platform = `${process.platform === 'win32' ? 'win' : process.platform}-${process.arch}`
+/** The registry's Node for Linux is built for glibc, which Alpine lacks. */
+function isMusl() {
+  return process.platform === 'linux' && process.report.getReport().header.glibcVersionRuntime === undefined
+}
+
+const platform = `${process.platform === 'win32' ? 'win' : process.platform}-${process.arch}${isMusl() ? '-musl' : ''}`
 
 /** Where the Node of the registry is, or would be. */
 function pinnedNode() {

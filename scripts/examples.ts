@@ -55,7 +55,6 @@ function fetchNode(version: string): string {
 }
 
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-npm(['run', 'build'], root)
 npm(['pack', '--pack-destination', folder], root)
 cpSync(join(root, 'examples'), join(folder, 'examples'), {
   recursive: true,

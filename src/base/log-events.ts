@@ -175,6 +175,11 @@ export const LOG_EVENTS = {
     'The database holds the mirror of another cluster or a newer release, and is left alone.',
   ),
   'mirror.written': event('debug', 'metadata', 'The SQL mirror has another version.'),
+  'name.awaited': event(
+    'warn',
+    'both',
+    'The name at which the node is to listen has no address yet. The node waits for one.',
+  ),
   'peer.connected': event('debug', 'metadata', 'A stream to another metadata node is open.'),
   'peer.gone': event('debug', 'metadata', 'Another metadata node refuses connections: its process is gone.'),
   'peer.lost': event(

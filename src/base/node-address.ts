@@ -15,12 +15,17 @@ export function plainHost(host: string): string {
   return host.replace(/^\[(.*)\]$/, '$1')
 }
 
+/** True for `0.0.0.0` and `::`, in any spelling. */
+export function isEveryAddress(host: string): boolean {
+  return ['0.0.0.0', '[::]', '[::ffff:0:0]'].includes(URL.parse(httpUrl(plainHost(host), 1))?.hostname ?? '')
+}
+
 /** Says why other machines cannot reach a node at this host; null: nothing is wrong with it. */
 export function hostFault(host: string): string | null {
   const plain = plainHost(host)
   if (plain.includes('//')) return 'is a URL; a host is expected, without http://'
   if (plain.includes('%')) return 'has a zone, which means nothing on other machines'
-  if (['0.0.0.0', '::'].includes(plain))
+  if (isEveryAddress(plain))
     return 'stands for every address of a machine: others cannot reach a node there. Name the machine; --host makes a node listen everywhere'
   if (/^[^:]+:\d*$/.test(plain)) return 'has a port, which has a field of its own'
   const url = URL.parse(httpUrl(plain, 1))

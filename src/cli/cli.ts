@@ -1,5 +1,4 @@
 import type { Command } from 'commander'
-import type { ClusterKey } from '../io/cluster-key.ts'
 import { broker } from './commands/broker.ts'
 import { cluster } from './commands/cluster.ts'
 import { config } from './commands/config.ts'
@@ -17,12 +16,11 @@ import { reassign } from './commands/reassign.ts'
 import { rebalance } from './commands/rebalance.ts'
 import { topic } from './commands/topic.ts'
 import { transaction } from './commands/transaction.ts'
+import { wait } from './commands/wait.ts'
+import type { ReadKey } from './key-option.ts'
 
 /** Entry point of this room: adds the commands that talk to a running cluster. They use only its REST API. */
-export function addClusterCommands(
-  program: Command,
-  readKey: (file: string | null, secret: string | null) => ClusterKey | null,
-): void {
+export function addClusterCommands(program: Command, readKey: ReadKey): void {
   topic(program)
   produce(program)
   consume(program)
@@ -40,4 +38,5 @@ export function addClusterCommands(
   history(program)
   explain(program)
   plan(program)
+  wait(program, readKey)
 }

@@ -5,6 +5,8 @@ import { RequestFailed, type RestClient, type RestRequest } from './rest-client.
 
 export const STATUS = { method: 'GET', path: '/api/v1/raft/status' } as const
 const POLL_MS = 300
+/** Silence after which a member counts as gone. Members answer heartbeats, ten times a second unless it is set otherwise. */
+export const SILENT_MS = 3_000
 
 /** Proves the cluster key with every request. */
 export function proofs(key: ClusterKey): NonNullable<RestRequest['headers']> {

@@ -5,6 +5,18 @@ export type DiskSpace = { readonly diskBytesTotal: number; readonly diskBytesFre
 
 /** Size and free space of the disk that a folder is on, as a storage node reports them. Space reserved for root is not free. */
 export function diskSpace(folder: string): DiskSpace {
-  const { bsize, blocks, bavail } = statfsSync(folder)
-  return { diskBytesTotal: blocks * bsize, diskBytesFree: bavail * bsize }
+  return spaceIn(statfsSync(folder))
+}
+
+type Counts = {
+  readonly blocks: number
+  readonly bavail: number
+  readonly bsize: number
+  readonly frsize?: number
+}
+
+/** Blocks are counted in `frsize`. `bsize` is the best size of a transfer, which is 1 MiB under Docker Desktop. Older Nodes tell only that. */
+export function spaceIn({ blocks, bavail, bsize, frsize }: Counts): DiskSpace {
+  const unit = frsize || bsize
+  return { diskBytesTotal: blocks * unit, diskBytesFree: bavail * unit }
 }

@@ -26,7 +26,7 @@ export const nodeAsyncDisk: AsyncDisk = {
     } finally {
       await file.close()
     }
-    await fs.promises.rename(aside, path)
+    await rename(aside, path)
     await syncFolder(dirname(path))
   },
   async open(path, mode) {
@@ -34,7 +34,7 @@ export const nodeAsyncDisk: AsyncDisk = {
     const file = await fs.promises.open(path, flags, PRIVATE)
     return process.platform === 'linux' ? new LinuxFile(file) : new NodeFile(file)
   },
-  rename: (from, to) => fs.promises.rename(from, to),
+  rename,
   remove: path => orIfAbsent(fs.promises.unlink(path), undefined),
   removeFolder: path => orIfAbsent(fs.promises.rmdir(path), undefined),
   syncFolder,
@@ -49,14 +49,22 @@ async function orIfAbsent<T>(found: Promise<T>, otherwise: T): Promise<T> {
   }
 }
 
-/** Windows has no such call and needs none. */
+/** Windows cannot sync a folder. There a sync of the file takes its new name along. */
+async function rename(from: string, to: string): Promise<void> {
+  await fs.promises.rename(from, to)
+  if (process.platform === 'win32') await syncAt(to, 'r+')
+}
+
 async function syncFolder(path: string): Promise<void> {
-  if (process.platform === 'win32') return
-  const folder = await fs.promises.open(path, 'r')
+  if (process.platform !== 'win32') await syncAt(path, 'r')
+}
+
+async function syncAt(path: string, flags: string): Promise<void> {
+  const file = await fs.promises.open(path, flags)
   try {
-    await folder.sync()
+    await file.sync()
   } finally {
-    await folder.close()
+    await file.close()
   }
 }
 

@@ -20,11 +20,11 @@ export const nodeDisk: Disk = {
   replaceFile(path, bytes) {
     const aside = `${path}.tmp`
     writeSynced(aside, bytes)
-    fs.renameSync(aside, path)
+    rename(aside, path)
     syncFolder(dirname(path))
   },
   open: (path, mode) => new NodeDiskFile(path, mode),
-  rename: (from, to) => fs.renameSync(from, to),
+  rename,
   remove: path => fs.unlinkSync(path),
   syncFolder,
   freeBytes: path => diskSpace(path).diskBytesFree,
@@ -44,7 +44,19 @@ function writeSynced(path: string, bytes: Uint8Array): void {
   }
 }
 
-/** A rename or a new name is durable only when its folder is synced. Windows has no such call and needs none. */
+/** Windows cannot sync a folder, and Node does not write a rename through. A sync of the file takes its new name along. */
+function rename(from: string, to: string): void {
+  fs.renameSync(from, to)
+  if (process.platform !== 'win32') return
+  const descriptor = fs.openSync(to, 'r+')
+  try {
+    fs.fsyncSync(descriptor)
+  } finally {
+    fs.closeSync(descriptor)
+  }
+}
+
+/** A rename or a new name is durable only when its folder is synced. Windows has no such call. */
 function syncFolder(path: string): void {
   if (process.platform === 'win32') return
   const descriptor = openKept(path, 'r')

@@ -18,7 +18,7 @@ class SqliteFile {
     mkdirSync(dirname(path), { recursive: true })
     this.#database = new DatabaseSync(path, { timeout: BUSY_TIMEOUT_MS })
     // A power failure may undo the newest commits. The mirrored version is undone with them, so the mirror knows what to write again.
-    this.#database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL')
+    this.#database.exec('PRAGMA fullfsync = ON; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL')
   }
 
   run(sql: string, parameters: SQLInputValue[]): QueryResult<unknown> {

@@ -6,23 +6,29 @@ import { nodeDisk } from '../io/node-disk.ts'
 import { nodeWorld } from '../io/node-world.ts'
 import { withHome } from '../io/text-file.ts'
 import { collectBuffersRarely, keepHeapTight } from './heap-flags.ts'
-import { OPTIONS, type OptionSpec, type Options } from './options/options.ts'
+import { untilResolves } from './listening.ts'
+import { server } from './machine/server-command.ts'
+import { addNodeOptions, nodeSources } from './options/node-flags.ts'
+import type { Options } from './options/options.ts'
 import { readOptions } from './options/read-options.ts'
 import { die, type Server, stopOnSignals } from './process.ts'
 import { up } from './up/up.ts'
 
 /** Commands that run until they are stopped, and write a log. */
-export const NODE_COMMANDS: readonly string[] = ['metadata', 'storage']
+export const NODE_COMMANDS: readonly string[] = ['metadata', 'storage', 'server']
 
 /** Adds the commands that run nodes, or read what a node left on disk. Their code is loaded only when they run, so that the CLI starts faster. */
 export function addServerCommands(program: Command): void {
   up(program)
+  server(program)
 
   node(program, 'metadata', 'run one metadata node', async options => {
     const { startMetadataServer } = await import('./metadata/metadata-server.ts')
     const { setUpNode } = await import('./node-setup.ts')
     keepHeapTight()
-    return startMetadataServer(options, setUpNode('metadata', options, nodeWorld), {
+    const setup = setUpNode('metadata', options, nodeWorld)
+    await untilResolves(options.host ?? setup.self.host, setup.log)
+    return startMetadataServer(options, setup, {
       ...nodeWorld,
       fatal: die,
     })
@@ -35,6 +41,7 @@ export function addServerCommands(program: Command): void {
     collectBuffersRarely()
     const { ThreadedRewriter } = await import('./storage/threaded-rewriter.ts')
     const setup = setUpNode('storage', options, nodeWorld)
+    await untilResolves(options.host ?? setup.self.host, setup.log)
     return startStorageServer(options, setup, { ...nodeWorld, fatal: die, rewriter: new ThreadedRewriter() })
   })
 
@@ -130,39 +137,15 @@ function node(
   description: string,
   start: (options: Options) => Promise<Server>,
 ): void {
-  const command = program.command(name).description(description)
-  for (const option of Object.values(OPTIONS) as OptionSpec[]) command.addOption(flagOf(option))
-
+  const command = addNodeOptions(program.command(name).description(description))
   command
-    .option('--config <file>', 'a YAML file with any of these options (DMQ_CONFIG)', process.env.DMQ_CONFIG)
     .addHelpText(
       'after',
       `\nExample:\n  dmq ${name} --node-id ${name === 'metadata' ? 1 : 101} --services services.json --cluster-key-file cluster.key`,
     )
     .action(async () => {
-      const flags = flagValues(command.opts<Record<string, string>>())
-      const { options, warnings } = readOptions({
-        flags,
-        env: process.env,
-        file: command.opts<{ config?: string }>().config ?? null,
-      })
+      const { options, warnings } = readOptions(nodeSources(command))
       for (const warning of warnings) printText(`dmq: ${warning}`, process.stderr)
       stopOnSignals(await start(options))
     })
-}
-
-/** Returns an option without a default or parsing: the option table does both, whatever the source. */
-function flagOf({ flag, env, purpose, default: value, hidden }: OptionSpec): Option {
-  const standard = value === undefined ? '' : `; default ${value}`
-  return new Option(`--${flag} <value>`, `${purpose} (${env}${standard})`).hideHelp(hidden === true)
-}
-
-/** Commander names options in camelCase; the table names them as they are typed. */
-function flagValues(values: Record<string, string>): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(values).map(([name, value]) => [
-      name.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`),
-      value,
-    ]),
-  )
 }

@@ -33,7 +33,7 @@ export function openIdentity(
   )
 }
 
-function readIdentity(disk: Disk, path: string): Identity {
+export function readIdentity(disk: Disk, path: string): Identity {
   try {
     const identity = JSON.parse(disk.readFile(path).toString()) as Identity | null
     if (typeof identity?.directoryUuid !== 'string') throw new Error('it has no directoryUuid')

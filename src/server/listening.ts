@@ -3,6 +3,9 @@ import { isLoopback } from '../io/ip-address.ts'
 import type { Service, Services } from '../io/services.ts'
 import type { Log } from './log/logger.ts'
 
+const RESOLVE_MS_MAX = 300_000
+const RESOLVE_AGAIN_MS = 500
+
 /** Returns the addresses on which the server really listens. A host name can stand for an unexpected address. */
 export function listeningAt(app: FastifyInstance): string {
   return addressesOf(app).map(textOf).join(' and ')
@@ -42,4 +45,14 @@ export async function tellIfAlone(
     `listens on ${listeningAt(app)} only, which other machines cannot reach, and ${elsewhere.host} is one: on this machine ` +
       `${self.host} stands for that address. Start the node with --host 0.0.0.0, or correct /etc/hosts.`,
   )
+}
+
+/** Waits until the name at which a node is to listen has an address. A new pod's name comes late. After that time, listening fails and says why. */
+export async function untilResolves(host: string, log: Log): Promise<void> {
+  const end = performance.now() + RESOLVE_MS_MAX
+  if ((await isLoopback(host)) !== null) return
+  const text = `the name ${host} has no address yet; this node waits for one for ${RESOLVE_MS_MAX / 60_000} minutes`
+  log('warn', 'name.awaited', text, { host })
+  while (performance.now() < end && (await isLoopback(host)) === null)
+    await new Promise(resolve => setTimeout(resolve, RESOLVE_AGAIN_MS))
 }

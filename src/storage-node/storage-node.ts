@@ -11,6 +11,7 @@ import { type KnownController, MetadataCopy, type Outcome } from './copy/metadat
 import { Puller } from './copy/puller.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { type Heard, type HeartbeatOutcome, Heartbeats } from './heartbeats.ts'
+import { InSync } from './in-sync.ts'
 import { KeyCheck } from './key-check.ts'
 import { BrokerMeasures } from './measures.ts'
 import { deposedText } from './metadata-client.ts'
@@ -47,6 +48,7 @@ export class StorageNode {
   #hooks: StorageNodeHooks | null = null
   #timer: Timer | null = null
   #stopping = false
+  #inSync: InSync | null = null
   #turning = false
   #turnAgain = false
   /** The version that the controller had at the last heartbeat. */
@@ -414,6 +416,16 @@ export class StorageNode {
   readiness(): { ready: boolean; reasons: string[] } {
     const reasons = [...this.#faults(), this.#hooks?.recordsFault?.() ?? null].filter(fault => fault !== null)
     return { ready: reasons.length === 0, reasons }
+  }
+
+  /** {@link InSync} */
+  whyNotInSync(): string[] {
+    if (this.#stopping) return ['the node is stopping']
+    if (this.#disk.hangs) return ['the disk hangs']
+    this.#inSync ??= new InSync(this.#options.brokerId)
+    if (!this.#inSync.isReached && !this.serves)
+      return [this.#faults()[0] ?? 'its metadata is not up to date yet']
+    return [this.#inSync.fault(this.#copy.image)].filter(fault => fault !== null)
   }
 
   /** Returns what keeps this node from taking part in the cluster. */

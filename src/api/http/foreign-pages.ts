@@ -2,6 +2,8 @@ import type { IncomingMessage } from 'node:http'
 import { DmqError } from '../../base/errors.ts'
 import type { OwnHosts } from './own-hosts.ts'
 
+/** Probes come under any name, and change nothing. */
+const PROBE = /^\/health\/[a-z-]+(\?|$)/
 const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
 
 /**
@@ -9,11 +11,11 @@ const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS']
  * allowed. Such a page must not be able to change the cluster or to read the metadata while a user has it open.
  */
 export function foreignPageFault(
-  { method = '', headers }: Pick<IncomingMessage, 'method' | 'headers'>,
+  { method = '', url = '', headers }: Pick<IncomingMessage, 'method' | 'url' | 'headers'>,
   own: OwnHosts,
 ): DmqError | undefined {
   const { host, origin } = headers
-  if (host !== undefined && !own.has(host))
+  if (host !== undefined && !own.has(host) && !PROBE.test(url))
     return new DmqError(
       'FORBIDDEN',
       `${JSON.stringify(host)} in the Host header is no name of this node. Use the one in services.json, or an address, or start the node with --allowed-hosts.`,

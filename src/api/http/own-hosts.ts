@@ -2,7 +2,7 @@ import { plainHost } from '../../base/node-address.ts'
 import { isIpAddress } from '../../io/ip-address.ts'
 
 /** Domains in which nobody can register a name on the Internet. */
-const PRIVATE_DOMAIN = /(^|\.)(localhost|local|internal|lan|intranet|test|home\.arpa)$/
+const PRIVATE_DOMAIN = /(^|\.)(localhost|local|internal|lan|intranet|test|svc|home\.arpa)$/
 
 /**
  * Names of this node that a request may have in its `Host` header. A web page can have its own name lead to any address (DNS

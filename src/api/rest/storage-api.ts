@@ -15,6 +15,7 @@ import {
 } from './storage/consumer-groups.ts'
 import { giveUpDamage, showDamage } from './storage/damage.ts'
 import { storageFeatures } from './storage/features.ts'
+import { inSync } from './storage/in-sync.ts'
 import { deleteKeptLogs, listKeptLogs } from './storage/kept-logs.ts'
 import { logEnds } from './storage/log-ends.ts'
 import { logs } from './storage/logs.ts'
@@ -84,6 +85,7 @@ export async function storageApi(
     },
     { prefix: '/api/v1/storage' },
   )
+  mount(app, [inSync], context, answers)
   mount(app, OPERATIONS, { ...context, readiness: () => context.broker.readiness(), scrape }, answers)
   return app
 }

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { counted } from '../../base/counted.ts'
+import { listenerFault } from '../../protocol/rest/listener-fault.ts'
 import type { BrokerView, ClusterSummary } from '../../protocol/rest/schemas.ts'
 import type { StorageHealth } from '../../protocol/rest/storage-health.ts'
 import { readAtController } from '../controller-read.ts'
@@ -32,6 +33,8 @@ function clusterText({
   partitions,
 }: ClusterSummary): string {
   const { total, leaderless, underReplicated, moving, waitingToMove } = partitions
+  const running = brokers.filter(({ status }) => status !== 'OFFLINE')
+  const isDeaf = running.length > 0 && running.every(({ listeners }) => listeners.length === 0)
   return sheet([
     ['cluster', clusterId],
     [
@@ -40,7 +43,8 @@ function clusterText({
     ],
     ['metadata version', version],
     ['brokers', brokersText(brokers)],
-    ...brokers.flatMap(troubleRows),
+    ...brokers.flatMap(broker => troubleRows(broker, running)),
+    ...(isDeaf ? [['Kafka clients', 'are not served: no storage node has --kafka-port'] as const] : []),
     ['topics', topics],
     [
       'partitions',
@@ -49,12 +53,14 @@ function clusterText({
   ])
 }
 
-/** Says why a broker cannot write or read. */
-function troubleRows({ brokerId, status, fault, health }: BrokerView): [string, string][] {
+/** Says why a broker cannot write or read, or cannot be reached. */
+function troubleRows(broker: BrokerView, running: readonly BrokerView[]): [string, string][] {
+  const { brokerId, status, fault, health } = broker
   if (status === 'OFFLINE') return []
   const told = (health?.records ?? {}) as StorageHealth
   const { reason } = fault ?? told.fault ?? {}
   const texts = [
+    ...[listenerFault(broker, running)].filter(text => text !== null),
     ...(reason === undefined ? [] : [`takes no records: ${reason}`]),
     ...(told.damaged === undefined
       ? []

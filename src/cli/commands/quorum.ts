@@ -4,12 +4,12 @@ import { plainHost } from '../../base/node-address.ts'
 import type { ClusterKey } from '../../io/cluster-key.ts'
 import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
 import { wholeNumber } from '../arguments.ts'
-import { lastKnown, leaderView, noControllerText, pause, proofs, STATUS } from '../quorum-read.ts'
+import { keyOf, type ReadKey, withKey } from '../key-option.ts'
+import { lastKnown, leaderView, noControllerText, pause, proofs, SILENT_MS, STATUS } from '../quorum-read.ts'
 import { RequestFailed, RestClient, type RestRequest } from '../rest-client.ts'
-import { clusterOptions, inSession, isTyped, type Session } from '../session.ts'
+import { inSession, type Session } from '../session.ts'
 import { sheet, table } from '../table.ts'
 
-type ReadKey = (file: string | null, secret: string | null) => ClusterKey | null
 type MemberView = QuorumView['voters'][number]
 type Members = Session & {
   /** Sends a request with the proof of the cluster key. */
@@ -25,8 +25,6 @@ const PATIENCE_MS = 2_000
 const NEW_NODE_MS = 5_000
 /** Entries that a learner may lack when it is made a voter; the controller has the last word. */
 const LAG_MAX = 100
-/** Silence after which a member counts as gone. Members answer heartbeats, ten times a second unless it is set otherwise. */
-const SILENT_MS = 3_000
 
 /** `readKey` is a parameter, because the server decides where keys are kept. */
 export function quorum(program: Command, readKey: ReadKey): void {
@@ -76,14 +74,6 @@ export function quorum(program: Command, readKey: ReadKey): void {
     )
 }
 
-function withKey(command: Command): Command {
-  return clusterOptions(command).option(
-    '--cluster-key-file <file>',
-    'the cluster key (CLUSTER_KEY_FILE, CLUSTER_KEY)',
-    process.env.CLUSTER_KEY_FILE,
-  )
-}
-
 function restUrl(text: string): string {
   if (/^https?:\/\//.test(text) && URL.canParse(text)) return text
   throw new InvalidArgumentError(`${JSON.stringify(text)} is no address; http://host4:9094 is expected.`)
@@ -100,15 +90,7 @@ async function withMembers(
   readKey: ReadKey,
   work: (members: Members) => Promise<void>,
 ): Promise<void> {
-  const { clusterKeyFile } = command.optsWithGlobals<{ clusterKeyFile?: string }>()
-  const secret = isTyped(command, 'clusterKeyFile') ? null : process.env.CLUSTER_KEY || null
-  const key = readKey(clusterKeyFile ?? null, secret)
-  if (key === null)
-    throw new RequestFailed(
-      'UNAUTHENTICATED',
-      'the quorum is shown to holders of the cluster key only; give --cluster-key-file',
-    )
-
+  const key = keyOf(command, readKey)
   await inSession(command, async session => {
     const { client, timeoutMs } = session
     const ask: Members['ask'] = request => client.send({ ...request, headers: proofs(key) })

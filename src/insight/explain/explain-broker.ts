@@ -9,6 +9,7 @@ import { awayFinding } from './away.ts'
 import { caseOf } from './case.ts'
 import { type Finding, finding } from './finding.ts'
 import { type Held, heldBy, NAMED_MAX, type Some } from './held-replicas.ts'
+import { listenerFindings } from './listener-findings.ts'
 import { whyDiskMissing } from './missing-disk.ts'
 import { statusEntry } from './past.ts'
 import { whyNotInSync } from './replica.ts'
@@ -30,11 +31,14 @@ export function* explainBroker(
   { lateness = null, health = null, progress = drainProgress(image, broker) }: Known = {},
 ): Generator<void, Finding[]> {
   const held = yield* heldBy(image, broker.brokerId)
+  const active = image.brokers().filter(({ brokerId }) => image.isActive(brokerId))
   const findings = [
     ...statusOf(image, history, broker),
     ...[whyDiskMissing(image, broker)].filter(one => one !== null),
     ...(lateness === null ? [] : [lateFinding(broker, lateness)]),
-    ...(image.isActive(broker.brokerId) ? storageFindings(broker, health) : []),
+    ...(image.isActive(broker.brokerId)
+      ? [...storageFindings(broker, health), ...listenerFindings(broker, active)]
+      : []),
     ...drainFindings(broker, progress),
     ...withoutLeader(image, broker, held),
     ...notInSync(image, history, broker, held),

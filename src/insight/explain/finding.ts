@@ -43,6 +43,7 @@ export type FindingCode =
   | 'DISK_FILLS'
   | 'RECORDS_DAMAGED'
   | 'COMPACTION_DELAYED'
+  | 'LISTENER_MISSING'
 
 /** Time and version at which something came about, as far as they are known. */
 export type Origin = { readonly since?: number; readonly version?: number }

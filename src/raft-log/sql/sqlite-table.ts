@@ -32,7 +32,8 @@ export class SqliteTable implements LogTable {
     try {
       this.#database = new DatabaseSync(path, { timeout: 0 })
       this.#database.exec(
-        'PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL',
+        // Without fullfsync, a sync on macOS leaves the data in the drive's cache.
+        'PRAGMA locking_mode = EXCLUSIVE; PRAGMA fullfsync = ON; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL',
       )
       this.#database.exec(SCHEMA)
       // Takes the lock, which the mode keeps.

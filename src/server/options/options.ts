@@ -56,6 +56,13 @@ export const OPTIONS = {
     'port to listen on (default: the port that services.json gives)',
     { min: 1, max: 65_535 },
   ),
+  rack: spec(
+    'storage.rack',
+    'rack',
+    'text',
+    'the rack of a storage node (default: the one that services.json gives)',
+    { env: 'DMQ_RACK' },
+  ),
   allowedHosts: spec(
     'server.allowed-hosts',
     'allowed-hosts',

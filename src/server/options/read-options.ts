@@ -17,11 +17,23 @@ const PAIRS: readonly (readonly [OptionName, OptionName])[] = [
   ['mirror', 'datasourceUrl'],
 ]
 
+/** What Kubernetes puts into `KAFKA_PORT` of every pod beside a Service named kafka. */
+const SERVICE_LINK = /^(tcp|udp|sctp):\/\//
+
+/** Returns the environment variables of an option. The first goes before the second. */
+export function variablesOf({ env }: OptionSpec): string[] {
+  return env.startsWith('DMQ_') ? [env] : [`DMQ_${env}`, env]
+}
+
 /** Returns all options, checked. Warnings name what has no effect, or looks like a slip. */
 export function readOptions(sources: OptionSources): { options: Options; warnings: string[] } {
   const warnings: string[] = []
   const warn = (text: string): void => void warnings.push(text)
   const yaml = sources.file === null ? new Map() : optionsIn(sources.file, warn)
+
+  for (const name of Object.values(OPTIONS).flatMap(variablesOf))
+    if (SERVICE_LINK.test(sources.env[name] ?? ''))
+      warn(`environment variable ${name} is ignored: Kubernetes has set it for a Service of that name`)
 
   const options = Object.fromEntries(
     Object.entries(OPTIONS as Record<string, OptionSpec>).map(([name, option]) => {
@@ -64,9 +76,10 @@ function find(
   { flags, env, file }: OptionSources,
   yaml: ReadonlyMap<OptionSpec, YamlEntry>,
 ): Given | null {
-  const { flag, env: variable, key } = option
+  const { flag, key } = option
   if (flags[flag] !== undefined) return { value: flags[flag], from: `--${flag}` }
-  if (env[variable]?.trim()) return { value: env[variable], from: `environment variable ${variable}` }
+  const variable = variablesOf(option).find(name => env[name]?.trim() && !SERVICE_LINK.test(env[name]))
+  if (variable !== undefined) return { value: env[variable]!, from: `environment variable ${variable}` }
   const entry = yaml.get(option)
   return entry === undefined ? null : { ...entry, from: `${file}: ${key}` }
 }

@@ -237,7 +237,7 @@ function newStorageNode(
       brokerId: self.id,
       host: self.host,
       port: options.port ?? self.port,
-      rack: self.rack,
+      rack: options.rack ?? self.rack,
       resources: () => ({ ...diskSpace(), recordsBytes: records.bytes, journalFrames: records.nextFrame }),
       pairedMetadataServiceId: self.pairedId,
       pairTimeoutMs: options.pairTimeoutMs!,

@@ -75,7 +75,8 @@ function ownServices(file: string, hasNodes: boolean): Services | null {
   if (!existsSync(file)) return null
   try {
     const services = readServices(file)
-    const isLocal = [...services.metadata, ...services.storage].every(({ host }) => host === 'localhost')
+    const hosts = new Set([...services.metadata, ...services.storage].map(({ host }) => host))
+    const isLocal = hosts.size === 1 && (hasNodes || hosts.has('localhost'))
     if (isLocal && (hasNodes || readFileSync(file, 'utf8') === textOf(services))) return services
   } catch {
     // An empty file is what an interrupted run leaves.

@@ -1,9 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process'
 import { createServer } from 'node:net'
 import { dirname, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import type { Static } from 'typebox'
 import { FatalError, messageOf } from '../../base/errors.ts'
+import { hostPort, isEveryAddress } from '../../base/node-address.ts'
 import { wholeNumber } from '../../cli/arguments.ts'
 import { RestClient } from '../../cli/rest-client.ts'
 import { DEFAULT_BOOTSTRAP } from '../../cli/session.ts'
@@ -13,10 +13,9 @@ import { withHome } from '../../io/text-file.ts'
 import type { MirrorAddress } from '../../mirror/address.ts'
 import { mirrorAddress } from '../../mirror/address.ts'
 import type { FeaturesSchema } from '../../protocol/rest/feature-schemas.ts'
-import { missingHeapFlags, withThreads } from '../heap-flags.ts'
+import type { Child } from '../children.ts'
+import { hasEnded, MAIN, spawnNode, stopTogether } from '../children.ts'
 import { LOCAL_KEY_FILE } from '../options/cluster-key.ts'
-import { EXIT, outlivesHangUp } from '../process.ts'
-import { PACKAGE_FOLDER } from '../version.ts'
 import { prepareFolder } from './cluster-folder.ts'
 
 type UpOptions = {
@@ -28,22 +27,19 @@ type UpOptions = {
   folder: string
   fresh?: boolean
   mirror?: string
+  host?: string
 }
-type Node = {
-  readonly kind: 'metadata' | 'storage'
+type Node = Child & {
   readonly service: Service
-  readonly process: ChildProcess
   /** Command for a shell that starts it again by hand. */
   readonly command: string
 }
 
-const MAIN = join(PACKAGE_FOLDER, 'bin', 'dmq.mjs')
 /** Shell command for this program, with its path. With the name alone, `npx` could fetch another program of that name from the registry. */
 const DMQ = `node ${quoted(shortest(MAIN))}`
 
 const READY_TIMEOUT_MS = 300_000
 const POLL_MS = 25
-const STOP_TIMEOUT_MS = 10_000
 
 /** Adds `dmq up`: it runs a whole cluster on this machine, one process per node, and makes the files that the nodes need. */
 export function up(program: Command): void {
@@ -60,6 +56,7 @@ export function up(program: Command): void {
       '--mirror <url>',
       'mirror the metadata for SQL: sqlite:PATH or postgres://user:password@host/database',
     )
+    .option('--host <address>', 'listen there and not at localhost, such as 0.0.0.0 in a container')
     .option('--fresh', 'forget the data of the last run')
     .addHelpText(
       'after',
@@ -78,28 +75,36 @@ async function runCluster(options: UpOptions): Promise<void> {
 
   prepareFolder(folder, services, options.fresh === true ? { also: mirrorFilesIn(folder, mirror) } : null)
 
+  const host = options.host === undefined ? [] : ['--host', options.host]
   const nodes = [
-    ...services.metadata.map(service => startNode('metadata', service, options.folder, mirrored(options))),
+    ...services.metadata.map(service =>
+      startNode('metadata', service, options.folder, mirrored(options), host),
+    ),
     ...services.storage.map((service, i) =>
-      startNode('storage', service, options.folder, {}, kafkaArguments(options, i)),
+      startNode('storage', service, options.folder, {}, [...kafkaArguments(options, i), ...host]),
     ),
   ]
-  stopTogether(nodes)
+  stopTogether(nodes, (node, how) => {
+    process.stderr.write(endedText(node, how))
+    return nodes.every(hasEnded)
+  })
 
   const controller = await ready(nodes)
   await raiseLevel(services)
   process.stdout.write(`\n${welcome(services, controller, options, performance.now() - begun)}\n\n`)
 }
 
-function layout({ metadata, storage, metadataPort, storagePort }: UpOptions): Services {
+function layout({ metadata, storage, metadataPort, storagePort, host: given }: UpOptions): Services {
+  // Nodes that listen at every address are reached at localhost as well.
+  const host = given === undefined || isEveryAddress(given) ? 'localhost' : given
   const metadataServices = Array.from({ length: metadata }, (_, i) => ({
     id: i + 1,
-    host: 'localhost',
+    host,
     port: metadataPort + i,
   }))
   const storageServices = Array.from({ length: storage }, (_, i) => ({
     id: 101 + i,
-    host: 'localhost',
+    host,
     port: storagePort + i,
     ...(metadata > 0 ? { pairedMetadataServiceId: (i % metadata) + 1 } : {}),
   }))
@@ -111,10 +116,14 @@ function layout({ metadata, storage, metadataPort, storagePort }: UpOptions): Se
 }
 
 /** Looks at all ports at once, so that the error names every one that is taken. */
-async function checkPorts({ metadata, storage }: Services, { kafkaPort }: UpOptions): Promise<void> {
+async function checkPorts(
+  { metadata, storage }: Services,
+  { kafkaPort, host = 'localhost' }: UpOptions,
+): Promise<void> {
   const taken: number[] = []
   const kafka = storage.map((_, i) => ({ port: kafkaPort + i }))
-  for (const { port } of [...metadata, ...storage, ...kafka]) if (!(await isFree(port))) taken.push(port)
+  for (const { port } of [...metadata, ...storage, ...kafka])
+    if (!(await isFree(port, host))) taken.push(port)
   if (taken.length === 0) return
   const ports = taken.length === 1 ? `port ${taken[0]} is` : `ports ${taken.join(', ')} are`
   throw new FatalError(
@@ -122,11 +131,12 @@ async function checkPorts({ metadata, storage }: Services, { kafkaPort }: UpOpti
   )
 }
 
-function isFree(port: number): Promise<boolean> {
+function isFree(port: number, host: string): Promise<boolean> {
   return new Promise(resolve => {
     const probe = createServer()
-    probe.once('error', () => resolve(false))
-    probe.listen({ port, host: 'localhost' }, () => probe.close(() => resolve(true)))
+    // A wrong address is told by the node that is to listen there.
+    probe.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code !== 'EADDRINUSE'))
+    probe.listen({ port, host }, () => probe.close(() => resolve(true)))
   })
 }
 
@@ -155,7 +165,6 @@ function mirrored({ mirror }: UpOptions): Record<string, string> {
   return mirror === undefined ? {} : { DMQ_MIRROR: mirror }
 }
 
-/** Starts a node. It stops when this process says so: nodes stop in order. If this process dies, the channel to it closes, and the node stops, too. */
 function startNode(
   kind: Node['kind'],
   service: Service,
@@ -163,17 +172,7 @@ function startNode(
   given: Readonly<Record<string, string>>,
   more: readonly string[] = [],
 ): Node {
-  const heap = missingHeapFlags([], process.env.NODE_OPTIONS)
-  const args = [...heap, MAIN, ...nodeArguments(kind, service, resolve(folder)), ...more]
-  const terminal = process.stdout.isTTY === true
-  const env = {
-    ...withThreads(process.env),
-    ...given,
-    DMQ_SUPERVISED: '1',
-    ...(terminal ? { LOG_FORMAT: process.env.LOG_FORMAT ?? 'story', FORCE_COLOR: '1' } : {}),
-  }
-
-  const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
+  const child = spawnNode([...nodeArguments(kind, service, resolve(folder)), ...more], given)
   return {
     kind,
     service,
@@ -184,7 +183,10 @@ function startNode(
 
 function nodeArguments(kind: Node['kind'], { id }: Service, folder: string): string[] {
   // Commands take a key from the environment first. The nodes must have the same one.
-  const key = process.env.CLUSTER_KEY ? [] : ['--cluster-key-file', join(folder, 'cluster.key')]
+  const key =
+    process.env.DMQ_CLUSTER_KEY || process.env.CLUSTER_KEY
+      ? []
+      : ['--cluster-key-file', join(folder, 'cluster.key')]
   return [
     kind,
     '--node-id',
@@ -222,48 +224,11 @@ function quoted(argument: string): string {
   return /^[\w./:=@%+-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`
 }
 
-function stopTogether(nodes: readonly Node[]): void {
-  let stopping = false
-  const stop = async (code: number): Promise<void> => {
-    if (stopping) process.exit(EXIT.failed)
-    stopping = true
-    // Storage nodes stop first: while the controller lives, they can hand over what they lead.
-    for (const kind of ['storage', 'metadata'] as const)
-      await stopAll(nodes.filter(node => node.kind === kind))
-    process.exit(code)
-  }
-
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void stop(EXIT.ok))
-  if (!outlivesHangUp()) process.on('SIGHUP', () => void stop(EXIT.ok))
-
-  for (const node of nodes) {
-    node.process.on('exit', (code, signal) => {
-      if (stopping) return
-      process.stderr.write(endedText(node, signal ?? `exit code ${code}`))
-      if (nodes.every(({ process: { exitCode, signalCode } }) => exitCode !== null || signalCode !== null))
-        void stop(EXIT.failed)
-    })
-  }
-}
-
 function endedText({ kind, service, command }: Node, how: string): string {
   return (
     `dmq: ${kind} node ${service.id} ended (${how}). To start it again, on its data, in another terminal (Ctrl-C there stops it, not here):\n` +
     `  ${command}\n`
   )
-}
-
-async function stopAll(nodes: readonly Node[]): Promise<void> {
-  await Promise.all(nodes.map(({ process: child }) => stopOne(child)))
-}
-
-async function stopOne(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return
-  const over = new Promise<void>(resolve => child.once('exit', () => resolve()))
-  child.kill('SIGTERM')
-  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
-  await over
-  clearTimeout(timer)
 }
 
 /** Waits until every node says that it is ready; returns the controller's id. */
@@ -336,16 +301,16 @@ function welcome(
     `  3. ${DMQ} quorum`,
     `  4. kill -9 $(pgrep -f ${processPattern(controller, folder)})    # the controller; another takes over`,
     `  5. curl -s ${metadata[0]!.url}/api/v1/metadata/cluster    # and ${metadata[0]!.url}/docs in a browser`,
-    ...kafkaLines(kafkaPort),
+    ...kafkaLines(hostPort(metadata[0]!.host, kafkaPort)),
   ].join('\n')
 }
 
-function kafkaLines(port: number): string[] {
+function kafkaLines(address: string): string[] {
   return [
     '',
-    `Kafka's clients connect to localhost:${port}. With the topic of above:`,
-    `     echo hello | kcat -b localhost:${port} -t orders -P; kcat -b localhost:${port} -t orders -C -e`,
-    `     new Kafka({ brokers: ['localhost:${port}'] })    // kafkajs`,
+    `Kafka's clients connect to ${address}. With the topic of above:`,
+    `     echo hello | kcat -b ${address} -t orders -P; kcat -b ${address} -t orders -C -e`,
+    `     new Kafka({ brokers: ['${address}'] })    // kafkajs`,
   ]
 }
 

@@ -1,4 +1,5 @@
 import { DmqError } from '../../../base/errors.ts'
+import { hostFault, isEveryAddress } from '../../../base/node-address.ts'
 import type { BrokerRegistration } from '../../../metadata/broker.ts'
 import type { RecoveryProof } from '../../../metadata/commands/register-broker.ts'
 import {
@@ -29,6 +30,7 @@ export const registerBroker = metadataEndpoint({
   async handle(context, call) {
     const { body } = call
     assertSameCluster(context, body)
+    assertReachable(body)
     const isNew = await context.controller.duties.brokers.register(
       registrationOf(body),
       { ...proofOf(body), ...replacedIn(call.headers) },
@@ -47,6 +49,13 @@ function assertSameCluster({ consensus }: Context, { brokerId, clusterId }: Regi
     `broker ${brokerId} holds data of cluster ${clusterId}, this is cluster ${ours}. ` +
       'Start it with the services.json of its own cluster, or with an empty data directory.',
   )
+}
+
+/** Clients and other nodes are told these addresses. */
+function assertReachable({ host, listeners = [] }: RegisterBrokerBody): void {
+  const bad = [host, ...listeners.map(listener => listener.host)].find(isEveryAddress)
+  if (bad !== undefined)
+    throw new DmqError('INVALID_REQUEST', `the host ${JSON.stringify(bad)} ${hostFault(bad)}`)
 }
 
 function proofOf({ previousBrokerEpoch, damaged }: RegisterBrokerBody): RecoveryProof {

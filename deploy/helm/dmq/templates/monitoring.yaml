@@ -1,0 +1,30 @@
+{{- if .Values.monitoring.podMonitor }}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "dmq.labels" . | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "dmq.labels" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: storage
+      relabelings:
+        - { targetLabel: job, replacement: dmq }
+    # Only voters have a metadata node.
+    - port: metadata
+      relabelings:
+        - { targetLabel: job, replacement: dmq }
+        - action: keep
+          sourceLabels: [__meta_kubernetes_pod_name]
+          regex: {{ printf "%s-(%s)" .Release.Name (until (int .Values.voters) | join "|") | quote }}
+{{- end }}
+{{- with .Values.monitoring.alerts }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ $.Release.Name }}
+  labels: {{- include "dmq.labels" $ | nindent 4 }}
+spec: {{- fromYaml . | toYaml | nindent 2 }}
+{{- end }}

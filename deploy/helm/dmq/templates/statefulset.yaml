@@ -1,0 +1,116 @@
+{{- if ne (toString .Values.insecure) "true" }}
+{{- fail "DMQ has no login and no TLS yet: every pod that reaches it may read and delete everything. To accept that, set insecure=true" }}
+{{- end }}
+{{- if lt (int .Values.servers) (int .Values.voters) }}
+{{- fail (printf "servers is %v and voters is %v: each voter needs a server" .Values.servers .Values.voters) }}
+{{- end }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "dmq.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.servers }}
+  serviceName: {{ .Release.Name }}-servers
+  # All voters must run before any of them is ready.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "dmq.labels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "dmq.labels" . | nindent 8 }}
+    spec:
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: {{- include "dmq.labels" . | nindent 14 }}
+      nodeSelector: {{ toJson .Values.nodeSelector }}
+      tolerations: {{ toJson .Values.tolerations }}
+      containers:
+        - name: dmq
+          image: {{ required "image: name the image that you have built from deploy/Containerfile" .Values.image | quote }}
+          args:
+            - server
+            - --insecure
+            - --name=$(POD_NAME).{{ include "dmq.domain" . }}
+            - --voters={{ include "dmq.voters" . }}
+            - --allowed-hosts={{ .Release.Name }}.{{ .Release.Namespace }}
+            {{- with .Values.outside.address }}
+            - {{ printf "--advertise=%s" . | quote }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - { name: DMQ_DATA_DIR, value: /var/lib/dmq }
+            - { name: DMQ_CLUSTER_KEY_FILE, value: /etc/dmq/cluster.key }
+            - name: DMQ_BOOTSTRAP
+              value: {{ include "dmq.voters" . | replace "," ":9091," }}:9091
+            {{- range $name, $value := .Values.env }}
+            - { name: {{ $name | quote }}, value: {{ $value | quote }} }
+            {{- end }}
+          ports:
+            - { name: kafka, containerPort: 9092 }
+            - { name: outside, containerPort: 9093 }
+            - { name: metadata, containerPort: 9091 }
+            - { name: storage, containerPort: 8081 }
+          # A node that was killed reads its journal first.
+          startupProbe:
+            httpGet: { path: /health/live, port: storage }
+            periodSeconds: 2
+            failureThreshold: 450
+          livenessProbe:
+            httpGet: { path: /health/live, port: storage }
+            timeoutSeconds: 10
+            failureThreshold: 6
+          # The next pod is stopped only when this one has caught up.
+          readinessProbe:
+            httpGet: { path: /health/in-sync, port: storage }
+            periodSeconds: 2
+            timeoutSeconds: 5
+          resources:
+            requests: { cpu: {{ .Values.cpu | quote }}, memory: {{ .Values.memory | quote }} }
+            limits: { memory: {{ .Values.memory | quote }} }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/dmq }
+            - { name: key, mountPath: /etc/dmq, readOnly: true }
+      volumes:
+        - name: key
+          secret:
+            secretName: {{ required "keySecret: name a Secret with the entry cluster.key" .Values.keySecret | quote }}
+            defaultMode: 288
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size | quote }} }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "dmq.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "dmq.labels" . | nindent 6 }}

@@ -1,0 +1,35 @@
+# The image that you have built from deploy/Containerfile. Required.
+image: ""
+# An existing Secret with the entry cluster.key. Required.
+keySecret: ""
+# DMQ has no login and no TLS yet. Set this to true if every pod that reaches it may read and delete everything.
+insecure: false
+
+# More can be added at any time. Decommission a server before you take it away.
+servers: 3
+# The first servers form the quorum. This cannot be changed.
+voters: 3
+
+# Of each server. Its budgets follow from the memory.
+memory: 1Gi
+cpu: 500m
+storage:
+  size: 100Gi
+  className: ""
+
+outside:
+  # Gives each server a Service of its own. $(POD_NAME) stands for its name: $(POD_NAME).kafka.example.org:9093
+  address: ""
+  type: LoadBalancer
+
+# For the Prometheus operator.
+monitoring:
+  podMonitor: false
+  # --set-file monitoring.alerts=docs/alerts.yml
+  alerts: ""
+
+# Further options, such as DMQ_AUTO_CREATE_TOPICS_ENABLE: "true".
+env: {}
+clusterDomain: cluster.local
+nodeSelector: {}
+tolerations: []

@@ -1,0 +1,73 @@
+// Installs the last commit in both ways, locally and globally, into empty folders outside the clone. Then it writes and reads a record
+// with `dmq up`, and with `dmq/testing`.
+import assert from 'node:assert/strict'
+import { execFile, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
+import { freePorts, until } from '../bench/lib/servers.ts'
+
+const root = dirname(import.meta.dirname)
+const home = mkdtempSync(join(tmpdir(), 'dmq-installs-'))
+process.on('exit', () => rmSync(home, { recursive: true, force: true }))
+
+const WITH_TESTING = `
+  import { startCluster } from 'dmq/testing'
+  const cluster = await startCluster()
+  await cluster.createTopic('t')
+  await cluster.produce('t', { value: 'hello' })
+  console.log((await cluster.records('t'))[0].value)
+  await cluster.stop()`
+
+async function run(cwd: string, program: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)(program, args, { cwd })).stdout
+}
+
+function emptyFolder(name: string): string {
+  mkdirSync(join(home, name))
+  return join(home, name)
+}
+
+async function tryCommand(dmq: string, cwd: string): Promise<void> {
+  const [metadata, storage, kafka] = (await freePorts(3)).map(String) as [string, string, string]
+  const ports = ['--metadata-port', metadata, '--storage-port', storage, '--kafka-port', kafka]
+  const up = spawn(dmq, ['up', '--metadata', '1', '--storage', '1', ...ports], {
+    cwd,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  let output = ''
+  up.stdout.on('data', text => (output += text))
+  try {
+    await until('the cluster is ready', async () => output.includes('The cluster is ready') || null)
+    const ask = (...args: string[]) => run(cwd, dmq, ...args, '-b', `localhost:${metadata}`)
+    await ask('topic', 'create', 't')
+    await ask('produce', 't', '--value', 'hello')
+    assert.match(await ask('consume', 't'), /hello/)
+  } finally {
+    up.kill()
+    await once(up, 'exit')
+  }
+}
+
+const clone = join(home, 'clone')
+await run(home, 'git', 'clone', '--quiet', root, clone)
+// Two commands at once in a fresh clone: one waits for the other's install.
+await Promise.all([run(clone, 'npm', 'pack'), run(clone, 'npm', 'start', '--', '--help')])
+const [packed] = globSync(join(clone, 'dmq-*.tgz'))
+const commit = (await run(root, 'git', 'rev-parse', 'HEAD')).trim()
+
+for (const [way, source] of Object.entries({ pack: packed!, git: `git+${pathToFileURL(root)}#${commit}` })) {
+  const project = emptyFolder(`${way}-local`)
+  writeFileSync(join(project, 'package.json'), '{}')
+  await run(project, 'npm', 'install', source)
+  await tryCommand(join(project, 'node_modules', '.bin', 'dmq'), project)
+  assert.equal(await run(project, 'node', '--input-type=module', '-e', WITH_TESTING), 'hello\n')
+
+  const prefix = emptyFolder(`${way}-global`)
+  await run(prefix, 'npm', 'install', '--global', '--prefix', prefix, source)
+  await tryCommand(join(prefix, 'bin', 'dmq'), prefix)
+  console.log(`installed by ${way}, locally and globally: a record is written and read`)
+}

@@ -1,0 +1,142 @@
+import type { Command } from 'commander'
+import type { Static } from 'typebox'
+import { counted } from '../../base/counted.ts'
+import { lineOf } from '../../base/errors.ts'
+import type { ClusterKey } from '../../io/cluster-key.ts'
+import { HttpClient } from '../../io/http-client.ts'
+import type { PlanSchema } from '../../protocol/rest/history-schemas.ts'
+import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
+import type { BrokerView } from '../../protocol/rest/schemas.ts'
+import { duration, wholeNumber } from '../arguments.ts'
+import { keyOf, type ReadKey, withKey } from '../key-option.ts'
+import { printJson, printText } from '../output.ts'
+import { leaderView, pause, SILENT_MS } from '../quorum-read.ts'
+import { RequestFailed } from '../rest-client.ts'
+import { inSession, nodeUrl, type Session } from '../session.ts'
+
+/** A look gets this long, however little of the timeout is left. */
+const LOOK_MS_MIN = 2_000
+const NAMED_MAX = 5
+
+export function wait(program: Command, readKey: ReadKey): void {
+  const group = program
+    .command('wait')
+    .description(
+      'wait until a node is ready, in sync, or safe to stop; exit code 1 with the reason if time runs out',
+    )
+    .addHelpText(
+      'after',
+      '\nExamples:\n  dmq wait in-sync\n  dmq wait ready host1:9091 --timeout 5m\n  dmq wait safe-to-stop 102',
+    )
+  probe(group, 'ready', 'a node can do its work')
+  probe(group, 'in-sync', 'a storage node has caught up since it started')
+
+  withKey(group.command('safe-to-stop'))
+    .argument('<id>', 'broker id', wholeNumber)
+    .description(
+      'every partition and the quorum can do without a broker, and without the metadata node of its machine',
+    )
+    .addHelpText('after', '\nExample:\n  dmq wait safe-to-stop 102 --timeout 10m')
+    .action((brokerId: number, _options: object, command: Command) => {
+      const key = keyOf(command, readKey)
+      return inSession(command, async session => {
+        await untilNone(`broker ${brokerId} is not safe to stop`, session.timeoutMs, () =>
+          dangers(session, key, brokerId),
+        )
+        session.print({ brokerId, safeToStop: true }, () => `broker ${brokerId} is safe to stop`)
+      })
+    })
+}
+
+function probe(group: Command, name: string, description: string): void {
+  group
+    .command(name)
+    .argument('[node]', 'its REST address', 'localhost:8081')
+    .description(description)
+    .option('--timeout <ms>', 'how long to wait: 5m, or milliseconds', duration, 60_000)
+    .option('--json', 'print JSON')
+    .addHelpText('after', `\nExample:\n  dmq wait ${name} host1:8081 --timeout 5m`)
+    .action(
+      async (node: string, { timeout, json }: { timeout: number; json?: boolean }, command: Command) => {
+        const url =
+          nodeUrl(node) ??
+          command.error(`error: ${JSON.stringify(node)} is no address of a node; host:8081 is expected.`)
+        const state = name.replace('-', ' ')
+        const http = new HttpClient()
+        try {
+          await untilNone(`${url} is not ${state}`, timeout, () => reasonsAt(http, `${url}/health/${name}`))
+        } finally {
+          http.close()
+        }
+        if (json === true) printJson(JSON.stringify({ url, status: state }, null, 2))
+        else printText(`${url} is ${state}`)
+      },
+    )
+}
+
+/** Looks at least once. */
+async function untilNone(
+  what: string,
+  timeoutMs: number,
+  look: () => Promise<readonly string[]>,
+): Promise<void> {
+  for (const end = performance.now() + timeoutMs; ; await pause()) {
+    const reasons = await look()
+    if (reasons.length === 0) return
+    if (performance.now() >= end) throw new RequestFailed('TIMED_OUT', `${what}: ${reasons.join('; ')}`)
+  }
+}
+
+async function reasonsAt(http: HttpClient, url: string): Promise<readonly string[]> {
+  const answer = await http.send({ method: 'GET', url, timeoutMs: LOOK_MS_MIN }).catch(lineOf)
+  if (typeof answer === 'string') return [`it does not answer (${answer})`]
+  if (answer.status === 200) return []
+  if (answer.status === 404)
+    throw new RequestFailed(
+      'NOT_FOUND',
+      `${url} does not exist. Only storage nodes have it, and not those of earlier releases`,
+    )
+  const { reasons = [] } = (answer.body ?? {}) as { reasons?: string[] }
+  return reasons.length > 0 ? reasons : [`it answers with status ${answer.status}`]
+}
+
+async function dangers({ client, timeoutMs }: Session, key: ClusterKey, brokerId: number): Promise<string[]> {
+  const quorum = await leaderView(client, key, Math.max(LOOK_MS_MIN, timeoutMs))
+  const broker = await client.send<BrokerView>({
+    method: 'GET',
+    path: `/api/v1/metadata/brokers/${brokerId}`,
+  })
+  const body = { action: 'lose-broker', brokerId }
+  const plan = await client.send<Static<typeof PlanSchema>>({
+    method: 'POST',
+    path: '/api/v1/metadata/plan',
+    body,
+  })
+  const told = ({ count, first }: typeof plan.leaderless, what: string): string[] =>
+    count === 0
+      ? []
+      : [`${counted(count, 'partition')} would ${what} (${first.slice(0, NAMED_MAX).join(', ')})`]
+  return [
+    ...told(plan.leaderless, 'have no leader'),
+    ...told(plan.underMinIsr, 'have too few replicas in sync for writes with acks=all'),
+    ...quorumDanger(quorum, broker),
+  ]
+}
+
+function quorumDanger(
+  { voters, nodeId }: QuorumView,
+  { host, pairedMetadataServiceId }: BrokerView,
+): string[] {
+  const beside = voters.filter(voter => voter.host === host)
+  // Where several voters share the machine, as under `dmq up`, it is not the machine that is stopped.
+  const own = beside.length === 1 ? beside[0] : beside.find(({ id }) => id === pairedMetadataServiceId)
+  if (own === undefined) return []
+  const isThere = ({ id, matchIndex, lastContactMs }: (typeof voters)[number]): boolean =>
+    id === nodeId || (matchIndex !== null && (lastContactMs ?? 0) <= SILENT_MS)
+  const others = voters.filter(voter => voter !== own)
+  if (2 * others.filter(isThere).length > voters.length) return []
+  const away = others.filter(voter => !isThere(voter)).map(({ id }) => `, and metadata node ${id} is away`)
+  return [
+    `the quorum would be lost without metadata node ${own.id}: it has ${counted(voters.length, 'voter')}${away.join('')}`,
+  ]
+}

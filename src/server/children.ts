@@ -1,0 +1,65 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { join } from 'node:path'
+import { missingHeapFlags, withThreads } from './heap-flags.ts'
+import { EXIT, outlivesHangUp } from './process.ts'
+import { PACKAGE_FOLDER } from './version.ts'
+
+/** A node that runs in a process of its own, under `dmq up` or `dmq server`. */
+export type Child = { readonly kind: 'metadata' | 'storage'; readonly process: ChildProcess }
+
+export const MAIN = join(PACKAGE_FOLDER, 'bin', 'dmq.mjs')
+const STOP_TIMEOUT_MS = 10_000
+
+/** Starts a node. It stops when this process says so: nodes stop in order. If this process dies, the channel to it closes, and the node stops, too. */
+export function spawnNode(args: readonly string[], variables: NodeJS.ProcessEnv): ChildProcess {
+  const terminal = process.stdout.isTTY === true
+  const env = {
+    ...withThreads(process.env),
+    ...variables,
+    DMQ_SUPERVISED: '1',
+    ...(terminal ? { LOG_FORMAT: process.env.LOG_FORMAT ?? 'story', FORCE_COLOR: '1' } : {}),
+  }
+  const heap = missingHeapFlags([], process.env.NODE_OPTIONS)
+  return spawn(process.execPath, [...heap, MAIN, ...args], {
+    env,
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  })
+}
+
+/** Stops all nodes, and then this process, on a signal. `ended` hears of a node that ends by itself, and returns whether the others must stop too. */
+export function stopTogether<C extends Child>(
+  nodes: readonly C[],
+  ended: (node: C, how: string) => boolean,
+): void {
+  let stopping = false
+  const stop = async (code: number): Promise<void> => {
+    if (stopping) process.exit(EXIT.failed)
+    stopping = true
+    // Storage nodes stop first: while the controller lives, they can hand over what they lead.
+    for (const kind of ['storage', 'metadata'] as const)
+      await Promise.all(nodes.filter(node => node.kind === kind).map(stopOne))
+    process.exit(code)
+  }
+
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void stop(EXIT.ok))
+  if (!outlivesHangUp()) process.on('SIGHUP', () => void stop(EXIT.ok))
+
+  for (const node of nodes)
+    node.process.on('exit', (code, signal) => {
+      if (!stopping && ended(node, signal ?? `exit code ${code}`)) void stop(EXIT.failed)
+    })
+}
+
+export function hasEnded({ process: { exitCode, signalCode } }: Child): boolean {
+  return exitCode !== null || signalCode !== null
+}
+
+async function stopOne(node: Child): Promise<void> {
+  if (hasEnded(node)) return
+  const child = node.process
+  const over = new Promise<void>(resolve => child.once('exit', () => resolve()))
+  child.kill('SIGTERM')
+  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS)
+  await over
+  clearTimeout(timer)
+}

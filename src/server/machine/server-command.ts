@@ -1,0 +1,65 @@
+import { type Command, Option } from 'commander'
+import { wholeNumber } from '../../cli/arguments.ts'
+import { addNodeOptions, nodeSources } from '../options/node-flags.ts'
+
+export type ServerFlags = {
+  readonly voters?: string
+  readonly name?: string
+  readonly id?: number
+  readonly advertise?: string
+  readonly insecure?: boolean
+  readonly metadataPort: number
+  readonly storagePort: number
+  readonly outsidePort: number
+}
+
+/** Options of single nodes that a server derives. */
+const DERIVED = ['services', 'node-id', 'port', 'cluster-size']
+
+/** Adds `dmq server`: the nodes of one machine, with their ids and addresses derived from a few names. */
+export function server(program: Command): void {
+  const option = (flags: string, purpose: string): Option =>
+    new Option(flags, purpose).env(
+      `DMQ_${/[\w-]+/.exec(flags.slice(2))![0].toUpperCase().replaceAll('-', '_')}`,
+    )
+  const port = (flag: string, purpose: string, value: number): Option =>
+    new Option(`--${flag} <port>`, purpose).argParser(wholeNumber).default(value)
+
+  const command = program
+    .command('server')
+    .description('run the nodes of this machine: a storage node, and a metadata node if it is a voter')
+    .addOption(
+      option(
+        '--voters <names>',
+        'the servers that vote, in the same order everywhere (default: this one is alone)',
+      ),
+    )
+    .addOption(option('--name <name>', 'the name at which others reach this server (default: its host name)'))
+    .addOption(
+      option('--id <n>', 'of a server that is no voter (default: from the number in its name)').argParser(
+        wholeNumber,
+      ),
+    )
+    .addOption(
+      option(
+        '--advertise <host:port>',
+        'a second address for Kafka clients, which must lead to --outside-port',
+      ),
+    )
+    .option(
+      '--insecure',
+      'serve other machines, although nobody logs in and nothing is encrypted (DMQ_INSECURE=true)',
+    )
+    .addOption(port('metadata-port', 'REST port of the metadata nodes', 9091))
+    .addOption(port('storage-port', 'REST port of the storage nodes', 8081))
+    .addOption(port('outside-port', 'port for the clients of --advertise', 9093))
+  addNodeOptions(command, DERIVED)
+    .addHelpText(
+      'after',
+      '\nExamples:\n  dmq server --data-dir /var/lib/dmq\n  dmq server --data-dir /var/lib/dmq --voters host1,host2,host3 --cluster-key-file cluster.key --insecure',
+    )
+    .action(async (flags: ServerFlags) => {
+      const { runServer } = await import('./run-server.ts')
+      await runServer(flags, nodeSources(command))
+    })
+}

@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { generateKeyPairSync } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { endWithUs, freePorts, root, until } from '../cluster/processes.ts'
+import { CHART, objectsIn, output, REQUIRED, rendered, scratch, statefulSet, tool } from './tools.ts'
+
+const OUTSIDE = 'outside.address=$(POD_NAME).kafka.example.org:31092'
+const EXAMPLES = [
+  [],
+  ['servers=5', 'memory=2Gi', 'env.DMQ_LOG_LEVEL=debug'],
+  [OUTSIDE, 'outside.type=NodePort'],
+]
+
+/** Starts etcd and an API server on loopback. Returns what runs kubectl against it. */
+async function apiServer(folder: string, signal: AbortSignal) {
+  const [client, peer, port] = await freePorts(3)
+  const start = (name: string, ...args: string[]): void => {
+    const child = spawn(tool(name), args, { stdio: 'ignore', signal, killSignal: 'SIGKILL' })
+    endWithUs(child.on('error', () => {}))
+  }
+  const etcd = `http://127.0.0.1:${client}`
+  start(
+    'etcd',
+    `--data-dir=${folder}/etcd`,
+    `--listen-client-urls=${etcd}`,
+    `--advertise-client-urls=${etcd}`,
+    `--listen-peer-urls=http://127.0.0.1:${peer}`,
+  )
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 })
+  writeFileSync(`${folder}/key`, privateKey.export({ type: 'pkcs1', format: 'pem' }))
+  writeFileSync(`${folder}/tokens`, 'test,admin,1,system:masters\n')
+  start(
+    'kube-apiserver',
+    ...[
+      `--etcd-servers=${etcd}`,
+      '--bind-address=127.0.0.1',
+      `--secure-port=${port}`,
+      `--cert-dir=${folder}`,
+    ],
+    ...[`--service-account-key-file=${folder}/key`, `--service-account-signing-key-file=${folder}/key`],
+    ...[
+      '--service-account-issuer=test',
+      `--token-auth-file=${folder}/tokens`,
+      '--service-cluster-ip-range=10.96.0.0/16',
+    ],
+    ...['--advertise-address=10.96.0.1', '--endpoint-reconciler-type=none'],
+  )
+  const access = [
+    `--server=https://127.0.0.1:${port}`,
+    '--token=test',
+    `--certificate-authority=${folder}/apiserver.crt`,
+    `--cache-dir=${folder}/cache`,
+  ]
+  const kubectl = (args: readonly string[], input = '') =>
+    output(tool('kubectl'), [...access, '--warnings-as-errors', ...args], { input })
+  await until('the API server is ready', async () => {
+    try {
+      return kubectl(['get', '--raw', '/readyz'])
+    } catch {
+      return null
+    }
+  })
+  return kubectl
+}
+
+test('a real API server takes the chart with each example of values, one after the other, as restricted pods', async t => {
+  using folder = scratch()
+  const ending = new AbortController()
+  t.after(() => ending.abort())
+  const kubectl = await apiServer(folder.path, ending.signal)
+  kubectl(['create', 'namespace', 'prod'])
+  kubectl([
+    'label',
+    'namespace',
+    'prod',
+    ...['enforce', 'warn'].map(mode => `pod-security.kubernetes.io/${mode}=restricted`),
+  ])
+  const apply = (yaml: string) =>
+    kubectl(['apply', '--namespace', 'prod', '--validate=strict', '-f', '-'], yaml)
+  for (const values of EXAMPLES)
+    assert.match(apply(rendered(values)), /statefulset.apps\/dmq (created|configured)/)
+  assert.throws(() => apply(rendered().replace('runAsNonRoot: true', 'runAsNonRoot: false')), /PodSecurity/)
+  ending.abort()
+})
+
+test('two renderings are equal, and further servers leave the pods as they are', () => {
+  output(tool('helm'), ['lint', '--strict', CHART, ...REQUIRED.flatMap(value => ['--set', value])])
+  assert.equal(rendered([OUTSIDE]), rendered([OUTSIDE]))
+  assert.deepEqual(statefulSet([OUTSIDE, 'servers=5']).spec.template, statefulSet([OUTSIDE]).spec.template)
+})
+
+test('the chart is never insecure by itself, and refuses values that cannot work', () => {
+  assert.throws(() => rendered(['insecure=false']), /set insecure=true/)
+  assert.throws(() => rendered(['servers=2']), /each voter needs a server/)
+  assert.throws(() => rendered(['outside.address=kafka.example.org:9093']), /an address of its own/)
+})
+
+test('the chart gives Prometheus both nodes of voters, and our alerts', () => {
+  const alerts = ['--set-file', `monitoring.alerts=${join(root, 'docs', 'alerts.yml')}`]
+  const objects = objectsIn(rendered(['monitoring.podMonitor=true', 'servers=5'], alerts))
+  const specOf = (kind: string) => objects.find(object => object.kind === kind).spec
+  assert.equal(specOf('PodMonitor').podMetricsEndpoints[1].relabelings[1].regex, 'dmq-(0|1|2)')
+  const rules = specOf('PrometheusRule').groups.flatMap((group: any) => group.rules)
+  assert.match(
+    rules.find(({ alert }: any) => alert === 'DmqDiskLow').annotations.summary,
+    /\{\{ \$labels.instance \}\}/,
+  )
+})

@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { Kafka, logLevel } from 'kafkajs'
+import { Hosts } from '../../bench/lib/hosts.ts'
+import { endWithUs, until } from '../cluster/processes.ts'
+import { scratch } from './tools.ts'
+
+/** A process on one of the machines. */
+export class Running {
+  output = ''
+  readonly child: ChildProcess
+  readonly ended: Promise<unknown[]>
+
+  constructor([program, ...args]: readonly string[], env: NodeJS.ProcessEnv) {
+    this.child = spawn(program!, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true })
+    endWithUs(this.child)
+    for (const stream of [this.child.stdout!, this.child.stderr!])
+      stream.on('data', text => (this.output += text))
+    this.ended = once(this.child, 'close')
+  }
+
+  get isRunning(): boolean {
+    return this.child.exitCode === null && this.child.signalCode === null
+  }
+
+  /** Resolves with its exit code. */
+  async stop(): Promise<unknown> {
+    this.child.kill('SIGTERM')
+    return (await this.ended)[0]
+  }
+
+  /** Kills it and its children, as the end of a container does. */
+  async kill(): Promise<void> {
+    if (this.isRunning) process.kill(-this.child.pid!, 'SIGKILL')
+    await this.ended
+  }
+}
+
+/** Machines with addresses and host names of their own, and names that the test gives and takes. */
+export class Network {
+  readonly #hosts: Hosts
+  readonly #home = scratch()
+  readonly #names = new Map<string, number>()
+  readonly #running: Running[] = []
+
+  constructor(machines: number) {
+    const hosts = Hosts.open(machines)
+    assert.ok(hosts !== null, 'network namespaces need root and iproute2')
+    this.#hosts = hosts
+    this.name()
+    // Unknown names fail at once, and no server outside is asked.
+    writeFileSync(join(this.folder, 'nsswitch.conf'), 'hosts: files\n')
+  }
+
+  get folder(): string {
+    return this.#home.path
+  }
+
+  address(machine: number): string {
+    return this.#hosts.addresses[machine]!
+  }
+
+  name(...names: (readonly [string, number])[]): void {
+    for (const [name, machine] of names) this.#names.set(name, machine)
+    const lines = Array.from(this.#names, ([name, machine]) => `${this.address(machine)} ${name}\n`)
+    writeFileSync(join(this.folder, 'hosts'), `127.0.0.1 localhost\n${lines.join('')}`)
+  }
+
+  /** `prepare`: commands of a shell that run first. */
+  run(
+    machine: number,
+    hostName: string,
+    command: readonly string[],
+    env: NodeJS.ProcessEnv,
+    prepare = 'true',
+  ): Running {
+    const mounts = ['hosts', 'nsswitch.conf'].map(name => `mount --bind ${this.folder}/${name} /etc/${name}`)
+    const script = `${mounts.join(' && ')} && hostname ${hostName} && ${prepare} && exec "$@"`
+    const line = this.#hosts.on(machine, [
+      'unshare',
+      '--mount',
+      '--uts',
+      'sh',
+      '-c',
+      script,
+      'sh',
+      ...command,
+    ])
+    const running = new Running(line, { PATH: process.env.PATH, ...env })
+    this.#running.push(running)
+    return running
+  }
+
+  /** Null: nobody answers. */
+  async status(machine: number, port: number, path: string): Promise<number | null> {
+    const answer = await fetch(`http://${this.address(machine)}:${port}${path}`).catch(() => null)
+    await answer?.text()
+    return answer?.status ?? null
+  }
+
+  async answers(machine: number, port: number, path: string, { output, isRunning }: Running): Promise<void> {
+    assert.ok(isRunning, output)
+    await until(`${path} at machine ${machine}`, async () => (await this.status(machine, port, path)) === 200)
+  }
+
+  /** Returns a client on another machine. `route` changes an address on the way, as a published port does. */
+  client(brokers: readonly string[], route = (host: string, port: number) => ({ host, port })): Kafka {
+    return new Kafka({
+      brokers: [...brokers],
+      logLevel: logLevel.NOTHING,
+      retry: { retries: 1_000, initialRetryTime: 50, maxRetryTime: 300 },
+      socketFactory: ({ host: told, port: toldPort, onConnect }) => {
+        const { host, port } = route(told, toldPort)
+        assert.ok(this.#names.has(host), `a client was told the unknown name ${host}`)
+        return connect({ host: this.address(this.#names.get(host)!), port }, onConnect)
+      },
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#running.map(running => running.kill()))
+    this.#hosts.close()
+    this.#home[Symbol.dispose]()
+  }
+}
+
+export async function write(kafka: Kafka, topic: string, value: string): Promise<void> {
+  const [admin, producer] = [kafka.admin(), kafka.producer()]
+  await Promise.all([admin.connect(), producer.connect()])
+  await admin.createTopics({ topics: [{ topic }] })
+  await producer.send({ topic, messages: [{ value }] })
+  await Promise.all([admin.disconnect(), producer.disconnect()])
+}
+
+/** Reads so many different keys or, where there is none, values. */
+export async function read(kafka: Kafka, topic: string, count: number): Promise<string[]> {
+  const consumer = kafka.consumer({ groupId: `reader-${Math.random()}` })
+  const seen = new Set<string>()
+  await consumer.connect()
+  await consumer.subscribe({ topic, fromBeginning: true })
+  await consumer.run({ eachMessage: async ({ message }) => void seen.add(`${message.key ?? message.value}`) })
+  await until(
+    () => `${count} records, of which ${seen.size} have come`,
+    async () => seen.size >= count,
+  )
+  await consumer.disconnect()
+  return [...seen]
+}

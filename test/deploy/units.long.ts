@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { CLUSTER_KEY, main, root } from '../cluster/processes.ts'
+import { Network, read, write } from './network.ts'
+import { tool } from './tools.ts'
+
+const deploy = (name: string): string => join(root, 'deploy', name)
+
+test('systemd finds nothing wrong with the unit, and its command makes a cluster of three machines', async () => {
+  const verified = spawnSync('systemd-analyze', ['verify', deploy('dmq.service')], { encoding: 'utf8' })
+  assert.deepEqual([verified.status, verified.stdout, verified.stderr], [0, '', ''])
+
+  await using network = new Network(3)
+  const { folder } = network
+  symlinkSync(main, join(folder, 'dmq'))
+  writeFileSync(join(folder, 'cluster.key'), CLUSTER_KEY)
+  const line = /^ExecStart=(.*)/m.exec(readFileSync(deploy('dmq.service'), 'utf8'))![1]!
+  const env = { PATH: `${folder}:${process.env.PATH}`, DMQ_VOTERS: 'host1,host2,host3', DMQ_INSECURE: 'true' }
+  const servers = [0, 1, 2].map(i => {
+    network.name([`host${i + 1}`, i])
+    return network.run(
+      i,
+      `host${i + 1}`,
+      line.replace('%S', `${folder}/${i}`).replace('%d', folder).split(' '),
+      env,
+    )
+  })
+  for (const [i, server] of servers.entries()) await network.answers(i, 8081, '/health/in-sync', server)
+  await write(network.client(['host1:9092']), 't', 'hello')
+  assert.deepEqual(await read(network.client(['host3:9092']), 't', 1), ['hello'])
+})
+
+for (const file of ['compose.yml', 'compose-three.yml'])
+  test(`${file} is sound, and its commands serve clients inside and behind the published ports`, async () => {
+    const env = { ...process.env, DMQ_CLUSTER_KEY: CLUSTER_KEY }
+    const config = spawnSync(tool('docker-compose'), ['-f', deploy(file), 'config', '--format', 'json'], {
+      env,
+      encoding: 'utf8',
+    })
+    assert.deepEqual([config.status, config.stderr], [0, ''])
+    const services = Object.entries<any>(JSON.parse(config.stdout).services)
+
+    await using network = new Network(services.length)
+    const run = (i: number, args: string[]) => {
+      const variables = {
+        DMQ_DATA_DIR: `${network.folder}/${i}`,
+        DMQ_COMPILED: '1',
+        ...services[i]![1].environment,
+      }
+      return network.run(i, `c0ffee${i}`, [process.execPath, main, ...args], variables)
+    }
+    const servers = services.map(([name, { command }], i) => {
+      network.name([name, i])
+      return run(i, command)
+    })
+    for (const [i, [, { healthcheck }]] of services.entries()) {
+      await network.answers(i, 8081, '/health/in-sync', servers[i]!)
+      assert.equal((await run(i, healthcheck.test.slice(2)).ended)[0], 0)
+    }
+
+    const published = (host: string, port: number) => {
+      const [name, { ports }] = services.find(
+        ([, { ports }]) => host === 'localhost' && Number(ports[0].published) === port,
+      )!
+      return { host: name, port: ports[0].target }
+    }
+    const [name, { ports }] = services[0]!
+    await write(network.client([`${name}:9092`]), 't', 'hello')
+    assert.deepEqual(await read(network.client([`localhost:${ports[0].published}`], published), 't', 1), [
+      'hello',
+    ])
+  })
