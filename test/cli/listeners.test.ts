@@ -3,7 +3,11 @@ import { test } from 'node:test'
 import { Cluster } from '../cluster/processes.ts'
 
 test('brokers that clients cannot reach are told of, and an address that nobody can reach is refused', async () => {
-  await using cluster = await Cluster.start({ metadata: 1, storage: 0, args: ['--session-timeout-ms', '3600000'] })
+  await using cluster = await Cluster.start({
+    metadata: 1,
+    storage: 0,
+    args: ['--session-timeout-ms', '3600000'],
+  })
   const register = (brokerId: number, host: string, ...listeners: [string, string][]) =>
     cluster.write('POST', '/brokers', {
       ...{ brokerId, host, port: 8_081 },

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { inParallel } from '../../src/base/in-parallel.ts'
 import { findCoordinator } from '../../src/protocol/kafka/apis/find-coordinator.ts'
 import { initProducerId } from '../../src/protocol/kafka/apis/init-producer-id.ts'
 import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
@@ -43,8 +42,11 @@ for (const [keyType, [kind, use]] of Object.entries(KINDS).entries())
         })
       ).code
 
-    const numbers = Array.from({ length: MOST }, (_, i) => i)
-    await inParallel(numbers, clients.length, async i => assert.equal(await codeOf(i), KAFKA_ERRORS.NONE))
+    await Promise.all(
+      clients.map(async (_, first) => {
+        for (let i = first; i < MOST; i += clients.length) assert.equal(await codeOf(i), KAFKA_ERRORS.NONE)
+      }),
+    )
     assert.deepEqual(
       [await codeOf(MOST), await codeOf(0)],
       [KAFKA_ERRORS.POLICY_VIOLATION, KAFKA_ERRORS.NONE],

@@ -18,6 +18,8 @@ const COMMIT_MS_MAX = 5_000
 const BATCH_BYTES_MAX = 64 * 1024 * 1024
 /** A log is rewritten when it has this many bytes, and three times as many as it needs. */
 const REWRITTEN_BYTES_MIN = 1024 * 1024
+/** It is rewritten at this age too. Otherwise a quiet one would collect small segments for years. */
+const REWRITTEN_MS_MAX = 24 * 3_600_000
 
 /** Translates the records of an internal topic. */
 export type RecordCodec<R> = {
@@ -62,6 +64,8 @@ export class CoordinatorLog<R> {
   #bytes: number
   #bytesMax: number
   readonly #bytesMin: number
+  /** The time of its oldest entry, in epoch milliseconds. */
+  #since: number
   #state: ShardState<R> | null = null
   #isLoaded = false
   #isOver = false
@@ -75,6 +79,7 @@ export class CoordinatorLog<R> {
     this.#codec = codec
     this.#clock = clock
     this.#bytes = held.bytes
+    this.#since = clock.epoch()
   }
 
   /** False: another node leads, or this one leads in a newer epoch. */
@@ -121,6 +126,7 @@ export class CoordinatorLog<R> {
         throw new Error(`nothing is read at offset ${offset}`)
       const { batches } = found
       for (const batch of batches) {
+        this.#since = Math.min(this.#since, headerOf(batch).maxTimestamp)
         const marker = isControl(batch) ? readMarker(batch) : null
         yield marker ?? this.#recordsOf(batch)
       }
@@ -145,7 +151,7 @@ export class CoordinatorLog<R> {
     const end = this.#append(entry)
     if (end === null) return null
     written?.()
-    if (this.#bytes >= this.#bytesMax) this.#rewrite()
+    if (this.#bytes >= this.#bytesMax || this.#clock.epoch() - this.#since > REWRITTEN_MS_MAX) this.#rewrite()
 
     const outcome = this.#isCommitted(end).then(isCommitted => {
       if (isCommitted) committed?.()
@@ -181,6 +187,7 @@ export class CoordinatorLog<R> {
   #rewrite(): void {
     const from = this.held.end
     const before = this.#bytes
+    this.#since = this.#clock.epoch()
     const entries = this.#state!.snapshot()
     const isWritten = !entries.map(entry => this.#append(entry)).includes(null)
     this.#bytesMax = isWritten ? Math.max(this.#bytesMin, 3 * (this.#bytes - before)) : 2 * this.#bytes

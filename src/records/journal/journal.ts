@@ -139,7 +139,8 @@ export class Journal {
     this.#hasEnded = true
     await this.#part?.file.close()
     await this.#files.idle()
-    await this.#files.retire()
+    // The next start removes what is left.
+    await this.#files.retire().catch(() => {})
   }
 
   async #writeAll(): Promise<void> {
