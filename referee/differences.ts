@@ -146,6 +146,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     where: [{ steps: /CreateTopics 7: .*to validate$/, paths: /hasId$/ }],
   },
   {
+    what: 'In `dmq/testing`, a fetch that asks for a session gets none',
+    why: 'Faults and the list of requests go by the topics that each fetch names. The protocol allows it. Storage nodes give sessions',
+    where: [{ steps: /asks for a session$/, paths: /^hasSession$/ }],
+  },
+  {
     what: 'A follower serves only clients that name a rack, and sends them to the leader for offsets that it does not have',
     why: 'Kafka serves any client there, and says `OFFSET_OUT_OF_RANGE`. Clients ask the leader after both',
     where: [{ steps: /Fetch 1[56]: at a follower$|at the follower, past the end$/ }],

@@ -389,7 +389,7 @@ describe("what Kafka's clients rely on, byte for byte", () => {
     )
 
     const rows = documented("Kafka's clients")
-    assert.equal(rows.length, 3)
+    assert.equal(rows.length, 4)
     for (const { name, type, help } of rows) {
       const family = families.get(name)
       assert.deepEqual([name, family?.type, family?.help], [name, type, help])

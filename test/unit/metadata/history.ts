@@ -126,7 +126,7 @@ export class History {
     const faulty = image.brokers().find(({ fault }) => fault !== undefined)
     const brokerId = faulty?.brokerId ?? this.#chance.pick([this.#brokerId(image), this.#brokerId(image), 99])
     const fault =
-      faulty === undefined ? { reason: 'its disk is full', copies: this.#chance.happens(0.5) } : null
+      this.#count % 60 === 13 ? { reason: 'its disk is full', copies: this.#chance.happens(0.5) } : null
     const brokerEpoch = image.broker(brokerId)?.brokerEpoch ?? 0
     return { type: 'NoteWriteFaultCommand', time: this.#clock, brokerId, brokerEpoch, fault }
   }

@@ -17,7 +17,7 @@ import { History } from './history.ts'
 const SEED = process.env.SEED === undefined ? null : Number(process.env.SEED)
 const RUNS = Number(process.env.RUNS ?? 130)
 const SEEDS = SEED === null ? Array.from({ length: RUNS }, (_, i) => i + 1) : [SEED]
-const COMMANDS = 250
+const COMMANDS = 270
 
 /** Least number of times that each of these happens in a run, on average. Runs in which nothing happens prove nothing. */
 const OFTEN = {
