@@ -15,9 +15,9 @@ import { History } from './history.ts'
  *     SEED=17 node --test test/unit/metadata/invariants.test.ts
  */
 const SEED = process.env.SEED === undefined ? null : Number(process.env.SEED)
-const RUNS = Number(process.env.RUNS ?? 130)
+const RUNS = Number(process.env.RUNS ?? 200)
 const SEEDS = SEED === null ? Array.from({ length: RUNS }, (_, i) => i + 1) : [SEED]
-const COMMANDS = 270
+const COMMANDS = 340
 
 /** Least number of times that each of these happens in a run, on average. Runs in which nothing happens prove nothing. */
 const OFTEN = {
