@@ -67,7 +67,8 @@ for (const [way, source] of Object.entries({ pack: packed!, git: `git+${pathToFi
   assert.equal(await run(project, 'node', '--input-type=module', '-e', WITH_TESTING), 'hello\n')
 
   const prefix = emptyFolder(`${way}-global`)
-  await run(prefix, 'npm', 'install', '--global', '--prefix', prefix, source)
+  // Without --install-links, npm links a global package from git to a folder that it then deletes.
+  await run(prefix, 'npm', 'install', '--global', '--install-links', '--prefix', prefix, source)
   await tryCommand(join(prefix, 'bin', 'dmq'), prefix)
   console.log(`installed by ${way}, locally and globally: a record is written and read`)
 }
