@@ -1,4 +1,4 @@
-import { type StoredLog, type StoredRecord, same, show } from '../brokers/stored-log.ts'
+import { DELETED, type StoredLog, type StoredRecord, same, show } from '../brokers/stored-log.ts'
 import type { Trust } from './brokers-trust.ts'
 import { violated } from './violation.ts'
 
@@ -66,10 +66,13 @@ export class RecordInvariants {
     if (lossy <= (this.#settledEpochs.get(key) ?? -1)) return
     this.#settledEpochs.set(key, lossy)
     const committed = this.#of(key)
-    const kept = committed.findIndex(
+    const differs = committed.findIndex(
       ({ record }, offset) => offset >= log.durableEnd || !same(record, log.records[offset]),
     )
-    if (kept < 0) return
+    let kept = differs < 0 ? committed.length : differs
+    // A record that is compacted away may have been another one. Only an equal record behind it tells.
+    while (kept > 0 && log.records[kept - 1] === DELETED && committed[kept - 1]!.record !== DELETED) kept -= 1
+    if (kept === committed.length) return
     committed.length = kept
     this.#lost()
   }

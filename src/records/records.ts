@@ -69,6 +69,8 @@ export class Records {
   readonly #settler: Settler
   readonly #checkpointer: Checkpointer
   readonly #renewals: Renewals
+  /** Number of repairs that are under way, or wait. */
+  #repairs = 0
   /** Callbacks of logs that are being deleted: called when the deletion is durable. */
   readonly #deletions = new Map<number, () => void>()
   /** Logs that are being cut. Until such a log has its new number, the journal can take no entry about it. */
@@ -326,6 +328,7 @@ export class Records {
 
   /** {@link PartitionLog.compact}. Resolves with the error if it could not go on: nothing is lost by that. Null: there is none. */
   async compact(log: PartitionLog, rules: CompactionRules): Promise<unknown> {
+    if (this.#repairs > 0) return null
     let failure: unknown = null
     const replaced = ({ to }: Gap, bytes: number): Promise<void> => {
       this.measures.compactionBytes += bytes
@@ -379,6 +382,17 @@ export class Records {
     if (offset <= log.settled) log.segments.close()
     else this.#settler.settleSoon(log)
     return isClosed()
+  }
+
+  /** Does the work when the rewrite under way has ended, and begins no compaction meanwhile. On a busy node, repairs would never get a turn otherwise. */
+  async beforeCompactions(work: () => Promise<void>): Promise<void> {
+    this.#repairs += 1
+    try {
+      while (this.#compacting !== null) await this.#compacting.done
+      await work()
+    } finally {
+      this.#repairs -= 1
+    }
   }
 
   /** {@link PartitionLog.repair}. Resolves with false, too, if the batches end with an error, or if another rewrite is under way. */

@@ -92,7 +92,7 @@ test('the image is built, runs without root on a read-only root, and keeps its r
   assert.match(closed.output, /add --insecure/)
   for (const value of ['before', 'after']) {
     const server = start('--insecure')
-    await network.answers(0, 8081, '/health/in-sync', server).catch(() => assert.fail(server.output))
+    await network.answers(0, 8081, '/health/in-sync', server)
     await write(network.client(['c0ffee:9092']), value, value)
     assert.deepEqual(await read(network.client(['c0ffee:9092']), 'before', 1), ['before'])
     assert.equal(await server.stop(), 0)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { Hosts } from '../../bench/lib/hosts.ts'
 import { endWithUs, until } from '../cluster/processes.ts'
-import { scratch } from './tools.ts'
+import { output, scratch } from './tools.ts'
 
 /** A process on one of the machines. */
 export class Running {
@@ -37,6 +37,15 @@ export class Running {
   async kill(): Promise<void> {
     if (this.isRunning) process.kill(-this.child.pid!, 'SIGKILL')
     await this.ended
+    // A child closes its output before it gives up its lock.
+    const threads = () =>
+      output('ps', ['-eL', '-o', 'pgid=,state='])
+        .split('\n')
+        .map(line => line.trim())
+    await until(
+      'its children have ended',
+      async () => !threads().some(line => new RegExp(`^${this.child.pid} +[^Z ]`).test(line)),
+    )
   }
 }
 
@@ -102,9 +111,14 @@ export class Network {
     return answer?.status ?? null
   }
 
-  async answers(machine: number, port: number, path: string, { output, isRunning }: Running): Promise<void> {
-    assert.ok(isRunning, output)
-    await until(`${path} at machine ${machine}`, async () => (await this.status(machine, port, path)) === 200)
+  async answers(machine: number, port: number, path: string, running: Running): Promise<void> {
+    await until(
+      () => `${path} at machine ${machine}\n${running.output.slice(-5_000)}`,
+      async () => {
+        assert.ok(running.isRunning, running.output)
+        return (await this.status(machine, port, path)) === 200
+      },
+    )
   }
 
   /** Returns a client on another machine. `route` changes an address on the way, as a published port does. */

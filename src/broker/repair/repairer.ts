@@ -59,16 +59,20 @@ export class Repairer {
     for (const held of this.#due) {
       this.#due.delete(held)
       this.#unrepaired.delete(held)
-      // The replica may have moved away meanwhile.
-      if (this.#isStopped || this.#parts.held(held.topicId, held.id) !== held) continue
-      this.#parts.records.closeGaps(held.log)
-      for (const range of rangesToMend(this.#parts.place.image, held)) await this.#repair(held, range)
-      if (held.log.isDamaged && (await this.#deleteAsOthers(held))) this.#due.add(held)
-      if (held.log.isDamaged) this.#unrepaired.add(held)
+      await this.#parts.records.beforeCompactions(() => this.#mend(held))
     }
     this.#isWorking = false
 
     this.#tryAgainLater()
+  }
+
+  async #mend(held: HeldPartition): Promise<void> {
+    // The replica may have moved away meanwhile.
+    if (this.#isStopped || this.#parts.held(held.topicId, held.id) !== held) return
+    this.#parts.records.closeGaps(held.log)
+    for (const range of rangesToMend(this.#parts.place.image, held)) await this.#repair(held, range)
+    if (held.log.isDamaged && (await this.#deleteAsOthers(held))) this.#due.add(held)
+    if (held.log.isDamaged) this.#unrepaired.add(held)
   }
 
   /**

@@ -109,3 +109,17 @@ test('without further writes: overdue records are compacted, and each tombstone 
     [[], null],
   )
 })
+
+test('a repair gets its turn after the compaction under way, and before the next', async () => {
+  const { segment, compact, log, records } = await opened()
+  for (let i = 0; i < 2; i++) await segment(keyed(0, 14))
+  const first = compact({ before: 14 })
+  await records.beforeCompactions(async () => {
+    assert.equal(log.compactedEnd, 14)
+    await compact()
+    assert.equal(log.compactedEnd, 14)
+  })
+  await first
+  await compact()
+  assert.equal(log.compactedEnd, 28)
+})
