@@ -126,6 +126,8 @@ export class BrokerMachine {
 
   /** Brings the disk back. It hides what was written meanwhile. The process must be gone. */
   mount(): void {
+    // Others may have removed tombstones because the folder in its place had compacted past them.
+    if ([...this.logs.values()].some(({ real }) => (real?.compactedEnd ?? 0) > 0)) this.wasPutBack = true
     this.#mount!()
     this.#mount = null
   }
