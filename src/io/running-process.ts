@@ -13,8 +13,7 @@ export type ProcessName = {
 /** Linux tells when a process started; elsewhere a live pid must be enough. */
 export function nameOfProcess(pid: number): ProcessName {
   const bootId = readOr('/proc/sys/kernel/random/boot_id', 'unknown').trim()
-  const stat = readOr(`/proc/${pid}/stat`, '')
-  const startedAt = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? 'unknown'
+  const startedAt = statOf(pid)[19] ?? 'unknown'
   return { pid, bootId, startedAt, host: hostname() }
 }
 
@@ -24,8 +23,16 @@ export function isRunning(name: ProcessName): boolean {
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EPERM'
   }
+  // A process that has ended keeps its pid until its parent takes note, which the first process of a container may never do.
+  if (statOf(name.pid)[0] === 'Z') return false
   const now = nameOfProcess(name.pid)
   return now.bootId === name.bootId && now.startedAt === name.startedAt
+}
+
+/** Returns the fields behind the name of the program. */
+function statOf(pid: number): string[] {
+  const stat = readOr(`/proc/${pid}/stat`, '')
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')
 }
 
 function readOr(path: string, otherwise: string): string {
