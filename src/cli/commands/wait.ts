@@ -123,20 +123,20 @@ async function dangers({ client, timeoutMs }: Session, key: ClusterKey, brokerId
   ]
 }
 
-function quorumDanger(
-  { voters, nodeId }: QuorumView,
-  { host, pairedMetadataServiceId }: BrokerView,
-): string[] {
-  const beside = voters.filter(voter => voter.host === host)
-  // Where several voters share the machine, as under `dmq up`, it is not the machine that is stopped.
-  const own = beside.length === 1 ? beside[0] : beside.find(({ id }) => id === pairedMetadataServiceId)
-  if (own === undefined) return []
-  const isThere = ({ id, matchIndex, lastContactMs }: (typeof voters)[number]): boolean =>
-    id === nodeId || (matchIndex !== null && (lastContactMs ?? 0) <= SILENT_MS)
-  const others = voters.filter(voter => voter !== own)
-  if (2 * others.filter(isThere).length > voters.length) return []
-  const away = others.filter(voter => !isThere(voter)).map(({ id }) => `, and metadata node ${id} is away`)
+function quorumDanger({ voters, nodeId }: QuorumView, { pairedMetadataServiceId }: BrokerView): string[] {
+  const there = voters.filter(
+    ({ id, matchIndex, lastContactMs }) =>
+      id === nodeId || (matchIndex !== null && (lastContactMs ?? 0) <= SILENT_MS),
+  )
+  const away = voters.filter(voter => !there.includes(voter))
+  // The broker's pair shares its machine. Without a pair, any voter may: so none may be away that makes that the last one.
+  const losesVoter =
+    pairedMetadataServiceId === null
+      ? away.length > 0
+      : there.some(({ id }) => id === pairedMetadataServiceId)
+  if (!losesVoter || 2 * (there.length - 1) > voters.length) return []
+  const awayText = away.map(({ id }) => `, and metadata node ${id} is away`).join('')
   return [
-    `the quorum would be lost without metadata node ${own.id}: it has ${counted(voters.length, 'voter')}${away.join('')}`,
+    `the quorum cannot do without the metadata node of its machine: it has ${counted(voters.length, 'voter')}${awayText}`,
   ]
 }
