@@ -80,12 +80,12 @@ describe(`hostile clients, FUZZ_SEED=${SEED}`, () => {
     const node = cluster.storage[0]!
     const silent = await Promise.all(Array.from({ length: 200 }, () => announce(100 * MIB)))
     try {
-      await until('all memory is taken', async () => (await takenBytes(node)) >= 256 * MIB)
+      await until('all memory is taken', async () => (await takenBytes(node)) >= 96 * MIB)
       await writer.more(5)
       const topics = [{ name: SPARED, partitions: [{ partitionMaxBytes: 1_000 }] }]
       const answer = await exchange(ports[0]!, sent('Fetch', 11, { maxBytes: 1_000, topics }))
       assert.ok(answer.topics[0].partitions[0].records[0].length > 0)
-      assert.ok((await takenBytes(node)) <= 356 * MIB)
+      assert.ok((await takenBytes(node)) <= 196 * MIB)
     } finally {
       for (const client of silent) client.close()
     }
