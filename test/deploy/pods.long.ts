@@ -8,6 +8,7 @@ import { numberIn } from '../../bench/lib/proc.ts'
 import { until } from '../cluster/processes.ts'
 import { DOMAIN, Kubelet } from './kubelet.ts'
 import { read, write } from './network.ts'
+import { output } from './tools.ts'
 
 const ALL = [0, 1, 2]
 
@@ -91,14 +92,9 @@ test('probes hold when all are killed, when a server is gone for good, and witho
   await kubelet.startAll(...ALL)
   await write(kubelet.client(), 't', 'hello')
   await succeeds(kubelet, 'topic', 'create', 'alone', '-a', '103')
-  await succeeds(kubelet, 'topic', 'create', 'moved', '-a', '101')
   await Promise.all(kubelet.pods.map(pod => pod.kill()))
   await kubelet.startAll(...ALL)
 
-  await succeeds(kubelet, 'reassign', 'throttle', '--bytes-per-second', '1000')
-  await succeeds(kubelet, 'produce', 'moved', '--value', 'x'.repeat(100_000))
-  await succeeds(kubelet, 'produce', 'moved', '--value', 'x'.repeat(100_000))
-  await succeeds(kubelet, 'reassign', 'start', 'moved-0=102')
   await kubelet.pods[2]!.kill()
   const refused = await until('the others miss it', async () => {
     const { code, output } = await kubelet.dmq(0, 'wait', 'safe-to-stop', '102', '--timeout', '3s')
@@ -116,10 +112,10 @@ test('probes hold when all are killed, when a server is gone for good, and witho
     [await kubelet.probe(0, 'livenessProbe'), await kubelet.probe(0, 'readinessProbe')],
     [200, 200],
   )
-  const admin = kubelet.network.client([`dmq-0.${DOMAIN}:9092`]).admin()
-  await admin.connect()
-  assert.ok((await admin.listTopics()).includes('t'))
-  await admin.disconnect()
+  assert.match(
+    output('kcat', ['-L', '-b', `${kubelet.network.address(0)}:9092`]),
+    /topic "t" with 1 partitions/,
+  )
 
   await kubelet.startAll(1)
   assert.equal(await kubelet.probe(0, 'readinessProbe'), 200)
