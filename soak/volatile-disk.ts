@@ -1,6 +1,6 @@
 import { readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import type { AsyncDisk, AsyncFile } from '../src/io/async-disk.ts'
+import { type AsyncDisk, type AsyncFile, inOnePiece } from '../src/io/async-disk.ts'
 import { nodeAsyncDisk } from '../src/io/node-async-disk.ts'
 
 /**
@@ -72,17 +72,27 @@ class VolatileFile implements AsyncFile {
   }
 
   async size(): Promise<number> {
-    const ends = this.#written.map(({ bytes, position }) => position + bytes.length)
-    return Math.max(await this.#file.size(), ...ends)
+    const end = this.#written.reduce(
+      (most, { bytes, position }) => Math.max(most, position + bytes.length),
+      0,
+    )
+    return Math.max(await this.#file.size(), end)
   }
 
   async read(target: Buffer, position: number): Promise<number> {
-    if (this.#written.length > 0) await this.sync()
-    return this.#file.read(target, position)
+    const written = [...this.#written]
+    let count = await this.#file.read(target, position)
+    for (const { bytes, position: at } of written) {
+      const [from, to] = [Math.max(at, position), Math.min(at + bytes.length, position + target.length)]
+      if (from >= to) continue
+      bytes.copy(target, from - position, from - at, to - at)
+      count = Math.max(count, to - position)
+    }
+    return count
   }
 
-  async write(bytes: Buffer, position: number): Promise<void> {
-    this.#written.push({ bytes: Buffer.from(bytes), position })
+  async write(bytes: Buffer | readonly Buffer[], position: number): Promise<void> {
+    this.#written.push({ bytes: Buffer.from(inOnePiece(bytes)), position })
   }
 
   writeDurably(bytes: Buffer, position: number): Promise<void> {
@@ -90,7 +100,9 @@ class VolatileFile implements AsyncFile {
   }
 
   async sync(): Promise<void> {
-    for (const { bytes, position } of this.#written.splice(0)) await this.#file.write(bytes, position)
+    const written = new Set(this.#written)
+    for (const { bytes, position } of written) await this.#file.write(bytes, position)
+    this.#written = this.#written.filter(one => !written.has(one))
     await this.#file.sync()
   }
 
