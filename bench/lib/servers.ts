@@ -58,7 +58,7 @@ export class Member {
     this.#start = start
     this.#child = start()
     // A measurement that fails leaves no process behind.
-    process.once('exit', () => this.#child.kill('SIGKILL'))
+    process.setMaxListeners(process.getMaxListeners() + 1).once('exit', () => this.#child.kill('SIGKILL'))
   }
 
   get pid(): number {

@@ -167,15 +167,16 @@ function headerChecksum(part: Buffer, at: number): number {
 }
 
 /**
- * True if the write of the last frame, which begins at `at`, may have been interrupted. Then at least one sector of the frame is still all zero. If
+ * True if the write of the last frame, which begins at `at`, may have been interrupted. Then at least one sector of the frame is still all zero, or has no stamp. If
  * the header is damaged, the length of the frame is not known: only the sectors of the header are checked.
  */
-export function isUnfinished({ bytes: part, sectorBytes }: PartContent, at: number): boolean {
+export function isUnfinished({ bytes: part, sectorBytes, unstamped = -1 }: PartContent, at: number): boolean {
   const header = at + HEADER_BYTES
   if (header > part.length) return true
   const sectorEnd = Math.ceil(header / sectorBytes) * sectorBytes
   const end = isHeaderSound(part, at) ? at + part.readUInt32LE(at) : sectorEnd
-  return hasZeroSector(part, at, Math.min(end, part.length), sectorBytes)
+  const hasUnstamped = unstamped >= at && unstamped - sectorBytes + 1 < end
+  return hasUnstamped || hasZeroSector(part, at, Math.min(end, part.length), sectorBytes)
 }
 
 /** True if a sector from `from` to `to` is all zero, as it was before anything was written there. */

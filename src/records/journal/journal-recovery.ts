@@ -24,7 +24,7 @@ import { positionOf, SECTOR_BYTES, withoutStamps } from './sectors.ts'
  * | zeros where a frame should begin, nothing behind them | the end |
  * | sectors of an older part, in a file that was used again | taken as zeros |
  * | the last frame is sound | the process before this one may not have synced it: it is written again |
- * | the last frame has a sector of zeros, and its checksum is wrong | its write was interrupted, and nobody was told that it is durable: it is ignored |
+ * | the last frame has a sector of zeros or without a stamp, and its checksum is wrong | its write was interrupted, and nobody was told that it is durable: it is ignored |
  * | frames with damaged tables, sound ones behind them | those are taken; the next tells which logs lost something, if no more than a sector is bad |
  * | a damaged batch, in a frame that is followed by another | the rest of the frame is taken |
  * | the last frame is damaged, without a sector of zeros | its sound batches are taken, and the damage is reported |

@@ -13,7 +13,12 @@ export const SECTOR_BYTES = 512
 export const PAYLOAD_BYTES = 504
 
 /** The frames of a part, without header and stamps. `sectorBytes`: how many of these bytes a sector has. */
-export type PartContent = { readonly bytes: Buffer; readonly sectorBytes: number }
+export type PartContent = {
+  readonly bytes: Buffer
+  readonly sectorBytes: number
+  /** The last byte of the first sector that has no stamp: a write that failed may have ended inside it. */
+  readonly unstamped?: number
+}
 
 function checkOf(sequence: number, salt: number): number {
   const mixed = Math.imul(sequence ^ salt ^ 0x5bd1_e995, 0x85eb_ca6b)
@@ -35,15 +40,17 @@ export function stampSectors(memory: Buffer, sequence: number, salt: number): vo
 /** Undoes {@link stampSectors}, in place. Sectors of other parts become zeros. */
 export function withoutStamps(sectors: Buffer, sequence: number, salt: number): PartContent {
   const count = Math.floor(sectors.length / SECTOR_BYTES)
+  let unstamped = Number.POSITIVE_INFINITY
   for (let sector = 0; sector < count; sector++) {
     const [from, to] = [sector * SECTOR_BYTES, sector * PAYLOAD_BYTES]
     const stamped = sectors.readUInt32LE(from + PAYLOAD_BYTES)
-    const isOld =
-      stamped !== sequence && sectors.readUInt32LE(from + PAYLOAD_BYTES + 4) === checkOf(stamped, salt)
+    const check = sectors.readUInt32LE(from + PAYLOAD_BYTES + 4)
+    const isOld = stamped !== sequence && check === checkOf(stamped, salt)
+    if (stamped === 0 && check === 0) unstamped = Math.min(unstamped, to + PAYLOAD_BYTES - 1)
     if (isOld) sectors.fill(0, to, to + PAYLOAD_BYTES)
     else sectors.copyWithin(to, from, from + PAYLOAD_BYTES)
   }
-  return { bytes: sectors.subarray(0, count * PAYLOAD_BYTES), sectorBytes: PAYLOAD_BYTES }
+  return { bytes: sectors.subarray(0, count * PAYLOAD_BYTES), sectorBytes: PAYLOAD_BYTES, unstamped }
 }
 
 /** Returns where a byte of the content lies behind the header. */
