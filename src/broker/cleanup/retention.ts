@@ -10,6 +10,7 @@ import { isDeleting } from './cleanup-policy.ts'
 const EVERY_MS = 30_000
 const SOON_MS = 500
 const ASKED_AT_ONCE = 16
+const RULES = ['retention.ms', 'retention.bytes', 'cleanup.policy']
 
 export type RetentionParts = {
   readonly place: Place
@@ -25,47 +26,59 @@ export type RetentionParts = {
 export class Retention {
   readonly #parts: RetentionParts
   #timer: Timer
+  #soon: Timer | null = null
   #isStopped = false
-  #isSoon = false
   /** The version of the metadata at the last look. */
   #version = 0
+  /** What each topic kept then, by its id. */
+  #rules = new Map<string, string>()
 
   constructor(parts: RetentionParts) {
     this.#parts = parts
-    this.#timer = this.#lookIn(EVERY_MS)
+    this.#timer = this.#lookLater()
   }
 
   stop(): void {
     this.#isStopped = true
     this.#timer.cancel()
+    this.#soon?.cancel()
   }
 
   /** A topic may keep less now. */
   metadataChanged(): void {
-    if (this.#isSoon || this.#parts.place.image.version === this.#version) return
-    this.#isSoon = true
-    this.#timer.cancel()
-    this.#timer = this.#lookIn(SOON_MS)
+    if (this.#soon !== null || this.#isStopped || this.#parts.place.image.version === this.#version) return
+    this.#soon = this.#parts.clock.timer(SOON_MS, () => {
+      this.#soon = null
+      return this.look('changed')
+    })
   }
 
-  #lookIn(ms: number): Timer {
-    return this.#parts.clock.timer(ms, () => {
-      this.#isSoon = false
-      this.#timer = this.#lookIn(EVERY_MS)
+  #lookLater(): Timer {
+    return this.#parts.clock.timer(EVERY_MS, () => {
+      this.#timer = this.#lookLater()
       return this.look()
     })
   }
 
-  /** Resolves when everything that is too old is gone. */
-  async look(): Promise<void> {
+  /** Resolves when everything that is too old is gone: in all topics, or in those whose retention has changed. */
+  async look(topics: 'all' | 'changed' = 'all'): Promise<void> {
     const deleting: Promise<void>[] = []
     const { image } = this.#parts.place
+    const before = this.#rules
     this.#version = image.version
+    this.#rules = new Map()
     if (!this.#parts.isCopying()) deleting.push(this.#deleteAsLeaders())
     for (const held of this.#parts.held()) {
       const topic = image.topicById(held.topicId)
-      if (topic === undefined || !held.replica.isLeader || held.end === held.start) continue
-      const from = this.#keptFrom(held, image.configOf(topic, held.replica.brokerId))
+      if (topic === undefined) continue
+      const config = image.configOf(topic, held.replica.brokerId)
+      const rules = RULES.map(name => config[name]).join()
+      this.#rules.set(topic.id, rules)
+      const hasChanged = before.has(topic.id)
+        ? before.get(topic.id) !== rules
+        : topic.modifiedAt > topic.createdAt
+      if (!held.replica.isLeader || held.end === held.start || (topics === 'changed' && !hasChanged)) continue
+      const from = this.#keptFrom(held, config)
       if (from > held.start) deleting.push(held.deleteBefore(from))
     }
     await Promise.all(deleting)

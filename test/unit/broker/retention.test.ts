@@ -66,3 +66,35 @@ test('a clock that is ahead of the controller makes no record old', async () => 
     assert.equal(held.end - held.start, kept)
   }
 })
+
+test('a change of the metadata has only those topics looked at whose retention has changed', async () => {
+  await using brokers = new Brokers()
+  for (const name of ['same', 'lowered']) brokers.createTopic(name, 1, { 'retention.ms': '604800000' }, [1])
+  await brokers.start(1)
+  const all = ['same', 'lowered'].map(name => brokers.held(1, name))
+  for (const held of all) appendTo(held, batchOf({ timestamp: 1 }))
+  await until(
+    () => 'they are committed',
+    () => all.every(held => held.highWatermark === 1),
+  )
+  const { place } = brokers.broker(1)
+  const retention = new Retention({
+    isCopying: () => true,
+    startOf: async () => null,
+    place,
+    clock: nodeClock,
+    held: () => all,
+  })
+  retention.stop()
+  await retention.look('changed')
+  brokers.machine.accept({
+    type: 'UpdateTopicConfigCommand',
+    topicName: 'lowered',
+    config: { 'retention.ms': '1000' },
+  })
+  await retention.look('changed')
+  assert.deepEqual(
+    all.map(({ start }) => start),
+    [0, 1],
+  )
+})
