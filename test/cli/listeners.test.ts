@@ -10,7 +10,9 @@ test('brokers that clients cannot reach are told of, and an address that nobody 
   })
   const register = (brokerId: number, host: string, ...listeners: [string, string][]) =>
     cluster.write('POST', '/brokers', {
-      ...{ brokerId, host, port: 8_081 },
+      brokerId,
+      host,
+      port: 8_081,
       listeners: listeners.map(([name, host]) => ({ name, host, port: 9_092 })),
     })
   for (const refused of [await register(1, '0.0.0.0'), await register(1, 'a', ['KAFKA', '::'])])

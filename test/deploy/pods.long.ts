@@ -170,6 +170,7 @@ test("with a producer and 100 slow consumers, a server stays below the chart's l
       await consumer.connect()
       await consumer.subscribe({ topic: 't', fromBeginning: true })
       await consumer.run({
+        // Being slow is what these consumers are for.
         eachMessage: () => new Promise(resolve => setTimeout(resolve, 200, void reads[i]!++)),
       })
       return consumer
