@@ -2,7 +2,6 @@ import { Command } from 'commander'
 import { addClusterCommands } from './cli/cli.ts'
 import { usageError } from './cli/failure.ts'
 import { addServerCommands } from './server/commands.ts'
-import { readClusterKey } from './server/options/cluster-key.ts'
 import { VERSION } from './server/version.ts'
 
 /** Returns `dmq` with all its commands. With `asJson` it throws mistakes in the command line without printing them. */
@@ -16,6 +15,6 @@ export function createProgram({ asJson = false } = {}): Command {
     )
     .exitOverride()
   addServerCommands(program)
-  addClusterCommands(program, readClusterKey)
+  addClusterCommands(program)
   return program
 }

@@ -62,7 +62,9 @@ test('files, sockets and clocks are reached through io alone', () => {
   // The log in a database has its driver in the same folder. Only nodes with such a log load it.
   const mayTouchTheWorld = /^src\/(io|server|testing|cli|raft-log\/sql)\//
   for (const file of files.filter(name => !mayTouchTheWorld.test(name))) {
-    const touched = importsOf(file, true).filter(name => world.test(name) && !NODE_EVERYWHERE.includes(name))
+    const isAllowed = (name: string) =>
+      NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && roomOf(file) === 'security')
+    const touched = importsOf(file, true).filter(name => world.test(name) && !isAllowed(name))
     assert.deepEqual(touched, [], `${file} imports ${touched}`)
     const code = readFileSync(join(root, file), 'utf8')
     assert.doesNotMatch(

@@ -35,6 +35,7 @@ import { brokerDisk } from './broker-disk.ts'
 import { type BrokerMachine, DATA_FOLDER, RECORDS_FOLDER } from './broker-machine.ts'
 import { EndpointTable } from './endpoint-table.ts'
 import { type FollowedLogsParts, followLogs, keyOfLog } from './followed-logs.ts'
+import { openSecurity } from './open-security.ts'
 import type { BrokerPlan } from './plan.ts'
 import { VirtualHttp } from './virtual-http.ts'
 import { type Offer, VirtualDialer } from './virtual-sessions.ts'
@@ -160,6 +161,7 @@ export class BrokerProcess implements Site {
     const health = new RecordsHealth({ broker, records, space, ages: clock })
 
     const context: StorageContext = {
+      ...openSecurity(() => node.image, clock),
       broker: node,
       key,
       clock,
@@ -269,6 +271,7 @@ export class BrokerProcess implements Site {
         },
       },
       {
+        ...openSecurity(() => node.image, this.clock),
         sockets: { requestServer },
         clock: this.clock,
         node,

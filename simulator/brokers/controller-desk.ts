@@ -10,6 +10,7 @@ import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import type { ProcessLife } from '../world/process-life.ts'
 import { metadataUrl } from './addresses.ts'
 import { EndpointTable } from './endpoint-table.ts'
+import { openSecurity } from './open-security.ts'
 import type { BrokerPlan } from './plan.ts'
 import { VirtualHttp } from './virtual-http.ts'
 import { asUpgrade, type Offer, offerNetwork } from './virtual-sessions.ts'
@@ -61,6 +62,7 @@ export class ControllerDesk implements Site {
 
     const context: Context = {
       ...parts,
+      ...openSecurity(() => parts.metadata.image, clock),
       nodeId,
       clock,
       http,

@@ -4,6 +4,7 @@ import { bodyOf, problemOf } from '../../src/api/http/problem.ts'
 import { validatorFor } from '../../src/api/http/validation.ts'
 import { enter, type Guard } from '../../src/api/rest/authorization.ts'
 import { DmqError, ERRORS } from '../../src/base/errors.ts'
+import { THE_CLUSTER } from '../../src/security/caller.ts'
 import type { Answer, Request } from './wire.ts'
 
 type Row<Context> = { readonly endpoint: Endpoint<Context>; readonly pattern: RegExp }
@@ -49,6 +50,7 @@ export class EndpointTable<Context extends Guard> {
     const { endpoint, pattern } = row
     const { schema } = endpoint
     const call: Call = {
+      caller: THE_CLUSTER,
       params: checked(schema.params, { ...pattern.exec(pathname)!.groups }, 'params'),
       query: checked(schema.querystring, Object.fromEntries(new URLSearchParams(search)), 'querystring'),
       body: checked(schema.body, typeof body === 'string' ? (JSON.parse(body) as unknown) : body, 'body'),

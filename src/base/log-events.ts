@@ -16,6 +16,43 @@ export const LOG_EVENTS = {
     'metadata',
     'Other metadata nodes cannot reach this one at its address, although it reaches them. Check the address in services.json, and firewalls.',
   ),
+  'audit.login': event(
+    'info',
+    'both',
+    'Somebody has logged in. Equal lines come once a minute; `untold` counts the others.',
+  ),
+  'audit.loginFailed': event(
+    'warn',
+    'both',
+    'A login has failed. The line has the cause, which the client is not told.',
+  ),
+  'audit.refused': event('warn', 'both', 'A caller lacks a right. The line names the rule that has decided.'),
+  'audit.wouldRefuse': event(
+    'warn',
+    'both',
+    'The same while rights are only logged: the request was served.',
+  ),
+  'certificate.expires': event(
+    'warn',
+    'both',
+    'A certificate of this node expires within 30 days. The line comes once a day.',
+  ),
+  'certificate.reloaded': event(
+    'info, error',
+    'both',
+    'The files of certificates have changed. At level error they are bad, and the old ones stay in force.',
+  ),
+  'security.changed': event('info', 'metadata', 'A user, an ACL or the security mode has changed.'),
+  'security.kept': event(
+    'error',
+    'both',
+    'The node keeps a newer security mode than the metadata has, or cannot write it to its disk.',
+  ),
+  'security.open': event(
+    'warn',
+    'both',
+    'Other machines reach the REST API of this node, and need no login.',
+  ),
   'broker.amended': event(
     'info',
     'metadata',

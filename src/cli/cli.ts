@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { acl } from './commands/acl.ts'
 import { broker } from './commands/broker.ts'
 import { cluster } from './commands/cluster.ts'
 import { config } from './commands/config.ts'
@@ -8,19 +9,22 @@ import { features } from './commands/features.ts'
 import { group } from './commands/group.ts'
 import { history } from './commands/history.ts'
 import { leader } from './commands/leader.ts'
+import { login } from './commands/login.ts'
 import { plan } from './commands/plan.ts'
 import { produce } from './commands/produce.ts'
 import { quorum } from './commands/quorum.ts'
 import { quota } from './commands/quota.ts'
 import { reassign } from './commands/reassign.ts'
 import { rebalance } from './commands/rebalance.ts'
+import { role } from './commands/role.ts'
+import { security } from './commands/security.ts'
 import { topic } from './commands/topic.ts'
 import { transaction } from './commands/transaction.ts'
+import { user } from './commands/user.ts'
 import { wait } from './commands/wait.ts'
-import type { ReadKey } from './key-option.ts'
 
 /** Entry point of this room: adds the commands that talk to a running cluster. They use only its REST API. */
-export function addClusterCommands(program: Command, readKey: ReadKey): void {
+export function addClusterCommands(program: Command): void {
   topic(program)
   produce(program)
   consume(program)
@@ -30,13 +34,18 @@ export function addClusterCommands(program: Command, readKey: ReadKey): void {
   transaction(program)
   config(program)
   quota(program)
+  login(program)
+  user(program)
+  role(program)
+  acl(program)
+  security(program)
   reassign(program)
   rebalance(program)
   features(program)
   cluster(program)
-  quorum(program, readKey)
+  quorum(program)
   history(program)
   explain(program)
   plan(program)
-  wait(program, readKey)
+  wait(program)
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander'
 import type { ClusterKey } from '../io/cluster-key.ts'
+import { clusterKeyFor } from './login/credentials.ts'
 import { RequestFailed } from './rest-client.ts'
+import type { Session } from './session.ts'
 import { clusterOptions, isTyped } from './session.ts'
-
-export type ReadKey = (file: string | null, secret: string | null) => ClusterKey | null
 
 /** Adds the options of a cluster command that needs the cluster key. */
 export function withKey(command: Command): Command {
@@ -14,14 +14,13 @@ export function withKey(command: Command): Command {
   )
 }
 
-export function keyOf(command: Command, readKey: ReadKey): ClusterKey {
-  const { clusterKeyFile } = command.optsWithGlobals<{ clusterKeyFile?: string }>()
-  const { DMQ_CLUSTER_KEY, CLUSTER_KEY } = process.env
-  const secret = isTyped(command, 'clusterKeyFile') ? null : DMQ_CLUSTER_KEY || CLUSTER_KEY || null
-  const key = readKey(clusterKeyFile ?? null, secret)
+/** Null: the command logs in as a user, whose rights count instead. */
+export function keyOf(command: Command, { credentials }: Session): ClusterKey | null {
+  if (credentials.isUser) return null
+  const key = clusterKeyFor(command.optsWithGlobals(), isTyped(command, 'clusterKeyFile'))
   if (key !== null) return key
   throw new RequestFailed(
     'UNAUTHENTICATED',
-    'the quorum is shown to holders of the cluster key only; give --cluster-key-file',
+    'the quorum is shown to holders of the cluster key only; give --cluster-key-file, or run dmq login',
   )
 }

@@ -9,8 +9,9 @@ const POLL_MS = 300
 export const SILENT_MS = 3_000
 
 /** Proves the cluster key with every request. */
-export function proofs(key: ClusterKey): NonNullable<RestRequest['headers']> {
-  return (method, path, body) => ({ authorization: authorize(key, Date.now(), { method, path, body }) })
+export function proofs(key: ClusterKey | null): NonNullable<RestRequest['headers']> {
+  return (method, path, body) =>
+    key === null ? {} : { authorization: authorize(key, Date.now(), { method, path, body }) }
 }
 
 /**
@@ -19,7 +20,7 @@ export function proofs(key: ClusterKey): NonNullable<RestRequest['headers']> {
  */
 export async function leaderView(
   client: RestClient,
-  key: ClusterKey,
+  key: ClusterKey | null,
   timeoutMs: number,
 ): Promise<QuorumView> {
   const request = { ...STATUS, headers: proofs(key) }
@@ -53,7 +54,7 @@ function addressesOf({ voters }: QuorumView, controller: string): string[] {
 }
 
 /** Returns what is known without a controller: the view of the node with the most committed entries. Null: no node answers. */
-export async function lastKnown(client: RestClient, key: ClusterKey): Promise<QuorumView | null> {
+export async function lastKnown(client: RestClient, key: ClusterKey | null): Promise<QuorumView | null> {
   const views: QuorumView[] = []
   for (const url of client.urls) {
     const view = await client.askOne<QuorumView>(url, { ...STATUS, headers: proofs(key) })

@@ -16,10 +16,14 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
   REASSIGNMENT_IN_PROGRESS: ({ topic, partition }) =>
     `Wait for it (dmq reassign list), or cancel it: dmq reassign cancel ${topic}-${partition}`,
   NO_REASSIGNMENT_IN_PROGRESS: () => 'dmq reassign list shows the moves there are.',
-  UNAUTHENTICATED: ({ proof }) =>
-    proof === 'of another time'
+  UNAUTHENTICATED: ({ proof, login }) => {
+    if (login !== undefined) return 'Run dmq login, or set DMQ_USER and DMQ_PASSWORD.'
+    return proof === 'of another time'
       ? 'Set the clock of this machine, or of the node.'
-      : 'Give the key of this cluster with --cluster-key-file or CLUSTER_KEY_FILE.',
+      : 'Give the key of this cluster with --cluster-key-file or CLUSTER_KEY_FILE.'
+  },
+  TLS_REQUIRED: () => 'Run dmq login with --ca-file.',
+  WOULD_CUT_OFF: () => 'Mend that and wait a minute, or add --force.',
   NOT_CONTROLLER: () => 'Can it be reached from here? -b names the nodes to ask.',
 }
 

@@ -1,5 +1,6 @@
 import { messageOf } from '../base/errors.ts'
-import { type HttpAnswer, HttpClient, neverSent } from '../io/http-client.ts'
+import type { HttpOptions } from '../io/http-client.ts'
+import { type HttpAnswer, HttpClient, isUntrusted, neverSent } from '../io/http-client.ts'
 import { type ErrorView, inOurWords } from './remedies.ts'
 
 /** A request that was answered with an error, or not at all. `code` is the contract's, or UNREACHABLE. */
@@ -30,7 +31,8 @@ const ATTEMPT_TIMEOUT_MS = 5_000
  * tried again at the next node until `timeoutMs` is over. A write whose outcome is unknown is never repeated.
  */
 export class RestClient {
-  readonly #http = new HttpClient()
+  readonly #http: HttpClient
+  readonly #options: HttpOptions
   readonly #timeoutMs: number
   readonly #prepare: (answer: unknown) => unknown
   #urls: string[]
@@ -40,7 +42,10 @@ export class RestClient {
     bootstrap: readonly string[],
     timeoutMs: number,
     prepare = (answer: unknown): unknown => answer,
+    http: HttpOptions = {},
   ) {
+    this.#options = http
+    this.#http = new HttpClient(http)
     this.#prepare = prepare
     this.#urls = [...bootstrap]
     this.#timeoutMs = timeoutMs
@@ -89,12 +94,9 @@ export class RestClient {
     return { ...answer, body: this.#prepare(answer.body) }
   }
 
-  #refused({ status, headers, body }: HttpAnswer): RequestFailed {
-    const { error = { code: `HTTP_${status}`, message: `answered ${status}` } } = (body ?? {}) as {
-      error?: ErrorView
-    }
-    const { code, message, details } = inOurWords(error)
-    const failed = new RequestFailed(code, message, details)
+  #refused(answer: HttpAnswer): RequestFailed {
+    const { status, headers } = answer
+    const failed = failureIn(answer)
     if (status !== 503) throw failed
     const controller = headers['x-controller-url']
     if (typeof controller === 'string') this.preferred(controller)
@@ -110,6 +112,11 @@ export class RestClient {
     if (answer.status < 300) return answer.body as T
     this.#refused(answer)
     return null
+  }
+
+  /** Returns a client for one other node, with the same login. It must be closed too. */
+  at(url: string, timeoutMs: number): RestClient {
+    return new RestClient([url], timeoutMs, undefined, this.#options)
   }
 
   /** The nodes to ask, in this order. */
@@ -135,10 +142,29 @@ export class RestClient {
 /** A write that was sent and not answered may have been done: repeating it is for the user to decide. */
 function unreachable({ method }: RestRequest, url: string, error: unknown): RequestFailed {
   const why = messageOf(error) || (error as NodeJS.ErrnoException).code
+  if (isUntrusted(error))
+    throw new RequestFailed(
+      'UNREACHABLE',
+      `the certificate of ${url} is not trusted (${why}). Give the ca.crt of the cluster with --ca-file, and a host that its certificate names`,
+    )
+  if ((error as NodeJS.ErrnoException).code === 'EPROTO')
+    return new RequestFailed(
+      'UNREACHABLE',
+      `${url} speaks no TLS. Start that node with --tls-dir, or leave out --ca-file`,
+    )
   if (method === 'GET' || neverSent(error))
     return new RequestFailed('UNREACHABLE', `no answer from ${url} (${why})`)
   throw new RequestFailed(
     'COMMIT_TIMEOUT',
     `${url} broke off without an answer (${why}): the outcome is unknown; look before you repeat it`,
   )
+}
+
+/** Returns the error that a node has answered with. */
+export function failureIn({ status, body }: Pick<HttpAnswer, 'status' | 'body'>): RequestFailed {
+  const { error = { code: `HTTP_${status}`, message: `answered ${status}` } } = (body ?? {}) as {
+    error?: ErrorView
+  }
+  const { code, message, details } = inOurWords(error)
+  return new RequestFailed(code, message, details)
 }

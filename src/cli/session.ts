@@ -2,10 +2,11 @@ import type { Command } from 'commander'
 import { printable, printableValue } from '../base/printable.ts'
 import { readServices } from '../io/services.ts'
 import { duration } from './arguments.ts'
+import type { Credentials } from './login/credentials.ts'
+import { credentialsFor } from './login/credentials.ts'
+import { DEFAULT_BOOTSTRAP, savedLoginFor } from './login/login-file.ts'
 import { printJson, printText } from './output.ts'
 import { RestClient } from './rest-client.ts'
-
-export const DEFAULT_BOOTSTRAP = 'http://localhost:9091,http://localhost:9092,http://localhost:9093'
 
 /** The storage nodes of `dmq up`. */
 const DEFAULT_STORAGE = ['http://localhost:8081', 'http://localhost:8082', 'http://localhost:8083']
@@ -13,6 +14,7 @@ const DEFAULT_STORAGE = ['http://localhost:8081', 'http://localhost:8082', 'http
 /** Everything that a command needs to talk to a cluster, and to the user or a program that reads the output. */
 export type Session = {
   readonly client: RestClient
+  readonly credentials: Credentials
   readonly print: (value: unknown, forPeople: () => string) => void
   /** Prints something that must be known about the answer, on the standard error output. */
   readonly note: (code: string, message: string) => void
@@ -24,7 +26,7 @@ export type Session = {
 
 /** Adds the options that all cluster commands share. */
 export function clusterOptions(command: Command): Command {
-  return command
+  return tlsOptions(command)
     .option(
       '-b, --bootstrap <urls>',
       'metadata nodes to ask, with commas (DMQ_BOOTSTRAP)',
@@ -44,12 +46,44 @@ export function clusterOptions(command: Command): Command {
     .option('--json', 'print JSON')
 }
 
-/** Runs one command with a client, and closes it. */
-export async function inSession(command: Command, work: (session: Session) => Promise<void>): Promise<void> {
+export function tlsOptions(command: Command): Command {
+  return command
+    .option(
+      '--ca-file <file>',
+      'use TLS, and trust the issuers in this file (DMQ_CA_FILE)',
+      process.env.DMQ_CA_FILE || undefined,
+    )
+    .option(
+      '--tls-dir <folder>',
+      'log in with the certificate of a user or a node in this folder (DMQ_TLS_DIR)',
+      process.env.DMQ_TLS_DIR || undefined,
+    )
+}
+
+/** Runs one command with a client, and closes it. `authorization` takes the place of any other login. */
+export async function inSession(
+  command: Command,
+  work: (session: Session) => Promise<void>,
+  authorization?: string,
+): Promise<void> {
   const { timeout, json } = command.optsWithGlobals<{ timeout: number; json?: boolean }>()
-  const { urls, storageUrls } = nodesToAsk(command)
+  const named = nodesToAsk(command)
+  const isNamed =
+    isTyped(command, 'bootstrap') ||
+    named.urls.join() !== DEFAULT_BOOTSTRAP ||
+    command.optsWithGlobals().services !== undefined
+  const saved = savedLoginFor(isNamed ? named.urls : null)
+  const urls = isNamed || saved === null ? named.urls : saved.bootstrap
+  const storageUrls =
+    urls.join().replaceAll('https:', 'http:') === named.urls.join() ? named.storageUrls : urls
+  const credentials = credentialsFor(command.optsWithGlobals(), urls, saved, authorization)
   // Answers hold text from clients. It is escaped before any command puts it into lines and columns.
-  const client = new RestClient(urls, timeout, json === true ? answer => answer : printableValue)
+  const client = new RestClient(
+    urls,
+    timeout,
+    json === true ? answer => answer : printableValue,
+    credentials.http,
+  )
   const print: Session['print'] = (value, forPeople) =>
     json === true ? printJson(JSON.stringify(value, null, 2)) : printText(forPeople())
   const note: Session['note'] = (code, message) =>
@@ -58,7 +92,7 @@ export async function inSession(command: Command, work: (session: Session) => Pr
       : printText(`dmq: ${printable(message)}`, process.stderr)
 
   try {
-    await work({ client, print, note, storageUrls, timeoutMs: timeout })
+    await work({ client, credentials, print, note, storageUrls, timeoutMs: timeout })
   } finally {
     client.close()
   }

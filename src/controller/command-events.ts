@@ -67,6 +67,10 @@ export function commandEvent(
       return { name: 'config.changed', fields: { config: command.config } }
     case 'ChangeOwnConfigCommand':
       return { name: 'config.changed', fields: { [command.kind]: command.name, config: command.config } }
+    case 'ChangeUserCommand':
+    case 'ChangeAclsCommand':
+    case 'SetSecurityModeCommand':
+      return { name: 'security.changed', fields: { who: command.who ?? null } }
     case 'ChangeQuotaCommand': {
       const { type: _, time: __, ...quota } = command
       return { name: 'quota.changed', fields: quota }

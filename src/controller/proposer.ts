@@ -16,6 +16,8 @@ export type Write = {
   readonly timeoutMs: number
   /** Cause of the write, as the history shows it. */
   readonly by?: string
+  /** The principal that asks for it. */
+  readonly who?: string
   /** The sender may repeat it: it is done once, and a repeat gets the first result. */
   readonly idempotency?: Idempotency
   /** Called before a repeat gets that result. `version`: the one at which the first request was decided. */
@@ -103,10 +105,11 @@ export class Proposer {
   async propose(intent: Intent, write: Write = OWN_WRITE): Promise<Outcome> {
     this.#assertGoesOn()
 
-    const { idempotency, timeoutMs, by } = write
+    const { idempotency, timeoutMs, by, who } = write
     const command = {
       ...this.#stamp(this.#inForce(intent)),
       ...(by === undefined ? {} : { by }),
+      ...(who === undefined ? {} : { who }),
       ...(idempotency === undefined ? {} : { idempotency }),
     }
 

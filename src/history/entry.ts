@@ -31,6 +31,8 @@ export type HistoryEntry = {
   readonly text: string
   /** Operation, or duty of the controller, that the command came from. Null: nobody said. */
   readonly by: string | null
+  /** The principal that asked for it. Absent: nobody who had logged in. */
+  readonly who?: string
   readonly idempotencyKey: string | null
   readonly topics: readonly string[]
   readonly topicCount: number
@@ -62,6 +64,7 @@ export function entryOf(
     commandType: command.type,
     text: sentence(command, { image, changes, partitions, partitionCount, statuses }),
     by: command.by ?? null,
+    ...(command.who === undefined ? {} : { who: command.who }),
     idempotencyKey: command.idempotency?.key ?? null,
     topics: topics.length > TOPICS_KEPT ? topics.slice(0, TOPICS_KEPT) : topics,
     topicCount: topicCount(affected),

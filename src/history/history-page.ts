@@ -14,6 +14,8 @@ export type HistoryFilter = {
   readonly to?: number
   readonly after?: number
   readonly limit: number
+  /** For a reader that may know only of some topics. It is told of nothing else. */
+  readonly mayKnow?: ((topic: string) => boolean) | undefined
 }
 
 export type PartitionChangeView = {
@@ -58,7 +60,9 @@ export function historyPage(history: History, image: Image, filter: HistoryFilte
   if (!open && since < history.from) throw compacted(since + 1, history.from)
 
   const known = open ? history.entries : history.entries.slice(history.positionAfter(since))
-  const matching = known.filter(entry => entry.version <= to && matches(entry, image, filter))
+  const { mayKnow } = filter
+  const shown = mayKnow === undefined ? known : known.flatMap(entry => narrowed(entry, mayKnow))
+  const matching = shown.filter(entry => entry.version <= to && matches(entry, image, filter))
   const entries = open ? matching.slice(-limit) : matching.slice(0, limit)
   const more = !open && entries.length < matching.length
 
@@ -67,6 +71,17 @@ export function historyPage(history: History, image: Image, filter: HistoryFilte
     entries: entries.map(entry => entryView(entry, filter)),
     ...(more ? { next: entries.at(-1)!.version } : {}),
   }
+}
+
+function narrowed(entry: HistoryEntry, mayKnow: (topic: string) => boolean): HistoryEntry[] {
+  const topics = entry.topics.filter(mayKnow)
+  if (topics.length === 0) return []
+  if (topics.length === entry.topicCount) return [entry]
+  const partitions = entry.partitions.filter(({ topic }) => topics.includes(topic))
+  const text = `partitions of ${topics.slice(0, NAMES_SHOWN).join(', ')} have changed`
+  return [
+    { ...entry, text, topics, topicCount: topics.length, partitions, partitionCount: partitions.length },
+  ]
 }
 
 function compacted(from: number, knownAfter: number): DmqError {

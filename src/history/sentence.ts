@@ -9,6 +9,7 @@ import { isWaiting } from '../metadata/reassignment.ts'
 import { membersOf } from '../metadata/replication.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { PartitionChange, StatusChange } from './entry.ts'
+import { securitySentence } from './security-sentence.ts'
 
 type Done = {
   /** Image before the command. */
@@ -26,6 +27,11 @@ export function sentence(command: Command, done: Done): string {
   switch (command.type) {
     case 'RegisterBrokerCommand':
       return registered(command, done)
+    case 'ChangeAclsCommand':
+    case 'ChangeTokensCommand':
+    case 'ChangeUserCommand':
+    case 'SetSecurityModeCommand':
+      return securitySentence(command, done.changes)
     case 'NoteRefillCommand':
       return `broker ${command.brokerId} has all its replicas in sync again, on another disk`
     case 'NoteWriteFaultCommand': {

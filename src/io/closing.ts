@@ -9,6 +9,7 @@ export const CLOSING_REASONS = [
   'failed_without_acks',
   'too_many',
   'stalled',
+  'login',
 ] as const
 
 export type ClosingReason = (typeof CLOSING_REASONS)[number]

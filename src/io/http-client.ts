@@ -1,5 +1,7 @@
 import { Agent, type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
+import type { Dial, Expected } from './tls/node-dialer.ts'
+import { CONNECT_TIMEOUT, connectionBy, HANDSHAKE_FAILED } from './tls/node-dialer.ts'
 
 /** One answer: status, headers and the parsed JSON body (null where there is none). */
 export type HttpAnswer = {
@@ -14,19 +16,32 @@ export type HttpRequest = {
   readonly body?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly timeoutMs: number
+  /** For {@link HttpOptions.identify}: the caller whose request this node passes on. */
+  readonly onBehalfOf?: string
 }
 
 /** Sends requests as {@link HttpClient} does. */
 export type HttpSender = Pick<HttpClient, 'send'>
 
-const CONNECT_TIMEOUT = 'CONNECT_TIMEOUT'
-const NOT_CONNECTED = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', CONNECT_TIMEOUT]
+const NOT_CONNECTED = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', CONNECT_TIMEOUT, HANDSHAKE_FAILED]
 
 /** A connection that is not made in this time is given up, and one that nobody uses for so long is closed. */
 const CONNECTION_MS = 3_000
 const CONNECTIONS = { keepAlive: true, maxSockets: 8, timeout: CONNECTION_MS }
 
-type Sent = Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers'> & { readonly signal: AbortSignal }
+export type HttpOptions = {
+  /** Opens the connections of a node that has a certificate. */
+  readonly dial?: Dial | null
+  /** For a command: every address is reached with TLS, also those that the cluster names with `http://`. */
+  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string } | null
+  /** Returns the headers that say who asks. Those of a request go first. */
+  readonly identify?: (method: string, url: URL, onBehalfOf?: string) => Readonly<Record<string, string>>
+}
+
+type Expecting = { readonly expected: Expected }
+type Sent = Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers' | 'onBehalfOf'> & {
+  readonly signal: AbortSignal
+}
 
 /**
  * HTTP to other nodes and for the CLI. Throws when no answer comes (refused, reset, timed out); every answer that comes is
@@ -34,8 +49,15 @@ type Sent = Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers'> & { readonl
  */
 export class HttpClient {
   readonly #agent = new Agent(CONNECTIONS)
-  /** Agent for HTTPS, for the CLI: its user may have put a proxy before the nodes. */
+  /** Agent for HTTPS, for the CLI. */
   #secureAgent: Agent | null = null
+  readonly #options: HttpOptions
+
+  constructor(options: HttpOptions = {}) {
+    this.#options = options
+    if (options.dial)
+      this.#agent.createConnection = connectionBy(options.dial, sent => (sent as Expecting).expected)
+  }
 
   async send({ timeoutMs, ...rest }: HttpRequest): Promise<HttpAnswer> {
     const signal = AbortSignal.timeout(timeoutMs)
@@ -79,11 +101,22 @@ export class HttpClient {
     }
   }
 
-  async #answer({ url, body, ...options }: Sent): Promise<IncomingMessage> {
-    const agent = url.startsWith('https:') ? await this.#secure() : this.#agent
+  async #answer({ url: given, body, onBehalfOf, ...options }: Sent): Promise<IncomingMessage> {
+    const url = this.#options.tls ? withTls(new URL(given)) : new URL(given)
+    const agent = url.protocol === 'https:' ? await this.#secure() : this.#agent
     const type = body === undefined ? {} : { 'content-type': 'application/json' }
+    const headers = {
+      ...type,
+      ...this.#options.identify?.(options.method, url, onBehalfOf),
+      ...options.headers,
+    }
+    const expecting: Expecting = {
+      expected: { kind: url.pathname.startsWith('/api/v1/storage') ? 'storage' : 'metadata' },
+    }
     return new Promise((resolve, reject) => {
-      const sent = request(url, { ...options, agent, headers: { ...type, ...options.headers } }, resolve)
+      const sent = request(url, { ...options, ...expecting, agent, headers }, resolve)
+      // A request that still waits for its connection tells of its end only when that is there.
+      if (this.#options.dial) options.signal.addEventListener('abort', () => reject(options.signal.reason))
       sent.on('error', reject)
       sent.on('timeout', () => {
         if (sent.socket?.connecting) sent.destroy(noConnection())
@@ -94,7 +127,7 @@ export class HttpClient {
 
   async #secure(): Promise<Agent> {
     const { Agent } = await import('node:https')
-    this.#secureAgent ??= new Agent(CONNECTIONS)
+    this.#secureAgent ??= new Agent({ ...CONNECTIONS, ...this.#options.tls })
     return this.#secureAgent
   }
 
@@ -106,7 +139,18 @@ export class HttpClient {
 
 /** Returns whether a request failed before there was a connection: then nothing was sent, and nothing was done. */
 export function neverSent(error: unknown): boolean {
-  return NOT_CONNECTED.includes((error as NodeJS.ErrnoException).code ?? '')
+  return NOT_CONNECTED.includes((error as NodeJS.ErrnoException).code ?? '') || isUntrusted(error)
+}
+
+/** True if this side has refused the certificate of the other. */
+export function isUntrusted(error: unknown): boolean {
+  return /^(?!ERR_SSL).*(CERT|SIGNATURE)/.test((error as NodeJS.ErrnoException).code ?? '')
+}
+
+function withTls(url: URL): URL {
+  return url.protocol === 'https:'
+    ? url
+    : new URL(`https://${url.hostname}:${url.port || 80}${url.pathname}${url.search}`)
 }
 
 function noConnection(): Error {

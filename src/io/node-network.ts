@@ -3,6 +3,8 @@ import type { Socket } from 'node:net'
 import { ClusterKey } from './cluster-key.ts'
 import { FRAME_BYTES_MAX, FrameSocket } from './frame-socket.ts'
 import type { Connection, ConnectionEvents, Network, Target } from './network.ts'
+import type { Dial } from './tls/node-dialer.ts'
+import { ownConnection } from './tls/node-dialer.ts'
 import { refusalOf, refuse } from './upgrade-refusal.ts'
 
 export const STREAM_PROTOCOL = 'dmq-raft'
@@ -28,9 +30,11 @@ export class NodeNetwork implements Network {
   readonly #key: ClusterKey
   readonly #protocols: Protocols
   readonly #url: string
+  readonly #dial: Dial | null
 
   /** `url`: address at which this node serves; it is told to every node that this one dials. */
-  constructor(nodeId: number, url: string, key: ClusterKey, protocols: Protocols) {
+  constructor(nodeId: number, url: string, key: ClusterKey, protocols: Protocols, dial: Dial | null = null) {
+    this.#dial = dial
     this.#nodeId = nodeId
     this.#url = url
     this.#key = key
@@ -51,7 +55,7 @@ export class NodeNetwork implements Network {
       ...address(target),
       headers: { ...requestHeaders(ends, this.#protocols), 'DMQ-Url': this.#url },
       timeout: CONNECT_TIMEOUT_MS,
-      agent: false,
+      ...ownConnection(this.#dial, { kind: 'metadata', id: target.nodeId }),
     })
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
     dial.on('error', error => finish(error.message, (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))

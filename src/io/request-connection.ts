@@ -7,6 +7,7 @@ import { beginsTls, TLS_AT_PLAIN_PORT } from './closing.ts'
 import type { InPlaceReader } from './in-place-reads.ts'
 import type { Progress } from './request-order.ts'
 import { RequestOrder } from './request-order.ts'
+import type { PeerNames } from './tls/peer.ts'
 
 const LENGTH_BYTES = 4
 /** Requests of one connection that may wait for their answers; no more are read while so many do. */
@@ -16,6 +17,9 @@ const LONG_ANSWER_BYTES = 64 * 1024
 /** Time after which a half-read request loses its connection and its memory, if nothing more of it comes. */
 const STALLED_MS = 30_000
 const IDLE_MS = 10 * 60_000
+/** Limits for a *stranger*: a client that has still to log in. */
+const STRANGER_REQUEST_BYTES_MAX = 64 * 1024
+const STRANGER_MS = 30_000
 /** Time that a connection may keep memory while others wait for it: for half a request, or for an answer that is not taken. */
 const HELD_MS = 20_000
 
@@ -38,6 +42,15 @@ export type Client = {
   hold(ms: number): void
   /** Says why the answer to a request is to close the connection. */
   explain?(closing: Closing): void
+  /** Left out: the connection has no TLS. `peer` null: the client has shown no certificate. */
+  readonly tls?: { readonly peer: PeerNames | null } | undefined
+  /** Lifts the limits for strangers. */
+  admit?(): void
+  /** Makes the answer that is being made the last one. */
+  endAfterAnswer?(): void
+  close?(): void
+  /** Takes the one function that is called when the connection has ended. */
+  whenClosed?(callback: () => void): void
 }
 
 /** Gives back the memory of a request. Further calls do nothing. */
@@ -59,6 +72,7 @@ export type ClientSocket = {
   readonly remoteAddress?: string | undefined
   readonly writableNeedDrain: boolean
   readonly sendsFiles?: boolean
+  readonly tls?: Client['tls']
   /** Begins to deliver what arrives. */
   read(reader: InPlaceReader): void
   on(event: 'error' | 'close' | 'drain', listener: () => void): unknown
@@ -93,6 +107,7 @@ type ConnectionParts = {
   readonly abandon: (giveBack: GiveBack) => void
   readonly closed: () => void
   readonly onClosing: OnClosing
+  readonly isStranger: (client: Client) => boolean
 }
 
 /** `bytes`: the memory of a long answer. `giveBack`: frees the memory of the request. */
@@ -102,6 +117,7 @@ type Slot = {
   bytes: number
   readonly giveBack: GiveBack
   readonly loan: Loan
+  isLast?: boolean
 }
 
 /**
@@ -111,6 +127,7 @@ type Slot = {
 export class Connection implements Client {
   readonly host: string
   readonly listener: string
+  readonly tls: Client['tls']
   readonly #socket: ClientSocket
   readonly #parts: ConnectionParts
   readonly #length = Buffer.alloc(LENGTH_BYTES)
@@ -136,13 +153,19 @@ export class Connection implements Client {
   #isPutBack = false
   #heldUntil = 0
   #held: Timer | null = null
+  /** Infinity: the client is no stranger. */
+  #strangerSince = Number.POSITIVE_INFINITY
+  #endsAfterAnswer = false
+  #whenClosed: () => void = () => {}
 
   constructor(socket: ClientSocket, parts: ConnectionParts) {
     this.#socket = socket
     this.#parts = parts
     this.host = socket.remoteAddress ?? ''
     this.listener = parts.listener
+    this.tls = socket.tls
     this.#heardAt = parts.clock.monotonic()
+    if (parts.isStranger(this)) this.#strangerSince = this.#heardAt
     socket.read({
       target: () => this.#request?.subarray(this.#requestRead) ?? null,
       took: (bytes, isInPlace) => this.#read(bytes, isInPlace),
@@ -160,6 +183,25 @@ export class Connection implements Client {
 
   explain(closing: Closing): void {
     this.#parts.onClosing(closing, this.host)
+  }
+
+  get isStranger(): boolean {
+    return this.#strangerSince !== Number.POSITIVE_INFINITY
+  }
+
+  admit(): void {
+    this.#strangerSince = Number.POSITIVE_INFINITY
+  }
+
+  endAfterAnswer(): void {
+    this.#endsAfterAnswer = true
+    // It ends as a stranger's does, if the client does not close its side.
+    this.#strangerSince = Math.min(this.#strangerSince, this.#parts.clock.monotonic())
+  }
+
+  whenClosed(callback: () => void): void {
+    this.#whenClosed = callback
+    if (this.#isClosed) callback()
   }
 
   get isOpen(): boolean {
@@ -201,7 +243,10 @@ export class Connection implements Client {
         reason: 'stalled',
         text: `for ${HELD_MS / 1_000} s it kept memory that others wait for, with half a request or an answer that it did not take. Look at the client`,
       })
-    if (isStalled || isIdle || isInTheWay) this.close()
+    const isLate = now - this.#strangerSince > STRANGER_MS
+    if (isLate && !this.#isClosed)
+      this.explain({ reason: 'login', text: `it has not logged in within ${STRANGER_MS / 1_000} s` })
+    if (isStalled || isIdle || isInTheWay || isLate) this.close()
   }
 
   resume(): void {
@@ -244,8 +289,9 @@ export class Connection implements Client {
     if (this.#lengthRead < LENGTH_BYTES) return count
 
     const length = this.#length.readInt32BE()
-    if (length <= 0 || length > this.#parts.requestBytesMax) {
-      this.explain(closingAt(this.#length, this.#parts.requestBytesMax))
+    const bytesMax = this.isStranger ? STRANGER_REQUEST_BYTES_MAX : this.#parts.requestBytesMax
+    if (length <= 0 || length > bytesMax) {
+      this.explain(closingAt(this.#length, bytesMax))
       this.close()
       this.#isClosed = true
       return count
@@ -321,7 +367,8 @@ export class Connection implements Client {
       slot.bytes = bytes
       this.#parts.take(bytes)
     }
-    if (response === undefined) this.#isRefusing = true
+    slot.isLast = response === undefined || this.#endsAfterAnswer
+    this.#isRefusing ||= slot.isLast
     slot.giveBack()
     slot.response = response
     slot.isReady = true
@@ -341,13 +388,10 @@ export class Connection implements Client {
     this.#socket.cork()
     while (this.#slots[0]?.isReady === true && !this.#isSendingFiles) {
       const slot = this.#slots.shift()!
-      if (slot.response === undefined) {
-        this.#socket.end()
-        slot.loan.end()
-        this.#free(slot.bytes)
-        break
-      }
       this.#send(slot.response ?? [], slot)
+      if (!slot.isLast) continue
+      this.#socket.end()
+      this.#free(0)
     }
     this.#socket.uncork()
     this.resume()
@@ -382,6 +426,7 @@ export class Connection implements Client {
 
   #release(): void {
     this.#parts.closed()
+    this.#whenClosed()
     this.#free(0)
   }
 
@@ -422,6 +467,11 @@ function closingAt(start: Buffer, bytesMax: number): Closing {
     return {
       reason: 'malformed',
       text: `a request begins with its length, and this one with ${length}. Is it a client of Kafka?`,
+    }
+  if (bytesMax === STRANGER_REQUEST_BYTES_MAX)
+    return {
+      reason: 'login',
+      text: `it has not logged in, and its request has ${length} bytes; the limit is ${bytesMax} until then`,
     }
   return {
     reason: 'too_large',

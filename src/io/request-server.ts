@@ -1,11 +1,13 @@
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { createServer, type Server } from 'node:net'
 import { type Deferred, deferred } from '../base/deferred.ts'
 import type { Timer } from './clock.ts'
 import type { OnClosing } from './closing.ts'
-import type { ClientSocket } from './request-connection.ts'
+import type { Client, ClientSocket } from './request-connection.ts'
 import { Connection, type GiveBack, type Handle, type ServerClock } from './request-connection.ts'
 import { TcpClientSocket } from './tcp-client-socket.ts'
+import type { TlsAcceptorOptions } from './tls/tls-acceptor.ts'
+import { TlsAcceptor } from './tls/tls-acceptor.ts'
 
 const LOOK_MS = 5_000
 const CONNECTIONS_MAX = 10_000
@@ -19,7 +21,7 @@ export type RequestServerOptions = {
   readonly requestBytesMax: number
   /** Memory for all requests and long answers that are under way. Clients that send more wait. */
   readonly memoryBytesMax: number
-  /** Most connections at once. A further one takes the place of the oldest that is idle. */
+  /** Most connections at once. A further one takes the place of the oldest stranger, or else of the oldest that is idle. */
   readonly connectionsMax?: number
   /** {@link Turn.mayOverlap}. Left out: every request waits for the answers before it. */
   readonly mayOverlap?: (request: Buffer) => boolean
@@ -28,10 +30,17 @@ export type RequestServerOptions = {
   /** True: answers may have ranges of files, where the system can send those. */
   readonly sendsFiles?: boolean
   readonly onClosing?: OnClosing
+  /** True for a new client that has to log in. It gets little memory and little time until then. Left out: false. */
+  readonly isStranger?: (client: Client) => boolean
 }
 
 /** An address at which a server listens. `port` 0: any free port. */
-export type Listener = { readonly name: string; readonly host: string; readonly port: number }
+export type Listener = {
+  readonly name: string
+  readonly host: string
+  readonly port: number
+  readonly tls?: Pick<TlsAcceptorOptions, 'certificates' | 'clientAuth'>
+}
 
 /**
  * A server for requests that each begin with their length in four bytes. Requests take effect, and are answered, in their order. Answers that
@@ -42,6 +51,7 @@ export class RequestServer {
   readonly #clock: ServerClock
   readonly #handle: Handle
   readonly #servers = new Set<Server>()
+  readonly #acceptors = new Set<TlsAcceptor>()
   readonly #connections = new Set<Connection>()
   #bytes = 0
   /** The part of the memory that requests take which have no answer yet. */
@@ -61,9 +71,13 @@ export class RequestServer {
   }
 
   /** May be called again, for another address: all of them share memory and connections. Resolves with the port. */
-  async listen({ name, host, port }: Listener): Promise<number> {
+  async listen({ name, host, port, tls }: Listener): Promise<number> {
+    const { sendsFiles = false, onClosing = () => {} } = this.#options
+    const accept = (socket: Socket): void => this.accept(new TcpClientSocket(socket, sendsFiles), name)
+    const acceptor = tls && new TlsAcceptor({ ...tls, takesPlain: false, onClosing }, accept)
+    if (acceptor) this.#acceptors.add(acceptor)
     const server = createServer({ noDelay: true }, socket =>
-      this.accept(new TcpClientSocket(socket, this.#options.sendsFiles ?? false), name),
+      acceptor ? acceptor.take(socket) : accept(socket),
     )
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject)
@@ -105,6 +119,7 @@ export class RequestServer {
       this.#servers,
       server => new Promise<void>(resolve => server.close(() => resolve())),
     )
+    for (const acceptor of this.#acceptors) acceptor.close()
     for (const connection of this.#connections) connection.close()
     await Promise.all(closed)
   }
@@ -113,17 +128,21 @@ export class RequestServer {
   accept(socket: ClientSocket, listener: string): void {
     const { connectionsMax = CONNECTIONS_MAX, onClosing = () => {} } = this.#options
     if (this.#connections.size >= connectionsMax) {
-      const idle = this.#connections.values().find(({ isIdle }) => isIdle)
+      const idle =
+        this.#connections.values().find(({ isStranger, isOpen }) => isStranger && isOpen) ??
+        this.#connections.values().find(({ isIdle }) => isIdle)
       const text = `${connectionsMax} connections are open, as many as this node takes${idle ? ', and this one was idle' : ''}. Raise ulimit -Hn, of which they get a quarter, or use fewer clients`
       onClosing({ reason: 'too_many', text }, idle?.host ?? socket.remoteAddress ?? '')
       if (idle === undefined) return void socket.destroy()
       idle.close()
+      this.#connections.delete(idle)
     }
     const {
       requestBytesMax,
       memoryBytesMax,
       mayOverlap = () => false,
       isReused = () => false,
+      isStranger = () => false,
     } = this.#options
     const connection: Connection = new Connection(socket, {
       listener,
@@ -133,6 +152,7 @@ export class RequestServer {
       mayOverlap,
       isReused,
       onClosing,
+      isStranger,
       // Every connection may always use this share: short requests are read also while long ones wait.
       hasSpace: (bytes = memoryBytesMax) => bytes <= memoryBytesMax / CONNECTIONS_MAX || this.#hasSpace(),
       take: bytes => this.#take(bytes),

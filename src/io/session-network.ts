@@ -13,6 +13,8 @@ import {
   type SessionEvents,
   type SessionKind,
 } from './session.ts'
+import type { Dial } from './tls/node-dialer.ts'
+import { ownConnection } from './tls/node-dialer.ts'
 import { refusalOf, refuse } from './upgrade-refusal.ts'
 
 const CONNECT_TIMEOUT_MS = 2_000
@@ -48,8 +50,10 @@ export type AcceptorEvents = {
 export class SessionNetwork implements SessionDialer {
   readonly #key: ClusterKey
   readonly #kind: SessionKind
+  readonly #dial: Dial | null
 
-  constructor(key: ClusterKey, kind = CONTROLLER_SESSION) {
+  constructor(key: ClusterKey, kind = CONTROLLER_SESSION, dial: Dial | null = null) {
+    this.#dial = dial
     this.#key = key
     this.#kind = kind
   }
@@ -72,7 +76,7 @@ export class SessionNetwork implements SessionDialer {
     const dial = request(`${url}${this.#kind.path}`, {
       headers: requestHeaders(this.#kind, hello, dialerNonce),
       timeout: CONNECT_TIMEOUT_MS,
-      agent: false,
+      ...ownConnection(this.#dial, { kind: this.#kind === CONTROLLER_SESSION ? 'metadata' : 'storage' }),
     })
     dial.on('timeout', () => dial.destroy(new Error(`no answer in ${CONNECT_TIMEOUT_MS} ms`)))
     dial.on('error', error => finish(error.message, (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'))

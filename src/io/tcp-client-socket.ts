@@ -5,10 +5,12 @@ import { readInPlace } from './in-place-reads.ts'
 import type { ClientSocket } from './request-connection.ts'
 import { canSendFiles, sendPieces } from './send-file.ts'
 import { freeChunk } from './socket-chunk.ts'
+import { isEncrypted, peerOf } from './tls/peer.ts'
 
 /** The connection of a client over TCP. It reads in place, and sends files, where Node and the system allow that. */
 export class TcpClientSocket implements ClientSocket {
   readonly remoteAddress: string | undefined
+  readonly tls: ClientSocket['tls']
   readonly #socket: Socket
   readonly #maySendFiles: boolean
   /** Null: the socket delivers `data` events, and keeps what was put back by itself. */
@@ -18,7 +20,8 @@ export class TcpClientSocket implements ClientSocket {
 
   constructor(socket: Socket, maySendFiles: boolean) {
     this.#socket = socket
-    this.#maySendFiles = maySendFiles && !('encrypted' in socket)
+    this.#maySendFiles = maySendFiles && !isEncrypted(socket)
+    this.tls = isEncrypted(socket) ? { peer: peerOf(socket) } : undefined
     this.remoteAddress = socket.remoteAddress
   }
 

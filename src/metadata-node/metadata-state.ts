@@ -40,6 +40,9 @@ export class MetadataState implements StateMachine {
   readonly #waiters = new Set<Waiter>()
   readonly #listeners: ((command: Command, changes: readonly Change[]) => void)[] = []
 
+  /** Called when a snapshot has replaced the image. */
+  onInstall: () => void = () => {}
+
   constructor(clock: Clock, bounds: PastBounds = {}) {
     this.#clock = clock
     this.#bounds = bounds
@@ -121,8 +124,8 @@ export class MetadataState implements StateMachine {
   }
 
   /** Returns the pieces of the image alone. {@link capture} returns those of the whole state. */
-  captureImage(): Iterable<Uint8Array> {
-    return writeImage(this.#image)
+  captureImage(forOutsiders = false): Iterable<Uint8Array> {
+    return writeImage(this.#image, { forOutsiders })
   }
 
   restore(): Restoration {
@@ -139,6 +142,7 @@ export class MetadataState implements StateMachine {
         this.#image = image
         this.#keys = keys
         this.#begin(past)
+        this.onInstall()
         this.#wake()
       },
     }

@@ -32,8 +32,7 @@ export function affectedBy(image: Image, changes: readonly Change[]): Affected {
     if (change.kind === 'brokerSet') brokers.add(change.broker.brokerId)
     else if (change.kind === 'brokerRemoved') brokers.add(change.brokerId)
     else if (change.kind === 'partitionChanged') topics.add(image.topicById(change.partition.topicId)!.name)
-    else if (change.kind !== 'partitionsChanged' && change.kind !== 'clusterSet')
-      topics.add(change.topic.name)
+    else if ('topic' in change) topics.add(change.topic.name)
   }
 
   for (const change of changes) {

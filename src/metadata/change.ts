@@ -1,4 +1,5 @@
 import { unreachable } from '../base/assert.ts'
+import type { SecurityChange } from '../security/security-table.ts'
 import type { Broker } from './broker.ts'
 import type { ClusterRow } from './cluster-row.ts'
 import type { WritableImage } from './image.ts'
@@ -9,6 +10,7 @@ import type { Topic } from './topic.ts'
 /** Change of one row of the image by a command: the unit of deltas, history and mirrors. */
 export type Change =
   | { kind: 'clusterSet'; cluster: ClusterRow }
+  | { kind: 'securityChanged'; rows: readonly SecurityChange[] }
   | { kind: 'brokerSet'; broker: Broker }
   | { kind: 'brokerRemoved'; brokerId: number }
   | { kind: 'topicAdded'; topic: Omit<Topic, 'rows'>; partitions: readonly Partition[] }
@@ -23,6 +25,8 @@ export function write(image: WritableImage, change: Change): void {
   switch (change.kind) {
     case 'clusterSet':
       return image.putCluster(change.cluster)
+    case 'securityChanged':
+      return image.putSecurity(change.rows)
     case 'brokerSet':
       return image.putBroker(change.broker)
     case 'brokerRemoved':

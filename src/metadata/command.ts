@@ -1,9 +1,13 @@
 import { unreachable } from '../base/assert.ts'
+import { withoutVerifiers } from '../security/user.ts'
 import * as allocateProducerIds from './commands/allocate-producer-ids.ts'
 import * as alterReplicas from './commands/alter-replicas.ts'
+import * as changeAcls from './commands/change-acls.ts'
 import * as changeClusterConfig from './commands/change-cluster-config.ts'
 import * as changeOwnConfig from './commands/change-own-config.ts'
 import * as changeQuota from './commands/change-quota.ts'
+import * as changeTokens from './commands/change-tokens.ts'
+import * as changeUser from './commands/change-user.ts'
 import * as createPartitions from './commands/create-partitions.ts'
 import * as createTopic from './commands/create-topic.ts'
 import * as deleteTopic from './commands/delete-topic.ts'
@@ -15,6 +19,7 @@ import * as noteWriteFault from './commands/note-write-fault.ts'
 import * as raiseLeaderEpochs from './commands/raise-leader-epochs.ts'
 import * as rebalance from './commands/rebalance.ts'
 import * as registerBroker from './commands/register-broker.ts'
+import * as setSecurityMode from './commands/set-security-mode.ts'
 import * as throttleMoves from './commands/throttle-moves.ts'
 import * as unregisterBroker from './commands/unregister-broker.ts'
 import * as updateBrokerStatus from './commands/update-broker-status.ts'
@@ -42,6 +47,10 @@ export type Command = (
   | changeClusterConfig.ChangeClusterConfigCommand
   | changeOwnConfig.ChangeOwnConfigCommand
   | changeQuota.ChangeQuotaCommand
+  | changeAcls.ChangeAclsCommand
+  | changeTokens.ChangeTokensCommand
+  | changeUser.ChangeUserCommand
+  | setSecurityMode.SetSecurityModeCommand
   | createPartitions.CreatePartitionsCommand
   | createTopic.CreateTopicCommand
   | deleteTopic.DeleteTopicCommand
@@ -64,6 +73,8 @@ export type Command = (
   readonly idempotency?: Idempotency
   /** Cause of the command, for the history alone: an operation such as `POST /topics`, or a duty of the controller. */
   readonly by?: string
+  /** The principal that asked for it, for the history alone. Absent: nobody who had logged in. */
+  readonly who?: string
 }
 
 export type CommandType = Command['type']
@@ -73,6 +84,10 @@ export const COMMAND_TYPES: readonly CommandType[] = [
   'ChangeClusterConfigCommand',
   'ChangeOwnConfigCommand',
   'ChangeQuotaCommand',
+  'ChangeAclsCommand',
+  'ChangeTokensCommand',
+  'ChangeUserCommand',
+  'SetSecurityModeCommand',
   'CreatePartitionsCommand',
   'CreateTopicCommand',
   'DeleteTopicCommand',
@@ -126,6 +141,14 @@ function decideInForce(image: Image, command: Command, moment: Moment): Decision
       return changeOwnConfig.decide(image, command)
     case 'ChangeQuotaCommand':
       return changeQuota.decide(image, command)
+    case 'ChangeAclsCommand':
+      return changeAcls.decide(image, command)
+    case 'ChangeTokensCommand':
+      return changeTokens.decide(image, command, moment)
+    case 'ChangeUserCommand':
+      return changeUser.decide(image, command, moment)
+    case 'SetSecurityModeCommand':
+      return setSecurityMode.decide(image, command, moment)
     case 'CreatePartitionsCommand':
       return createPartitions.decide(image, command, moment)
     case 'CreateTopicCommand':
@@ -177,4 +200,14 @@ export function decodeCommand(type: string, data: string): Command | null {
   if (!(COMMAND_TYPES as readonly string[]).includes(type)) return null
   const command = { ...(JSON.parse(data) as object), type } as Command
   return command.type === 'UpdateFeaturesCommand' && !supportsAll(command.levels) ? null : command
+}
+
+/** True if the body of such a command may have verifiers. */
+export function hasVerifiers(type: string): boolean {
+  return type === 'ChangeUserCommand' || type === 'ChangeTokensCommand'
+}
+
+/** Returns the body of a command as those may see it who are no nodes. Replayed, it leads to the same state hash. */
+export function forOutsiders(type: string, data: string): string {
+  return hasVerifiers(type) ? JSON.stringify(withoutVerifiers(JSON.parse(data))) : data
 }

@@ -20,7 +20,7 @@
  * | 13 | configs can be set for all brokers; the length of a broker's journal is kept when it goes; a broker that comes back with an empty disk does not lead because it led last; unclean elections take the longest log |
  * | 14 | after `dmq recover`, partitions have no leader until all their replicas have told how far their logs go; consumer groups have a largest size |
  * | 15 | an operator cannot cancel or replace a move if that takes the ISR below its minimum |
- * | 16 | nor can the controller, or the removal of a broker; a missing disk is remembered, and known when it returns; a late registration is refused; topics take every config value that Kafka takes; compaction keeps the last batches of live producers; groups and single brokers have configs, and `min.insync.replicas` has a default for the cluster; a broker that cannot write gives its leaderships away |
+ * | 16 | nor can the controller, or the removal of a broker; a missing disk is remembered, and known when it returns; a late registration is refused; topics take every config value that Kafka takes; compaction keeps the last batches of live producers; groups and single brokers have configs, and `min.insync.replicas` has a default for the cluster; a broker that cannot write gives its leaderships away; there are users, ACLs and a security mode |
  */
 export const FEATURES = {
   'metadata.version': { min: 1, max: 16 },
@@ -57,6 +57,7 @@ export const TOPICS_TAKE_KAFKAS_VALUES = 16
 export const COMPACTION_KEEPS_PRODUCERS = 16
 export const CONFIGS_HAVE_OWNERS = 16
 export const FULL_DISKS_YIELD = 16
+export const CALLERS_ARE_KNOWN = 16
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {
@@ -64,6 +65,10 @@ export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {
   ChangeClusterConfigCommand: BROKERS_SHARE_CONFIGS,
   ChangeOwnConfigCommand: CONFIGS_HAVE_OWNERS,
   ChangeQuotaCommand: CLIENTS_HAVE_QUOTAS,
+  ChangeAclsCommand: CALLERS_ARE_KNOWN,
+  ChangeTokensCommand: CALLERS_ARE_KNOWN,
+  ChangeUserCommand: CALLERS_ARE_KNOWN,
+  SetSecurityModeCommand: CALLERS_ARE_KNOWN,
   NoteRefillCommand: MISSING_DISKS_ARE_KEPT,
   NoteWriteFaultCommand: FULL_DISKS_YIELD,
   RaiseLeaderEpochsCommand: LEADER_EPOCHS_LEAP,

@@ -1,4 +1,7 @@
 import { assert, present } from '../base/assert.ts'
+import type { SecurityChange } from '../security/security-table.ts'
+import { SecurityTable } from '../security/security-table.ts'
+import { withoutVerifiers } from '../security/user.ts'
 import { type Broker, isActiveStatus } from './broker.ts'
 import { canonical } from './canonical.ts'
 import { topicConfigUnder } from './cluster-config.ts'
@@ -28,6 +31,7 @@ import { MIN_INSYNC } from './topic-config.ts'
 /** Methods that applying commands may call. Everybody else sees an {@link Image}. */
 export type WritableImage = {
   putCluster(cluster: ClusterRow): void
+  putSecurity(rows: readonly SecurityChange[]): void
   putBroker(broker: Broker): void
   removeBroker(brokerId: number): void
   addTopic(topic: Omit<Topic, 'rows'>, partitions: readonly Partition[]): void
@@ -43,11 +47,12 @@ export type WritableImage = {
  * The metadata of the cluster at one version. Everybody may read it. Only applied commands change it. Snapshots and
  * rendered images fill a new one.
  *
- * Invariants: every row of the partition table belongs to one topic. The state hash is the sum over all brokers, topics
- * and partitions, and over the row of the cluster once somebody has changed that. Names in `topicNames` are sorted.
+ * Invariants: every row of the partition table belongs to one topic. The state hash is the sum over all brokers, topics,
+ * partitions, users and ACLs, and over the row of the cluster once somebody has changed that. Names in `topicNames` are sorted.
  */
 export class Image implements WritableImage {
   #cluster = FIRST_CLUSTER
+  readonly security = new SecurityTable()
   readonly #brokers = new Map<number, Broker>()
   /** Topics by the numbers that the partition table gives them: every topic has a partition. */
   readonly #topics = new TopicTable()
@@ -258,6 +263,14 @@ export class Image implements WritableImage {
     }
   }
 
+  putSecurity(rows: readonly SecurityChange[]): void {
+    for (const row of rows) {
+      const before = this.security.write(row)
+      if (before !== null) this.#hash.subtract(hashSecurity(before))
+      if (row.kind !== 'userRemoved' && row.kind !== 'aclRemoved') this.#hash.add(hashSecurity(row))
+    }
+  }
+
   putBroker(broker: Broker): void {
     const before = this.#brokers.get(broker.brokerId)
     if (before !== undefined) this.#hash.subtract(hashBroker(before))
@@ -332,6 +345,7 @@ export class Image implements WritableImage {
       time: this.#time,
       stateHash: this.stateHash,
       ...(isFirst(this.#cluster) ? {} : { cluster: this.#cluster }),
+      security: this.security.rows(),
       brokers: [...this.#brokers.values()],
       topics: this.#topics.capture(),
       names: this.#names.all(),
@@ -400,6 +414,7 @@ export type CapturedImage = {
   readonly stateHash: string
   /** Left out while nobody has changed it: then releases from before there were levels can read the snapshot. */
   readonly cluster?: ClusterRow
+  readonly security: readonly SecurityChange[]
   readonly brokers: readonly Broker[]
   readonly topics: Topics
   readonly names: readonly string[]
@@ -412,6 +427,10 @@ export type LoadedHead = Pick<CapturedImage, 'version' | 'time' | 'cluster' | 'b
 
 function hashCluster(cluster: ClusterRow): RowHash {
   return new RowHasher().text(canonical(cluster)).finish()
+}
+
+function hashSecurity(row: SecurityChange): RowHash {
+  return new RowHasher().text(canonical(row.kind === 'userSet' ? withoutVerifiers(row) : row)).finish()
 }
 
 function hashBroker(broker: Broker): RowHash {

@@ -1,4 +1,6 @@
 import { assert } from '../base/assert.ts'
+import type { SecurityChange } from '../security/security-table.ts'
+import { withoutVerifiers } from '../security/user.ts'
 import { FEATURES, supportsAll } from './features.ts'
 import { type FirstResult, IdempotencyKeys } from './idempotency.ts'
 import { type CapturedImage, Image, type LoadedHead } from './image.ts'
@@ -16,6 +18,7 @@ import type { Topic } from './topic.ts'
  * | 2 | a page of the partition table: its columns as they lie in memory | one per page, in order |
  * | 3 | topics (JSON), with the rows of their partitions | any |
  * | 4 | names of all topics, sorted (JSON) | any |
+ * | 7 | the security mode, users and ACLs (JSON) | any |
  * | 5 | results of keyed requests (JSON), oldest first | any |
  * | 6 | the end: how many topics there are (JSON) | 1 |
  *
@@ -28,11 +31,13 @@ const TOPICS = 3
 const NAMES = 4
 const KEYS = 5
 const END = 6
+const SECURITY = 7
 
 const FORMAT = 3
 const TOPICS_PER_PIECE = 256
 const NAMES_PER_PIECE = 4096
 const KEYS_PER_PIECE = 512
+const SECURITY_ROWS_PER_PIECE = 256
 
 /**
  * Returns the pieces of the state as it is now, even if it changes meanwhile. Each piece is made when it is pulled.
@@ -44,8 +49,15 @@ export function writeSnapshot(image: Image, keys: IdempotencyKeys): Iterable<Uin
 }
 
 /** Returns the pieces of the image, without the results of keyed requests: all that a storage node needs. */
-export function writeImage(image: Image): Iterable<Uint8Array> {
-  return released(image, image.capture(), [])
+export function writeImage(image: Image, { forOutsiders = false } = {}): Iterable<Uint8Array> {
+  const captured = image.capture()
+  const shown = (row: SecurityChange): SecurityChange =>
+    row.kind === 'userSet' ? withoutVerifiers(row) : row
+  return released(
+    image,
+    forOutsiders ? { ...captured, security: captured.security.map(shown) } : captured,
+    [],
+  )
 }
 
 function* released(
@@ -67,6 +79,7 @@ function* imagePieces({
   time,
   stateHash,
   cluster,
+  security,
   brokers,
   topics,
   names,
@@ -78,6 +91,7 @@ function* imagePieces({
   for (const [i, { page }] of pages.entries()) yield piece(PAGE, page.encode(rowsOfPage(rows, i)))
   for (const part of parts(topics, TOPICS_PER_PIECE)) yield json(TOPICS, part.map(packTopic))
   for (const part of parts(names, NAMES_PER_PIECE)) yield json(NAMES, part)
+  for (const part of parts(security, SECURITY_ROWS_PER_PIECE)) yield json(SECURITY, part)
 }
 
 function json(kind: number, value: unknown): Uint8Array {
@@ -135,6 +149,8 @@ export class SnapshotReader {
         return this.#takeTopics(parse(body))
       case NAMES:
         return this.image.loadNames(parse(body))
+      case SECURITY:
+        return this.image.putSecurity(parse(body))
       case KEYS:
         return this.#takeKeys(parse(body))
       case END:

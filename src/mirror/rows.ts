@@ -1,6 +1,7 @@
 import { topicCount } from '../metadata/affected.ts'
 import type { Broker } from '../metadata/broker.ts'
 import type { AcceptedCommand } from '../metadata/change-ring.ts'
+import { forOutsiders } from '../metadata/command.ts'
 import type { Image } from '../metadata/image.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { Topic } from '../metadata/topic.ts'
@@ -68,7 +69,7 @@ export function partitionRow(image: Image, topic: Topic, partition: Partition): 
 
 export function historyRow(recoveryEpoch: number, command: AcceptedCommand): Row {
   const { version, commandType, commandData, topics, brokers } = command
-  const data = JSON.parse(commandData) as { time: number }
+  const data = JSON.parse(forOutsiders(commandType, commandData)) as { time: number }
   return {
     recovery_epoch: recoveryEpoch,
     version,

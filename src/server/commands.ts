@@ -5,6 +5,7 @@ import { printJson, printText } from '../cli/output.ts'
 import { nodeDisk } from '../io/node-disk.ts'
 import { nodeWorld } from '../io/node-world.ts'
 import { withHome } from '../io/text-file.ts'
+import { cert } from './certificates/cert-command.ts'
 import { collectBuffersRarely, keepHeapTight } from './heap-flags.ts'
 import { untilResolves } from './listening.ts'
 import { server } from './machine/server-command.ts'
@@ -21,6 +22,7 @@ export const NODE_COMMANDS: readonly string[] = ['metadata', 'storage', 'server'
 export function addServerCommands(program: Command): void {
   up(program)
   server(program)
+  cert(program)
 
   node(program, 'metadata', 'run one metadata node', async options => {
     const { startMetadataServer } = await import('./metadata/metadata-server.ts')

@@ -1,6 +1,7 @@
 import { type ErrorCode, messageOf } from '../base/errors.ts'
 import { neverSent } from '../io/http-client.ts'
 import { CHANGES_TOGETHER_MAX, type ChangesAnswer } from '../protocol/rest/change-schemas.ts'
+import type { Caller } from '../security/caller.ts'
 import { failureOf, type MetadataClient } from './metadata-client.ts'
 
 /** Limit for the changes under way. One request of a client can ask for many more, and each would wait in memory for its timeout. */
@@ -17,6 +18,8 @@ export type ChangeRequest = {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'DELETE'
   readonly path: string
   readonly body?: object
+  /** The controller judges the change as one of this caller. Left out: this node wants it. */
+  readonly caller?: Caller
 }
 
 /** `failure` null: the change is done, and every node with this version of the metadata knows it. `body`: the body of the answer. */
@@ -61,8 +64,13 @@ export class ClientChanges {
   }
 
   #sendWaiting(): void {
+    const byCaller = Map.groupBy(this.#waiting.splice(0), ({ request }) => JSON.stringify(request.caller))
+    for (const waiting of byCaller.values()) this.#sendOfOneCaller(waiting)
+  }
+
+  #sendOfOneCaller(waiting: readonly Waiting[]): void {
     let [some, characters]: [Waiting[], number] = [[], 0]
-    for (const one of this.#waiting.splice(0)) {
+    for (const one of waiting) {
       const length = JSON.stringify(one.request).length
       if (some.length === CHANGES_TOGETHER_MAX || characters + length > TOGETHER_CHARACTERS) {
         void this.#sendTogether(some)
@@ -75,10 +83,10 @@ export class ClientChanges {
   }
 
   async #sendTogether(some: readonly Waiting[]): Promise<void> {
-    const body = { changes: some.map(({ request }) => request) }
+    const body = { changes: some.map(({ request: { caller: _, ...change } }) => change) }
+    const together = { ...some[0]?.request, method: 'POST', path: '/changes', body } as const
     const timeoutMs = Math.max(...some.map(one => one.timeoutMs))
-    const answer =
-      some.length < 2 ? null : await this.#send({ method: 'POST', path: '/changes', body }, timeoutMs)
+    const answer = some.length < 2 ? null : await this.#send(together, timeoutMs)
     // A controller of an older release has no such endpoint. And one change that is malformed must not fail the others.
     const goesAlone = answer === null || ['NOT_FOUND', 'INVALID_REQUEST'].includes(answer.failure?.code ?? '')
     for (const [i, { request, timeoutMs, resolve }] of some.entries()) {
@@ -91,7 +99,7 @@ export class ClientChanges {
     }
   }
 
-  async #send({ method, path, body }: ChangeRequest, timeoutMs: number): Promise<Changed> {
+  async #send({ method, path, body, caller }: ChangeRequest, timeoutMs: number): Promise<Changed> {
     const url = this.#url()
     if (url === null) return failed('NO_CONTROLLER', 'no controller is known')
     const query = method === 'GET' ? '' : `?timeoutMs=${Math.ceil(Math.min(timeoutMs, COMMIT_MS_MAX))}`
@@ -101,6 +109,7 @@ export class ClientChanges {
         url: `${url}/api/v1/metadata${path}${query}`,
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
         timeoutMs: Math.ceil(timeoutMs),
+        ...(caller === undefined ? {} : { onBehalfOf: JSON.stringify(caller) }),
       })
       const version = Number(answer.headers['x-metadata-version'] ?? 0)
       return { failure: answer.status < 400 ? null : failureOf(answer), version, body: answer.body }

@@ -2,6 +2,7 @@ import { Gate } from './gate.ts'
 import { Nodes } from './nodes.ts'
 import { Progress } from './progress.ts'
 import { reachOf } from './reach.ts'
+import { saslFlags, secure } from './secure.ts'
 import { settingsOf } from './settings.ts'
 import { Topics } from './topics.ts'
 import { topicsOf } from './topics-of.ts'
@@ -28,13 +29,17 @@ export class Calls {
   readonly #first: Required<Pick<ClusterOptions, 'config' | 'topics'>>
 
   static async start(options: ClusterOptions): Promise<Calls> {
-    const { brokers = 1, controllers = 1, topics = {}, config = {} } = options
+    const { brokers = 1, controllers = 1, topics = {}, config = {}, security } = options
     const gate = new Gate()
     const { flags, shared } = settingsOf(config)
-    const nodes = await Nodes.start({ brokers, controllers, flags, reach: reachOf(options) }, gate)
+    const nodes = await Nodes.start(
+      { brokers, controllers, flags: { ...saslFlags(security), ...flags }, reach: reachOf(options) },
+      gate,
+    )
     const calls = new Calls(gate, nodes, { config: shared, topics })
     try {
       await calls.#topics.configure(shared)
+      if (security !== undefined) await nodes.reached(await secure(nodes.controllerUrls, nodes.key, security))
       await calls.#createFirstTopics()
       return calls
     } catch (error) {

@@ -12,23 +12,43 @@ import type {
   Node,
   Position,
   ResetOptions,
+  Sasl,
+  SecurityOptions,
   SeenRequest,
   StoredRecord,
   TopicOptions,
   Within,
 } from './types.ts'
+import { usersOf } from './users.ts'
 
 /** The test's end of a cluster that runs in another thread. */
 export class ClusterHandle implements Cluster {
   readonly brokers: string[]
   readonly restUrl: string
   readonly #remote: RemoteCluster
+  readonly #security: SecurityOptions | undefined
   #stopping: Promise<void> | null = null
 
-  constructor(remote: RemoteCluster, brokers: readonly string[], restUrl: string) {
+  constructor(
+    remote: RemoteCluster,
+    brokers: readonly string[],
+    restUrl: string,
+    security?: SecurityOptions,
+  ) {
+    this.#security = security
     this.restUrl = restUrl
     this.#remote = remote
     this.brokers = [...brokers]
+  }
+
+  sasl(username: string): Sasl {
+    if (this.#security === undefined)
+      throw new Error('this cluster has no users; start it with { security: { users } }')
+    const users = usersOf(this.#security)
+    const password = users.get(username)?.password
+    if (password === undefined)
+      throw new Error(`there is no user ${username}; the cluster has ${[...users.keys()].join(', ')}`)
+    return { mechanism: 'scram-sha-512', username, password }
   }
 
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {

@@ -25,6 +25,8 @@ let clusters = reach()
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   for (const topic of Object.values(checked('cluster', options).topics ?? {}))
     if (typeof topic === 'object') checked('topic', topic)
+  for (const user of Object.values(checked('security', options.security ?? {}).users ?? {}))
+    for (const rule of checked('user', user).acls ?? []) checked('rule', rule)
   if (clusters.hasEnded) clusters = reach()
   const cluster = await clusters.start(options).catch(error => {
     if (!clusters.hasEnded) throw error
@@ -32,5 +34,10 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     clusters = reach()
     return clusters.start(options)
   })
-  return new ClusterHandle(cluster, await cluster.call('addresses'), await cluster.call('restUrl'))
+  return new ClusterHandle(
+    cluster,
+    await cluster.call('addresses'),
+    await cluster.call('restUrl'),
+    options.security,
+  )
 }

@@ -47,6 +47,7 @@ type Layout = Size & { readonly controllerFlags?: Flags; readonly rackOf?: (brok
 export class Nodes {
   readonly ages = new Ages()
   readonly logs = new LogLines()
+  readonly key = new ClusterKey(nodeRandom.uuid())
   readonly #network = new Network()
   readonly #metadata: readonly ClusterNode<MetadataServer>[]
   readonly #storage: readonly ClusterNode<StorageServer>[]
@@ -89,7 +90,7 @@ export class Nodes {
     }))
     const common: Common = {
       services: { metadata, storage, electionTimeoutMs: null },
-      key: new ClusterKey(nodeRandom.uuid()),
+      key: this.key,
       network: this.#network,
       ages: this.ages,
       log: (node, text) => this.logs.add(`${node}: ${text}`),
@@ -199,6 +200,15 @@ export class Nodes {
       () => absent().length === 0 || null,
       PATIENCE_MS,
       () => `brokers ${absent()} are not back yet. ${this.lastLogLines}`,
+    )
+  }
+
+  /** Resolves when every broker that runs has this version of the metadata. */
+  async reached(version: number): Promise<void> {
+    await until(
+      () => this.running.every(({ broker }) => broker.place.image.version >= version) || null,
+      PATIENCE_MS,
+      () => `a broker lacks new metadata. ${this.lastLogLines}`,
     )
   }
 

@@ -1,3 +1,4 @@
+import { ClusterKey } from '../io/cluster-key.ts'
 import { INTERNAL_TOPICS } from '../metadata/internal-topics.ts'
 import type { GroupView } from '../protocol/rest/group-schemas.ts'
 import { namedPath } from '../protocol/rest/named-path.ts'
@@ -7,8 +8,9 @@ import type { ClusterSummary } from '../protocol/rest/schemas.ts'
 import { atFreePorts } from './free-ports.ts'
 import { inOrder, LATE_JOIN, partitionsOf, whyUnassigned } from './group-progress.ts'
 import { listed } from './listed.ts'
-import { ProcessNodes } from './process-nodes.ts'
+import { KEY, ProcessNodes } from './process-nodes.ts'
 import { reachOf } from './reach.ts'
+import { claimsFor, saslFlags, secure } from './secure.ts'
 import { settingsOf } from './settings.ts'
 import { contentOf, storedRecord } from './stored-records.ts'
 import { topicsOf } from './topics-of.ts'
@@ -40,14 +42,21 @@ export class ProcessCalls {
   }
 
   static async #startAt(ports: readonly number[], options: ClusterOptions): Promise<ProcessCalls> {
-    const { brokers = 1, controllers = 1, topics = {}, config = {} } = options
+    const { brokers = 1, controllers = 1, topics = {}, config = {}, security } = options
     const { flags, shared } = settingsOf(config)
-    const nodes = ProcessNodes.start(ports, { brokers, controllers, flags, reach: reachOf(options) })
+    const nodes = ProcessNodes.start(ports, {
+      brokers,
+      controllers,
+      flags: { ...saslFlags(security), ...flags },
+      reach: reachOf(options),
+    })
     const calls = new ProcessCalls(nodes, topics)
 
     try {
       await calls.#ready()
       await calls.#known(await calls.#controller('PATCH', '/configs', { config: shared }))
+      if (security !== undefined)
+        await calls.#known({ version: await secure(nodes.controllerUrls, new ClusterKey(KEY), security) })
       await calls.#createFirstTopics()
       return calls
     } catch (error) {
@@ -120,7 +129,7 @@ export class ProcessCalls {
     )
   }
 
-  async #known({ version }: Answer): Promise<void> {
+  async #known({ version }: Pick<Answer, 'version'>): Promise<void> {
     for (const url of this.#nodes.urls)
       await until(
         async () => {
@@ -328,7 +337,11 @@ async function answer(method: string, url: string, body?: object | string): Prom
   const type = typeof body === 'string' ? 'application/x-ndjson' : 'application/json'
   const sent = typeof body === 'string' ? body : JSON.stringify(body)
   // Any metadata node is asked. It forwards the request to the leader.
-  const headers = { prefer: 'forward', ...(body === undefined ? {} : { 'content-type': type }) }
+  const headers = {
+    prefer: 'forward',
+    ...claimsFor(new ClusterKey(KEY))(method, new URL(url)),
+    ...(body === undefined ? {} : { 'content-type': type }),
+  }
 
   try {
     const response = await fetch(url, {

@@ -12,7 +12,7 @@ import type { Reach } from './reach.ts'
 import { listenerFlags, reachOf } from './reach.ts'
 
 const PROGRAM = join(import.meta.dirname, '..', '..', 'bin', 'dmq.mjs')
-const KEY = 'the key of a cluster inside a test'
+export const KEY = 'the key of a cluster inside a test'
 const FIRST_CONTROLLER = 1_001
 const CONTROLLER_FLAGS = ['--session-timeout-ms', '1000', '--leader-balance-delay-ms', '1000']
 const BROKER_FLAGS = [

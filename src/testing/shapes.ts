@@ -1,5 +1,15 @@
 import { inspect, types } from 'node:util'
-import type { ClusterOptions, Failure, NewRecord, ResetOptions, TopicOptions, Within } from './types.ts'
+import type {
+  AclOptions,
+  ClusterOptions,
+  Failure,
+  NewRecord,
+  ResetOptions,
+  SecurityOptions,
+  TopicOptions,
+  UserOptions,
+  Within,
+} from './types.ts'
 
 /** A condition for a value. `expected` says it to people. */
 type Rule = { readonly expected: string; readonly fits: (value: unknown) => boolean }
@@ -16,6 +26,11 @@ const MS: Rule = {
   expected: 'a number of milliseconds',
   fits: value => Number.isFinite(value) && (value as number) >= 0,
 }
+const NAMES: Rule = {
+  expected: 'a list of names',
+  fits: value => Array.isArray(value) && value.every(isText),
+}
+const FLAG: Rule = { expected: 'true or false', fits: value => typeof value === 'boolean' }
 const TEXTS = named('texts', isText)
 const HOST: Rule = {
   expected: 'a name or an address, without a port',
@@ -42,7 +57,30 @@ const SHAPES = {
     config: TEXTS,
     host: HOST,
     advertisedHost: HOST,
+    security: { expected: '{ users }', fits: isObject },
   } satisfies Shape<ClusterOptions>,
+  security: { users: named('options', isObject) } satisfies Shape<SecurityOptions>,
+  user: {
+    password: TEXT,
+    produce: NAMES,
+    consume: NAMES,
+    groups: NAMES,
+    transactionalIds: NAMES,
+    roles: {
+      expected: 'a list of admin, operator and viewer',
+      fits: value =>
+        Array.isArray(value) && value.every(role => ['admin', 'operator', 'viewer'].includes(role)),
+    },
+    acls: { expected: 'a list of rules', fits: Array.isArray },
+  } satisfies Shape<UserOptions>,
+  rule: {
+    operation: TEXT,
+    topic: TEXT,
+    group: TEXT,
+    transactionalId: TEXT,
+    cluster: FLAG,
+    deny: FLAG,
+  } satisfies Shape<AclOptions>,
   topic: { partitions: WHOLE, replicas: WHOLE, config: TEXTS } satisfies Shape<TopicOptions>,
   record: {
     key: CONTENT,
@@ -61,9 +99,7 @@ const SHAPES = {
   } satisfies Shape<Failure>,
   query: { atLeast: WHOLE, withinMs: MS } satisfies Shape<Within & { atLeast?: number }>,
   assignment: { members: WHOLE, withinMs: MS } satisfies Shape<Within & { members?: number }>,
-  reset: {
-    keepTopics: { expected: 'true or false', fits: value => typeof value === 'boolean' },
-  } satisfies Shape<ResetOptions>,
+  reset: { keepTopics: FLAG } satisfies Shape<ResetOptions>,
   wait: { withinMs: MS } satisfies Shape<Within>,
   time: { ms: MS },
 }

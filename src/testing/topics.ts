@@ -17,7 +17,7 @@ import { listed } from './listed.ts'
 import type { Nodes } from './nodes.ts'
 import { contentOf, storedRecords } from './stored-records.ts'
 import type { NewRecord, Position, StoredRecord, TopicOptions, Within } from './types.ts'
-import { PATIENCE_MS, until, WITHIN_MS } from './until.ts'
+import { until, WITHIN_MS } from './until.ts'
 
 const REPLICAS = 3
 
@@ -86,11 +86,7 @@ export class Topics {
       }
     })
 
-    await until(
-      () => this.#nodes.running.every(({ broker }) => broker.place.image.version >= version) || null,
-      PATIENCE_MS,
-      () => `a broker lacks new metadata. ${this.#nodes.lastLogLines}`,
-    )
+    await this.#nodes.reached(version)
   }
 
   /** Returns the partition at its leader. `isToWrite`: waits until the leader can commit records. */

@@ -14,6 +14,45 @@ export type ClusterOptions = {
   readonly host?: string
   /** Name by which clients reach the brokers. Default: `host`, or an address of this machine if that stands for all. */
   readonly advertisedHost?: string
+  /** With this, every client has to log in (`SASL_PLAINTEXT`), and may do only what its user may. The user `admin` may do everything. */
+  readonly security?: SecurityOptions
+}
+
+export type SecurityOptions = { readonly users?: Readonly<Record<string, UserOptions>> }
+
+/** A user with its rights, as `dmq user create` gives them. A name that ends with `*` is a prefix. */
+export type UserOptions = {
+  /** Default: its name and `-secret`. */
+  readonly password?: string
+  /** Topics that it may write. */
+  readonly produce?: readonly string[]
+  /** Topics that it may read. */
+  readonly consume?: readonly string[]
+  /** Default, if it consumes: its own name, alone or before `.` and `-`. */
+  readonly groups?: readonly string[]
+  /** Default, if it produces: the same. */
+  readonly transactionalIds?: readonly string[]
+  /** `admin`, `operator` or `viewer`. */
+  readonly roles?: readonly string[]
+  /** Further rules, each for one resource. */
+  readonly acls?: readonly AclOptions[]
+}
+
+export type AclOptions = {
+  /** Kafka's name, such as `CREATE` or `DESCRIBE_CONFIGS`. */
+  readonly operation: string
+  readonly topic?: string
+  readonly group?: string
+  readonly transactionalId?: string
+  readonly cluster?: boolean
+  readonly deny?: boolean
+}
+
+/** As the option `sasl` of kafkajs takes it. */
+export type Sasl = {
+  readonly mechanism: 'scram-sha-512'
+  readonly username: string
+  readonly password: string
 }
 
 export type TopicOptions = {
@@ -78,6 +117,8 @@ export type ApiName =
   | 'ListOffsets'
   | 'Metadata'
   | 'ApiVersions'
+  | 'SaslHandshake'
+  | 'SaslAuthenticate'
   | 'InitProducerId'
   | 'OffsetForLeaderEpoch'
   | 'FindCoordinator'
@@ -242,6 +283,8 @@ export interface Cluster extends AsyncDisposable {
   readonly brokers: string[]
   /** Address of the REST API, as `dmq -b` takes it: with several controllers, that of each, with commas. */
   readonly restUrl: string
+  /** Returns the login of a user of `security`, or of `admin`. */
+  sasl(user: string): Sasl
   /** Resolves when every partition can be written. */
   createTopic(name: string, options?: TopicOptions): Promise<void>
   /** Resolves when no broker knows the topic any more. */

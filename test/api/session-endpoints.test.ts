@@ -13,6 +13,7 @@ function endpointsWith(handle: (body: any) => unknown) {
   const endpoint = endpointsOf<null>()
   const bugs: unknown[] = []
   const definition = {
+    needs: 'login',
     method: 'POST',
     path: '/',
     handle: (_: null, { body }: { body: unknown }) => handle(body),

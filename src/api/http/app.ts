@@ -54,6 +54,8 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
   const answer = (problem: Problem, reply: FastifyReply) => {
     const final = options.onProblem?.(problem, reply) ?? problem
     showVersion(reply)
+    if (final.details?.login !== undefined)
+      void reply.header('www-authenticate', 'Basic realm="DMQ", charset="UTF-8"')
     return reply.status(ERRORS[final.code].status).send(bodyOf(final))
   }
 

@@ -1,7 +1,11 @@
 import type { Static, TSchema } from 'typebox'
+import type { Access } from '../../security/access.ts'
+import type { Need } from '../../security/acl.ts'
+import type { Caller, NodeKind } from '../../security/caller.ts'
 
 /** A request to an endpoint, however it came: over HTTP, on a session between two nodes, or in the simulator. */
 export type Call<Params = unknown, Query = unknown, Body = unknown> = {
+  readonly caller: Caller
   readonly params: Params
   readonly query: Query
   readonly body: Body
@@ -29,6 +33,19 @@ export type Schemas<Params extends TSchema, Query extends TSchema, Body extends 
   readonly response?: Readonly<Record<number, object>>
 }
 
+/** The parts of a request before they are checked against their schemas: rights come first. */
+export type Unchecked = Readonly<Record<'params' | 'query' | 'body', Readonly<Record<string, unknown>>>>
+
+/**
+ * What a caller needs for an endpoint. `nothing`: not even TLS or a login. `login`: whatever the mode requires of every caller. `nodes`: where the cluster is
+ * not open, only nodes of these kinds, and each for itself. Else the rights that a request needs.
+ */
+export type Needs =
+  | 'nothing'
+  | 'login'
+  | { readonly nodes: readonly NodeKind[] }
+  | ((request: Unchecked, access: Access) => readonly Need[])
+
 /** One operation of the REST contract. `Context`: the parts of a node that its endpoints work with. */
 export type Endpoint<Context> = {
   /** Unique within its API; on a session it stands for method and path. */
@@ -36,7 +53,8 @@ export type Endpoint<Context> = {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'DELETE'
   /** Path after the prefix of its API; `:name` stands for a parameter. */
   readonly path: string
-  /** CLUSTER: only callers that prove the cluster key. */
+  readonly needs: Needs
+  /** CLUSTER: even where the cluster is open, only callers that prove the cluster key, or have logged in and have the rights. */
   readonly callers: 'ANYBODY' | 'CLUSTER'
   /** Left out: the usual limit. */
   readonly bodyBytesMax?: number

@@ -6,14 +6,18 @@ import type { TransactionCoordinator } from '../../coordinators/transactions/tra
 import type { WriteCheck } from '../../coordinators/transactions/write-check.ts'
 import type { Client } from '../../io/request-connection.ts'
 import type { RequestServer } from '../../io/request-server.ts'
-import type { AnyApi, Api, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
+import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
 import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
+import type { Access } from '../../security/access.ts'
+import type { Security } from '../../security/security.ts'
 import type { ControllerRequests } from '../../storage-node/controller-requests.ts'
+import type { Login } from './login/login.ts'
 import type { FetchSessions } from './records/fetch-sessions.ts'
 
 /** Everything that the handlers of Kafka's APIs work with. */
 export type KafkaContext = {
   readonly broker: Broker
+  readonly security: Security
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
   readonly transactions: TransactionCoordinator
@@ -41,6 +45,9 @@ export type KafkaCall = {
   readonly version: number
   readonly clientId: string | null
   readonly client: Client
+  readonly login: Login
+  /** What the caller may do. One that has still to log in is anonymous here, and reaches no handler that asks. */
+  readonly access: Access
   /** Says that the request has changed all that it will. The next Produce of the connection then begins before the answer. */
   readonly tookEffect: () => void
   /** Ends when the answer is sent. */
@@ -55,22 +62,15 @@ export const CLOSE = undefined
 export type Answer<T> = T | typeof NO_RESPONSE | typeof CLOSE
 
 /** One API of Kafka's protocol, and the function that answers its requests. */
-export type KafkaHandler = {
-  readonly api: Api
+export type KafkaHandler<A extends AnyApi = AnyApi> = {
+  readonly api: A
   readonly handle: (
-    context: KafkaContext,
-    request: never,
-    call: KafkaCall,
-  ) => Answer<object> | Promise<Answer<object>>
-}
-
-export function handler<A extends AnyApi>(
-  api: A,
-  handle: (
     context: KafkaContext,
     request: RequestOf<A>,
     call: KafkaCall,
-  ) => Answer<ResponseOf<A>> | Promise<Answer<ResponseOf<A>>>,
-): KafkaHandler {
-  return { api, handle } as unknown as KafkaHandler
+  ) => Answer<ResponseOf<A>> | Promise<Answer<ResponseOf<A>>>
+}
+
+export function handler<A extends AnyApi>(api: A, handle: KafkaHandler<A>['handle']): KafkaHandler<A> {
+  return { api, handle }
 }

@@ -27,25 +27,23 @@ export type Destination = {
 
 /** Writes batches to one partition, one after the other, and each once, however often it has to be sent. */
 export class PartitionWriter {
-  readonly #to: Destination
   readonly #newProducerId: () => Promise<number | null>
   #producerId: number | null = null
   #sequence = 0
   #last: Promise<unknown> = Promise.resolve()
 
   /** `newProducerId` resolves with an id that no other writer has; null: there is none now. */
-  constructor(to: Destination, newProducerId: () => Promise<number | null>) {
-    this.#to = to
+  constructor(newProducerId: () => Promise<number | null>) {
     this.#newProducerId = newProducerId
   }
 
-  write(records: readonly NewRecord[]): Promise<Written> {
-    const written = this.#last.then(() => this.#write(records))
+  write(to: Destination, records: readonly NewRecord[]): Promise<Written> {
+    const written = this.#last.then(() => this.#write(to, records))
     this.#last = written.catch(() => {})
     return written
   }
 
-  async #write(records: readonly NewRecord[]): Promise<Written> {
+  async #write(to: Destination, records: readonly NewRecord[]): Promise<Written> {
     if (this.#producerId === null) {
       this.#sequence = 0
       this.#producerId = await this.#newProducerId()
@@ -53,7 +51,7 @@ export class PartitionWriter {
     if (this.#producerId === null) return unavailable('no controller has an id for this producer now')
 
     const producer = { producerId: this.#producerId, producerEpoch: 0 }
-    const written = await deliver(this.#to, records, { producer, baseSequence: this.#sequence }, PATIENCE_MS)
+    const written = await deliver(to, records, { producer, baseSequence: this.#sequence }, PATIENCE_MS)
     // After an error the batch may be written or not: numbers begin anew, with another producer id.
     if ('errorCode' in written) this.#producerId = null
     this.#sequence = (this.#sequence + records.length) % 2 ** 31

@@ -189,6 +189,11 @@ export class TopicReader {
     let held = this.#held
     for (const { partitionIndex, errorCode, records, abortedTransactions, logStartOffset } of found) {
       const cursor = byPartition.get(partitionIndex)!
+      if (errorCode === KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)
+        throw new DmqError(
+          'TOPIC_AUTHORIZATION_FAILED',
+          `the right to read ${this.#topic} has been taken away`,
+        )
       cursor.isUnreadable = errorCode === KAFKA_ERRORS.KAFKA_STORAGE_ERROR
       // Older records were deleted meanwhile.
       if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE) cursor.next = Math.max(cursor.next, logStartOffset)

@@ -2,6 +2,7 @@ import { DmqError } from '../../base/errors.ts'
 import { produce } from '../../protocol/kafka/apis/produce.ts'
 import { errorNameOf } from '../../protocol/kafka/error-codes.ts'
 import type { WrittenLine } from '../../protocol/rest/record-schemas.ts'
+import type { Caller } from '../../security/caller.ts'
 import type { LeaderClient } from '../kafka/leader-client.ts'
 import { type BatchFault, limitsOf } from '../kafka/records/batch-faults.ts'
 import { PartitionWriter, type Written, writeInOrder } from './partition-writer.ts'
@@ -26,17 +27,18 @@ export class TopicWriter {
   }
 
   /** Writes every good line. Resolves with one result for each line that is not blank, in their order. */
-  write(topic: string, body: Buffer): Promise<WrittenLine[]> {
+  write(topic: string, body: Buffer, caller: Caller): Promise<WrittenLine[]> {
     const { id } = this.#client.broker.place.image.topic(topic)!
     const plan = planWrite(body, { ...this.#rulesOf(topic), turn: this.#turn++, isRepeatable: false })
     return carryOut(plan, (partition, batches) => {
-      const writer = this.#writer(topic, id, partition)
-      return Promise.all(batches.map(({ records }) => writer.write(records)))
+      const writer = this.#writer(id, partition)
+      const to = { client: this.#client.as(caller), topic, partition }
+      return Promise.all(batches.map(({ records }) => writer.write(to, records)))
     })
   }
 
   /** Writes the first lines once, however often it is asked. Resolves with results for those that it took, and for a bad line at which it stopped. */
-  writeOnce(topic: string, body: Buffer, ticket: Ticket): Promise<WrittenLine[]> {
+  writeOnce(topic: string, body: Buffer, ticket: Ticket, caller: Caller): Promise<WrittenLine[]> {
     const { partitions, batchBytes, producerId, producerEpoch } = ticket
     const turn = producerId + producerEpoch
     // The limit was lowered. Smaller batches would not be known again, so they come with the next ticket.
@@ -50,7 +52,7 @@ export class TopicWriter {
     })
     return carryOut(plan, (partition, batches) =>
       writeInOrder(
-        { client: this.#client, topic, partition },
+        { client: this.#client.as(caller), topic, partition },
         ticket,
         batches.map(({ records }) => records),
       ),
@@ -86,11 +88,9 @@ export class TopicWriter {
     }
   }
 
-  #writer(topic: string, topicId: string, partition: number): PartitionWriter {
+  #writer(topicId: string, partition: number): PartitionWriter {
     const name = `${topicId} ${partition}`
-    const writer =
-      this.#writers.get(name) ??
-      new PartitionWriter({ client: this.#client, topic, partition }, this.#newProducerId)
+    const writer = this.#writers.get(name) ?? new PartitionWriter(this.#newProducerId)
     this.#writers.set(name, writer)
     return writer
   }

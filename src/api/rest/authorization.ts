@@ -1,18 +1,28 @@
 import { DmqError, remedied } from '../../base/errors.ts'
 import type { Clock } from '../../io/clock.ts'
 import { type ClusterKey, type ProofFault, proofFault } from '../../io/cluster-key.ts'
+import { isAnonymous, userNameOf } from '../../security/caller.ts'
+import type { Security } from '../../security/security.ts'
 import type { Call, Endpoint } from '../http/endpoint.ts'
 
-/** Key and clock by which a proof is judged. */
-export type Guard = { readonly key: ClusterKey; readonly clock: Pick<Clock, 'epoch'> }
+/** Everything by which a caller is judged. */
+export type Guard = {
+  readonly key: ClusterKey
+  readonly clock: Pick<Clock, 'epoch' | 'monotonic'>
+  readonly security: Security
+}
 
-/** Carries out a call whose parts have passed their schemas. Throws UNAUTHENTICATED and what the endpoint throws. */
+/** Carries out a call whose parts have passed their schemas, and whose caller was judged. Throws UNAUTHENTICATED and what the endpoint throws. */
 export function enter<Context extends Guard>(
   endpoint: Endpoint<Context>,
   context: Context,
   call: Call,
 ): unknown {
-  if (endpoint.callers === 'CLUSTER') requireProof(call, context)
+  const hasShownRights =
+    typeof endpoint.needs === 'function' &&
+    userNameOf(call.caller.principal) !== null &&
+    !isAnonymous(call.caller)
+  if (endpoint.callers === 'CLUSTER' && !hasShownRights) requireProof(call, context)
   return endpoint.handle(context, call)
 }
 

@@ -6,6 +6,8 @@ import type { Clock } from '../../io/clock.ts'
 import type { ClusterKey } from '../../io/cluster-key.ts'
 import type { HttpClient } from '../../io/http-client.ts'
 import type { MetadataState } from '../../metadata-node/metadata-state.ts'
+import type { NodeReport } from '../../protocol/rest/security-schemas.ts'
+import type { Security } from '../../security/security.ts'
 import { Answer } from '../http/answer.ts'
 import { type Call, endpointsOf } from '../http/endpoint.ts'
 
@@ -17,6 +19,9 @@ export type Context = {
   readonly metadata: MetadataState
   readonly clock: Clock
   readonly key: ClusterKey
+  readonly security: Security
+  /** What this node has for TLS and for Kafka's clients. */
+  readonly equipment: () => Pick<NodeReport, 'certificate' | 'listeners'>
   readonly http: HttpClient
   readonly links: BrokerLinks
   /** REST address of a metadata node, if it is known. */

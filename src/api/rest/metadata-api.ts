@@ -4,6 +4,7 @@ import { STREAM_PATH } from '../../io/node-network.ts'
 import { CONTROLLER_SESSION } from '../../io/session.ts'
 import { Answers } from '../http/answers.ts'
 import { type AppOptions, createApp } from '../http/app.ts'
+import type { Endpoint } from '../http/endpoint.ts'
 import type { Problem } from '../http/problem.ts'
 import { keepRawJson } from '../http/raw-json.ts'
 import type { Context } from './context.ts'
@@ -53,15 +54,30 @@ import { mount } from './mount.ts'
 import { OPERATIONS, type Operations } from './operations/operations.ts'
 import { append } from './raft/append.ts'
 import { addMember, removeMember } from './raft/members.ts'
+import { describeNewcomer } from './raft/newcomer.ts'
 import { installSnapshot } from './raft/snapshot.ts'
 import { describeQuorum } from './raft/status.ts'
 import { timeoutNow } from './raft/timeout-now.ts'
 import { transferLeadership } from './raft/transfer.ts'
 import { vote } from './raft/vote.ts'
+import { identifyCallers } from './rights/callers.ts'
+import { addAcls, explainAccessOf, listAcls, removeAcls, suggestAcls } from './security/acls.ts'
+import { describeCaller, logIn, logOut } from './security/logins.ts'
+import { changeSecurity, describeSecurity } from './security/mode.ts'
+import { securityReport } from './security/reports.ts'
+import {
+  changeScram,
+  changeUser,
+  createUser,
+  deleteUser,
+  describeUser,
+  listRoles,
+  listUsers,
+} from './security/users.ts'
 import { SessionEndpoints } from './session-endpoints.ts'
 
 /** Endpoints under `/api/v1/metadata`. */
-export const METADATA = [
+export const METADATA: readonly Endpoint<Context>[] = [
   describeController,
   describeCluster,
   summarizeCluster,
@@ -127,14 +143,33 @@ export const METADATA = [
   syncSnapshot,
   syncStatus,
   syncConsistency,
+  describeSecurity,
+  changeSecurity,
+  securityReport,
+  describeCaller,
+  logIn,
+  logOut,
+  listUsers,
+  describeUser,
+  createUser,
+  changeUser,
+  deleteUser,
+  changeScram,
+  listRoles,
+  listAcls,
+  addAcls,
+  removeAcls,
+  suggestAcls,
+  explainAccessOf,
 ]
 /** Endpoints under `/api/v1/raft`. */
-const RAFT = [
+export const RAFT = [
   vote,
   append,
   installSnapshot,
   timeoutNow,
   describeQuorum,
+  describeNewcomer,
   addMember,
   removeMember,
   transferLeadership,
@@ -160,6 +195,7 @@ export async function metadataApi(context: Context, options: MetadataApiOptions)
   // Nothing else listens for errors of an upgraded socket: one without a listener would end the process.
   app.server.on('upgrade', (_, socket) => socket.on('error', () => {}))
 
+  identifyCallers(app, { ...context, reached: (version, ms) => context.metadata.reached(version, ms) })
   const answers = new Answers(context.clock)
   await app.register(
     async scope => {

@@ -2,6 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Answers } from '../http/answers.ts'
 import type { Call, Endpoint } from '../http/endpoint.ts'
 import { enter, type Guard } from './authorization.ts'
+import { judge } from './rights/judge.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -18,12 +19,17 @@ export function mount<Context extends Guard>(
   answers: Answers,
 ): void {
   for (const endpoint of endpoints) {
-    const { method, path: url, schema, bodyBytesMax } = endpoint
+    const { method, path: url, schema, needs, bodyBytesMax } = endpoint
     const operation = `${method} ${url}`
     scope.route({
       method,
       url,
       schema,
+      config: { needs },
+      preValidation: (request, _, done) => {
+        judge(context.security, endpoint, request)
+        done()
+      },
       ...(bodyBytesMax === undefined ? {} : { bodyLimit: bodyBytesMax }),
       handler: async (request, reply) =>
         answers.send(request, reply, await enter(endpoint, context, callOf(operation, request, reply))),
@@ -32,7 +38,7 @@ export function mount<Context extends Guard>(
 }
 
 function callOf(operation: string, request: FastifyRequest, reply: FastifyReply): Call {
-  const { params, query, body, method, url, headers, rawBody } = request
+  const { caller, params, query, body, method, url, headers, rawBody } = request
   const setHeader: Call['setHeader'] = (name, value) => void reply.header(name, value)
-  return { operation, params, query, body, method, url, headers, rawBody, setHeader }
+  return { caller, operation, params, query, body, method, url, headers, rawBody, setHeader }
 }

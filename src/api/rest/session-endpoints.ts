@@ -1,4 +1,5 @@
 import { DmqError, ERRORS } from '../../base/errors.ts'
+import { THE_CLUSTER } from '../../security/caller.ts'
 import type { Call, Endpoint } from '../http/endpoint.ts'
 import { bodyOf, type Problem, problemOf } from '../http/problem.ts'
 import { validatorFor } from '../http/validation.ts'
@@ -56,7 +57,17 @@ export class SessionEndpoints<Context> {
 /** Makes the call of a request. A session knows no paths: their parameters are in the body. */
 function callOf({ method, path }: Endpoint<never>, body: unknown): Call {
   const operation = `${method} ${path}`
-  return { operation, method, url: path, params: body, query: {}, body, headers: {}, setHeader() {} }
+  return {
+    caller: THE_CLUSTER,
+    operation,
+    method,
+    url: path,
+    params: body,
+    query: {},
+    body,
+    headers: {},
+    setHeader() {},
+  }
 }
 
 /** Bodies name their sender in one of these fields. */

@@ -3,9 +3,13 @@ import { REPLICATION_SESSION } from '../../io/session.ts'
 import { LINES } from '../../protocol/rest/record-schemas.ts'
 import { Answers } from '../http/answers.ts'
 import { type AppOptions, createApp } from '../http/app.ts'
+import type { Endpoint } from '../http/endpoint.ts'
 import { keepRawJson } from '../http/raw-json.ts'
 import { mount } from './mount.ts'
 import { OPERATIONS, type Operations } from './operations/operations.ts'
+import type { CallersParts } from './rights/callers.ts'
+import { identifyCallers } from './rights/callers.ts'
+import { securityReport } from './security/reports.ts'
 import { SessionEndpoints } from './session-endpoints.ts'
 import {
   commitForGroup,
@@ -35,7 +39,7 @@ import {
 import type { StorageContext } from './storage-context.ts'
 
 /** Endpoints under `/api/v1/storage`. */
-export const STORAGE = [
+export const STORAGE: readonly Endpoint<StorageContext>[] = [
   receiveMetadata,
   storageStatus,
   storageFeatures,
@@ -59,23 +63,26 @@ export const STORAGE = [
   describeCoordinatedTransaction,
   abortCoordinatedTransaction,
   resolveLedTransaction,
+  securityReport,
 ]
 
 export type StorageApiOptions = Pick<
   AppOptions,
   'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onClosing' | 'onBug'
 > &
-  Pick<Operations, 'scrape'>
+  Pick<Operations, 'scrape'> &
+  Pick<CallersParts, 'reached'>
 
 /** The REST API of a storage node. */
 export async function storageApi(
   context: StorageContext,
-  { scrape, ...common }: StorageApiOptions,
+  { scrape, reached, ...common }: StorageApiOptions,
 ): Promise<FastifyInstance> {
   const metadataVersion = () => context.broker.metadataVersion
   const upgradePaths = [REPLICATION_SESSION.path]
   const app = await createApp({ ...common, title: 'DMQ storage node', metadataVersion, upgradePaths })
 
+  identifyCallers(app, { ...context, reached })
   const answers = new Answers(context.clock)
   await app.register(
     async scope => {

@@ -7,6 +7,8 @@ import type { LostTransactions } from '../../coordinators/transactions/lost-tran
 import type { TransactionCoordinator } from '../../coordinators/transactions/transaction-coordinator.ts'
 import type { Clock } from '../../io/clock.ts'
 import type { ClusterKey } from '../../io/cluster-key.ts'
+import type { NodeReport } from '../../protocol/rest/security-schemas.ts'
+import type { Security } from '../../security/security.ts'
 import type { StorageNode } from '../../storage-node/storage-node.ts'
 import { endpointsOf } from '../http/endpoint.ts'
 import type { RecordAccess } from '../records/record-access.ts'
@@ -15,6 +17,9 @@ import type { RecordAccess } from '../records/record-access.ts'
 export type StorageContext = {
   readonly broker: StorageNode
   readonly key: ClusterKey
+  readonly security: Security
+  /** What this node has for TLS and for Kafka's clients. */
+  readonly equipment: () => Pick<NodeReport, 'certificate' | 'listeners'>
   readonly clock: Clock
   /** Null: this node has no replica of the partition. */
   readonly logOf: (topicId: string, partition: number) => HeldPartition | null

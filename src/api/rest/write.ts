@@ -1,6 +1,7 @@
 import { DmqError } from '../../base/errors.ts'
 import type { Write } from '../../controller/proposer.ts'
 import { fingerprint } from '../../io/fingerprint.ts'
+import { isAnonymous } from '../../security/caller.ts'
 import type { Call } from '../http/endpoint.ts'
 import type { Context } from './context.ts'
 
@@ -10,23 +11,25 @@ export const IDEMPOTENCY_REPLAYED = 'idempotency-replayed'
 /** Returns the caller's wishes for its write: how long to wait for it, and the key under which it may be repeated. */
 export function writeOf(context: Context, call: Call<unknown, { timeoutMs?: number }>): Write {
   const timeoutMs = call.query.timeoutMs ?? context.timeoutMs
-  const by = call.operation
+  const cause = { by: call.operation, ...(isAnonymous(call.caller) ? {} : { who: call.caller.principal }) }
   const key = call.headers[IDEMPOTENCY_KEY]
-  if (key === undefined) return { timeoutMs, by }
+  if (key === undefined) return { timeoutMs, ...cause }
 
   if (typeof key !== 'string' || !/^[\x20-\x7e]{1,64}$/.test(key))
     throw new DmqError('INVALID_REQUEST', 'Idempotency-Key has 1 to 64 printable ASCII characters')
   return {
     timeoutMs,
-    by,
+    ...cause,
     idempotency: { key, request: requestOf(call) },
     onReplay: () => call.setHeader(IDEMPOTENCY_REPLAYED, 'true'),
   }
 }
 
 /** Returns a fingerprint of everything that says what the request asks for. The timeout is no part of that. */
-function requestOf({ method, url, rawBody }: Call): string {
+function requestOf({ method, url, rawBody, caller }: Call): string {
   const target = new URL(url, 'http://node')
   target.searchParams.delete('timeoutMs')
-  return fingerprint(`${method} ${target.pathname}${target.search}\n${rawBody ?? ''}`)
+  // One user must not get the result of another.
+  const who = isAnonymous(caller) ? '' : `${caller.principal}\n`
+  return fingerprint(`${who}${method} ${target.pathname}${target.search}\n${rawBody ?? ''}`)
 }

@@ -4,7 +4,6 @@ import { sizeText } from '../../base/size-text.ts'
 import type { KeptLogList } from '../../protocol/rest/log-schemas.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
 import { wholeNumber } from '../arguments.ts'
-import { RestClient } from '../rest-client.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -24,7 +23,7 @@ export function brokerKeptLogs(group: Command): void {
         const path = `/api/v1/metadata/brokers/${id}`
         const { host, port } = await session.client.send<BrokerView>({ method: 'GET', path })
 
-        const client = new RestClient([httpUrl(host, port)], ANSWER_MS)
+        const client = session.client.at(httpUrl(host, port), ANSWER_MS)
         const request = { method: deletes ? 'DELETE' : 'GET', path: '/api/v1/storage/kept-logs' } as const
         const { logs } = await client
           .send<KeptLogList>(request, session.timeoutMs)

@@ -1,9 +1,11 @@
 import type { Command } from 'commander'
 import type { FindingsView, FindingView } from '../../protocol/rest/history-schemas.ts'
 import { namedPath } from '../../protocol/rest/named-path.ts'
+import { CLUSTER_NAME } from '../../security/acl.ts'
 import { typedName, wholeNumber, withName } from '../arguments.ts'
 import { readAtController } from '../controller-read.ts'
 import { partitionName, type TopicPartition } from '../partition-name.ts'
+import { operationsIn } from '../security/rule-options.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { timeText } from '../views.ts'
 
@@ -12,7 +14,9 @@ const EXPLAIN = '/api/v1/metadata/explain'
 export function explain(program: Command): void {
   const group = program
     .command('explain')
-    .description('say what is wrong with a partition, a broker or a consumer group, and why')
+    .description(
+      'say what is wrong with a partition, a broker, a consumer group or the rights of a user, and why',
+    )
 
   clusterOptions(group.command('partition'))
     .argument('<partition>', 'such as orders-3', partitionName)
@@ -45,6 +49,47 @@ export function explain(program: Command): void {
         show(session, await session.client.send<FindingsView>({ method: 'GET', path }))
       })
     })
+
+  clusterOptions(group.command('access <user>'))
+    .description('what a user may do, which rule decides that, and what would allow it')
+    .option('--topic <topic>', 'with this topic')
+    .option('--group <group>', 'with this consumer group')
+    .option('--transactional-id <id>', 'with this transactional id')
+    .option('--cluster', 'with the cluster')
+    .option('--operation <name>', 'only this, such as write', text => operationsIn(text)[0])
+    .option('--host <address>', 'from this IP address')
+    .addHelpText('after', '\nExample:\n  dmq explain access billing --topic orders')
+    .action(access)
+}
+
+type AccessFlags = Partial<Record<'topic' | 'group' | 'transactionalId' | 'operation' | 'host', string>> & {
+  cluster?: boolean
+}
+
+async function access(
+  user: string,
+  { topic, group, transactionalId, cluster, operation, host }: AccessFlags,
+  command: Command,
+): Promise<void> {
+  const resources = {
+    TOPIC: topic,
+    GROUP: group,
+    TRANSACTIONAL_ID: transactionalId,
+    CLUSTER: cluster ? CLUSTER_NAME : undefined,
+  }
+  const [resource, other] = Object.entries(resources).filter(([, name]) => name !== undefined)
+  if (resource === undefined || other !== undefined)
+    command.error('error: give one of --topic, --group, --transactional-id and --cluster')
+  const query = new URLSearchParams({
+    resourceType: resource[0],
+    resourceName: resource[1]!,
+    ...(operation === undefined ? {} : { operation }),
+    ...(host === undefined ? {} : { address: host }),
+  })
+  await inSession(command, async session => {
+    const path = `${EXPLAIN}/access/${encodeURIComponent(user.replace(/^User:/, ''))}?${query}`
+    show(session, await session.client.send<FindingsView>({ method: 'GET', path }))
+  })
 }
 
 function show({ print }: Session, view: FindingsView): void {

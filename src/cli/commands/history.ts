@@ -90,8 +90,9 @@ function historyTable(entries: readonly EntryView[], filtered: boolean): string 
   return table(['VERSION', 'TIME', 'BY', 'WHAT'], rows)
 }
 
-function byText({ by, idempotencyKey }: EntryView): string | null {
-  return idempotencyKey === null ? by : `${by ?? '-'} (key ${idempotencyKey})`
+function byText({ by, who, idempotencyKey }: EntryView): string | null {
+  const cause = who === undefined ? by : `${who}, ${by}`
+  return idempotencyKey === null ? cause : `${cause ?? '-'} (key ${idempotencyKey})`
 }
 
 /** Leaves out a change that the text of the entry says already. */

@@ -2,11 +2,11 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../base/counted.ts'
 import { plainHost } from '../../base/node-address.ts'
 import type { ClusterKey } from '../../io/cluster-key.ts'
-import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
+import type { Newcomer, QuorumView } from '../../protocol/rest/raft-schemas.ts'
 import { wholeNumber } from '../arguments.ts'
-import { keyOf, type ReadKey, withKey } from '../key-option.ts'
+import { keyOf, withKey } from '../key-option.ts'
 import { lastKnown, leaderView, noControllerText, pause, proofs, SILENT_MS, STATUS } from '../quorum-read.ts'
-import { RequestFailed, RestClient, type RestRequest } from '../rest-client.ts'
+import { RequestFailed, type RestRequest } from '../rest-client.ts'
 import { inSession, type Session } from '../session.ts'
 import { sheet, table } from '../table.ts'
 
@@ -16,7 +16,7 @@ type Members = Session & {
   readonly ask: <T>(request: Omit<RestRequest, 'headers'>) => Promise<T>
   /** Returns the controller's view of the quorum; asks the controller from then on. */
   readonly leaderView: (timeoutMs?: number) => Promise<QuorumView>
-  readonly key: ClusterKey
+  readonly key: ClusterKey | null
 }
 
 /** Time to look for a controller: longer than an election takes. */
@@ -27,14 +27,14 @@ const NEW_NODE_MS = 5_000
 const LAG_MAX = 100
 
 /** `readKey` is a parameter, because the server decides where keys are kept. */
-export function quorum(program: Command, readKey: ReadKey): void {
+export function quorum(program: Command): void {
   const group = withKey(program.command('quorum'))
     .description('show the Raft quorum, and change who is in it')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq quorum\n  dmq quorum add 4 --url http://host4:9094\n  dmq quorum replace 3 4 --url http://host4:9094\n  dmq quorum transfer 2',
     )
-    .action((_: unknown, command: Command) => withMembers(command, readKey, show))
+    .action((_: unknown, command: Command) => withMembers(command, show))
 
   withKey(group.command('add <id>'))
     .description('add a metadata node: it gets the Raft log as a learner, and then votes')
@@ -46,7 +46,7 @@ export function quorum(program: Command, readKey: ReadKey): void {
     )
     .option('--learner', 'leave it a learner')
     .action((id: string, { url, learner }: { url: string; learner?: boolean }, command: Command) =>
-      withMembers(command, readKey, members => add(members, { id: nodeId(id), url, vote: learner !== true })),
+      withMembers(command, members => add(members, { id: nodeId(id), url, vote: learner !== true })),
     )
 
   withKey(group.command('replace <old> <new>'))
@@ -54,7 +54,7 @@ export function quorum(program: Command, readKey: ReadKey): void {
     .addHelpText('after', '\nExample:\n  dmq quorum replace 3 4 --url http://host4:9094')
     .requiredOption('--url <url>', 'where the new node serves REST', restUrl)
     .action((old: string, id: string, { url }: { url: string }, command: Command) =>
-      withMembers(command, readKey, members =>
+      withMembers(command, members =>
         add(members, { id: nodeId(id), url, vote: true, replaces: nodeId(old) }),
       ),
     )
@@ -63,14 +63,14 @@ export function quorum(program: Command, readKey: ReadKey): void {
     .description('remove a voter or a learner; then stop it')
     .addHelpText('after', '\nExample:\n  dmq quorum remove 3')
     .action((id: string, _: unknown, command: Command) =>
-      withMembers(command, readKey, members => remove(members, nodeId(id))),
+      withMembers(command, members => remove(members, nodeId(id))),
     )
 
   withKey(group.command('transfer [id]'))
     .description('hand leadership to a voter, or to the one that is furthest')
     .addHelpText('after', '\nExample:\n  dmq quorum transfer 2')
     .action((id: string | undefined, _: unknown, command: Command) =>
-      withMembers(command, readKey, members => transfer(members, id === undefined ? null : nodeId(id))),
+      withMembers(command, members => transfer(members, id === undefined ? null : nodeId(id))),
     )
 }
 
@@ -85,13 +85,9 @@ function nodeId(text: string): number {
   throw new InvalidArgumentError('a node id is expected.')
 }
 
-async function withMembers(
-  command: Command,
-  readKey: ReadKey,
-  work: (members: Members) => Promise<void>,
-): Promise<void> {
-  const key = keyOf(command, readKey)
+async function withMembers(command: Command, work: (members: Members) => Promise<void>): Promise<void> {
   await inSession(command, async session => {
+    const key = keyOf(command, session)
     const { client, timeoutMs } = session
     const ask: Members['ask'] = request => client.send({ ...request, headers: proofs(key) })
     await work({ ...session, key, ask, leaderView: (ms = timeoutMs) => leaderView(client, key, ms) })
@@ -158,10 +154,19 @@ function idsText(members: readonly MemberView[], what: string): string {
 }
 
 /** Asks the new node which data directory it has. */
-async function directoryOf({ key, timeoutMs }: Members, id: number, url: string): Promise<string> {
-  const client = new RestClient([url.replace(/\/$/, '')], Math.min(timeoutMs, NEW_NODE_MS))
+async function directoryOf(
+  { client: cluster, key, timeoutMs }: Members,
+  id: number,
+  url: string,
+): Promise<string> {
+  const client = cluster.at(url.replace(/\/$/, ''), Math.min(timeoutMs, NEW_NODE_MS))
   try {
-    const view = await client.send<QuorumView>({ ...STATUS, headers: proofs(key) })
+    // A node that has not joined yet knows no users.
+    const newcomer =
+      key === null ? await client.send<Newcomer>({ method: 'GET', path: '/api/v1/raft/newcomer' }) : null
+    const view = newcomer?.directoryUuid
+      ? { ...newcomer, directoryUuid: newcomer.directoryUuid, clusterId: null }
+      : await client.send<QuorumView>({ ...STATUS, headers: proofs(key) })
     if (view.nodeId !== id)
       throw new RequestFailed('INVALID_REQUEST', `at ${url} runs node ${view.nodeId}, not node ${id}`)
     if (view.clusterId === null) return view.directoryUuid

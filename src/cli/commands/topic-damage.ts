@@ -3,7 +3,6 @@ import { httpUrl } from '../../base/node-address.ts'
 import type { LostRanges } from '../../protocol/rest/log-schemas.ts'
 import type { BrokerView, PartitionView } from '../../protocol/rest/schemas.ts'
 import { partitionName, type TopicPartition } from '../partition-name.ts'
-import { RestClient } from '../rest-client.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -42,7 +41,7 @@ async function runningReplicas(
 }
 
 async function askEach(
-  { timeoutMs }: Session,
+  { client: cluster, timeoutMs }: Session,
   brokers: readonly BrokerView[],
   method: 'GET' | 'DELETE',
   { topic, partition }: TopicPartition,
@@ -50,7 +49,7 @@ async function askEach(
   const path = `/api/v1/storage/partitions/${encodeURIComponent(topic)}/${partition}/damage`
   const losses: Loss[] = []
   for (const { brokerId, host, port } of brokers) {
-    const client = new RestClient([httpUrl(host, port)], ANSWER_MS)
+    const client = cluster.at(httpUrl(host, port), ANSWER_MS)
     const { lost } = await client.send<LostRanges>({ method, path }, timeoutMs).finally(() => client.close())
     losses.push(...lost.map(range => ({ brokerId, ...range })))
   }

@@ -3,7 +3,6 @@ import { amountIn } from '../../base/units.ts'
 import type { DeletedRecords } from '../../protocol/rest/record-schemas.ts'
 import { wholeNumber } from '../arguments.ts'
 import { StorageNodes } from '../records/storage-nodes.ts'
-import { RestClient } from '../rest-client.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
@@ -26,7 +25,7 @@ export function deleteRecords(group: Command): void {
       inSession(command, async session => {
         const query = new URLSearchParams({ before: withoutAge(before), validateOnly: `${dryRun}` })
         if (partition !== undefined) query.set('partition', `${partition}`)
-        const client = new RestClient([await new StorageNodes(session).next()], session.timeoutMs)
+        const client = session.client.at(await new StorageNodes(session).next(), session.timeoutMs)
         const path = `/api/v1/storage/records/${encodeURIComponent(name)}?${query}`
         const answer = await client
           .send<DeletedRecords>({ method: 'DELETE', path })

@@ -8,17 +8,19 @@ import type { PlanSchema } from '../../protocol/rest/history-schemas.ts'
 import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
 import { duration, wholeNumber } from '../arguments.ts'
-import { keyOf, type ReadKey, withKey } from '../key-option.ts'
+import { keyOf, withKey } from '../key-option.ts'
+import { credentialsFor } from '../login/credentials.ts'
+import { savedLoginFor } from '../login/login-file.ts'
 import { printJson, printText } from '../output.ts'
 import { leaderView, pause, SILENT_MS } from '../quorum-read.ts'
 import { RequestFailed } from '../rest-client.ts'
-import { inSession, nodeUrl, type Session } from '../session.ts'
+import { inSession, nodeUrl, type Session, tlsOptions } from '../session.ts'
 
 /** A look gets this long, however little of the timeout is left. */
 const LOOK_MS_MIN = 2_000
 const NAMED_MAX = 5
 
-export function wait(program: Command, readKey: ReadKey): void {
+export function wait(program: Command): void {
   const group = program
     .command('wait')
     .description(
@@ -38,8 +40,8 @@ export function wait(program: Command, readKey: ReadKey): void {
     )
     .addHelpText('after', '\nExample:\n  dmq wait safe-to-stop 102 --timeout 10m')
     .action((brokerId: number, _options: object, command: Command) => {
-      const key = keyOf(command, readKey)
       return inSession(command, async session => {
+        const key = keyOf(command, session)
         await untilNone(`broker ${brokerId} is not safe to stop`, session.timeoutMs, () =>
           dangers(session, key, brokerId),
         )
@@ -49,8 +51,7 @@ export function wait(program: Command, readKey: ReadKey): void {
 }
 
 function probe(group: Command, name: string, description: string): void {
-  group
-    .command(name)
+  tlsOptions(group.command(name))
     .argument('[node]', 'its REST address', 'localhost:8081')
     .description(description)
     .option('--timeout <ms>', 'how long to wait: 5m, or milliseconds', duration, 60_000)
@@ -62,7 +63,7 @@ function probe(group: Command, name: string, description: string): void {
           nodeUrl(node) ??
           command.error(`error: ${JSON.stringify(node)} is no address of a node; host:8081 is expected.`)
         const state = name.replace('-', ' ')
-        const http = new HttpClient()
+        const http = new HttpClient(credentialsFor(command.opts(), [url], savedLoginFor([url])).http)
         try {
           await untilNone(`${url} is not ${state}`, timeout, () => reasonsAt(http, `${url}/health/${name}`))
         } finally {
@@ -100,7 +101,11 @@ async function reasonsAt(http: HttpClient, url: string): Promise<readonly string
   return reasons.length > 0 ? reasons : [`it answers with status ${answer.status}`]
 }
 
-async function dangers({ client, timeoutMs }: Session, key: ClusterKey, brokerId: number): Promise<string[]> {
+async function dangers(
+  { client, timeoutMs }: Session,
+  key: ClusterKey | null,
+  brokerId: number,
+): Promise<string[]> {
   const quorum = await leaderView(client, key, Math.max(LOOK_MS_MIN, timeoutMs))
   const broker = await client.send<BrokerView>({
     method: 'GET',

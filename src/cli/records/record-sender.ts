@@ -15,7 +15,7 @@ const ATTEMPTS_MIN = 3
 
 /** Sends records to one storage node. If that one is lost, it sends them to the next with the same ticket, so that each is written once. */
 export class RecordSender {
-  readonly #http = new HttpClient()
+  readonly #http: HttpClient
   readonly #nodes: StorageNodes
   readonly #path: string
   readonly #timeoutMs: number
@@ -24,6 +24,7 @@ export class RecordSender {
   #ticket: string | null = null
 
   constructor(session: Session, topic: string) {
+    this.#http = new HttpClient(session.credentials.http)
     this.#nodes = new StorageNodes(session)
     this.#path = `/api/v1/storage/records/${encodeURIComponent(topic)}`
     this.#timeoutMs = session.timeoutMs

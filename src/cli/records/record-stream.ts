@@ -25,7 +25,7 @@ export class RecordStream {
   readonly #nodes: StorageNodes
   readonly #topic: string
   readonly #query: RecordQuery
-  readonly #http = new HttpClient()
+  readonly #http: HttpClient
   /** The offset from which reading goes on, by partition. Empty: no node has said yet where it begins. */
   readonly #next = new Map<number, number>()
   #found = 0
@@ -33,6 +33,7 @@ export class RecordStream {
 
   constructor(session: Session, topic: string, query: RecordQuery) {
     this.#session = session
+    this.#http = new HttpClient(session.credentials.http)
     this.#nodes = new StorageNodes(session)
     this.#topic = topic
     this.#query = query

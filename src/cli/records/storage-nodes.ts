@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts'
 import { httpUrl } from '../../base/node-address.ts'
 import { HttpClient } from '../../io/http-client.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
-import { RequestFailed } from '../rest-client.ts'
+import { failureIn, RequestFailed } from '../rest-client.ts'
 import type { Session } from '../session.ts'
 
 const BROKERS = '/api/v1/metadata/brokers'
@@ -31,7 +31,7 @@ export class StorageNodes {
     const { timeoutMs } = this.#session
     const end = performance.now() + timeoutMs
     for (let lookMs = LOOK_MS; ; lookMs *= 2) {
-      const http = new HttpClient()
+      const http = new HttpClient(this.#session.credentials.http)
       const ms = Math.max(LOOK_MS, Math.min(lookMs, end - performance.now()))
       const found = await this.#look(http, ms).finally(() => http.close())
       if (typeof found === 'string') return found
@@ -43,6 +43,7 @@ export class StorageNodes {
 
   /** Asks all nodes at once, so that silent ones cost their time only once. */
   async #look(http: HttpClient, timeoutMs: number): Promise<string | { readonly why: string }> {
+    let refusal: RequestFailed | undefined
     const get = async (url: string, path: string): Promise<unknown> => {
       const { status, body } = await http
         .send({ method: 'GET', url: `${url}${path}`, timeoutMs })
@@ -51,6 +52,7 @@ export class StorageNodes {
             `no answer from ${url} (${messageOf(error) || (error as NodeJS.ErrnoException).code})`,
           )
         })
+      if (status === 308 || status === 401 || status === 403) refusal ??= failureIn({ status, body })
       if (status !== 200) throw new Error(`${url} answered ${status}`)
       return body
     }
@@ -73,6 +75,7 @@ export class StorageNodes {
       return url
     }
 
+    if (refusal !== undefined) throw refusal
     if (typeof told === 'string')
       return { why: `${told}. Without metadata nodes, name a storage node with -b` }
     return {

@@ -1,4 +1,5 @@
 import type { AcceptedCommand } from '../../metadata/change-ring.ts'
+import { hasVerifiers } from '../../metadata/command.ts'
 import type { MetadataState } from '../../metadata-node/metadata-state.ts'
 import { renderImage } from '../../protocol/rest/metadata-json.ts'
 import type { StorageUpdate } from '../../protocol/rest/storage-update.ts'
@@ -42,6 +43,9 @@ function draft(identity: ControllerIdentity, metadata: MetadataState, subscriber
 
   const commands = ring.since(fromVersion)
   if (commands === null) return wholeOf(common, metadata)
+  // A push may go to any address that was registered. Verifiers go only to a node that asks for them, and proves what it is.
+  if (commands.some(({ commandType }) => hasVerifiers(commandType)) && broker.incarnationId !== null)
+    return mustPull(common)
   // Our storage nodes replay commands: the loss of a broker costs them 200 bytes. Other clients get the rows.
   if (broker.incarnationId !== null) return replayOf(common, fromVersion, commands)
   return changedPartitionCount(image, commands) > SNAPSHOT_PARTITIONS_MAX
@@ -57,7 +61,8 @@ function commonOf(identity: ControllerIdentity, { image }: MetadataState) {
 }
 
 function wholeOf(common: Common, { image }: MetadataState): StorageUpdate {
-  if (image.partitionCount > SNAPSHOT_PARTITIONS_MAX) return mustPull(common)
+  const { users, acls } = image.security
+  if (image.partitionCount + acls.size > SNAPSHOT_PARTITIONS_MAX || users.size > 0) return mustPull(common)
   return { ...common, updateType: 'FULL_SNAPSHOT', fromVersion: 0, snapshot: renderImage(image) }
 }
 

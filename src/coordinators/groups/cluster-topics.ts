@@ -1,6 +1,8 @@
 import type { Topics } from '../../groups/consumer/messages.ts'
 import type { Clock } from '../../io/clock.ts'
 import type { Image } from '../../metadata/image.ts'
+import { onTopic } from '../../security/acl.ts'
+import { authorize, type Subject } from '../../security/authorizer.ts'
 import { TopicPattern } from './topic-pattern.ts'
 
 /** Number of patterns that are kept ready. */
@@ -32,7 +34,18 @@ export class ClusterTopics implements Topics {
     return this.#image().topicById(id)?.name
   }
 
-  matching(pattern: string, held: Iterable<string>): readonly string[] {
+  /** Where rights are enforced, a member gets only topics that it may describe. Until its first heartbeat here, those are the ones that its group has. */
+  matching(pattern: string, held: Iterable<string>, viewer?: string): readonly string[] {
+    const ids = new Set(held)
+    const names = this.#matching(pattern, ids)
+    const { security } = this.#image()
+    if (security.mode.rights !== 'enforced') return names
+    if (viewer === undefined) return names.filter(name => ids.has(this.named(name)?.id ?? ''))
+    const subject = JSON.parse(viewer) as Subject
+    return names.filter(name => authorize(security, subject, onTopic('DESCRIBE', name)).isAllowed)
+  }
+
+  #matching(pattern: string, held: ReadonlySet<string>): readonly string[] {
     const known = this.#patterns.get(pattern) ?? new TopicPattern(pattern, this.#clock)
     this.#patterns.set(pattern, known)
     if (this.#patterns.size > PATTERNS_MAX) this.#patterns.delete(this.#patterns.keys().next().value!)
@@ -40,7 +53,7 @@ export class ClusterTopics implements Topics {
     if (known.isDone) return matching
 
     this.#unfinishedLooks += 1
-    const names = [...new Set(held)].flatMap(id => this.nameOf(id) ?? [])
+    const names = [...held].flatMap(id => this.nameOf(id) ?? [])
     return [...new Set([...matching, ...names.filter(name => known.matches(name))])]
   }
 }

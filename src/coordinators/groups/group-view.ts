@@ -65,7 +65,10 @@ function consumerView(group: ConsumerGroup, topics: ClusterTopics): GroupView {
       clientHost,
       generation: holding.epoch,
       isAwaited: holding.revoking.size > 0,
-      topics: [...topicNames, ...(pattern === null ? [] : topics.matching(pattern, group.topicIds))],
+      topics: [
+        ...topicNames,
+        ...(pattern === null ? [] : topics.matching(pattern, group.topicIds, details.viewer)),
+      ],
       assignment: byName(holding.assigned, topics),
     }
   })

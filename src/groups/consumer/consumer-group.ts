@@ -365,15 +365,18 @@ export class ConsumerGroup {
     const members = [...this.#members.values()].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))
     const wishes = new Map<string, Sizes>()
     return members.map(({ id, details, target }) => {
-      const wish = JSON.stringify([details.topicNames, details.pattern])
+      const wish = JSON.stringify([details.topicNames, details.pattern, details.pattern && details.viewer])
       const topics = wishes.get(wish) ?? this.#topicsFor(details)
       wishes.set(wish, topics)
       return { id, topics, before: target }
     })
   }
 
-  #topicsFor({ topicNames, pattern }: ConsumerDetails): Sizes {
-    const names = [...topicNames, ...(pattern === null ? [] : this.#topics.matching(pattern, this.topicIds))]
+  #topicsFor({ topicNames, pattern, viewer }: ConsumerDetails): Sizes {
+    const names = [
+      ...topicNames,
+      ...(pattern === null ? [] : this.#topics.matching(pattern, this.topicIds, viewer)),
+    ]
     const topics = names.flatMap(name => this.#topics.named(name) ?? [])
     return new Map(topics.map(({ id, partitions }) => [id, partitions]))
   }

@@ -12,6 +12,8 @@ export type ConsumerDetails = {
   readonly topicNames: readonly string[]
   /** The member wants all topics whose names match, too. */
   readonly pattern: string | null
+  /** Stands for the rights of the member, which limit what its pattern matches. It is not stored, and absent while rights are off. */
+  readonly viewer?: string | undefined
   /** The assignor that the member wants; null: it does not mind. */
   readonly assignor: string | null
   /** Null: the member speaks the protocol of KIP-848. */
@@ -82,8 +84,8 @@ export function newConsumerMember(id: string): ConsumerMember {
 
 /** True if partitions must be assigned anew because of this change. */
 export function wantsOthers(before: ConsumerDetails, after: ConsumerDetails): boolean {
-  const wish = ({ topicNames, pattern, assignor }: ConsumerDetails): string =>
-    JSON.stringify([topicNames.toSorted(), pattern, assignor])
+  const wish = ({ topicNames, pattern, assignor, viewer }: ConsumerDetails): string =>
+    JSON.stringify([topicNames.toSorted(), pattern, assignor, pattern && viewer])
   return before !== after && wish(before) !== wish(after)
 }
 

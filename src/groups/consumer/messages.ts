@@ -8,7 +8,7 @@ export interface Topics {
   readonly version: number
   named(name: string): { readonly id: string; readonly partitions: number } | undefined
   /** With many topics the answer grows from call to call. Of the topics in `held`, by id, none that matches is ever missing. */
-  matching(pattern: string, held: Iterable<string>): readonly string[]
+  matching(pattern: string, held: Iterable<string>, viewer?: string): readonly string[]
 }
 
 /** A heartbeat of a member. */

@@ -44,6 +44,10 @@ export type FindingCode =
   | 'RECORDS_DAMAGED'
   | 'COMPACTION_DELAYED'
   | 'LISTENER_MISSING'
+  | 'ACCESS_ALLOWED'
+  | 'ACCESS_DENIED'
+  | 'ACCESS_NOTE'
+  | 'CERTIFICATE_EXPIRES'
 
 /** Time and version at which something came about, as far as they are known. */
 export type Origin = { readonly since?: number; readonly version?: number }

@@ -1,5 +1,6 @@
 import { counted } from '../../base/counted.ts'
 import { sizeText } from '../../base/size-text.ts'
+import { timeText } from '../../cli/views.ts'
 import type { Broker } from '../../metadata/broker.ts'
 import type { CompactionDelayView, StorageHealth } from '../../protocol/rest/storage-health.ts'
 import { type Finding, finding } from './finding.ts'
@@ -25,11 +26,21 @@ export function whyCannotWrite(
 /** Explains what a storage node has reported of its records. */
 export function storageFindings(broker: Broker, health: StorageHealth | null): Finding[] {
   const { brokerId } = broker
-  const { filling, damaged, delayed = [] } = health ?? {}
+  const { filling, damaged, delayed = [], certificateExpiresAt: expiresAt } = health ?? {}
   return [
     whyCannotWrite(broker, health),
     filling !== undefined && filling.fullInMs < FILLS_MS ? diskFills(brokerId, filling) : null,
     damaged === undefined ? null : recordsDamaged(brokerId, damaged.partitions, damaged.count),
+    expiresAt === undefined
+      ? null
+      : finding(
+          'CERTIFICATE_EXPIRES',
+          `a certificate of broker ${brokerId} is good until ${timeText(expiresAt)}; nobody can connect after that`,
+          {
+            remedy:
+              'dmq cert renew, and copy the new files to the nodes. dmq security shows those of all nodes',
+          },
+        ),
     ...delayed.map(({ partition, ...delay }) => compactionDelayed(partition, brokerId, delay)),
   ].filter(one => one !== null)
 }

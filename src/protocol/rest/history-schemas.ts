@@ -41,6 +41,9 @@ export const HistorySchema = Type.Object({
       commandType: Type.String(),
       text: Type.String({ description: 'what happened, for people' }),
       by: Nullable(Type.String({ description: 'the operation, or the duty of the controller' })),
+      who: Type.Optional(
+        Type.String({ description: 'the principal that asked for it, if it had logged in' }),
+      ),
       idempotencyKey: Nullable(Type.String()),
       topics: Type.Array(Type.String(), { description: 'the first of topicCount' }),
       topicCount: Type.Integer(),

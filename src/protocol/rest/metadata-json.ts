@@ -6,6 +6,7 @@ import { removingReplicas } from '../../metadata/reassignment.ts'
 import { maskOf, membersOf } from '../../metadata/replication.ts'
 import type { Partition } from '../../metadata/table/partition-table.ts'
 import type { Topic } from '../../metadata/topic.ts'
+import { withoutVerifiers } from '../../security/user.ts'
 import type { PartitionView, TopicView } from './schemas.ts'
 
 /** The image, as the REST contract shows it. It is complete: `readImage` builds an equal image from it. */
@@ -57,12 +58,15 @@ export function renderTopicRow({ name, id, config, replicationFactor, createdAt,
   }
 }
 
+/** Shows no verifier. So a storage node gets the image in this form only while there are no users. */
 export function renderImage(image: Image) {
+  const security = image.security.rows()
   return {
     version: image.version,
     stateHash: image.stateHash,
     timestamp: image.time,
     cluster: image.cluster,
+    ...(security.length === 0 ? {} : { security: withoutVerifiers(security) }),
     brokers: image.brokers(),
     topics: image.topicNames.map(name => renderTopic(image, image.topic(name)!)),
   }
@@ -72,6 +76,7 @@ export function renderImage(image: Image) {
 export function readImage(image: Image, view: ImageView): void {
   // A controller of an earlier release does not send `cluster`.
   if (view.cluster !== undefined) image.putCluster(checked(view.cluster))
+  image.putSecurity(view.security ?? [])
   for (const broker of view.brokers) image.putBroker(brokerOf(broker))
   for (const topic of view.topics) {
     const { topicName: name, topicId: id, config, replicationFactor, createdAt, modifiedAt } = topic

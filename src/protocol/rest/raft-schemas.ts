@@ -136,3 +136,9 @@ export const QuorumSchema = Type.Object({
   awaited: Type.Array(Id),
 })
 export type QuorumView = Static<typeof QuorumSchema>
+
+export const Newcomer = Type.Object({
+  nodeId: Id,
+  directoryUuid: Type.Optional(Type.String({ description: 'absent: it belongs to a cluster' })),
+})
+export type Newcomer = Static<typeof Newcomer>

@@ -23,6 +23,8 @@ const StorageHealth = Type.Object({
       topics: Type.Array(Type.Object({ topic: Short, bytesPerSecond: Type.Number() }), Some),
     }),
   ),
+  /** Set from 30 days before a certificate of the node expires: that time. */
+  certificateExpiresAt: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 48 })),
   damaged: Type.Optional(Type.Object({ count: Type.Integer(), partitions: Type.Array(Short, Some) })),
   delayed: Type.Optional(
     Type.Array(Type.Object({ partition: Short, ...CompactionDelaySchema.properties }), Some),

@@ -25,15 +25,19 @@ export async function runServer(flags: ServerFlags, sources: OptionSources): Pro
   if (options.dataDir === null) throw new FatalError('where does this server keep its data? Give --data-dir')
   const folder = resolve(withHome(options.dataDir))
   const isInsecure = flags.insecure === true || /^(true|yes|on|1)$/i.test(sources.env.DMQ_INSECURE ?? '')
-  const isLocal = !isInsecure && flags.voters === undefined
+  const isSecure = !isInsecure && options.tlsDir !== null
+  if (isInsecure && options.secure === 'true')
+    throw new FatalError('--secure and --insecure are both given; leave one of them out')
+  const isPublic = isInsecure || isSecure
+  const isLocal = !isPublic && flags.voters === undefined
   const place = placeOf(
     flags.voters ?? null,
     flags.name ?? (isLocal ? 'localhost' : hostname()),
     flags.id ?? null,
   )
-  const host = options.host ?? (isInsecure ? '0.0.0.0' : place.host)
+  const host = options.host ?? (isPublic ? '0.0.0.0' : place.host)
   const listeners = listenerArguments(flags, options, place, host)
-  if (!isInsecure) await refuseBeyondLoopback([host, ...place.voters], options)
+  if (!isPublic) await refuseBeyondLoopback([host, ...place.voters], options)
 
   const hasKey = options.clusterKey !== null || options.clusterKeyFile !== null
   if (hasKey || place.voters.length > 0) requireClusterKey(options.clusterKeyFile, options.clusterKey)
@@ -43,11 +47,20 @@ export async function runServer(flags: ServerFlags, sources: OptionSources): Pro
   const start = (kind: Child['kind'], id: number, port: number, more: readonly string[]): Child => {
     const where = ['--data-dir', join(folder, kind), '--services', services, '--port', `${port}`]
     const config = sources.file === null ? [] : ['--config', sources.file]
-    const args = [kind, '--node-id', `${id}`, ...where, ...key, ...config, ...more]
+    const args = [
+      kind,
+      '--node-id',
+      `${id}`,
+      ...where,
+      ...key,
+      ...config,
+      ...(isSecure ? ['--secure', 'true'] : []),
+      ...more,
+    ]
     return { kind, process: spawnNode(args, asVariables(sources)) }
   }
   // The metadata node of a lone server is known as localhost, so it must listen there.
-  const metadataHost = place.voters.length === 0 && !isInsecure ? 'localhost' : host
+  const metadataHost = place.voters.length === 0 && !isPublic ? 'localhost' : host
   const isVoter = place.id <= Math.max(1, place.voters.length)
   const nodes = [
     ...(isVoter ? [start('metadata', place.id, flags.metadataPort, ['--host', metadataHost])] : []),
@@ -109,7 +122,7 @@ async function refuseBeyondLoopback(hosts: readonly string[], { listeners }: Opt
   for (const host of [...hosts, ...listening])
     if ((await isLoopback(host)) !== true)
       throw new FatalError(
-        `${host} is not on the loopback interface, and DMQ has no login and no TLS yet: anybody who reaches this server could read and delete everything. On a private network, add --insecure`,
+        `${host} is not on the loopback interface, and this server has no certificate: anybody who reaches it could read and delete everything. Make one with dmq cert create, and give --tls-dir. On a private network, --insecure goes without`,
       )
 }
 

@@ -48,7 +48,7 @@ export function server(program: Command): void {
     )
     .option(
       '--insecure',
-      'serve other machines, although nobody logs in and nothing is encrypted (DMQ_INSECURE=true)',
+      'serve other machines, and begin a new cluster open: without TLS and logins (DMQ_INSECURE=true)',
     )
     .addOption(port('metadata-port', 'REST port of the metadata nodes', 9091))
     .addOption(port('storage-port', 'REST port of the storage nodes', 8081))
@@ -56,7 +56,7 @@ export function server(program: Command): void {
   addNodeOptions(command, DERIVED)
     .addHelpText(
       'after',
-      '\nExamples:\n  dmq server --data-dir /var/lib/dmq\n  dmq server --data-dir /var/lib/dmq --voters host1,host2,host3 --cluster-key-file cluster.key --insecure',
+      '\nExamples:\n  dmq server --data-dir /var/lib/dmq\n  dmq server --data-dir /var/lib/dmq --voters host1,host2,host3 --tls-dir /etc/dmq/tls',
     )
     .action(async (flags: ServerFlags) => {
       const { runServer } = await import('./run-server.ts')

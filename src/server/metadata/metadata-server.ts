@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { listen } from '../../api/http/app.ts'
 import { RequestMeasures } from '../../api/http/request-measures.ts'
 import type { Context } from '../../api/rest/context.ts'
 import { RecoveredPartitions } from '../../api/rest/metadata/recovered-partitions.ts'
 import { metadataApi, metadataSessionApi } from '../../api/rest/metadata-api.ts'
 import type { Readiness } from '../../api/rest/operations/endpoint.ts'
+import { admitsStream } from '../../api/rest/rights/callers.ts'
 import { counted } from '../../base/counted.ts'
 import { FatalError } from '../../base/errors.ts'
 import type { Leadership } from '../../consensus/consensus.ts'
@@ -13,11 +13,13 @@ import { PROTOCOL } from '../../consensus/message-codec.ts'
 import { BrokerLinks } from '../../controller/brokers/broker-links.ts'
 import { Controller, type ControllerOptions } from '../../controller/controller.ts'
 import type { Clock } from '../../io/clock.ts'
+import type { OnClosing } from '../../io/closing.ts'
 import type { Network } from '../../io/network.ts'
 import { STREAM_PATH } from '../../io/node-network.ts'
 import type { Service } from '../../io/services.ts'
 import { CONTROLLER_SESSION } from '../../io/session.ts'
 import type { World } from '../../io/world.ts'
+import { Image } from '../../metadata/image.ts'
 import { MetadataHeartbeats } from '../../metadata-node/heartbeats.ts'
 import { MetadataNode } from '../../metadata-node/metadata-node.ts'
 import { watchClosings } from '../closed-connections.ts'
@@ -27,11 +29,14 @@ import type { Log } from '../log/logger.ts'
 import { LeadershipWatch } from '../metrics/leadership-watch.ts'
 import { metadataMetrics } from '../metrics/metadata-metrics.ts'
 import { mirrorMetrics } from '../metrics/mirror.ts'
+import { securityMetrics } from '../metrics/security.ts'
 import { sessionLinkMetrics } from '../metrics/session-links.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import { keysText, reloadClusterKey } from '../options/cluster-key.ts'
 import type { Options } from '../options/options.ts'
 import type { Server } from '../process.ts'
+import { NodeSecurity } from '../security/node-security.ts'
+import { listenForRest } from '../security/rest-tls.ts'
 import { VERSION } from '../version.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import { FoundingWatch } from './founding.ts'
@@ -45,12 +50,14 @@ import {
   removalLogger,
 } from './metadata-events.ts'
 import { type MirrorDuty, prepareMirror } from './mirror.ts'
+import { modeDuty } from './mode-duty.ts'
 import { OwnAddressWatch } from './own-address.ts'
 import { raftOptions } from './raft-options.ts'
 import { RaftStreams } from './raft-streams.ts'
 import { foundingFault, readiness } from './readiness.ts'
 import { unfitDisk } from './unfit-disk.ts'
 
+const NO_IMAGE = new Image()
 const WRITE_TIMEOUT_MS = 10_000
 const HAND_OVER_TIMEOUT_MS = 1_000
 
@@ -76,14 +83,19 @@ export async function startMetadataServer(
   const buildMirror = await prepareMirror(options, log)
 
   // Log, Raft and state: every metadata node has them.
-  const network = sockets.streams(self.id, self.url, key, PROTOCOL)
+  let image = (): Image => NO_IMAGE
+  const nodeSecurity = new NodeSecurity(options, setup, world, () => image())
+  const { security, certificates } = nodeSecurity
+  const network = sockets.streams(self.id, self.url, key, PROTOCOL, nodeSecurity.dial)
   const leaderships = new LeadershipWatch(clock)
   const listeners: LeadershipListener[] = [leadershipLogger(log), now => leaderships.changed(now)]
   const node = await openNode(options, setup, { ...world, network }, { listeners, fatal })
   const { consensus, metadata } = node
+  image = () => metadata.image
+  nodeSecurity.refuseUnfitStart()
 
   // Duties of the controller.
-  const http = sockets.http()
+  const http = sockets.http(nodeSecurity.http)
   const links = new BrokerLinks()
   const parts = { consensus, metadata, clock, random, key, http, links }
   const controller = new Controller(controllerOptions(options, self), {
@@ -98,6 +110,8 @@ export async function startMetadataServer(
     ...parts,
     nodeId: self.id,
     controller,
+    security,
+    equipment: () => ({ certificate: nodeSecurity.certificate, listeners: [] }),
     urlOf: id => addresses.of(id),
     timeoutMs: WRITE_TIMEOUT_MS,
     oldestProtocol: () => node.oldestProtocol,
@@ -117,15 +131,32 @@ export async function startMetadataServer(
   // The order matters: a session belongs to the controller of one term, and must end before the controller begins its next term.
   listeners.push(now => sessions.leadershipChanged(now))
   listeners.push(now => controller.leadershipChanged(now))
+  const writeMode = modeDuty(controller, metadata, nodeSecurity)
+  listeners.push(writeMode)
+  metadata.onInstall = () => nodeSecurity.metadataChanged()
+  metadata.onChange(() => {
+    nodeSecurity.metadataChanged()
+    writeMode()
+  })
+  nodeSecurity.metadataChanged()
   if (mirror !== undefined) listeners.push(now => mirror.leadershipChanged(now))
 
-  const app = await apiOf(context, common, { node, leaderships, mirror, log, clock })
+  const { app, onClosing } = await apiOf(context, common, {
+    node,
+    nodeSecurity,
+    leaderships,
+    mirror,
+    log,
+    clock,
+  })
   app.server.on('upgrade', (request, socket, head) => {
+    if (!admitsStream(security, request, request.url === STREAM_PATH ? 'metadata' : 'storage')) return
     if (request.url === CONTROLLER_SESSION.path) sessions.accept(request, socket as Socket, head)
     else if (request.url === STREAM_PATH) streams.accept(request, socket as Socket, head)
     else socket.end('HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
   })
-  await listen(app, options.host ?? self.host, options.port ?? self.port)
+  const host = options.host ?? self.host
+  await listenForRest(app, { host, port: options.port ?? self.port }, { certificates, onClosing })
   const started = { url: self.url, folder, version: VERSION }
   log(
     'info',
@@ -133,6 +164,7 @@ export async function startMetadataServer(
     `serves REST and Raft at ${self.url} (${listeningAt(app)}); data in ${folder}; ${keysText(key)}`,
     started,
   )
+  void nodeSecurity.warnIfOpen(host)
   void tellIfAlone(app, self, services, log)
 
   const recovered = new RecoveredPartitions(context)
@@ -147,8 +179,12 @@ export async function startMetadataServer(
     consensus,
     metadata,
     controller,
-    reload: () => reloadClusterKey(key, options, log),
+    reload() {
+      reloadClusterKey(key, options, log)
+      nodeSecurity.watch.look()
+    },
     async stop() {
+      nodeSecurity.watch.stop()
       founding.stop()
       ownAddress.stop()
       heartbeats.stop()
@@ -230,6 +266,7 @@ function controllerOptions(options: Options, { id, url }: Service): ControllerOp
 
 type ApiParts = {
   readonly node: MetadataNode
+  readonly nodeSecurity: NodeSecurity
   readonly leaderships: LeadershipWatch
   readonly mirror: MirrorDuty | undefined
   readonly log: Log
@@ -237,11 +274,11 @@ type ApiParts = {
 }
 
 /** Builds the REST API, with the metrics of the process. */
-function apiOf(
+async function apiOf(
   context: Context,
   common: ReturnType<typeof front>,
-  { node, leaderships, mirror, log, clock }: ApiParts,
-): Promise<FastifyInstance> {
+  { node, nodeSecurity, leaderships, mirror, log, clock }: ApiParts,
+): Promise<{ app: FastifyInstance; onClosing: OnClosing }> {
   const { nodeId: id, controller, links } = context
   const requests = new RequestMeasures()
   const { consensus, freeSpace, electionTimeoutMs } = node
@@ -249,9 +286,13 @@ function apiOf(
   const isReady = (): Readiness => readiness(facts)
   const scrape = metadataMetrics({ id, node, controller, leaderships, requests, readiness: isReady })
   sessionLinkMetrics(scrape, links)
+  securityMetrics(scrape, nodeSecurity)
   if (mirror !== undefined) mirrorMetrics(scrape, mirror)
   const onClosing = watchClosings(log, clock, scrape)
-  return metadataApi(context, { ...common, requests, readiness: isReady, scrape, onClosing })
+  return {
+    app: await metadataApi(context, { ...common, requests, readiness: isReady, scrape, onClosing }),
+    onClosing,
+  }
 }
 
 function checkClusterSize({ services: { metadata } }: NodeSetup, { clusterSize }: Options): void {

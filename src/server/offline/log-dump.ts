@@ -1,5 +1,6 @@
 import { decodeEntry, decodeHardState } from '../../consensus/entry-codec.ts'
 import type { Disk } from '../../io/disk.ts'
+import { forOutsiders } from '../../metadata/command.ts'
 import { type Place, withStoppedNode } from './stopped-node.ts'
 
 const READ_BYTES = 1024 * 1024
@@ -16,6 +17,6 @@ export function dumpLog(disk: Disk, place: Place, tell: (line: object) => void):
 
 function entryLine(index: number, bytes: Buffer): object {
   const { term, type, data } = decodeEntry(index, bytes)
-  const text = Buffer.from(data).toString()
+  const text = forOutsiders(type, Buffer.from(data).toString())
   return { index, term, commandType: type, command: text === '' ? null : (JSON.parse(text) as unknown) }
 }

@@ -15,7 +15,10 @@ import { BLANK_HARD_STATE } from '../../raft/entry.ts'
 import type { Restored } from '../../raft/options.ts'
 import { type Configuration, electorsOf, type Voter } from '../../raft/voters.ts'
 import { SnapshotStore } from '../../raft-log/snapshot-store.ts'
+import type { Mode } from '../../security/mode.ts'
+import { OPEN } from '../../security/mode.ts'
 import { openIdentity } from '../identity.ts'
+import { modeKeptIn } from '../security/kept-mode.ts'
 import { divergenceOf } from './divergence.ts'
 import { newestCopy, type StorageCopy } from './newest-copy.ts'
 import { COPIES_NEEDED, divergedText, type Recovery } from './recovery-text.ts'
@@ -59,7 +62,7 @@ export async function recover(
   return withStoppedNode(disk, place, async node => {
     const store = new SnapshotStore(disk, join(place.folder, 'snapshots'))
     try {
-      return await recoverNode(node, store, copy, options)
+      return await recoverNode(node, store, copy, options, modeKeptIn(disk, place.folder))
     } finally {
       store.close()
     }
@@ -74,6 +77,7 @@ async function recoverNode(
   store: SnapshotStore,
   given: StorageCopy | null,
   { copies, withoutCopies, dryRun }: RecoveryOptions,
+  kept: Mode | null,
 ): Promise<Recovery> {
   const { nodeId: id, directoryUuid: uuid } = node.identity
   const metadata = new MetadataState(nodeClock)
@@ -92,7 +96,7 @@ async function recoverNode(
   const needsCopies = copies.length === 0 && !withoutCopies && image.brokers().length > 0
   const found = describe(id, restored, before, copy)
   const diverged = copy && divergenceOf({ ...found, image: metadata.image }, copy)
-  const told = { ...found, needsCopies, diverged }
+  const told = { ...found, needsCopies, diverged, security: newerMode(image.security.mode, kept) }
   if (dryRun) return told
   if (needsCopies) throw new FatalError(`nothing has been changed: ${COPIES_NEEDED}`)
   if (diverged !== null) throw new FatalError(divergedText(diverged, id))
@@ -118,10 +122,16 @@ function describe(
     lastEntry: { index: last, term: lastTerm(restored) },
     committed: Math.max(hardState.commit, snapshots.at(-1)?.id.index ?? 0),
     copy: copy === null ? null : { path: copy.path, version: copy.head.version },
+    security: copy?.image.security.mode ?? OPEN,
     needsCopies: false,
     diverged: null,
     done: false,
   }
+}
+
+/** The node writes the mode that it has kept into the metadata when it starts. */
+function newerMode(stored: Mode, kept: Mode | null): Mode {
+  return kept !== null && kept.since > stored.since ? kept : stored
 }
 
 /** Returns the configuration for a node without a log. */

@@ -1,4 +1,6 @@
 import { counted } from '../../base/counted.ts'
+import type { Mode } from '../../security/mode.ts'
+import { isOpen, modeText } from '../../security/mode.ts'
 import type { Divergence } from './divergence.ts'
 
 /** Result of a recovery in a data directory. */
@@ -16,6 +18,8 @@ export type Recovery = {
   readonly needsCopies: boolean
   /** Set when log and copy each have something that the other lacks. The operator must choose one. */
   readonly diverged: Divergence | null
+  /** The security mode that the recovered cluster has. */
+  readonly security: Mode
   readonly done: boolean
 }
 
@@ -47,7 +51,10 @@ function topicsText(where: string, names: readonly string[]): string {
 /** Returns the text for the operator, before the recovery or after it. */
 export function recoveryText(recovery: Recovery): string {
   const { nodeId, clusterId, voters, recoveryEpoch, diverged, done } = recovery
-  const facts = [`metadata node ${nodeId} of cluster ${clusterId}, whose voters are ${voters.join(', ')}`]
+  const facts = [
+    `metadata node ${nodeId} of cluster ${clusterId}, whose voters are ${voters.join(', ')}`,
+    `the recovered cluster is ${isOpen(recovery.security) ? 'open to everybody' : 'guarded'}: ${modeText(recovery.security)}`,
+  ]
   if (done)
     return [
       ...facts,

@@ -19,9 +19,10 @@ export function nodeSources(command: Command): OptionSources {
 }
 
 /** Returns an option without a default or parsing: the option table does both, whatever the source. */
-function flagOf({ flag, env, purpose, default: value, hidden }: OptionSpec): Option {
+function flagOf({ flag, env, purpose, default: value, hidden, isSwitch }: OptionSpec): Option {
   const standard = value === undefined ? '' : `; default ${value}`
-  return new Option(`--${flag} <value>`, `${purpose} (${env}${standard})`).hideHelp(hidden === true)
+  const option = new Option(`--${flag} ${isSwitch ? '[value]' : '<value>'}`, `${purpose} (${env}${standard})`)
+  return (isSwitch ? option.preset('true') : option).hideHelp(hidden === true)
 }
 
 /** Commander names options in camelCase; the table names them as they are typed. */

@@ -16,6 +16,8 @@ export type OptionSpec = {
   readonly list?: true
   /** Set when blank space around the text is a part of it. */
   readonly verbatim?: true
+  /** Set when the flag alone means true. */
+  readonly isSwitch?: true
   readonly purpose: string
   /** True: `--help` leaves the option out. Only tests need another value than the default. */
   readonly hidden?: true
@@ -89,6 +91,20 @@ export const OPTIONS = {
     'text',
     'the secret itself; better given by environment or file than as a flag',
     { secret: true },
+  ),
+  tlsDir: spec(
+    'tls.dir',
+    'tls-dir',
+    'text',
+    'folder with tls.crt, tls.key and ca.crt of this node, and perhaps cluster.key',
+    { env: 'DMQ_TLS_DIR' },
+  ),
+  secure: spec(
+    'secure',
+    'secure',
+    { oneOf: ['true', 'false'] },
+    'whether a new cluster requires TLS and logins, and enforces rights',
+    { env: 'DMQ_SECURE', default: 'false', isSwitch: true },
   ),
   clusterSize: spec(
     'kraft.cluster-size',
@@ -242,6 +258,83 @@ export const OPTIONS = {
     'text',
     'where clients reach those listeners, in the same form, if not where the node listens',
     { env: 'KAFKA_ADVERTISED_LISTENERS', list: true },
+  ),
+  protocolMap: spec(
+    'listener.security.protocol.map',
+    'listener-security-protocol-map',
+    'text',
+    'NAME:PROTOCOL for listeners whose names are none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL (default: PLAINTEXT; with --secure: SASL_SSL)',
+    { env: 'KAFKA_LISTENER_SECURITY_PROTOCOL_MAP', list: true },
+  ),
+  saslMechanisms: spec(
+    'sasl.enabled.mechanisms',
+    'sasl-enabled-mechanisms',
+    'text',
+    'how clients may log in (default: SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, and OAUTHBEARER if there is an issuer)',
+    { env: 'KAFKA_SASL_ENABLED_MECHANISMS', list: true },
+  ),
+  reauthMs: spec(
+    'connections.max.reauth.ms',
+    'connections-max-reauth-ms',
+    'integer',
+    'a client with SASL has to log in again after this time; 0: only when its token expires',
+    { env: 'KAFKA_CONNECTIONS_MAX_REAUTH_MS', min: 0, max: 31_536_000_000, default: 0 },
+  ),
+  clientAuth: spec(
+    'ssl.client.auth',
+    'ssl-client-auth',
+    { oneOf: ['none', 'requested', 'required'] },
+    'whether clients of a listener with SSL show a certificate',
+    { env: 'KAFKA_SSL_CLIENT_AUTH', default: 'requested' },
+  ),
+  keystore: spec(
+    'ssl.keystore.location',
+    'ssl-keystore-location',
+    'text',
+    "a PEM file with the key and the certificates that Kafka's clients see (default: those of --tls-dir)",
+    { env: 'KAFKA_SSL_KEYSTORE_LOCATION' },
+  ),
+  truststore: spec(
+    'ssl.truststore.location',
+    'ssl-truststore-location',
+    'text',
+    "a PEM file with the issuers of the certificates of Kafka's clients (default: that of --tls-dir)",
+    { env: 'KAFKA_SSL_TRUSTSTORE_LOCATION' },
+  ),
+  principalMappingRules: spec(
+    'ssl.principal.mapping.rules',
+    'ssl-principal-mapping-rules',
+    'text',
+    "how the subject of a client's certificate gives its user, as in Kafka (default: its common name)",
+    { env: 'KAFKA_SSL_PRINCIPAL_MAPPING_RULES', list: true },
+  ),
+  oauthKeysUrl: spec(
+    'sasl.oauthbearer.jwks.endpoint.url',
+    'sasl-oauthbearer-jwks-endpoint-url',
+    'text',
+    'where the public keys of the issuer of tokens are',
+    { env: 'KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL' },
+  ),
+  oauthIssuer: spec(
+    'sasl.oauthbearer.expected.issuer',
+    'sasl-oauthbearer-expected-issuer',
+    'text',
+    'the issuer that a token must name',
+    { env: 'KAFKA_SASL_OAUTHBEARER_EXPECTED_ISSUER' },
+  ),
+  oauthAudience: spec(
+    'sasl.oauthbearer.expected.audience',
+    'sasl-oauthbearer-expected-audience',
+    'text',
+    'a token must name one of these audiences',
+    { env: 'KAFKA_SASL_OAUTHBEARER_EXPECTED_AUDIENCE', list: true },
+  ),
+  oauthSubjectClaim: spec(
+    'sasl.oauthbearer.sub.claim.name',
+    'sasl-oauthbearer-sub-claim-name',
+    'text',
+    'the claim of a token that names its user',
+    { env: 'KAFKA_SASL_OAUTHBEARER_SUB_CLAIM_NAME', default: 'sub' },
   ),
   groupDelayMs: spec(
     'group.initial-rebalance-delay-ms',

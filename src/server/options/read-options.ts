@@ -1,4 +1,5 @@
 import { FatalError } from '../../base/errors.ts'
+import { keyFileIn } from '../../io/cluster-key-file.ts'
 import { optionsIn } from './file-options.ts'
 import { checkedOption, type Given } from './option-value.ts'
 import { OPTIONS, type OptionName, type OptionSpec, type Options } from './options.ts'
@@ -43,6 +44,7 @@ export function readOptions(sources: OptionSources): { options: Options; warning
   )
   for (const pair of PAIRS) if (secondCounts(pair, sources.flags)) options[pair[0]] = null
 
+  options.clusterKeyFile ??= keyFileIn(options.tlsDir as string | null)
   checkHeartbeats(options as unknown as Options, option => find(option, sources, yaml) !== null)
   return { options: options as unknown as Options, warnings }
 }

@@ -1,9 +1,7 @@
 import { FatalError } from '../../base/errors.ts'
 import { hostFault, type NodeAddress, plainHost } from '../../base/node-address.ts'
 import { KAFKA_LISTENER } from '../../broker/listener.ts'
-import { isLoopback } from '../../io/ip-address.ts'
 import type { Service } from '../../io/services.ts'
-import type { Log } from '../log/logger.ts'
 import type { Options } from '../options/options.ts'
 
 /** A port at which a storage node serves Kafka's clients. */
@@ -76,16 +74,4 @@ function parseListeners(text: string, what: string): Map<string, NodeAddress> {
     listeners.set(name, { host: plainHost(host!), port: Number(port) })
   }
   return listeners
-}
-
-/** Warns of listeners that other machines can reach. Nobody has to log in yet: any client that reaches a port may write and read. */
-export async function warnOfOpenListeners(listeners: readonly KafkaListener[], log: Log): Promise<void> {
-  for (const { name, host, port } of listeners)
-    if ((await isLoopback(host)) === false)
-      log(
-        'warn',
-        'kafka.open',
-        `anybody who reaches listener ${name} at ${host}:${port} may write and read all records: nobody has to log in yet`,
-        { listener: name, host, port },
-      )
 }

@@ -1,6 +1,7 @@
 import type { KafkaContext } from '../../api/kafka/handler.ts'
 import { isProduce, KafkaApi, type KafkaGate } from '../../api/kafka/kafka-api.ts'
 import { LeaderClient } from '../../api/kafka/leader-client.ts'
+import type { LoginOptions } from '../../api/kafka/login/login.ts'
 import { FetchSessions } from '../../api/kafka/records/fetch-sessions.ts'
 import type { RecordAccess } from '../../api/records/record-access.ts'
 import { TopicWriter } from '../../api/records/topic-writer.ts'
@@ -14,17 +15,20 @@ import type { RequestServer } from '../../io/request-server.ts'
 import type { Sockets } from '../../io/sockets.ts'
 import type { Listener } from '../../metadata/broker.ts'
 import { RECORDS_ARE_HELD } from '../../metadata/features.ts'
+import type { Security } from '../../security/security.ts'
 import type { StorageNode } from '../../storage-node/storage-node.ts'
 import type { Exposition } from '../metrics/exposition.ts'
 import { kafkaMetrics } from '../metrics/kafka.ts'
-import type { KafkaListener } from './kafka-listeners.ts'
 import type { MemoryBudgets } from './memory-budgets.ts'
+import type { SecuredListener } from './secured-listeners.ts'
 
 const MIB = 1024 * 1024
 const REQUEST_BYTES_MAX = 100 * MIB
 
 export type KafkaServerOptions = {
-  readonly listeners: readonly KafkaListener[]
+  readonly listeners: readonly SecuredListener[]
+  /** Left out: no listener has SASL. */
+  readonly login?: LoginOptions
   /** Set when topics that clients name are created if there are none. */
   readonly createsTopics: boolean
   readonly budgets: Pick<MemoryBudgets, 'requestBytes' | 'fetchedPartitions'>
@@ -37,6 +41,7 @@ export type KafkaParts = {
   readonly node: StorageNode
   readonly coordinators: Coordinators
   readonly broker: Broker
+  readonly security: Security
   readonly disk: KafkaContext['disk']
   readonly quorum: KafkaContext['quorum']
   readonly gate?: KafkaGate | undefined
@@ -55,8 +60,21 @@ export type KafkaServer = {
 }
 
 export async function startKafkaServer(
-  { listeners, createsTopics, budgets, sendsFiles }: KafkaServerOptions,
-  { sockets, clock, node, coordinators, broker, disk, quorum, gate, onBug, onClosing, scrape }: KafkaParts,
+  { listeners, login, createsTopics, budgets, sendsFiles }: KafkaServerOptions,
+  {
+    sockets,
+    clock,
+    node,
+    coordinators,
+    broker,
+    security,
+    disk,
+    quorum,
+    gate,
+    onBug,
+    onClosing,
+    scrape,
+  }: KafkaParts,
 ): Promise<KafkaServer> {
   const server = sockets.requestServer(
     {
@@ -67,15 +85,17 @@ export async function startKafkaServer(
       isReused: isProduce,
       sendsFiles,
       onClosing,
+      isStranger: client => api.loginOf(client).isStranger,
     },
     clock,
     (request, from, tookEffect, loan) => api.answer(request, from, tookEffect, loan),
   )
 
   const fetchSessions = new FetchSessions(budgets.fetchedPartitions, node.incarnationId)
-  const api = new KafkaApi(
+  const api: KafkaApi = new KafkaApi(
     {
       broker,
+      security,
       ...coordinators,
       controller: node.controller,
       createsTopics,
@@ -87,6 +107,7 @@ export async function startKafkaServer(
     },
     onBug,
     gate,
+    login,
   )
   const client = new LeaderClient(broker, api)
   client.serve()
@@ -99,7 +120,7 @@ export async function startKafkaServer(
 }
 
 /** Opens a port. Returns the address that clients are told. */
-async function listen(server: RequestServer, listener: KafkaListener): Promise<Listener> {
+async function listen(server: RequestServer, listener: SecuredListener): Promise<Listener> {
   const { name, host, port, advertised } = listener
   const listens = await server.listen(listener).catch((error: unknown) => {
     throw new FatalError(

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { listen } from '../../api/http/app.ts'
 import { RequestMeasures } from '../../api/http/request-measures.ts'
 import type { KafkaGate } from '../../api/kafka/kafka-api.ts'
+import { admitsStream } from '../../api/rest/rights/callers.ts'
 import { storageApi, storageSessionApi } from '../../api/rest/storage-api.ts'
 import type { StorageContext } from '../../api/rest/storage-context.ts'
 import { counted } from '../../base/counted.ts'
@@ -17,11 +17,14 @@ import { openFilesMax } from '../../io/descriptors.ts'
 import type { HttpClient } from '../../io/http-client.ts'
 import { CONTROLLER_SESSION, REPLICATION_SESSION } from '../../io/session.ts'
 import type { SessionNetwork } from '../../io/session-network.ts'
+import type { Dial } from '../../io/tls/node-dialer.ts'
 import type { World } from '../../io/world.ts'
 import { PRODUCER_IDS_ARE_GIVEN } from '../../metadata/features.ts'
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
 import type { LogOwner, RecordsEvents } from '../../records/records-parts.ts'
+import type { Security } from '../../security/security.ts'
+import { MetadataCopy } from '../../storage-node/copy/metadata-copy.ts'
 import { LastRegistration } from '../../storage-node/last-registration.ts'
 import { MetadataClient } from '../../storage-node/metadata-client.ts'
 import { StorageNode } from '../../storage-node/storage-node.ts'
@@ -32,20 +35,24 @@ import type { Log } from '../log/logger.ts'
 import { coordinatorMetrics } from '../metrics/coordinators.ts'
 import { recordsMetrics } from '../metrics/kafka.ts'
 import { partitionLogMetrics } from '../metrics/partition-logs.ts'
+import { securityMetrics } from '../metrics/security.ts'
 import { storageMetrics } from '../metrics/storage-metrics.ts'
 import { upkeepMetrics } from '../metrics/upkeep.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import { keySource, keysText, reloadClusterKey } from '../options/cluster-key.ts'
 import type { Options } from '../options/options.ts'
 import type { Server } from '../process.ts'
+import { NodeSecurity } from '../security/node-security.ts'
+import { listenForRest } from '../security/rest-tls.ts'
 import { VERSION } from '../version.ts'
 import { createInternalTopic } from './internal-topics.ts'
-import { kafkaListeners, warnOfOpenListeners } from './kafka-listeners.ts'
+import { kafkaListeners } from './kafka-listeners.ts'
 import { type KafkaServer, startKafkaServer } from './kafka-server.ts'
 import { budgetsOf, defaultMemoryBytes } from './memory-budgets.ts'
 import { quorumAt } from './quorum-view.ts'
 import { RecordsHealth } from './records-health.ts'
 import { freeBytesIn, RecordsSpace, roomForCompaction } from './records-space.ts'
+import { securedListeners, warnOfOpenListeners } from './secured-listeners.ts'
 import { brokerLogger } from './storage-events.ts'
 import type { TopicNames } from './storage-records.ts'
 import { logMissing, recordsFolder, recordsLogger, recoverRecords } from './storage-records.ts'
@@ -75,7 +82,14 @@ export async function startStorageServer(
 ): Promise<StorageServer> {
   const { services, self, key, log, folder, lock, diskSpace } = setup
   const { disk, asyncDisk, sockets, clock, ages = clock, fatal, gate, rewriter } = parts
-  const listeners = kafkaListeners(options, self)
+  const copy = new MetadataCopy()
+  const nodeSecurity = new NodeSecurity(options, setup, parts, () => copy.image)
+  const { security, certificates, dial } = nodeSecurity
+  const { listeners, login } = await securedListeners(kafkaListeners(options, self), options, {
+    nodeSecurity,
+    clock,
+    log,
+  })
   const common = front(options, services, log)
   const onBug = (error: unknown, url: string): void => common.onBug(error, { method: 'SESSION', url })
 
@@ -107,13 +121,14 @@ export async function startStorageServer(
     fatal,
   })
 
-  const http = sockets.http()
-  const node = newStorageNode(options, setup, { ...parts, records, registration, http })
+  const http = sockets.http(nodeSecurity.http)
+  const node = newStorageNode(options, setup, { ...parts, records, registration, http, copy, dial })
   await node.load()
+  nodeSecurity.refuseUnfitStart()
   const nameOf: TopicNames = topicId => node.image.topicById(topicId)?.name
   for (const logs of losses) logMissing(log, logs, nameOf)
 
-  const replication = sockets.sessions(key, REPLICATION_SESSION)
+  const replication = sockets.sessions(key, REPLICATION_SESSION, dial)
   const broker = new Broker({
     place: node,
     records,
@@ -132,6 +147,7 @@ export async function startStorageServer(
   const requests = new RequestMeasures()
   const scrape = storageMetrics(self.id, node, requests)
   const onClosing = watchClosings(log, clock, scrape)
+  securityMetrics(scrape, nodeSecurity)
   recordsMetrics(scrape, records)
   partitionLogMetrics(scrape, broker)
   upkeepMetrics(scrape, { broker, records, health })
@@ -157,6 +173,7 @@ export async function startStorageServer(
   const kafka = await startKafkaServer(
     {
       listeners,
+      login,
       createsTopics: options.autoCreateTopics === 'true',
       budgets,
       sendsFiles: options.sendfile === 'true',
@@ -167,6 +184,7 @@ export async function startStorageServer(
       node,
       broker,
       coordinators,
+      security,
       gate,
       onBug,
       onClosing,
@@ -176,33 +194,55 @@ export async function startStorageServer(
     },
   )
 
-  const context = { broker: node, key, clock, ...recordsContext(broker, coordinators, kafka) }
+  const equipment = () => ({
+    certificate: nodeSecurity.certificate,
+    listeners: kafka.listeners.map((listener, i) => ({ ...listener, protocol: listeners[i]!.protocol })),
+  })
+  const context = {
+    broker: node,
+    key,
+    clock,
+    security,
+    equipment,
+    ...recordsContext(broker, coordinators, kafka),
+  }
   const sessionApi = storageSessionApi(context, onBug)
-  const app = await storageApi(context, { ...common, requests, scrape, onClosing })
-  acceptReplicas(app, replication, broker)
-  await listen(app, options.host ?? self.host, options.port ?? self.port)
-
+  const reached = (version: number, ms: number) =>
+    broker.waitForMetadata(image => image.version >= version, ms)
+  const app = await storageApi(context, { ...common, requests, scrape, onClosing, reached })
+  acceptReplicas(app, replication, broker, security)
+  const host = options.host ?? self.host
+  await listenForRest(app, { host, port: options.port ?? self.port }, { certificates, onClosing })
   logStart(setup, app, kafka)
-  void warnOfOpenListeners(listeners, log)
+  void warnOfOpenListeners(listeners, security.mode, log)
+  void nodeSecurity.warnIfOpen(host)
   void tellIfAlone(app, self, services, log)
   node.start({
     listeners: () => kafka.listeners,
     respond: (name, body) => sessionApi.answer(name, body, null),
     changed() {
+      nodeSecurity.metadataChanged(node.serves)
       broker.metadataChanged()
       const level = node.image.cluster.features['metadata.version']!
       if (node.serves && level >= PRODUCER_IDS_ARE_GIVEN) coordinators.producerIds.stockUp()
     },
     recordsFault: () => space.fault,
-    health: () => health.report,
+    health() {
+      const certificateExpiresAt = nodeSecurity.watch.expiresSoonAt
+      return certificateExpiresAt === null ? health.report : { ...health.report, certificateExpiresAt }
+    },
   })
 
   return {
     broker,
     coordinators,
     kafka,
-    reload: () => reloadClusterKey(key, options, log),
+    reload() {
+      reloadClusterKey(key, options, log)
+      nodeSecurity.watch.look()
+    },
     async stop() {
+      nodeSecurity.watch.stop()
       // Other brokers lead before this one stops serving.
       await node.stop()
 
@@ -224,12 +264,14 @@ type NodeParts = World & {
   readonly records: Records
   readonly registration: LastRegistration
   readonly http: HttpClient
+  readonly copy: MetadataCopy
+  readonly dial: Dial | null
 }
 
 function newStorageNode(
   options: Options,
   { services, self, key, log, folder, diskSpace }: NodeSetup,
-  { disk, sockets, clock, random, records, registration, http }: NodeParts,
+  { disk, sockets, clock, random, records, registration, http, copy, dial }: NodeParts,
 ): StorageNode {
   const last = registration.find()
   return new StorageNode(
@@ -250,7 +292,8 @@ function newStorageNode(
     },
     {
       client: new MetadataClient(services.metadata, http),
-      dialer: sockets.sessions(key, CONTROLLER_SESSION),
+      dialer: sockets.sessions(key, CONTROLLER_SESSION, dial),
+      copy,
       disk,
       clock,
       events: brokerLogger(log, keySource(options.clusterKeyFile, options.clusterKey)),
@@ -283,7 +326,7 @@ function recordsContext(
   broker: Broker,
   coordinators: Coordinators,
   kafka: KafkaServer,
-): Omit<StorageContext, 'broker' | 'key' | 'clock'> {
+): Omit<StorageContext, 'broker' | 'key' | 'clock' | 'security' | 'equipment'> {
   return {
     logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
     lostRecords: () => broker.lostRecords,
@@ -308,10 +351,16 @@ function logStart(
 }
 
 /** Accepts other storage nodes, which copy records on connections to the REST port. */
-function acceptReplicas(app: FastifyInstance, replication: SessionNetwork, broker: Broker): void {
+function acceptReplicas(
+  app: FastifyInstance,
+  replication: SessionNetwork,
+  broker: Broker,
+  security: Security,
+): void {
   app.server.on('upgrade', (request, socket, head) => {
     // The HTTP server does not handle errors of an upgraded socket. Without a listener, an error would end the process.
     socket.on('error', () => {})
+    if (!admitsStream(security, request, 'storage')) return
     replication.accept(request, socket as Socket, head, {
       refusal: () => null,
       proven: (hello, session) => broker.followedBy(hello, session),

@@ -11,7 +11,8 @@ import { readServices } from '../../io/services.ts'
 
 const NODE_FOLDER = /^(metadata|storage)-\d+$/
 /** Entries that a node makes in its data directory. The lock files go last, with the folder. */
-const OF_NODES = /^(raft|snapshots|records|metadata-copy|identity\.json|clean-stop\.json)(\.tmp)?$/
+const OF_NODES =
+  /^(raft|snapshots|records|metadata-copy|identity\.json|clean-stop\.json|security-mode\.json)(\.tmp)?$/
 
 /**
  * Makes the files that nodes are started with. The key of an earlier run is kept. With `fresh`, that run's data is

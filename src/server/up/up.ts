@@ -1,22 +1,27 @@
+import { existsSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { dirname, join, relative, resolve } from 'node:path'
 import type { Command } from 'commander'
 import type { Static } from 'typebox'
 import { FatalError, messageOf } from '../../base/errors.ts'
 import { hostPort, isEveryAddress } from '../../base/node-address.ts'
+import { shellWord } from '../../base/shell-word.ts'
 import { wholeNumber } from '../../cli/arguments.ts'
+import { CONTROLLER } from '../../cli/controller-read.ts'
+import { DEFAULT_BOOTSTRAP } from '../../cli/login/login-file.ts'
 import { RestClient } from '../../cli/rest-client.ts'
-import { DEFAULT_BOOTSTRAP } from '../../cli/session.ts'
+import { LOCAL_KEY_FILE } from '../../io/cluster-key-file.ts'
 import { HttpClient } from '../../io/http-client.ts'
 import { parseServices, type Service, type Services } from '../../io/services.ts'
 import { withHome } from '../../io/text-file.ts'
 import type { MirrorAddress } from '../../mirror/address.ts'
 import { mirrorAddress } from '../../mirror/address.ts'
 import type { FeaturesSchema } from '../../protocol/rest/feature-schemas.ts'
+import type { ControllerView } from '../../protocol/rest/schemas.ts'
 import type { Child } from '../children.ts'
 import { hasEnded, MAIN, spawnNode, stopTogether } from '../children.ts'
-import { LOCAL_KEY_FILE } from '../options/cluster-key.ts'
 import { prepareFolder } from './cluster-folder.ts'
+import { asNode, CLIENT_FILES, equipAdmin, makeCertificates, tlsDirOf, wasSecure } from './secure-up.ts'
 
 type UpOptions = {
   metadata: number
@@ -26,6 +31,7 @@ type UpOptions = {
   kafkaPort: number
   folder: string
   fresh?: boolean
+  secure?: boolean
   mirror?: string
   host?: string
 }
@@ -36,7 +42,7 @@ type Node = Child & {
 }
 
 /** Shell command for this program, with its path. With the name alone, `npx` could fetch another program of that name from the registry. */
-const DMQ = `node ${quoted(shortest(MAIN))}`
+const DMQ = `node ${shellWord(shortest(MAIN))}`
 
 const READY_TIMEOUT_MS = 300_000
 const POLL_MS = 25
@@ -57,31 +63,53 @@ export function up(program: Command): void {
       'mirror the metadata for SQL: sqlite:PATH or postgres://user:password@host/database',
     )
     .option('--host <address>', 'listen there and not at localhost, such as 0.0.0.0 in a container')
+    .option('--secure', 'with TLS, logins and rights; commands in this folder log in as the user admin')
     .option('--fresh', 'forget the data of the last run')
     .addHelpText(
       'after',
-      '\nExamples:\n  dmq up\n  dmq up --fresh\n  dmq up --metadata 1 --storage 1\n  dmq up --mirror sqlite:.dmq/mirror.db',
+      '\nExamples:\n  dmq up\n  dmq up --fresh --secure\n  dmq up --metadata 1 --storage 1\n  dmq up --mirror sqlite:.dmq/mirror.db',
     )
     .action(runCluster)
 }
 
-async function runCluster(options: UpOptions): Promise<void> {
+async function runCluster(given: UpOptions): Promise<void> {
   const begun = performance.now()
-  const folder = resolve(options.folder)
+  const folder = resolve(given.folder)
+  const isKept = given.fresh !== true && existsSync(join(folder, 'metadata-1', 'identity.json'))
+  if (given.secure === true && isKept && !wasSecure(folder))
+    throw new FatalError(
+      `${given.folder} holds an open cluster. Add --fresh to forget it, or choose another --folder`,
+    )
+  const options = { ...given, secure: given.secure === true || (isKept && wasSecure(folder)) }
   const services = layout(options)
   // Checked once here, and not by every node.
   const mirror = options.mirror === undefined ? null : mirrorAddress(options.mirror)
   await checkPorts(services, options)
 
-  prepareFolder(folder, services, options.fresh === true ? { also: mirrorFilesIn(folder, mirror) } : null)
+  const ofClients = wasSecure(folder) ? CLIENT_FILES.map(name => join(folder, name)) : []
+  prepareFolder(
+    folder,
+    services,
+    options.fresh === true ? { also: [...mirrorFilesIn(folder, mirror), ...ofClients] } : null,
+  )
+  if (options.secure) await makeCertificates(folder, services)
+  const secured = (kind: Node['kind'], { id }: Service): string[] =>
+    options.secure ? ['--secure', '--tls-dir', tlsDirOf(options.folder, kind, id)] : []
 
   const host = options.host === undefined ? [] : ['--host', options.host]
   const nodes = [
     ...services.metadata.map(service =>
-      startNode('metadata', service, options.folder, mirrored(options), host),
+      startNode('metadata', service, options.folder, mirrored(options), [
+        ...host,
+        ...secured('metadata', service),
+      ]),
     ),
     ...services.storage.map((service, i) =>
-      startNode('storage', service, options.folder, {}, [...kafkaArguments(options, i), ...host]),
+      startNode('storage', service, options.folder, {}, [
+        ...kafkaArguments(options, i),
+        ...host,
+        ...secured('storage', service),
+      ]),
     ),
   ]
   stopTogether(nodes, (node, how) => {
@@ -89,8 +117,22 @@ async function runCluster(options: UpOptions): Promise<void> {
     return nodes.every(hasEnded)
   })
 
-  const controller = await ready(nodes)
-  await raiseLevel(services)
+  await ready(nodes)
+  const client = new RestClient(
+    services.metadata.map(({ url }) => url),
+    READY_TIMEOUT_MS,
+    undefined,
+    options.secure ? asNode(folder) : {},
+  )
+  const { controllerId: controller } = await client.send<ControllerView>(CONTROLLER)
+  await raiseLevel(client)
+  if (options.secure)
+    await equipAdmin(
+      client,
+      folder,
+      services.storage.map(({ host }, i) => hostPort(host, options.kafkaPort + i)),
+    )
+  client.close()
   process.stdout.write(`\n${welcome(services, controller, options, performance.now() - begun)}\n\n`)
 }
 
@@ -177,7 +219,7 @@ function startNode(
     kind,
     service,
     process: child,
-    command: [commandText(kind, service, folder, given), ...more].join(' '),
+    command: [commandText(kind, service, folder, given), ...more.map(shellWord)].join(' '),
   }
 }
 
@@ -206,8 +248,8 @@ function commandText(
   folder: string,
   given: Readonly<Record<string, string>>,
 ): string {
-  const variables = Object.entries(given).map(([name, value]) => `${name}=${quoted(shown(value))} `)
-  return `${variables.join('')}${DMQ} ${nodeArguments(kind, service, folder).map(quoted).join(' ')}`
+  const variables = Object.entries(given).map(([name, value]) => `${name}=${shellWord(shown(value))} `)
+  return `${variables.join('')}${DMQ} ${nodeArguments(kind, service, folder).map(shellWord).join(' ')}`
 }
 
 /** Hides the address of a database. It may hold a password, which no terminal should show. */
@@ -220,10 +262,6 @@ function shortest(path: string): string {
   return fromHere.startsWith('..') ? path : fromHere
 }
 
-function quoted(argument: string): string {
-  return /^[\w./:=@%+-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`
-}
-
 function endedText({ kind, service, command }: Node, how: string): string {
   return (
     `dmq: ${kind} node ${service.id} ended (${how}). To start it again, on its data, in another terminal (Ctrl-C there stops it, not here):\n` +
@@ -231,8 +269,8 @@ function endedText({ kind, service, command }: Node, how: string): string {
   )
 }
 
-/** Waits until every node says that it is ready; returns the controller's id. */
-async function ready(nodes: readonly Node[]): Promise<number> {
+/** Waits until every node says that it is ready. */
+async function ready(nodes: readonly Node[]): Promise<void> {
   const http = new HttpClient()
   const until = performance.now() + READY_TIMEOUT_MS
   for (const { kind, service, process: child } of nodes) {
@@ -245,21 +283,11 @@ async function ready(nodes: readonly Node[]): Promise<number> {
     }
   }
 
-  const { body } = await http.send({
-    method: 'GET',
-    url: `${nodes[0]!.service.url}/api/v1/metadata/controller`,
-    timeoutMs: READY_TIMEOUT_MS,
-  })
   http.close()
-  return (body as { controllerId: number }).controllerId
 }
 
 /** Raises `metadata.version` of a cluster that an earlier release has made. The controller refuses if a node that was started by hand is not ready for it. */
-async function raiseLevel({ metadata }: Services): Promise<void> {
-  const client = new RestClient(
-    metadata.map(({ url }) => url),
-    READY_TIMEOUT_MS,
-  )
+async function raiseLevel(client: RestClient): Promise<void> {
   const path = '/api/v1/metadata/features'
   try {
     const { features } = await client.send<Static<typeof FeaturesSchema>>({ method: 'GET', path })
@@ -268,8 +296,6 @@ async function raiseLevel({ metadata }: Services): Promise<void> {
         await client.send({ method: 'POST', path, body: { features: { [feature]: supported.max } } })
   } catch (error) {
     process.stderr.write(`dmq: the features of this release are not in force yet: ${messageOf(error)}\n`)
-  } finally {
-    client.close()
   }
 }
 
@@ -284,7 +310,7 @@ async function answersReady(http: HttpClient, url: string): Promise<boolean> {
 function welcome(
   { metadata, storage }: Services,
   controller: number,
-  { folder, kafkaPort }: UpOptions,
+  { folder, kafkaPort, secure = false }: UpOptions,
   tookMs: number,
 ): string {
   const url = metadata.find(({ id }) => id === controller)?.url ?? metadata[0]!.url
@@ -295,14 +321,24 @@ function welcome(
     `Data is kept in ${folder} for the next start. Ctrl-C stops everything.`,
     '',
     'Five things to try in another terminal:',
-    ...elsewhere(metadata, folder),
+    ...elsewhere(metadata, folder, secure),
     `  1. ${DMQ} topic create orders --partitions 6 --replication-factor ${replicas}`,
     `  2. ${DMQ} topic describe orders`,
     `  3. ${DMQ} quorum`,
     `  4. kill -9 $(pgrep -f ${processPattern(controller, folder)})    # the controller; another takes over`,
     `  5. curl -s ${metadata[0]!.url}/api/v1/metadata/cluster    # and ${metadata[0]!.url}/docs in a browser`,
-    ...kafkaLines(hostPort(metadata[0]!.host, kafkaPort)),
+    ...(secure ? secureLines(folder) : kafkaLines(hostPort(metadata[0]!.host, kafkaPort))),
   ].join('\n')
+}
+
+function secureLines(folder: string): string[] {
+  const file = (name: string): string => shellWord(join(folder, name))
+  return [
+    '',
+    `The cluster requires TLS and logins. Its CA is ${file('certs/ca.crt')}, and the password of admin is in ${file('login.json')}.`,
+    `     echo hello | kcat -F ${file('kcat.conf')} -t orders -P    # for kafkajs: ${file('kafkajs.json')}; for Java: ${file('client.properties')}`,
+    `     ${DMQ} user create billing --produce 'bills.*' --consume orders    # an application, with its settings`,
+  ]
 }
 
 function kafkaLines(address: string): string[] {
@@ -315,12 +351,16 @@ function kafkaLines(address: string): string[] {
 }
 
 /** Returns the variables that commands need to find a cluster that is not where they look by themselves. */
-function elsewhere(metadata: readonly Service[], folder: string): string[] {
+function elsewhere(metadata: readonly Service[], folder: string, isSecure: boolean): string[] {
   const urls = metadata.map(({ url }) => url)
   const key = join(folder, 'cluster.key')
   const variables = [
-    ...(urls.join() === DEFAULT_BOOTSTRAP ? [] : [`DMQ_BOOTSTRAP=${quoted(urls.join())}`]),
-    ...(resolve(key) === resolve(LOCAL_KEY_FILE) ? [] : [`CLUSTER_KEY_FILE=${quoted(resolve(key))}`]),
+    ...(urls.join() === DEFAULT_BOOTSTRAP ? [] : [`DMQ_BOOTSTRAP=${shellWord(urls.join())}`]),
+    ...(resolve(key) === resolve(LOCAL_KEY_FILE) ? [] : [`CLUSTER_KEY_FILE=${shellWord(resolve(key))}`]),
+    ...(isSecure && resolve(key) !== resolve(LOCAL_KEY_FILE)
+      ? [`DMQ_LOGIN_FILE=${shellWord(resolve(folder, 'login.json'))}`]
+      : []),
+    ...(isSecure ? [`CURL_HOME=${shellWord(resolve(folder))}`] : []),
   ]
   return variables.length === 0 ? [] : [`     export ${variables.join(' ')}    # first`]
 }

@@ -26,7 +26,7 @@ function helpOf(command: Command): string {
 
 test('every command that talks to a cluster has an example of itself in its help, and takes --json', () => {
   const program = new Command('dmq')
-  addClusterCommands(program, () => null)
+  addClusterCommands(program)
   const commands = leaves(program)
   assert.ok(commands.length > 25, `${commands.length} commands`)
   for (const command of commands) {

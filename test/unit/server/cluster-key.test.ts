@@ -5,11 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { authorize, ClusterKey } from '../../../src/io/cluster-key.ts'
-import {
-  readClusterKey,
-  reloadClusterKey,
-  warnOfCommentProofs,
-} from '../../../src/server/options/cluster-key.ts'
+import { readClusterKey } from '../../../src/io/cluster-key-file.ts'
+import { reloadClusterKey, warnOfCommentProofs } from '../../../src/server/options/cluster-key.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-key-'))
 after(() => rmSync(home, { recursive: true }))

@@ -21,7 +21,7 @@ const OF_WISHES: readonly number[] = [
   KAFKA_ERRORS.INVALID_REPLICATION_FACTOR,
   KAFKA_ERRORS.INVALID_REPLICA_ASSIGNMENT,
 ]
-const NOTHING = {
+export const NO_NEW_TOPIC = {
   topicConfigErrorCode: 0,
   configs: [],
   topicId: NO_UUID,
@@ -34,7 +34,12 @@ export const handleCreateTopics = handler(createTopics, async (context, request)
   const topics = request.topics.map(async topic => {
     const outcome = isTwice(topic) ? REPEATED : firstOf(context, topic, await create(context, topic, request))
     const isDone = outcome.errorCode === KAFKA_ERRORS.NONE
-    return { name: topic.name, ...outcome, ...NOTHING, ...(isDone ? described(context, topic, request) : {}) }
+    return {
+      name: topic.name,
+      ...outcome,
+      ...NO_NEW_TOPIC,
+      ...(isDone ? described(context, topic, request) : {}),
+    }
   })
   return { throttleTimeMs: 0, topics: await Promise.all(topics) }
 })

@@ -1,15 +1,15 @@
 import { describeCluster } from '../../../protocol/kafka/apis/describe-cluster.ts'
+import { NO_OPERATIONS } from '../../../protocol/kafka/apis/metadata.ts'
 import { handler } from '../handler.ts'
-import { allowedIfAsked } from '../security/authorized-operations.ts'
 import { DONE, type Outcome, refusal } from './controller-change.ts'
-import { brokersOf } from './metadata.ts'
+import { brokersOf, clusterOperations } from './metadata.ts'
 
 const BROKERS = 1
 const CONTROLLERS = 2
 
 export const handleDescribeCluster = handler(
   describeCluster,
-  ({ broker: { place } }, { endpointType, includeClusterAuthorizedOperations }, { client }) => ({
+  ({ broker: { place } }, { endpointType, includeClusterAuthorizedOperations }, { client, access }) => ({
     throttleTimeMs: 0,
     ...outcomeFor(endpointType),
     endpointType: BROKERS,
@@ -21,7 +21,9 @@ export const handleDescribeCluster = handler(
       ...rest,
       isFenced: false,
     })),
-    clusterAuthorizedOperations: allowedIfAsked(includeClusterAuthorizedOperations, 'cluster'),
+    clusterAuthorizedOperations: includeClusterAuthorizedOperations
+      ? clusterOperations(access)
+      : NO_OPERATIONS,
   }),
 )
 

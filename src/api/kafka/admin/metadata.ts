@@ -7,33 +7,41 @@ import { type Topic, topicNameFault } from '../../../metadata/topic.ts'
 import { metadata, NO_OPERATIONS } from '../../../protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../protocol/kafka/fields.ts'
+import type { Access } from '../../../security/access.ts'
+import { onCluster, onTopic } from '../../../security/acl.ts'
 import { handler, type KafkaContext } from '../handler.ts'
-import { allowedIfAsked } from '../security/authorized-operations.ts'
 import { catchUp, change } from './controller-change.ts'
 import { topicDefaults } from './topic-defaults.ts'
 
 type Wanted = { readonly topicId: string; readonly name: string | null }
 
+type OperationsOn = (topic: string) => number
+
 const CREATES_BY_REQUEST_FROM = 4
 /** Answers of older versions have a name for each topic, though requests need none. */
 const NAMELESS_FROM = 12
 
-export const handleMetadata = handler(metadata, async (context, request, { version, client }) => {
+export const handleMetadata = handler(metadata, async (context, request, { version, client, access }) => {
   const { topics } = request
   const { place } = context.broker
   // The oldest version has no other way to ask for everything.
   const isAll = topics === null || (version === 0 && topics.length === 0)
-  const wanted = isAll ? [] : distinct(topics)
+  const named = isAll ? [] : distinct(topics)
 
   const isAllowed = version < CREATES_BY_REQUEST_FROM || request.allowAutoTopicCreation
   const creates = isAllowed && context.createsTopics
+  const denied = new Set(
+    access.isJudged ? named.filter(each => !mayKnow(access, place.image, each, creates)) : [],
+  )
+  const wanted = named.filter(each => !denied.has(each))
   if (creates) await createMissing(context, wanted)
 
   const { image } = place
   const brokers = brokersOf(image, client.listener)
   const view = { image, reachable: new Set(brokers.map(({ nodeId }) => nodeId)), version, creates }
 
-  const topicOperations = allowedIfAsked(request.includeTopicAuthorizedOperations, 'topic')
+  const topicOperations: OperationsOn = name =>
+    request.includeTopicAuthorizedOperations ? access.operationsOn('TOPIC', name) : NO_OPERATIONS
   return {
     throttleTimeMs: 0,
     brokers,
@@ -41,12 +49,36 @@ export const handleMetadata = handler(metadata, async (context, request, { versi
     // The node that is named here gets administrative requests; this one is as good as any.
     controllerId: place.brokerId,
     topics: isAll
-      ? image.topicNames.map(name => described(view, image.topic(name)!, topicOperations))
-      : wanted.map(each => found(view, each, topicOperations)),
-    clusterAuthorizedOperations: allowedIfAsked(request.includeClusterAuthorizedOperations, 'cluster'),
+      ? knownTopics(access, image).map(name => described(view, image.topic(name)!, topicOperations))
+      : named.map(each =>
+          denied.has(each)
+            ? unknown(view, each, KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)
+            : found(view, each, topicOperations),
+        ),
+    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+      ? clusterOperations(access)
+      : NO_OPERATIONS,
     errorCode: KAFKA_ERRORS.NONE,
   }
 })
+
+/** A topic that the client may not describe looks the same whether it is there or not. */
+function mayKnow(access: Access, image: Image, { topicId, name: given }: Wanted, creates: boolean): boolean {
+  const name = topicId === NO_UUID ? (given ?? '') : image.topicById(topicId)?.name
+  if (name === undefined) return true
+  if (!access.may(onTopic('DESCRIBE', name))) return false
+  const isCreated = creates && image.topic(name) === undefined
+  return !isCreated || access.isGranted(onCluster('CREATE')) || access.may(onTopic('CREATE', name))
+}
+
+/** Returns the names of all topics that the client may know of. */
+export function knownTopics(access: Access, { topicNames }: Image): readonly string[] {
+  return access.isJudged ? topicNames.filter(name => access.sees(onTopic('DESCRIBE', name))) : topicNames
+}
+
+export function clusterOperations(access: Access): number {
+  return access.sees(onCluster('DESCRIBE')) ? access.operationsOn('CLUSTER') : 0
+}
 
 /** Creates the topics that a client names and that are not there. */
 async function createMissing(context: KafkaContext, wanted: readonly Wanted[]): Promise<void> {
@@ -96,12 +128,17 @@ export type View = {
   readonly creates: boolean
 }
 
-function found(view: View, { topicId, name }: Wanted, topicOperations: number) {
+function found(view: View, { topicId, name }: Wanted, topicOperations: OperationsOn) {
   const { image } = view
   const topic = topicId === NO_UUID ? image.topic(name ?? '') : image.topicById(topicId)
   if (topic !== undefined) return described(view, topic, topicOperations)
+  const errorCode = topicId === NO_UUID ? missing(view, name ?? '') : KAFKA_ERRORS.UNKNOWN_TOPIC_ID
+  return unknown(view, { topicId, name }, errorCode)
+}
+
+function unknown(view: View, { topicId, name }: Wanted, errorCode: number) {
   return {
-    errorCode: topicId === NO_UUID ? missing(view, name ?? '') : KAFKA_ERRORS.UNKNOWN_TOPIC_ID,
+    errorCode,
     name: view.version < NAMELESS_FROM ? (name ?? '') : name,
     topicId,
     isInternal: false,
@@ -116,7 +153,7 @@ function missing({ creates }: View, name: string): number {
   return creates ? KAFKA_ERRORS.LEADER_NOT_AVAILABLE : KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION
 }
 
-function described(view: View, topic: Topic, topicOperations: number) {
+function described(view: View, topic: Topic, topicOperations: OperationsOn) {
   const { image } = view
   return {
     errorCode: KAFKA_ERRORS.NONE,
@@ -124,7 +161,7 @@ function described(view: View, topic: Topic, topicOperations: number) {
     topicId: topic.id,
     isInternal: INTERNAL_TOPICS.has(topic.name),
     partitions: image.partitionsOf(topic).map(partition => describedPartition(view, partition)),
-    topicAuthorizedOperations: topicOperations,
+    topicAuthorizedOperations: topicOperations(topic.name),
   }
 }
 

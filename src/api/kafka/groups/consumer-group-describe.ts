@@ -9,26 +9,30 @@ import { NO_OPERATIONS } from '../../../protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { refuseRepeats } from '../repeats.ts'
-import { allowedIfAsked } from '../security/authorized-operations.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const handleConsumerGroupDescribe = handler(consumerGroupDescribe, async ({ groups }, request) => {
-  refuseRepeats(request.groupIds)
+export const handleConsumerGroupDescribe = handler(
+  consumerGroupDescribe,
+  async ({ groups }, request, { access }) => {
+    refuseRepeats(request.groupIds)
 
-  const authorizedOperations = allowedIfAsked(request.includeAuthorizedOperations, 'group')
-  const found = request.groupIds.map(async groupId => {
-    if (groupId === '') return nothing(groupId, KAFKA_ERRORS.INVALID_GROUP_ID)
-    const shard = await groups.shardOf(groupId)
-    if (typeof shard === 'string') return nothing(groupId, groupCodeOf(shard))
-    const group = shard.group(groupId)?.group
-    // Clients then ask again with the request for groups of the classic protocol.
-    if (!(group instanceof ConsumerGroup)) return nothing(groupId, KAFKA_ERRORS.GROUP_ID_NOT_FOUND)
-    return { ...described(groupId, group, groups), authorizedOperations }
-  })
-  return { throttleTimeMs: 0, groups: await Promise.all(found) }
-})
+    const found = request.groupIds.map(async groupId => {
+      const authorizedOperations = request.includeAuthorizedOperations
+        ? access.operationsOn('GROUP', groupId)
+        : NO_OPERATIONS
+      if (groupId === '') return noConsumerGroup(groupId, KAFKA_ERRORS.INVALID_GROUP_ID)
+      const shard = await groups.shardOf(groupId)
+      if (typeof shard === 'string') return noConsumerGroup(groupId, groupCodeOf(shard))
+      const group = shard.group(groupId)?.group
+      // Clients then ask again with the request for groups of the classic protocol.
+      if (!(group instanceof ConsumerGroup)) return noConsumerGroup(groupId, KAFKA_ERRORS.GROUP_ID_NOT_FOUND)
+      return { ...described(groupId, group, groups), authorizedOperations }
+    })
+    return { throttleTimeMs: 0, groups: await Promise.all(found) }
+  },
+)
 
-function nothing(groupId: string, errorCode: number) {
+export function noConsumerGroup(groupId: string, errorCode: number) {
   const empty = { errorMessage: null, groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '' }
   return { groupId, errorCode, ...empty, members: [], authorizedOperations: NO_OPERATIONS }
 }
@@ -36,7 +40,7 @@ function nothing(groupId: string, errorCode: number) {
 function described(groupId: string, group: ConsumerGroup, groups: GroupCoordinator) {
   const { state: groupState, epoch, assignor: assignorName } = group
   return {
-    ...nothing(groupId, KAFKA_ERRORS.NONE),
+    ...noConsumerGroup(groupId, KAFKA_ERRORS.NONE),
     groupState,
     groupEpoch: epoch,
     assignmentEpoch: epoch,

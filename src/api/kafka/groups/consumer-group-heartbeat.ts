@@ -70,7 +70,7 @@ function faultOf(request: Request): readonly [code: number, message: string] | n
 }
 
 /** Makes a heartbeat of the request. Fields that are null in the request have not changed since the last one. */
-function heartbeatOf(request: Request, { clientId, client }: KafkaCall): ConsumerHeartbeat {
+function heartbeatOf(request: Request, { clientId, client, access }: KafkaCall): ConsumerHeartbeat {
   const { memberId, memberEpoch: epoch, instanceId, topicPartitions, rebalanceTimeoutMs } = request
   const said = {
     instanceId,
@@ -83,12 +83,14 @@ function heartbeatOf(request: Request, { clientId, client }: KafkaCall): Consume
   const details = Object.fromEntries(Object.entries(said).filter(([, value]) => value !== null))
   if (details.pattern === '') details.pattern = null
 
+  const { principal, address } = access.caller
+  const viewer = access.isJudged ? { viewer: JSON.stringify({ principal, address }) } : {}
   const saysTopics = said.topicNames !== null || said.pattern !== null
   return {
     memberId,
     epoch,
     instanceId,
-    details: { ...details, clientId: clientId ?? '', clientHost: client.host, classic: null },
+    details: { ...details, clientId: clientId ?? '', clientHost: client.host, classic: null, ...viewer },
     owned: topicPartitions && readList(topicPartitions),
     asksForAll: topicPartitions !== null && saysTopics && said.rebalanceTimeoutMs !== null,
   }

@@ -5,29 +5,33 @@ import { NO_OPERATIONS } from '../../../protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { handler } from '../handler.ts'
 import { refuseRepeats } from '../repeats.ts'
-import { allowedIfAsked } from '../security/authorized-operations.ts'
 import { groupCodeOf } from './group-refusal.ts'
 
-export const handleDescribeGroups = handler(describeGroups, async ({ groups }, request, { version }) => {
-  refuseRepeats(request.groups)
+export const handleDescribeGroups = handler(
+  describeGroups,
+  async ({ groups }, request, { version, access }) => {
+    refuseRepeats(request.groups)
 
-  const authorizedOperations = allowedIfAsked(request.includeAuthorizedOperations, 'group')
-  const found = request.groups.map(async groupId => {
-    const shard = await groups.shardOf(groupId)
-    if (typeof shard === 'string') return nothing(groupId, groupCodeOf(shard), '')
-    const kept = shard.group(groupId)
-    if (kept?.group instanceof Group) return { ...described(groupId, kept.group), authorizedOperations }
-    // Groups of KIP-848 are described by another request, which clients send after this one.
-    const errorCode = version < GROUPS_MUST_BE_FROM ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.GROUP_ID_NOT_FOUND
-    return {
-      ...nothing(groupId, errorCode, 'Dead'),
-      ...(errorCode === KAFKA_ERRORS.NONE ? { authorizedOperations } : {}),
-    }
-  })
-  return { throttleTimeMs: 0, groups: await Promise.all(found) }
-})
+    const found = request.groups.map(async groupId => {
+      const authorizedOperations = request.includeAuthorizedOperations
+        ? access.operationsOn('GROUP', groupId)
+        : NO_OPERATIONS
+      const shard = await groups.shardOf(groupId)
+      if (typeof shard === 'string') return noClassicGroup(groupId, groupCodeOf(shard), '')
+      const kept = shard.group(groupId)
+      if (kept?.group instanceof Group) return { ...described(groupId, kept.group), authorizedOperations }
+      // Groups of KIP-848 are described by another request, which clients send after this one.
+      const errorCode = version < GROUPS_MUST_BE_FROM ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.GROUP_ID_NOT_FOUND
+      return {
+        ...noClassicGroup(groupId, errorCode, 'Dead'),
+        ...(errorCode === KAFKA_ERRORS.NONE ? { authorizedOperations } : {}),
+      }
+    })
+    return { throttleTimeMs: 0, groups: await Promise.all(found) }
+  },
+)
 
-function nothing(groupId: string, errorCode: number, groupState: string) {
+export function noClassicGroup(groupId: string, errorCode: number, groupState: string) {
   const empty = { errorMessage: null, protocolType: '', protocolData: '', members: [] }
   return { groupId, errorCode, groupState, ...empty, authorizedOperations: NO_OPERATIONS }
 }
@@ -37,7 +41,7 @@ function described(id: string, group: Group) {
   const isStable = group.state === 'Stable'
   const none = Buffer.alloc(0)
   return {
-    ...nothing(id, KAFKA_ERRORS.NONE, group.state),
+    ...noClassicGroup(id, KAFKA_ERRORS.NONE, group.state),
     protocolType: group.protocolType,
     protocolData: isStable ? group.protocol : '',
     members: Array.from(group.members, ({ id: memberId, details, assignment }) => ({

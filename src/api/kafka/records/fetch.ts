@@ -4,10 +4,11 @@ import { fetch } from '../../../protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../protocol/kafka/fields.ts'
 import { LargeBatch } from '../../../records/segments/segment-file.ts'
+import { onCluster, onTopic } from '../../../security/acl.ts'
 import type { KafkaCall, KafkaContext } from '../handler.ts'
 import { handler } from '../handler.ts'
 import type { NamedTopic } from '../named-topic.ts'
-import { topicIn, unknownTopicCode } from '../named-topic.ts'
+import { isById, topicIn, unknownTopicCode } from '../named-topic.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
 import type { Allowance, Fetched } from './fetch-partition.ts'
 import { failed, fetchOne } from './fetch-partition.ts'
@@ -118,8 +119,9 @@ async function readAll(
     const { wanted } = followed
     const topic = topicIn(broker.place.image, followed.topic)
     const allowance = { bytesMax: left, isFirst: left === terms.bytesMax, lending, takesFiles }
-    const one =
-      topic === undefined
+    const one = !mayRead(topic?.name ?? (isById(followed.topic) ? null : followed.topic.name), request, call)
+      ? failed(wanted, KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)
+      : topic === undefined
         ? failed(wanted, unknownTopicCode(followed.topic))
         : await fetchOne(broker, topic, wanted, asker, allowance)
     const isMisled = MISLED.includes(one.answer.errorCode) && version >= HINTS_FROM
@@ -130,6 +132,14 @@ async function readAll(
     left -= one.bytes
   }
   return looked
+}
+
+/** `name` null: no topic has the id. A client that calls itself a replica is served as any other, and needs one more right. */
+function mayRead(name: string | null, { replicaId, replicaState }: Request, { access }: KafkaCall): boolean {
+  if (!access.isJudged) return true
+  if (Math.max(replicaId, replicaState.replicaId) >= 0 && !access.may(onCluster('CLUSTER_ACTION')))
+    return false
+  return name === null || access.may(onTopic('READ', name))
 }
 
 /** Puts neighbours of the same topic together. `asAsked`: only those that the request had together. */

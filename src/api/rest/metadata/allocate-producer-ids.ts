@@ -1,12 +1,14 @@
 import { AllocateProducerIdsBody, ProducerIdBlock } from '../../../protocol/rest/producer-id-schemas.ts'
 import { WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { metadataEndpoint } from '../context.ts'
+import { STORAGE_NODES } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 export const allocateProducerIds = metadataEndpoint({
   name: 'allocateProducerIds',
   method: 'POST',
   path: '/producer-ids',
+  needs: STORAGE_NODES,
   schema: {
     summary:
       'A storage node gets a block of ids for its idempotent producers. Needs level 6 of metadata.version.',

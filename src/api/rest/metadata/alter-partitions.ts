@@ -1,12 +1,14 @@
 import { membersOf } from '../../../metadata/replication.ts'
 import { AlterPartitionsAnswer, AlterPartitionsBody, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { STORAGE_NODES } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 export const alterPartitions = metadataEndpoint({
   name: 'alterPartitions',
   method: 'POST',
   path: '/partitions/alter',
+  needs: STORAGE_NODES,
   schema: {
     summary: 'The leader of partitions sets their ISRs: compare and set, a result for each.',
     body: AlterPartitionsBody,

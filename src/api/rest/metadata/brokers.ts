@@ -6,6 +6,7 @@ import {
   ReadQuery,
 } from '../../../protocol/rest/schemas.ts'
 import { awaitFreshness, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { brokerViews, knownBroker } from './broker-view.ts'
 
 const LIMIT = 1_000
@@ -14,6 +15,7 @@ export const listBrokers = metadataEndpoint({
   name: 'listBrokers',
   method: 'GET',
   path: '/brokers',
+  needs: 'login',
   schema: {
     summary: 'Brokers by id.',
     querystring: ListBrokersQuery,
@@ -33,6 +35,7 @@ export const describeBroker = metadataEndpoint({
   name: 'describeBroker',
   method: 'GET',
   path: '/brokers/:brokerId',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'A broker.',
     params: BrokerParams,

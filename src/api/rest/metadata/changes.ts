@@ -5,6 +5,7 @@ import type { Call, Endpoint } from '../../http/endpoint.ts'
 import { problemOf } from '../../http/problem.ts'
 import { validatorFor } from '../../http/validation.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { judge } from '../rights/judge.ts'
 
 /** Others get their turn after so long. */
 const TURN_MS = 5
@@ -26,6 +27,8 @@ export function changesAt(endpoints: readonly Endpoint<Context>[]): Endpoint<Con
       throw new DmqError('NOT_FOUND', `${method} ${path.slice(0, 200)}: no such change`)
     const segments = Object.entries(route.form.exec(path)!.groups ?? {})
     const params = Object.fromEntries(segments.map(([name, text]) => [name, decoded(text)]))
+    const { caller, query } = outer
+    judge(context.security, route.endpoint, { caller, params, query, body })
     for (const verdict of [route.checkParams(params), route.checkBody(body)])
       if (verdict !== true) throw verdict.error
     const operation = `${method} ${route.endpoint.path}`
@@ -34,7 +37,8 @@ export function changesAt(endpoints: readonly Endpoint<Context>[]): Endpoint<Con
       method,
       url: path,
       params,
-      query: outer.query,
+      caller,
+      query,
       body,
       headers: {},
       setHeader() {},
@@ -45,6 +49,8 @@ export function changesAt(endpoints: readonly Endpoint<Context>[]): Endpoint<Con
     name: 'makeChanges',
     method: 'POST',
     path: '/changes',
+    // Each change is judged by itself.
+    needs: 'login',
     schema: {
       summary:
         'Makes changes of topics, configs and quotas side by side, so that they share their syncs. Each succeeds or fails by itself.',

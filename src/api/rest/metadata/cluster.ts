@@ -1,6 +1,7 @@
 import { ClusterSchema, ClusterSummarySchema, ReadQuery } from '../../../protocol/rest/schemas.ts'
 import { TextParts } from '../../http/answer.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { brokerViews } from './broker-view.ts'
 import { topicsText } from './texts.ts'
 
@@ -8,6 +9,7 @@ export const describeCluster = metadataEndpoint({
   name: 'describeCluster',
   method: 'GET',
   path: '/cluster',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'Everything: brokers, and topics with their partitions.',
     querystring: ReadQuery,
@@ -23,6 +25,7 @@ export const summarizeCluster = metadataEndpoint({
   name: 'summarizeCluster',
   method: 'GET',
   path: '/cluster/summary',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'The same in a few numbers: as large with a million partitions as with one.',
     querystring: ReadQuery,

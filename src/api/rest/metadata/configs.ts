@@ -5,8 +5,10 @@ import type { ConfigOwner } from '../../../metadata/own-config.ts'
 import { checkOwnConfig } from '../../../metadata/own-config.ts'
 import { ChangeConfigsBody, ConfigsSchema } from '../../../protocol/rest/config-schemas.ts'
 import { ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
+import { onCluster, onGroup } from '../../../security/acl.ts'
 import { configTexts } from '../config-texts.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight, textIn } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 const path = '/configs'
@@ -15,6 +17,7 @@ export const listConfigs = metadataEndpoint({
   name: 'listConfigs',
   method: 'GET',
   path,
+  needs: clusterRight('DESCRIBE_CONFIGS'),
   schema: {
     summary: "Configs that are set for all brokers, by Kafka's names.",
     querystring: ReadQuery,
@@ -30,6 +33,9 @@ export const changeConfigs = metadataEndpoint({
   name: 'changeConfigs',
   method: 'PATCH',
   path,
+  needs: ({ body }) => [
+    body.group === undefined ? onCluster('ALTER_CONFIGS') : onGroup('ALTER_CONFIGS', textIn(body.group)),
+  ],
   schema: {
     summary:
       'Sets configs of all brokers, of one, or of a group, while they run: all of them or none. With validateOnly nothing is changed.',

@@ -12,8 +12,12 @@ import {
   ResetBody,
 } from '../../../protocol/rest/group-schemas.ts'
 import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
+import { onCluster, onGroup, onTopic } from '../../../security/acl.ts'
+import type { Caller } from '../../../security/caller.ts'
 import { Answer } from '../../http/answer.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { refusal } from '../rights/judge.ts'
+import { groupRight } from '../rights/needs.ts'
 import { askAll, askCoordinator, askLeaders, askStorage, type Coordinated } from './storage-requests.ts'
 
 type Position = PositionsAnswer['positions'][number]
@@ -24,13 +28,18 @@ export const listGroups = metadataEndpoint({
   name: 'listGroups',
   method: 'GET',
   path: '/consumer-groups',
+  needs: 'login',
   schema: {
     summary: 'Consumer groups, as the storage nodes that coordinate them tell.',
     response: { 200: GroupList },
   },
-  async handle(context) {
+  async handle(context, { caller }) {
     const { answers, silent } = await askAll<GroupList>(context, '/consumer-groups')
-    const groups = answers.flatMap(({ groups }) => groups)
+    const access = context.security.accessOf(caller)
+    const seesAll = access.sees(onCluster('DESCRIBE'))
+    const groups = answers
+      .flatMap(({ groups }) => groups)
+      .filter(({ groupId }) => seesAll || access.sees(onGroup('DESCRIBE', groupId)))
     return { groups: groups.toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1)), silent }
   },
 })
@@ -39,18 +48,20 @@ export const describeGroup = metadataEndpoint({
   name: 'describeGroup',
   method: 'GET',
   path: '/consumer-groups/:groupId',
+  needs: groupRight('DESCRIBE'),
   schema: {
     summary: 'A consumer group: its members, what it has committed, and how far it lags behind.',
     params: GroupParams,
     querystring: NameQuery,
     response: { 200: GroupView },
   },
-  handle: (context, { params, query }) => groupWithLag(context, nameIn(params.groupId, query)),
+  handle: (context, { params, query, caller }) =>
+    groupWithLag(context, nameIn(params.groupId, query), caller),
 })
 
 /** Returns a group as its coordinator knows it, with its lag on each partition. Throws UNKNOWN_GROUP. */
-export async function groupWithLag(context: Context, groupId: string): Promise<GroupView> {
-  const group = await groupOf(context, groupId)
+export async function groupWithLag(context: Context, groupId: string, caller: Caller): Promise<GroupView> {
+  const group = await groupOf(context, groupId, caller)
   const found = await positionsOf(
     context,
     group.offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
@@ -70,6 +81,7 @@ export const resetGroup = metadataEndpoint({
   name: 'resetGroup',
   method: 'POST',
   path: '/consumer-groups/:groupId/offsets',
+  needs: groupRight('READ'),
   schema: {
     summary: 'Sets from where a group without members goes on. `dryRun` tells, and changes nothing.',
     params: GroupParams,
@@ -77,9 +89,15 @@ export const resetGroup = metadataEndpoint({
     body: ResetBody,
     response: { 200: ResetAnswer },
   },
-  async handle(context, { params, query, body }): Promise<ResetAnswer> {
+  async handle(context, { params, query, body, caller }): Promise<ResetAnswer> {
     const groupId = nameIn(params.groupId, query)
-    const { offsets } = await groupOf(context, groupId)
+    const { offsets } = await groupOf(context, groupId, caller)
+    const access = context.security.accessOf(caller)
+    // Kafka demands READ of who commits. An operator may not read, and resets all the same.
+    const operation = access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : 'READ'
+    const topics = new Set(body.topics ?? offsets.map(({ topic }) => topic))
+    const lacking = [...topics].map(topic => onTopic(operation, topic)).find(need => !access.may(need))
+    if (lacking !== undefined) throw refusal(caller, lacking)
     const wanted = body.topics?.flatMap(topic => partitionsOf(context, topic)) ?? offsets
     const before = new Map(offsets.map(each => [nameOf(each), each.offset]))
     const plan = await resetPlan(context, body, wanted, before)
@@ -137,6 +155,7 @@ export const deleteGroup = metadataEndpoint({
   name: 'deleteGroup',
   method: 'DELETE',
   path: '/consumer-groups/:groupId',
+  needs: groupRight('DELETE'),
   schema: {
     summary: 'Forgets a consumer group that has no members, with all that it has committed.',
     params: GroupParams,
@@ -168,8 +187,11 @@ function partitionsOf({ metadata: { image } }: Context, topic: string): TopicPar
   return known.rows.map((_, partition) => ({ topic, partition }))
 }
 
-function groupOf(context: Context, groupId: string): Promise<GroupAnswer> {
-  return askCoordinator<GroupAnswer>(context, coordinated(groupId), 'GET')
+/** Leaves out the offsets of topics that the caller may not know of. */
+async function groupOf(context: Context, groupId: string, caller: Caller): Promise<GroupAnswer> {
+  const group = await askCoordinator<GroupAnswer>(context, coordinated(groupId), 'GET')
+  const access = context.security.accessOf(caller)
+  return { ...group, offsets: group.offsets.filter(({ topic }) => access.sees(onTopic('DESCRIBE', topic))) }
 }
 
 function coordinated(groupId: string): Coordinated {

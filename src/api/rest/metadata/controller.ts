@@ -6,6 +6,7 @@ export const describeController = metadataEndpoint({
   name: 'describeController',
   method: 'GET',
   path: '/controller',
+  needs: 'login',
   schema: {
     summary: 'Who is the controller; and what the node asked is.',
     response: { 200: ControllerSchema },

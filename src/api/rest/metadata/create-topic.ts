@@ -4,6 +4,7 @@ import { topicNameFault } from '../../../metadata/topic.ts'
 import { CreateTopicBody, TopicSchema, ValidTopicSchema, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { Answer, TextParts } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
+import { topicOrClusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { topicText } from './texts.ts'
 import { configOf } from './update-topic.ts'
@@ -12,6 +13,7 @@ export const createTopic = metadataEndpoint({
   name: 'createTopic',
   method: 'POST',
   path: '/topics',
+  needs: topicOrClusterRight('CREATE'),
   schema: {
     summary: 'Creates a topic.',
     description:

@@ -1,12 +1,14 @@
 import { DeleteQuery, TopicParams } from '../../../protocol/rest/schemas.ts'
 import { Answer } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
+import { topicOrClusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 export const deleteTopic = metadataEndpoint({
   name: 'deleteTopic',
   method: 'DELETE',
   path: '/topics/:name',
+  needs: topicOrClusterRight('DELETE'),
   schema: {
     summary: 'Deletes a topic.',
     description: 'Where storage nodes keep groups or transactions, only with `force`.',

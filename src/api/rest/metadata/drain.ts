@@ -4,6 +4,7 @@ import { drainProgress } from '../../../controller/moves/drain-progress.ts'
 import { DrainProgressSchema } from '../../../protocol/rest/move-schemas.ts'
 import { BrokerParams, ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { bytesLeftOn } from './logs.ts'
 
@@ -46,6 +47,7 @@ function changeOfDrain({ mode, summary, ...endpoint }: Change) {
   const response = { 200: DrainProgressSchema }
   return metadataEndpoint({
     ...endpoint,
+    needs: clusterRight('ALTER'),
     schema: { summary, params: BrokerParams, querystring: WriteQuery, response },
     async handle(context, call) {
       const { brokerId } = call.params
@@ -63,6 +65,7 @@ function progressAt(name: string, path: string) {
     name,
     method: 'GET',
     path,
+    needs: clusterRight('DESCRIBE'),
     schema: {
       summary: 'How far a drain or decommission is, and why what is left is not moved yet.',
       params: BrokerParams,

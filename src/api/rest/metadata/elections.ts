@@ -4,6 +4,7 @@ import { ElectionsAnswer, ElectionsBody } from '../../../protocol/rest/move-sche
 import { WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { errorOf } from '../../http/problem.ts'
 import { metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { longestLogs } from './longest-logs.ts'
 
@@ -11,6 +12,7 @@ export const electLeaders = metadataEndpoint({
   name: 'electLeaders',
   method: 'POST',
   path: '/elections',
+  needs: clusterRight('ALTER'),
   schema: {
     summary:
       'Elects leaders: the preferred ones, or where nobody leads the live replica with the longest log (UNCLEAN: data may be lost).',

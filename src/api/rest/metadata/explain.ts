@@ -13,6 +13,7 @@ import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import { BrokerParams, ReadQuery } from '../../../protocol/rest/schemas.ts'
 import { storageHealthIn } from '../../../protocol/rest/storage-health.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight, groupRight, topicRight } from '../rights/needs.ts'
 import { groupWithLag } from './consumer-groups.ts'
 import { logsOf, lostTransactionsIn } from './logs.ts'
 
@@ -20,6 +21,7 @@ export const explainABroker = metadataEndpoint({
   name: 'explainBroker',
   method: 'GET',
   path: '/explain/broker/:brokerId',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'What is not as it should be with a broker, since when, and why.',
     params: BrokerParams,
@@ -54,6 +56,7 @@ export const explainAPartition = metadataEndpoint({
   name: 'explainPartition',
   method: 'GET',
   path: '/explain/partition/:topic/:id',
+  needs: topicRight('DESCRIBE'),
   schema: {
     summary: 'What is not as it should be with a partition, since when, and why.',
     params: ExplainPartitionParams,
@@ -76,15 +79,16 @@ export const explainAGroup = metadataEndpoint({
   name: 'explainGroup',
   method: 'GET',
   path: '/explain/group/:groupId',
+  needs: groupRight('DESCRIBE'),
   schema: {
     summary: 'Why a consumer group stands still or lags.',
     params: GroupParams,
     querystring: NameQuery,
     response: { 200: FindingsSchema },
   },
-  async handle(context, { params, query }) {
+  async handle(context, { params, query, caller }) {
     const groupId = nameIn(params.groupId, query)
-    const group = await groupWithLag(context, groupId)
+    const group = await groupWithLag(context, groupId, caller)
     const behind = group.offsets
       .filter(({ lag }) => lag !== 0)
       .map(({ topic, partition }) => ({ topic, partition }))

@@ -16,7 +16,7 @@ type Ranges = ReadonlyMap<string, FeatureRange>
 export async function assertSupported(context: Context, levels: FeatureLevels): Promise<void> {
   if (Object.keys(levels).length === 0) return
 
-  const asked = othersOf(context)
+  const asked = otherNodes(context)
   const found = await Promise.all(asked.map(each => whyNot(context, each, levels)))
   const against = found.filter(why => why !== null)
   if (against.length === 0) return
@@ -32,7 +32,8 @@ export async function assertSupported(context: Context, levels: FeatureLevels): 
   )
 }
 
-function othersOf({ nodeId, consensus, metadata, urlOf }: Context): Asked[] {
+/** Returns all other nodes that apply commands, each with the address of its API. */
+export function otherNodes({ nodeId, consensus, metadata, urlOf }: Context): Asked[] {
   const { voters, learners } = consensus.status()
   const metadataNodes = [...voters, ...learners]
     .filter(({ id }) => id !== nodeId)
@@ -51,12 +52,12 @@ function othersOf({ nodeId, consensus, metadata, urlOf }: Context): Asked[] {
 }
 
 function withPath(url: string | undefined, kind: 'metadata' | 'storage'): string | undefined {
-  return url === undefined ? undefined : `${url}/api/v1/${kind}/features`
+  return url === undefined ? undefined : `${url}/api/v1/${kind}`
 }
 
 async function whyNot(context: Context, { name, url }: Asked, levels: FeatureLevels): Promise<string | null> {
   if (url === undefined) return `the address of ${name} is not known`
-  const ranges = await ask(context, url).catch(messageOf)
+  const ranges = await ask(context, `${url}/features`).catch(messageOf)
   if (typeof ranges === 'string') return `${name} does not tell what it supports (${ranges})`
   for (const [feature, level] of Object.entries(levels)) {
     const range = ranges.get(feature)

@@ -2,6 +2,7 @@ import { FEATURES, type FeatureLevels } from '../../../metadata/features.ts'
 import { FeaturesSchema, UpdateFeaturesBody } from '../../../protocol/rest/feature-schemas.ts'
 import { ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { assertSupported } from './feature-support.ts'
 
@@ -9,6 +10,7 @@ export const describeFeatures = metadataEndpoint({
   name: 'describeFeatures',
   method: 'GET',
   path: '/features',
+  needs: 'login',
   schema: {
     summary: 'Features: which levels the node asked supports, and which is in force.',
     querystring: ReadQuery,
@@ -24,6 +26,7 @@ export const updateFeatures = metadataEndpoint({
   name: 'updateFeatures',
   method: 'POST',
   path: '/features',
+  needs: clusterRight('ALTER'),
   schema: {
     summary:
       'Raises the levels of features, all or none: every node is asked first whether it supports them.',

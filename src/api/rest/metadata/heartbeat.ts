@@ -2,6 +2,7 @@ import { DmqError } from '../../../base/errors.ts'
 import { BrokerParams, HeartbeatAnswer, HeartbeatBody } from '../../../protocol/rest/schemas.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { originOf } from '../origin.ts'
+import { STORAGE_NODES } from '../rights/needs.ts'
 
 /** Heartbeats need no credentials, and keep the controller busy: many long ones at once could cost it its leadership. */
 export const HEARTBEAT_BYTES_MAX = 256 * 1024
@@ -10,6 +11,7 @@ export const heartbeat = metadataEndpoint({
   name: 'heartbeat',
   method: 'POST',
   path: '/heartbeat/:brokerId',
+  needs: STORAGE_NODES,
   bodyBytesMax: HEARTBEAT_BYTES_MAX,
   schema: {
     summary: 'A broker says that it lives, and how far its metadata is.',

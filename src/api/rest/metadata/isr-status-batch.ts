@@ -1,12 +1,14 @@
 import { IsrStatusBatchAnswer, IsrStatusBatchBody } from '../../../protocol/rest/isr-schemas.ts'
 import { WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { metadataEndpoint } from '../context.ts'
+import { STORAGE_NODES } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 export const isrStatusBatch = metadataEndpoint({
   name: 'isrStatusBatch',
   method: 'POST',
   path: '/isr-status-batch',
+  needs: STORAGE_NODES,
   schema: {
     summary: 'A storage node reports replicas that lag or caught up, and the roles it has taken up.',
     description:

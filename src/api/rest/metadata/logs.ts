@@ -3,6 +3,7 @@ import type { LostTransactionView } from '../../../protocol/rest/log-schemas.ts'
 import { CopyList, type LogsAnswer, TopicLogs } from '../../../protocol/rest/log-schemas.ts'
 import { TopicParams } from '../../../protocol/rest/schemas.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight, topicRight } from '../rights/needs.ts'
 import { askAboutLogs, askLeaders } from './storage-requests.ts'
 import { unknownTopic } from './texts.ts'
 
@@ -16,6 +17,7 @@ export const topicLogs = metadataEndpoint({
   name: 'topicLogs',
   method: 'GET',
   path: '/topics/:name/logs',
+  needs: topicRight('DESCRIBE'),
   schema: {
     summary: 'How much each partition of a topic holds, as their leaders tell.',
     params: TopicParams,
@@ -46,6 +48,7 @@ export const listCopies = metadataEndpoint({
   name: 'listCopies',
   method: 'GET',
   path: '/reassignments/copies',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'New replicas that are being copied, and how far they are.',
     response: { 200: CopyList },

@@ -1,6 +1,7 @@
 import { MoveThrottleBody, MoveThrottleState } from '../../../protocol/rest/move-schemas.ts'
 import { WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 const path = '/reassignments/throttle'
@@ -9,6 +10,7 @@ export const describeThrottle = metadataEndpoint({
   name: 'describeThrottle',
   method: 'GET',
   path,
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary:
       'How many partitions are moved at a time, how many wait, and how fast they are copied. The controller answers: it is configured for it.',
@@ -21,6 +23,7 @@ export const setThrottle = metadataEndpoint({
   name: 'setThrottle',
   method: 'PATCH',
   path,
+  needs: clusterRight('ALTER_CONFIGS'),
   schema: {
     summary:
       'Changes how many partitions are moved at a time, or how fast they are copied; what is left out stays. Moves that have begun go on.',

@@ -11,6 +11,7 @@ import {
   StorageHeartbeatBody,
 } from '../../../protocol/rest/sync-schemas.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { STORAGE_NODES } from '../rights/needs.ts'
 import { HEARTBEAT_BYTES_MAX, heard } from './heartbeat.ts'
 
 /**
@@ -33,6 +34,7 @@ export const storageHeartbeat = metadataEndpoint({
   name: 'storageHeartbeat',
   method: 'POST',
   path: '/storage-heartbeat',
+  needs: STORAGE_NODES,
   bodyBytesMax: HEARTBEAT_BYTES_MAX,
   schema: {
     summary: 'A storage node says that it lives; the answer says what it has to do about its metadata.',
@@ -60,6 +62,7 @@ export const storageControllerHeartbeat = metadataEndpoint({
   name: 'storageControllerHeartbeat',
   method: 'POST',
   path: '/storage-controller-heartbeat',
+  needs: STORAGE_NODES,
   schema: {
     summary: 'A storage node says that it lives, and what it does with each of these partitions.',
     body: StorageControllerHeartbeatBody,

@@ -14,6 +14,7 @@ import {
 } from '../../../protocol/rest/schemas.ts'
 import { TextParts } from '../../http/answer.ts'
 import { awaitFreshness, type Context, metadataEndpoint, notModified } from '../context.ts'
+import { topicRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { topicText, unknownTopic } from './texts.ts'
 
@@ -21,6 +22,7 @@ export const createPartitions = metadataEndpoint({
   name: 'createPartitions',
   method: 'POST',
   path: '/topics/:name/partitions',
+  needs: topicRight('ALTER'),
   schema: {
     summary: 'Adds partitions; numPartitions is the new total. With validateOnly nothing is changed.',
     params: TopicParams,
@@ -44,6 +46,7 @@ export const describePartition = metadataEndpoint({
   name: 'describePartition',
   method: 'GET',
   path: '/topics/:name/partitions/:id',
+  needs: topicRight('DESCRIBE'),
   schema: {
     summary: 'A partition.',
     params: PartitionParams,
@@ -61,6 +64,7 @@ export const describeLeader = metadataEndpoint({
   name: 'describeLeader',
   method: 'GET',
   path: '/topics/:name/partitions/:id/leader',
+  needs: topicRight('DESCRIBE'),
   schema: {
     summary: 'Where the leader of a partition is.',
     params: PartitionParams,

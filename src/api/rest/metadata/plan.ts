@@ -7,12 +7,14 @@ import { PlanBody, PlanSchema } from '../../../protocol/rest/history-schemas.ts'
 import { WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { errorOf } from '../../http/problem.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { topicRequest } from './create-topic.ts'
 
 export const plan = metadataEndpoint({
   name: 'plan',
   method: 'POST',
   path: '/plan',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'What would happen if a broker or a rack were lost, or an operator did this. Nothing is done.',
     description:

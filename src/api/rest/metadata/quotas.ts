@@ -1,6 +1,7 @@
 import { ChangeQuotaBody, QuotasSchema } from '../../../protocol/rest/quota-schemas.ts'
 import { ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 const path = '/quotas'
@@ -9,6 +10,7 @@ export const listQuotas = metadataEndpoint({
   name: 'listQuotas',
   method: 'GET',
   path,
+  needs: clusterRight('DESCRIBE_CONFIGS'),
   schema: {
     summary: "Quotas: what Kafka's clients may use of each storage node.",
     querystring: ReadQuery,
@@ -24,6 +26,7 @@ export const changeQuota = metadataEndpoint({
   name: 'changeQuota',
   method: 'PATCH',
   path,
+  needs: clusterRight('ALTER_CONFIGS'),
   schema: {
     summary: 'Changes limits of one quota. A quota without limits is deleted.',
     body: ChangeQuotaBody,

@@ -12,6 +12,7 @@ import { ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { Answer, TextParts } from '../../http/answer.ts'
 import { errorOf } from '../../http/problem.ts'
 import { awaitFreshness, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { movesText } from './texts.ts'
 
@@ -19,6 +20,7 @@ export const listReassignments = metadataEndpoint({
   name: 'listReassignments',
   method: 'GET',
   path: '/reassignments',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'Partitions whose replicas are being moved, or are to be, and what each waits for.',
     querystring: ReadQuery,
@@ -34,6 +36,7 @@ export const alterReassignments = metadataEndpoint({
   name: 'alterReassignments',
   method: 'POST',
   path: '/reassignments',
+  needs: clusterRight('ALTER'),
   schema: {
     summary:
       'Moves replicas, so many partitions at a time: those that are added first, the others go when these are in sync.',
@@ -52,6 +55,7 @@ export const cancelReassignment = metadataEndpoint({
   name: 'cancelReassignment',
   method: 'DELETE',
   path: '/reassignments/:topic/:partition',
+  needs: clusterRight('ALTER'),
   schema: {
     summary: 'Cancels the move of a partition: its replicas are those of before.',
     params: ReassignmentParams,

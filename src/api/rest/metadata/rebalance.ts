@@ -2,6 +2,7 @@ import { RebalanceAnswer, RebalanceBody, RebalanceState } from '../../../protoco
 import { WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { Answer } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 const path = '/rebalance'
@@ -12,6 +13,7 @@ export const rebalance = metadataEndpoint({
   name: 'rebalance',
   method: 'POST',
   path,
+  needs: clusterRight('ALTER'),
   schema: {
     summary: 'Evens out replicas and leaders: a plan with a reason for each move; without dryRun it starts.',
     body: RebalanceBody,
@@ -37,6 +39,7 @@ export const describeRebalance = metadataEndpoint({
   name: 'describeRebalance',
   method: 'GET',
   path,
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary:
       'Whether a rebalance is under way. The controller answers: below level 2 of metadata.version only it knows.',
@@ -55,6 +58,7 @@ export const stopRebalance = metadataEndpoint({
   name: 'stopRebalance',
   method: 'DELETE',
   path,
+  needs: clusterRight('ALTER'),
   schema: {
     summary: 'Ends a rebalance: moves that were begun go on, no others follow.',
     querystring: WriteQuery,

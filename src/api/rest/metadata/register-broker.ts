@@ -11,6 +11,7 @@ import {
 import { Answer } from '../../http/answer.ts'
 import type { Call } from '../../http/endpoint.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { STORAGE_NODES } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { knownBroker } from './broker-view.ts'
 
@@ -18,6 +19,7 @@ export const registerBroker = metadataEndpoint({
   name: 'registerBroker',
   method: 'POST',
   path: '/brokers',
+  needs: STORAGE_NODES,
   schema: {
     summary: 'Registers a broker.',
     description:

@@ -3,6 +3,7 @@ import { HeartbeatAnswer } from '../../../protocol/rest/schemas.ts'
 import { ServiceHeartbeatBody } from '../../../protocol/rest/sync-schemas.ts'
 import { isOfCluster, requireProof } from '../authorization.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { ALL_NODES } from '../rights/needs.ts'
 import { HEARTBEAT_BYTES_MAX } from './heartbeat.ts'
 import { serviceHeartbeatOfStorage } from './older-heartbeats.ts'
 
@@ -10,6 +11,7 @@ export const serviceHeartbeat = metadataEndpoint({
   name: 'serviceHeartbeat',
   method: 'POST',
   path: '/heartbeat',
+  needs: ALL_NODES,
   bodyBytesMax: HEARTBEAT_BYTES_MAX,
   schema: {
     summary: 'A node of either kind says that it lives. Metadata nodes prove the cluster key.',

@@ -1,5 +1,6 @@
 import { HashAnswer, HashQuery } from '../../../protocol/rest/sync-schemas.ts'
 import { awaitFreshness, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 
 export const HASH_PATH = '/api/v1/metadata/sync/hash'
 
@@ -7,6 +8,7 @@ export const syncHash = metadataEndpoint({
   name: 'syncHash',
   method: 'GET',
   path: '/sync/hash',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'The state hash that this node had at a version; waits until it has reached it.',
     querystring: HashQuery,

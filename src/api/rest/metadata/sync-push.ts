@@ -3,11 +3,13 @@ import { httpUrl } from '../../../base/node-address.ts'
 import type { Broker } from '../../../metadata/broker.ts'
 import { PushAllAnswer, PushAllBody } from '../../../protocol/rest/sync-schemas.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 
 export const syncPush = metadataEndpoint({
   name: 'syncPush',
   method: 'POST',
   path: '/sync',
+  needs: clusterRight('ALTER'),
   schema: {
     summary: 'The controller sends everything to a storage node that is registered at this address.',
     body: PushAllBody,

@@ -1,9 +1,11 @@
 import { Type } from 'typebox'
 import { encodePieces } from '../../../base/piece-stream.ts'
 import { SnapshotQuery } from '../../../protocol/rest/sync-schemas.ts'
+import type { Caller } from '../../../security/caller.ts'
 import { ByteParts } from '../../http/answer.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { originOf } from '../origin.ts'
+import { clusterRight } from '../rights/needs.ts'
 
 export const SNAPSHOT_PATH = '/api/v1/metadata/sync/snapshot'
 const BYTES = 'application/octet-stream'
@@ -12,6 +14,7 @@ export const syncSnapshot = metadataEndpoint({
   name: 'syncSnapshot',
   method: 'GET',
   path: '/sync/snapshot',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'The whole metadata at one version, as a stream of checksummed pieces.',
     description:
@@ -19,18 +22,18 @@ export const syncSnapshot = metadataEndpoint({
     querystring: SnapshotQuery,
     response: { 200: { description: 'head, pieces, end', content: { [BYTES]: { schema: Type.String() } } } },
   },
-  async handle(context, { query }) {
+  async handle(context, { query, caller }) {
     await awaitFreshness(context, query)
-    return new ByteParts(BYTES, () => pieces(context), 'snapshots')
+    return new ByteParts(BYTES, () => pieces(context, caller), 'snapshots')
   },
 })
 
 /** The image is captured when the first bytes are wanted, and released when the reader is done or gone. */
-async function* pieces(context: Context): AsyncGenerator<Buffer> {
+async function* pieces(context: Context, caller: Caller): AsyncGenerator<Buffer> {
   const { metadata, clock } = context
   const { version, stateHash } = metadata.image
   const { clusterId, recoveryEpoch } = originOf(context)
-  const image = metadata.captureImage()
+  const image = metadata.captureImage(caller.mechanism !== 'node')
   for (const bytes of encodePieces({ clusterId, recoveryEpoch, version, stateHash }, image)) {
     yield bytes
     await new Promise<void>(resolve => clock.afterPending(resolve))

@@ -5,6 +5,7 @@ import type { Subscriber } from '../../../controller/sync/subscriber.ts'
 import { ConsistencyAnswer, SyncStatusAnswer } from '../../../protocol/rest/sync-schemas.ts'
 import type { VoterStatus } from '../../../raft/status.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { HASH_PATH } from './sync-hash.ts'
 
 const ASK_TIMEOUT_MS = 2_000
@@ -13,6 +14,7 @@ export const syncStatus = metadataEndpoint({
   name: 'syncStatus',
   method: 'GET',
   path: '/sync/status',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'How far each node is, and when it was last brought something. At the controller.',
     response: { 200: SyncStatusAnswer },
@@ -30,6 +32,7 @@ export const syncConsistency = metadataEndpoint({
   name: 'syncConsistency',
   method: 'GET',
   path: '/sync/consistency',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'The state hashes of all nodes, compared at one version. At the controller.',
     response: { 200: ConsistencyAnswer },

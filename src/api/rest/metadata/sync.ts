@@ -1,12 +1,17 @@
 import { Type } from 'typebox'
 import { DmqError } from '../../../base/errors.ts'
 import { changedPartitionCount, delta } from '../../../controller/sync/delta.ts'
+import type { BareCommand } from '../../../controller/sync/storage-update.ts'
 import { bare, firstBytes } from '../../../controller/sync/storage-update.ts'
+import type { AcceptedCommand } from '../../../metadata/change-ring.ts'
+import { forOutsiders } from '../../../metadata/command.ts'
 import { renderImage } from '../../../protocol/rest/metadata-json.ts'
 import { NotModified } from '../../../protocol/rest/schemas.ts'
 import { SyncQuery } from '../../../protocol/rest/sync-schemas.ts'
+import type { Caller } from '../../../security/caller.ts'
 import { awaitFreshness, type Context, metadataEndpoint, notModified } from '../context.ts'
 import { originOf } from '../origin.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { SNAPSHOT_PATH } from './sync-snapshot.ts'
 
 /** Larger images do not go into one body: the answer is the link to the stream. */
@@ -28,12 +33,13 @@ export const sync = metadataEndpoint({
   name: 'sync',
   method: 'GET',
   path: '/sync',
+  needs: clusterRight('DESCRIBE'),
   schema,
   async handle(context, call) {
     const { query } = call
     await awaitFreshness(context, query)
     const since = query.since ?? query.sinceVersion
-    if (since !== undefined) return changesSince(context, since, query)
+    if (since !== undefined) return changesSince(context, since, query, call.caller)
     const known = notModified(context, call)
     if (known !== null) return known
     const { image } = context.metadata
@@ -46,13 +52,14 @@ export const syncIncremental = metadataEndpoint({
   name: 'syncIncremental',
   method: 'GET',
   path: '/sync/incremental',
+  needs: clusterRight('DESCRIBE'),
   schema: { ...schema, summary: 'The same as /sync?since=V.' },
-  async handle(context, { query }) {
+  async handle(context, { query, caller }) {
     await awaitFreshness(context, query)
     const since = query.sinceVersion ?? query.since
     if (since === undefined)
       throw new DmqError('INVALID_REQUEST', 'querystring: field "sinceVersion" is missing')
-    return changesSince(context, since, query)
+    return changesSince(context, since, query, caller)
   },
 })
 
@@ -61,7 +68,11 @@ function now(context: Context) {
   return { ...originOf(context), version, stateHash }
 }
 
-async function changesSince(context: Context, since: number, query: SyncQuery) {
+async function changesSince(context: Context, since: number, query: SyncQuery, caller: Caller) {
+  const shown = (command: AcceptedCommand): BareCommand =>
+    caller.mechanism === 'node'
+      ? bare(command)
+      : bare({ ...command, commandData: forOutsiders(command.commandType, command.commandData) })
   const { waitMs = 0, recoveryEpoch } = query
   const elsewhere = recoveryEpoch !== undefined && recoveryEpoch !== originOf(context).recoveryEpoch
   if (waitMs > 0 && !elsewhere) await nextVersion(context, since, waitMs)
@@ -74,14 +85,14 @@ async function changesSince(context: Context, since: number, query: SyncQuery) {
   if (query.form !== 'commands') {
     return changedPartitionCount(image, commands) > JSON_PARTITIONS_MAX
       ? { ...at, snapshot: SNAPSHOT_PATH }
-      : { ...at, changes: delta(image, commands), commands: commands.map(bare) }
+      : { ...at, changes: delta(image, commands), commands: commands.map(shown) }
   }
 
   const part = firstBytes(commands, COMMANDS_BYTES_MAX)
-  if (part.length === commands.length) return { ...at, commands: part.map(bare) }
+  if (part.length === commands.length) return { ...at, commands: part.map(shown) }
   // An answer that ends before the newest version has no hash to compare with.
   const { stateHash: _, ...upTo } = { ...at, version: part.at(-1)!.version }
-  return { ...upTo, commands: part.map(bare), more: true }
+  return { ...upTo, commands: part.map(shown), more: true }
 }
 
 async function nextVersion({ metadata }: Context, since: number, waitMs: number): Promise<void> {

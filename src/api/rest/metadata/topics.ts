@@ -9,7 +9,9 @@ import {
   TopicSchema,
 } from '../../../protocol/rest/schemas.ts'
 import { TextParts } from '../../http/answer.ts'
+import { knownTopics } from '../../kafka/admin/metadata.ts'
 import { awaitFreshness, metadataEndpoint, notModified } from '../context.ts'
+import { topicRight } from '../rights/needs.ts'
 import { topicText, unknownTopic } from './texts.ts'
 
 const LIMIT = 1_000
@@ -18,6 +20,7 @@ export const listTopics = metadataEndpoint({
   name: 'listTopics',
   method: 'GET',
   path: '/topics',
+  needs: 'login',
   schema: {
     summary: 'Topics by name, without their partitions.',
     querystring: ListTopicsQuery,
@@ -30,9 +33,10 @@ export const listTopics = metadataEndpoint({
     if (known !== null) return known
 
     const { image } = context.metadata
-    const start = query.after === undefined ? 0 : sortedPosition(image.topicNames, `${query.after}\0`)
-    const names = image.topicNames.slice(start, start + (query.limit ?? LIMIT))
-    const more = start + names.length < image.topicNames.length
+    const all = knownTopics(context.security.accessOf(call.caller), image)
+    const start = query.after === undefined ? 0 : sortedPosition(all, `${query.after}\0`)
+    const names = all.slice(start, start + (query.limit ?? LIMIT))
+    const more = start + names.length < all.length
     return {
       version: image.version,
       topics: names.map(name => renderTopicRow(image.topic(name)!)),
@@ -45,6 +49,7 @@ export const describeTopic = metadataEndpoint({
   name: 'describeTopic',
   method: 'GET',
   path: '/topics/:name',
+  needs: topicRight('DESCRIBE'),
   schema: {
     summary: 'A topic with its partitions.',
     params: TopicParams,

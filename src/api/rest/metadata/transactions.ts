@@ -7,8 +7,10 @@ import {
   TransactionParams,
   TransactionView,
 } from '../../../protocol/rest/transaction-schemas.ts'
+import { onTransaction } from '../../../security/acl.ts'
 import { Answer } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
+import { clusterRight, transactionRight } from '../rights/needs.ts'
 import { knownPartition } from './explain.ts'
 import { askAll, askCoordinator, askStorage } from './storage-requests.ts'
 
@@ -19,13 +21,17 @@ export const listTransactions = metadataEndpoint({
   name: 'listTransactions',
   method: 'GET',
   path: '/transactions',
+  needs: 'login',
   schema: {
     summary: 'Transactional ids, as the storage nodes that coordinate them tell.',
     response: { 200: TransactionList },
   },
-  async handle(context) {
+  async handle(context, { caller }) {
     const { answers, silent } = await askAll<TransactionList>(context, '/transactions')
-    const transactions = answers.flatMap(({ transactions }) => transactions)
+    const access = context.security.accessOf(caller)
+    const transactions = answers
+      .flatMap(({ transactions }) => transactions)
+      .filter(({ transactionalId }) => access.sees(onTransaction('DESCRIBE', transactionalId)))
     transactions.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
     return { transactions, silent }
   },
@@ -43,6 +49,7 @@ export const describeTransaction = metadataEndpoint({
   name: 'describeTransaction',
   method: 'GET',
   path: '/transactions/:transactionalId',
+  needs: transactionRight('DESCRIBE'),
   schema: {
     summary: 'A transactional id: its producer, and the transaction that is open.',
     params: TransactionParams,
@@ -57,6 +64,7 @@ export const abortTransaction = metadataEndpoint({
   name: 'abortTransaction',
   method: 'DELETE',
   path: '/transactions/:transactionalId',
+  needs: transactionRight('WRITE'),
   schema: {
     summary: 'Aborts the open transaction, and fences its producer.',
     params: TransactionParams,
@@ -73,6 +81,7 @@ export const resolveTransaction = metadataEndpoint({
   name: 'resolveTransaction',
   method: 'POST',
   path: '/topics/:name/partitions/:id/lost-transactions/:firstOffset',
+  needs: clusterRight('ALTER'),
   schema: {
     summary: 'Commits or aborts a transaction whose outcome nobody knows, in one partition.',
     params: LostTransactionParams,

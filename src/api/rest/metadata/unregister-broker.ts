@@ -1,12 +1,14 @@
 import { BrokerParams, DeleteQuery } from '../../../protocol/rest/schemas.ts'
 import { Answer } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
 export const unregisterBroker = metadataEndpoint({
   name: 'unregisterBroker',
   method: 'DELETE',
   path: '/brokers/:brokerId',
+  needs: clusterRight('ALTER'),
   schema: {
     summary: 'Removes a broker for good; refused while it holds replicas.',
     params: BrokerParams,

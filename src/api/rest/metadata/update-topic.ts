@@ -2,9 +2,11 @@ import { DmqError } from '../../../base/errors.ts'
 import { checkConfig } from '../../../metadata/commands/update-topic-config.ts'
 import { FEATURES } from '../../../metadata/features.ts'
 import { TopicParams, TopicSchema, UpdateTopicBody, WriteQuery } from '../../../protocol/rest/schemas.ts'
+import { onCluster, onTopic } from '../../../security/acl.ts'
 import { TextParts } from '../../http/answer.ts'
 import { configTexts } from '../config-texts.ts'
 import { metadataEndpoint } from '../context.ts'
+import { textIn } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { topicText } from './texts.ts'
 
@@ -12,6 +14,9 @@ export const updateTopic = metadataEndpoint({
   name: 'updateTopic',
   method: 'PATCH',
   path: '/topics/:name',
+  needs: ({ params, body }) => [
+    body.replicationFactor === undefined ? onTopic('ALTER_CONFIGS', textIn(params.name)) : onCluster('ALTER'),
+  ],
   schema: {
     summary: 'Sets config keys of a topic (null returns a key to its default), or how many replicas it has.',
     description: 'With validateOnly nothing is changed. It is for configs alone.',

@@ -1,10 +1,12 @@
 import { TextParts } from '../../http/answer.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { operationsEndpoint } from './endpoint.ts'
 
 export const metrics = operationsEndpoint({
   name: 'metrics',
   method: 'GET',
   path: '/metrics',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'Numbers of this process for Prometheus; docs/reference/metrics.md lists them.',
     response: {

@@ -6,12 +6,14 @@ import type { Append } from '../../../raft/message.ts'
 import { hasProof } from '../authorization.ts'
 import { commandFault } from '../command-fault.ts'
 import { metadataEndpoint } from '../context.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { envelopeOf } from './envelope.ts'
 
 export const append = metadataEndpoint({
   name: 'append',
   method: 'POST',
   path: '/append',
+  needs: METADATA_NODES,
   schema: {
     summary: 'A leader replicates entries, or shows that it lives.',
     description: 'Without proof of the cluster key the answer is the current term and false.',

@@ -3,6 +3,7 @@ import { PROTOCOL } from '../../../consensus/message-codec.ts'
 import { MemberParams, MembersBody, MembersQuery, QuorumSchema } from '../../../protocol/rest/raft-schemas.ts'
 import type { MemberChange } from '../../../raft/input.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { quorumView } from './quorum-view.ts'
 
 /** Changes which nodes get the log and which vote: for an operator, at the controller. */
@@ -10,6 +11,7 @@ export const addMember = metadataEndpoint({
   name: 'addMember',
   method: 'POST',
   path: '/members',
+  needs: clusterRight('ALTER'),
   callers: 'CLUSTER',
   schema: {
     summary:
@@ -27,6 +29,7 @@ export const removeMember = metadataEndpoint({
   name: 'removeMember',
   method: 'DELETE',
   path: '/members/:id',
+  needs: clusterRight('ALTER'),
   callers: 'CLUSTER',
   schema: {
     summary: 'Removes a learner or a voter.',

@@ -2,12 +2,14 @@ import { crc32 } from 'node:zlib'
 import { DmqError } from '../../../base/errors.ts'
 import { SnapshotAnswer, SnapshotBody } from '../../../protocol/rest/raft-schemas.ts'
 import { metadataEndpoint } from '../context.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { envelopeOf } from './envelope.ts'
 
 export const installSnapshot = metadataEndpoint({
   name: 'installSnapshot',
   method: 'POST',
   path: '/snapshot',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary: 'A part of a leader’s snapshot, for a node that lacks what the leader’s log no longer has.',

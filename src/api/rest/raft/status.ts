@@ -1,11 +1,13 @@
 import { QuorumSchema } from '../../../protocol/rest/raft-schemas.ts'
 import { metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { quorumView } from './quorum-view.ts'
 
 export const describeQuorum = metadataEndpoint({
   name: 'describeQuorum',
   method: 'GET',
   path: '/status',
+  needs: clusterRight('DESCRIBE'),
   callers: 'CLUSTER',
   schema: {
     summary:

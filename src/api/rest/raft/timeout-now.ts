@@ -1,11 +1,13 @@
 import { TermAnswer, TimeoutNowBody } from '../../../protocol/rest/raft-schemas.ts'
 import { metadataEndpoint } from '../context.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { envelopeOf } from './envelope.ts'
 
 export const timeoutNow = metadataEndpoint({
   name: 'timeoutNow',
   method: 'POST',
   path: '/timeout-now',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary: 'The leader tells this node to run for leadership at once.',

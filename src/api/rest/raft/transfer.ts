@@ -1,12 +1,14 @@
 import { DmqError } from '../../../base/errors.ts'
 import { MembersQuery, QuorumSchema, TransferBody } from '../../../protocol/rest/raft-schemas.ts'
 import { metadataEndpoint } from '../context.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { quorumView } from './quorum-view.ts'
 
 export const transferLeadership = metadataEndpoint({
   name: 'transferLeadership',
   method: 'POST',
   path: '/transfer',
+  needs: clusterRight('ALTER'),
   callers: 'CLUSTER',
   schema: {
     summary: 'Hands leadership to a voter, or to the one that is furthest.',

@@ -2,12 +2,14 @@ import { assert } from '../../../base/assert.ts'
 import { VoteAnswer, VoteBody } from '../../../protocol/rest/raft-schemas.ts'
 import { hasProof } from '../authorization.ts'
 import { metadataEndpoint } from '../context.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { envelopeOf } from './envelope.ts'
 
 export const vote = metadataEndpoint({
   name: 'vote',
   method: 'POST',
   path: '/vote',
+  needs: METADATA_NODES,
   schema: {
     summary: 'A candidate asks for a vote.',
     description: 'Without proof of the cluster key the answer is the current term and false.',

@@ -11,12 +11,14 @@ import {
 } from '../../../protocol/rest/group-schemas.ts'
 import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
 import { Answer } from '../../http/answer.ts'
+import { clusterRight, METADATA_NODES } from '../rights/needs.ts'
 import { type StorageContext, storageEndpoint } from '../storage-context.ts'
 
 export const listCoordinatedGroups = storageEndpoint({
   name: 'groups',
   method: 'GET',
   path: '/consumer-groups',
+  needs: clusterRight('DESCRIBE'),
   schema: { summary: 'Consumer groups that this node coordinates.', response: { 200: GroupList } },
   async handle(context) {
     const coordinated = context.groups()
@@ -37,6 +39,7 @@ export const describeCoordinatedGroup = storageEndpoint({
   name: 'group',
   method: 'GET',
   path: '/consumer-groups/:groupId',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'A consumer group that this node coordinates: members, and what it has committed.',
     params: GroupParams,
@@ -54,6 +57,7 @@ export const commitForGroup = storageEndpoint({
   name: 'commitForGroup',
   method: 'POST',
   path: '/consumer-groups/:groupId/offsets',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary: 'Sets how far a group without members has read.',
@@ -80,6 +84,7 @@ export const deleteCoordinatedGroup = storageEndpoint({
   name: 'deleteGroup',
   method: 'DELETE',
   path: '/consumer-groups/:groupId',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary: 'Forgets a consumer group that has no members.',

@@ -1,6 +1,7 @@
 import type { HeldPartition } from '../../../broker/held-partition.ts'
 import { LostRanges } from '../../../protocol/rest/log-schemas.ts'
 import { PartitionParams } from '../../../protocol/rest/schemas.ts'
+import { clusterRight, topicRight } from '../rights/needs.ts'
 import { type StorageContext, storageEndpoint } from '../storage-context.ts'
 import { noReplica } from './partition.ts'
 
@@ -11,6 +12,7 @@ export const showDamage = storageEndpoint({
   name: 'damage',
   method: 'GET',
   path: PATH,
+  needs: topicRight('DESCRIBE'),
   schema: { summary: 'Damaged records of a replica on this node that no other replica can give.', ...SHAPES },
   async handle(context, { params: { name, id } }) {
     const held = replicaOf(context, name, id)
@@ -22,6 +24,7 @@ export const giveUpDamage = storageEndpoint({
   name: 'giveUpDamage',
   method: 'DELETE',
   path: PATH,
+  needs: clusterRight('ALTER'),
   schema: {
     summary: 'Gives up damaged records that no other replica can give. Readers go on behind them.',
     ...SHAPES,

@@ -6,6 +6,7 @@ export const storageFeatures = storageEndpoint({
   name: 'features',
   method: 'GET',
   path: '/features',
+  needs: 'login',
   schema: {
     summary: 'Which levels of features this storage node supports.',
     response: { 200: StorageFeaturesSchema },

@@ -1,5 +1,6 @@
 import { KeptLogList } from '../../../protocol/rest/log-schemas.ts'
 import type { PartitionLog } from '../../../records/partition-log.ts'
+import { clusterRight } from '../rights/needs.ts'
 import { type StorageContext, storageEndpoint } from '../storage-context.ts'
 
 const PATH = '/kept-logs'
@@ -9,6 +10,7 @@ export const listKeptLogs = storageEndpoint({
   name: 'keptLogs',
   method: 'GET',
   path: PATH,
+  needs: clusterRight('DESCRIBE'),
   schema: { summary: 'Logs on this node that the metadata has lost when it went back in time.', ...SHAPES },
   handle: context => ({ logs: Array.from(context.keptLogs().all, log => viewOf(context, log)) }),
 })
@@ -17,6 +19,7 @@ export const deleteKeptLogs = storageEndpoint({
   name: 'deleteKeptLogs',
   method: 'DELETE',
   path: PATH,
+  needs: clusterRight('ALTER'),
   schema: { summary: 'Deletes the logs that the metadata has lost, with their records.', ...SHAPES },
   async handle(context) {
     const kept = context.keptLogs()

@@ -1,10 +1,12 @@
 import { LogEndsAnswer, LogsBody } from '../../../protocol/rest/log-schemas.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { storageEndpoint } from '../storage-context.ts'
 
 export const logEnds = storageEndpoint({
   name: 'logEnds',
   method: 'POST',
   path: '/log-ends',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary: 'Of partitions that this node has a replica of, led here or not: how far their logs go.',

@@ -1,6 +1,7 @@
 import type { HeldPartition } from '../../../broker/held-partition.ts'
 import { timeOf } from '../../../protocol/kafka/record-batch.ts'
 import { LogsAnswer, LogsBody } from '../../../protocol/rest/log-schemas.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { ledHere, storageEndpoint } from '../storage-context.ts'
 
 /** Looks at one partition after the other: each may read a piece of a log. */
@@ -8,6 +9,7 @@ export const logs = storageEndpoint({
   name: 'logs',
   method: 'POST',
   path: '/logs',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary:

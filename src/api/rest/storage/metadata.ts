@@ -5,12 +5,14 @@ import {
   StorageUpdateBody,
 } from '../../../protocol/rest/storage-update.ts'
 import { commandFault } from '../command-fault.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { storageEndpoint } from '../storage-context.ts'
 
 export const receiveMetadata = storageEndpoint({
   name: 'metadata',
   method: 'POST',
   path: '/metadata',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary:

@@ -1,12 +1,14 @@
 import { DmqError } from '../../../base/errors.ts'
 import { PartitionParams } from '../../../protocol/rest/schemas.ts'
 import { partitionOf } from '../../../storage-node/storage-status.ts'
+import { topicRight } from '../rights/needs.ts'
 import { storageEndpoint } from '../storage-context.ts'
 
 export const storagePartition = storageEndpoint({
   name: 'partition',
   method: 'GET',
   path: '/partitions/:name/:id',
+  needs: topicRight('DESCRIBE'),
   schema: { summary: 'A replica on this node: its role, epochs and log.', params: PartitionParams },
   handle({ broker, logOf }, { params: { name, id } }) {
     const { image, brokerId } = broker

@@ -1,4 +1,5 @@
 import { Type } from 'typebox'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { storageEndpoint } from '../storage-context.ts'
 
 /**
@@ -9,6 +10,7 @@ export const ping = storageEndpoint({
   name: 'ping',
   method: 'POST',
   path: '/ping',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: { summary: 'Answers.', body: Type.Object({}, { additionalProperties: true }) },
   handle: () => ({}),

@@ -1,5 +1,6 @@
 import { ageBehind, offsetAt } from '../../../broker/positions.ts'
 import { type Place, PositionsAnswer, PositionsBody } from '../../../protocol/rest/group-schemas.ts'
+import { METADATA_NODES } from '../rights/needs.ts'
 import { ledHere, type StorageContext, storageEndpoint } from '../storage-context.ts'
 
 type Wanted = {
@@ -14,6 +15,7 @@ export const positions = storageEndpoint({
   name: 'positions',
   method: 'POST',
   path: '/positions',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary:

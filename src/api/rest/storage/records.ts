@@ -11,6 +11,7 @@ import {
   WRITE_BYTES_MAX,
   WriteQuery,
 } from '../../../protocol/rest/record-schemas.ts'
+import type { Caller } from '../../../security/caller.ts'
 import { ByteParts } from '../../http/answer.ts'
 import type { TopicRecord } from '../../records/partition-cursor.ts'
 import type { RecordAccess } from '../../records/record-access.ts'
@@ -21,6 +22,7 @@ import type { TopicWriter } from '../../records/topic-writer.ts'
 import { matcherOf } from '../../records/where.ts'
 import type { Ticket } from '../../records/write-ticket.ts'
 import { ticketOf, ticketText } from '../../records/write-ticket.ts'
+import { topicRight } from '../rights/needs.ts'
 import { type StorageContext, storageEndpoint } from '../storage-context.ts'
 
 const LIMIT = 1_000
@@ -32,6 +34,7 @@ export const readRecords = storageEndpoint({
   name: 'readRecords',
   method: 'GET',
   path: '/records/:topic',
+  needs: topicRight('READ'),
   schema: {
     summary: 'Records of a topic, of all partitions, as lines of JSON.',
     description:
@@ -40,8 +43,8 @@ export const readRecords = storageEndpoint({
     querystring: RecordsQuery,
     response: { 200: linesOf('a record in each line') },
   },
-  async handle(context, { params: { topic }, query }) {
-    const { client } = accessOf(context, topic)
+  async handle(context, { params: { topic }, query, caller }) {
+    const client = accessOf(context, topic).client.as(caller)
     const { live: isLive = false, from = isLive ? 'latest' : 'earliest' } = query
     const { limit = isLive ? ALL : LIMIT, maxBytes = ALL, maxMs = ALL } = query
     const partitions = partitionsOf(context, topic, query.partition)
@@ -72,6 +75,7 @@ export const writeRecords = storageEndpoint({
   name: 'writeRecords',
   method: 'POST',
   path: '/records/:topic',
+  needs: topicRight('WRITE'),
   bodyBytesMax: WRITE_BYTES_MAX,
   schema: {
     summary: 'Writes records, each a line of JSON, and answers with a line for each.',
@@ -89,7 +93,7 @@ export const writeRecords = storageEndpoint({
     const { writer } = accessOf(context, topic)
     // The parser of lines leaves them as bytes, so that those that are not UTF-8 can be refused.
     const body = Buffer.from(call.body as string | Buffer)
-    const { written, next } = await write(writer, topic, body, query.ticket)
+    const { written, next } = await write(writer, topic, body, query.ticket, call.caller)
     if (next !== null) call.setHeader(NEXT_TICKET, ticketText(next))
     call.setHeader('content-type', LINES)
     return written.map(line => `${JSON.stringify(line)}\n`).join('')
@@ -101,12 +105,13 @@ async function write(
   topic: string,
   body: Buffer,
   given: string | undefined,
+  caller: Caller,
 ): Promise<{ readonly written: readonly WrittenLine[]; readonly next: Ticket | null }> {
-  if (given === undefined) return { written: await writer.write(topic, body), next: null }
+  if (given === undefined) return { written: await writer.write(topic, body, caller), next: null }
   if (given !== 'new') {
     const ticket = ticketOf(given)
     const next = writer.ticketAfter(topic, ticket)
-    return { written: await writer.writeOnce(topic, body, ticket), next }
+    return { written: await writer.writeOnce(topic, body, ticket, caller), next }
   }
   if (body.length === 0) return { written: [], next: await writer.firstTicket(topic) }
   throw new DmqError(
@@ -119,14 +124,15 @@ export const removeRecords = storageEndpoint({
   name: 'deleteRecords',
   method: 'DELETE',
   path: '/records/:topic',
+  needs: topicRight('DELETE'),
   schema: {
     summary: 'Deletes the records before an offset or a time, on all replicas.',
     params: RecordsParams,
     querystring: DeletionQuery,
     response: { 200: DeletedRecords },
   },
-  async handle(context, { params: { topic }, query }) {
-    const { client } = accessOf(context, topic)
+  async handle(context, { params: { topic }, query, caller }) {
+    const client = accessOf(context, topic).client.as(caller)
     const deletion = { client, topic, partitions: partitionsOf(context, topic, query.partition) }
     const partitions = await planDeletion(deletion, query.before)
     if (query.validateOnly !== true) await deletePlanned(deletion, partitions)

@@ -1,4 +1,5 @@
 import { StorageStatusQuery } from '../../../protocol/rest/schemas.ts'
+import { onCluster } from '../../../security/acl.ts'
 import { pageOf, statusText } from '../../../storage-node/storage-status.ts'
 import { TextParts } from '../../http/answer.ts'
 import { storageEndpoint } from '../storage-context.ts'
@@ -7,6 +8,7 @@ export const storageStatus = storageEndpoint({
   name: 'status',
   method: 'GET',
   path: '/status',
+  needs: ({ query }) => (String(query.partitions) === 'false' ? [] : [onCluster('DESCRIBE')]),
   schema: {
     summary: 'This storage node: its registration, its metadata, its partitions.',
     querystring: StorageStatusQuery,

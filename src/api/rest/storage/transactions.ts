@@ -10,12 +10,14 @@ import {
 } from '../../../protocol/rest/transaction-schemas.ts'
 import type { Transaction } from '../../../transactions/transaction.ts'
 import { Answer } from '../../http/answer.ts'
+import { clusterRight, METADATA_NODES } from '../rights/needs.ts'
 import { ledHere, type StorageContext, storageEndpoint } from '../storage-context.ts'
 
 export const listCoordinatedTransactions = storageEndpoint({
   name: 'transactions',
   method: 'GET',
   path: '/transactions',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'Transactional ids that this node coordinates.',
     response: { 200: TransactionList },
@@ -32,6 +34,7 @@ export const describeCoordinatedTransaction = storageEndpoint({
   name: 'transaction',
   method: 'GET',
   path: '/transactions/:transactionalId',
+  needs: clusterRight('DESCRIBE'),
   schema: {
     summary: 'A transactional id that this node coordinates.',
     params: TransactionParams,
@@ -48,6 +51,7 @@ export const abortCoordinatedTransaction = storageEndpoint({
   name: 'abortTransaction',
   method: 'DELETE',
   path: '/transactions/:transactionalId',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary: 'Aborts the open transaction, and fences its producer.',
@@ -68,6 +72,7 @@ export const resolveLedTransaction = storageEndpoint({
   name: 'resolveTransaction',
   method: 'POST',
   path: '/partitions/:name/:id/lost-transactions/:firstOffset',
+  needs: METADATA_NODES,
   callers: 'CLUSTER',
   schema: {
     summary:

@@ -9,6 +9,8 @@ export type Api<Request extends Fields = Fields, Response extends Fields = Field
   /** The first flexible version. */
   readonly flexible: number
   readonly requestFields: Fields
+  /** An answer in which every field has its default. */
+  readonly blank: Message<Response>
   readonly request: (version: number) => Codec<Message<Request>>
   readonly response: (version: number) => Codec<Message<Response>>
 }
@@ -21,7 +23,7 @@ export type ResponseOf<A> = A extends Api<infer _, infer F> ? Message<F> : never
 
 type Definition<Request extends Fields, Response extends Fields> = Omit<
   Api,
-  'requestFields' | 'request' | 'response' | 'versions'
+  'requestFields' | 'blank' | 'request' | 'response' | 'versions'
 > & {
   /** The first and the last version that are served. */
   readonly versions: readonly [min: number, max: number]
@@ -40,6 +42,7 @@ export function api<Request extends Fields, Response extends Fields>(
     flexible,
     versions: { min, max },
     requestFields: definition.request,
+    blank: struct(definition.response).initial,
     request: byVersion(definition.request, flexible),
     response: byVersion(definition.response, flexible),
   }

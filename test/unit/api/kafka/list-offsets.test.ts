@@ -34,7 +34,11 @@ test('a search by time reads one log after the other, however many partitions a 
   const memory = { reserve: async () => () => {} }
   const context = { broker: brokers.broker(1), memory } as unknown as KafkaContext
   const topics = [{ name: 't', partitions: Array(10).fill(partition) }]
-  const answer = (await handleListOffsets.handle(context, { topics } as never, { version: 5 } as never)) as {
+  const answer = (await handleListOffsets.handle(
+    context,
+    { topics } as never,
+    { version: 5 } as never,
+  )) as unknown as {
     topics: { partitions: { errorCode: number }[] }[]
   }
   assert.equal(answer.topics[0]!.partitions.length, 10)

@@ -1,0 +1,225 @@
+import type { IncomingMessage } from 'node:http'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { DmqError, remedied } from '../../../base/errors.ts'
+import { isEncrypted, peerOf } from '../../../io/tls/peer.ts'
+import { refuse } from '../../../io/upgrade-refusal.ts'
+import type { Caller, NodeKind, NodeName, Origin } from '../../../security/caller.ts'
+import { anonymousAt, nodeAt, nodeText, plainAddress, REST, userAt } from '../../../security/caller.ts'
+import { namesNode, nodeUri } from '../../../security/certificate-names.ts'
+import { isOpen } from '../../../security/mode.ts'
+import { CLAIM_HEADER, claimIn } from '../../../security/node-claim.ts'
+import { LoginRefused } from '../../../security/scram.ts'
+import type { Security } from '../../../security/security.ts'
+import { isTokenOf, tokenIn } from '../../../security/tokens.ts'
+import type { Needs } from '../../http/endpoint.ts'
+import { bodyOf, problemOf } from '../../http/problem.ts'
+import type { Guard } from '../authorization.ts'
+import { loginNeeded, requirePrivate } from './judge.ts'
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    caller: Caller
+  }
+  interface FastifyContextConfig {
+    /** Absent for pages of the documentation, and where there is no such endpoint. */
+    needs?: Needs
+  }
+}
+
+/** A token may be a moment ahead of this node's metadata. */
+const TOKEN_WAIT_MS = 2_000
+/** What Kafka's APIs pass on. A storage node that was taken over must get no token, and must not open the cluster. */
+const PASSED_ON_BY_STORAGE =
+  /^\/api\/v1\/metadata\/(topics|configs|quotas|changes|controller|elections|reassignments|features|brokers|security\/(acls|scram))\b/
+
+export type CallersParts = Guard & {
+  /** Resolves when this node has that version of the metadata, or the time is over. */
+  readonly reached: (version: number, timeoutMs: number) => Promise<unknown>
+}
+
+/** Finds the caller of every request before its body is read, and refuses those that lack what the mode requires. */
+export function identifyCallers(app: FastifyInstance, parts: CallersParts): void {
+  const { security } = parts
+  app.decorateRequest('caller')
+  app.addHook('onRequest', (request, reply, done) => {
+    const admit = (caller: Caller): void => {
+      request.caller = caller
+      if (request.routeOptions.config.needs === 'nothing') return done()
+      const lack = security.lackOf(caller)
+      if (lack === 'tls' && mayBeSentOn(request))
+        return void reply
+          .status(308)
+          .header('location', `https://${request.host}${request.url}`)
+          .send(bodyOf(problemOf(tlsNeeded())))
+      if (lack !== null) return done(lack === 'tls' ? tlsNeeded() : loginNeeded())
+      security.audit.served(caller)
+      // An answer may go on for hours.
+      if (request.method === 'GET')
+        reply.raw.once(
+          'close',
+          security.serving(caller, () => request.raw.socket.destroy()),
+        )
+      done()
+    }
+    let caller: Caller | Promise<Caller>
+    try {
+      caller = callerOf(request, parts)
+    } catch (error) {
+      return done(error as Error)
+    }
+    if (caller instanceof Promise) caller.then(admit, done)
+    else admit(caller)
+  })
+}
+
+function originOf({ socket }: IncomingMessage): Origin {
+  return {
+    listener: REST,
+    address: plainAddress(socket.remoteAddress ?? ''),
+    isEncrypted: isEncrypted(socket),
+  }
+}
+
+/** Browsers and curl go on with TLS. A client that has just shown its password to the network must hear of it. */
+function mayBeSentOn({ headers }: FastifyRequest): boolean {
+  return headers.authorization === undefined && headers[CLAIM_HEADER] === undefined
+}
+
+function tlsNeeded(): DmqError {
+  const remedy = 'Use https://. A node needs --tls-dir.'
+  return new DmqError('TLS_REQUIRED', ...remedied('this cluster requires TLS.', remedy))
+}
+
+function callerOf(request: FastifyRequest, parts: CallersParts): Caller | Promise<Caller> {
+  const { security } = parts
+  const { raw, headers } = request
+  const origin = originOf(raw)
+  const stranger = anonymousAt(origin)
+  if (security.lackOf(stranger) === 'tls') return stranger
+
+  const claim = headers[CLAIM_HEADER]
+  if (typeof claim === 'string') return ofNode(claim, raw, origin, parts)
+
+  const [, scheme, credentials] = /^(basic|bearer) +(\S+)$/i.exec(headers.authorization ?? '') ?? []
+  // A proxy before an open cluster may pass on a login of its own.
+  if (scheme !== undefined && security.table.users.size > 0) {
+    requirePrivate(stranger)
+    return scheme.toLowerCase() === 'basic'
+      ? byPassword(credentials!, origin, parts)
+      : byToken(credentials!, origin, parts)
+  }
+
+  const peer = peerOf(raw.socket)
+  const name = peer && security.userOfCertificate(peer)
+  if (name === null) return stranger
+  const caller = userAt(origin, name, 'certificate')
+  security.audit.loggedIn(caller)
+  return caller
+}
+
+/** A node proves the cluster key. Where TLS is required, its certificate must name it too. */
+function ofNode(
+  header: string,
+  request: IncomingMessage,
+  origin: Origin,
+  { security, key }: CallersParts,
+): Caller {
+  const refused = (cause: string): DmqError => {
+    security.audit.loginFailed(origin, 'node', null, cause)
+    return new DmqError('UNAUTHENTICATED', `the node is refused: ${cause}`)
+  }
+  const claim = claimIn(header, request.method!, request.url!, key)
+  // As an outsider it would get users without their verifiers, and would refuse all their logins.
+  if (claim === null && isOpen(security.mode) && security.table.users.size === 0) return anonymousAt(origin)
+  if (claim === null) throw refused('it has another cluster key')
+
+  const fault = certificateFault(security, request, claim.node)
+  if (fault !== null) throw refused(fault)
+  const passedOn = claim.for
+  if (passedOn === undefined) return nodeAt(origin, claim.node)
+  if (
+    claim.node.kind === 'storage' &&
+    (passedOn.mechanism === 'node' || !PASSED_ON_BY_STORAGE.test(request.url!))
+  )
+    throw refused('a storage node may not pass this on')
+  return passedOn
+}
+
+function certificateFault({ mode }: Security, { socket }: IncomingMessage, node: NodeName): string | null {
+  if (mode.tls !== 'required') return null
+  const peer = peerOf(socket)
+  if (peer === null) return 'this cluster requires TLS, and it shows no certificate. Start it with --tls-dir'
+  return namesNode(peer, node.kind, node.id)
+    ? null
+    : `it says that it is ${nodeText(node)}, and its certificate does not name ${nodeUri(node)}`
+}
+
+/**
+ * Judges a request for a stream between nodes by its certificate. The stream proves the cluster key by itself. Returns false if it was refused.
+ * A stream without TLS ends when TLS comes to be required.
+ */
+export function admitsStream(security: Security, request: IncomingMessage, kind: NodeKind): boolean {
+  const { socket, headers } = request
+  const node = {
+    kind,
+    id: Number.parseInt(String(headers[kind === 'metadata' ? 'dmq-node' : 'dmq-broker']), 10),
+  }
+  const origin = originOf(request)
+  const fault = certificateFault(security, request, node)
+  if (fault !== null) {
+    security.audit.loginFailed(origin, 'node', null, fault)
+    refuse(socket, `the node is refused: ${fault}`, 'UNAUTHENTICATED', 401)
+    return false
+  }
+  const peer = peerOf(socket)
+  const isProven = peer !== null && namesNode(peer, kind, node.id)
+  socket.once(
+    'close',
+    security.serving(nodeAt({ ...origin, isEncrypted: isProven }, node), () => socket.destroy()),
+  )
+  return true
+}
+
+async function byPassword(
+  credentials: string,
+  origin: Origin,
+  { security, clock }: CallersParts,
+): Promise<Caller> {
+  const began = clock.monotonic()
+  const [, name = '', password = ''] =
+    /^([^:]*):(.*)$/s.exec(Buffer.from(credentials, 'base64').toString()) ?? []
+  try {
+    await security.checkPassword(name, password, origin)
+  } catch (error) {
+    if (!(error instanceof LoginRefused)) throw error
+    await security.failed(origin, 'password', name, error.message, began)
+    throw new DmqError('UNAUTHENTICATED', 'the user or the password is wrong', { login: 'wrong' })
+  }
+  const caller = { ...userAt(origin, name, 'password'), credentialsVersion: security.versionOf(name)! }
+  security.audit.loggedIn(caller)
+  return caller
+}
+
+async function byToken(
+  text: string,
+  origin: Origin,
+  { security, clock, reached }: CallersParts,
+): Promise<Caller> {
+  const began = clock.monotonic()
+  const token = tokenIn(text)
+  if (token !== null) await reached(token.version, TOKEN_WAIT_MS)
+  const user = token && security.table.users.get(token.name)
+  if (user && isTokenOf(user, token, clock.epoch()))
+    return { ...userAt(origin, user.name, 'token'), tokenId: token.id }
+  await security.failed(
+    origin,
+    'token',
+    token?.name ?? null,
+    'the token is wrong, or not good any more',
+    began,
+  )
+  throw new DmqError(
+    'UNAUTHENTICATED',
+    ...remedied('the token is wrong, or not good any more.', 'Log in again.', { login: 'over' }),
+  )
+}

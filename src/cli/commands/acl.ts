@@ -1,0 +1,119 @@
+import type { Command } from 'commander'
+import { shellWord } from '../../base/shell-word.ts'
+import type { AclList, Suggestions } from '../../protocol/rest/security-schemas.ts'
+import type { Acl } from '../../security/acl.ts'
+import { aclCommand } from '../../security/acl-commands.ts'
+import { RequestFailed } from '../rest-client.ts'
+import type { RuleFlags } from '../security/rule-options.ts'
+import { aclsOf, aclsText, principalOf, ruleOptions } from '../security/rule-options.ts'
+import { inSession } from '../session.ts'
+import { adminOptions, SECURITY } from './user.ts'
+
+const ACLS = `${SECURITY}/acls`
+
+export function acl(program: Command): void {
+  const group = program.command('acl').description('say who may do what')
+
+  adminOptions(group.command('list'))
+    .alias('ls')
+    .argument('[principal]', 'a user, or Role:NAME', principalOf)
+    .option('--topic <topic>', 'only the rules that apply to this topic')
+    .option('--group <group>', 'only the rules that apply to this group')
+    .description('list ACLs')
+    .addHelpText('after', '\nExamples:\n  dmq acl list billing\n  dmq acl list --topic orders')
+    .action(
+      (
+        principal: string | undefined,
+        { topic, group }: { topic?: string; group?: string },
+        command: Command,
+      ) =>
+        inSession(command, async ({ client, print }) => {
+          const resourceName = topic ?? group
+          const query = new URLSearchParams({
+            ...(principal === undefined ? {} : { principal }),
+            ...(resourceName === undefined
+              ? {}
+              : {
+                  resourceType: topic === undefined ? 'GROUP' : 'TOPIC',
+                  resourceName,
+                  patternType: 'MATCH',
+                }),
+          })
+          const { acls } = await client.send<AclList>({ method: 'GET', path: `${ACLS}?${query}` })
+          print(acls, () => aclsText(acls))
+        }),
+    )
+
+  ruleOptions(adminOptions(group.command('add')))
+    .argument('<principal>', "a user, Role:NAME, or '*' for all users", principalOf)
+    .description('add ACLs')
+    .addHelpText(
+      'after',
+      "\nExamples:\n  dmq acl add billing --consume payments\n  dmq acl add billing --topic 'bills.*' --operation create,describe-configs",
+    )
+    .action(addRules)
+
+  ruleOptions(adminOptions(group.command('remove')))
+    .argument('<principal>', 'as it was added', principalOf)
+    .option('--all', 'all rules of the principal')
+    .description(
+      'remove ACLs, named as they were added; its own groups and transactional ids stay unless they are named',
+    )
+    .addHelpText(
+      'after',
+      '\nExamples:\n  dmq acl remove billing --consume payments\n  dmq acl remove Role:analysts --all',
+    )
+    .action(async (principal: string, flags: RuleFlags & { all?: boolean }, command: Command) => {
+      const filters = flags.all
+        ? [{ principal }]
+        : someRules(principal, { group: [], transactionalId: [], ...flags }, command)
+      await inSession(command, async ({ client, print }) => {
+        const { acls } = await client.send<AclList>({
+          method: 'POST',
+          path: `${ACLS}/delete`,
+          body: { filters },
+        })
+        if (acls.length === 0)
+          throw new RequestFailed(
+            'NOT_FOUND',
+            `there is no such rule; dmq acl list ${shellWord(principal)} shows those that are`,
+          )
+        print(acls, () => `Removed:\n${aclsText(acls)}`)
+      })
+    })
+
+  adminOptions(group.command('suggest'))
+    .description('print the commands that would allow what was refused, or would have been')
+    .addHelpText('after', '\nExample:\n  dmq acl suggest > rules.sh    # read it, then run it')
+    .action((_flags: object, command: Command) =>
+      inSession(command, async ({ client, print, note }) => {
+        const { acls, silent } = await client.send<Suggestions>({
+          method: 'GET',
+          path: `${ACLS}/suggestions`,
+        })
+        if (silent.length > 0)
+          note('UNREACHABLE', `what ${silent.join(', ')} have seen is missing: they do not answer`)
+        print(
+          acls,
+          () =>
+            acls.map(one => aclCommand('add', one)).join('\n') ||
+            '# nothing was seen that the rules do not allow',
+        )
+      }),
+    )
+}
+
+function someRules(principal: string, flags: RuleFlags, command: Command): Acl[] {
+  const acls = aclsOf(principal, flags, command)
+  return acls.length > 0
+    ? acls
+    : command.error('error: which rules? Give --produce, --consume, or a resource with --operation')
+}
+
+export async function addRules(principal: string, flags: RuleFlags, command: Command): Promise<void> {
+  const body = { acls: someRules(principal, flags, command) }
+  await inSession(command, async ({ client, print }) => {
+    const { acls } = await client.send<AclList>({ method: 'POST', path: ACLS, body })
+    print(acls, () => (acls.length === 0 ? 'these rules are there already' : `Added:\n${aclsText(acls)}`))
+  })
+}

@@ -1,0 +1,93 @@
+import { resolve } from 'node:path'
+import type { Command } from 'commander'
+import { withHome } from '../../io/text-file.ts'
+import type { CallerView, TokenView } from '../../protocol/rest/security-schemas.ts'
+import { amount } from '../arguments.ts'
+import { basic } from '../login/credentials.ts'
+import { forgetLogin, ownLoginFile, readLogin, saveLogin } from '../login/login-file.ts'
+import { readPassword } from '../login/password-input.ts'
+import type { RequestFailed } from '../rest-client.ts'
+import type { Session } from '../session.ts'
+import { clusterOptions, inSession } from '../session.ts'
+import { timeText } from '../views.ts'
+import { SECURITY } from './user.ts'
+
+const LOGIN = `${SECURITY}/login`
+
+type Flags = { readonly passwordFile?: string; readonly lifetime?: number; readonly printToken?: boolean }
+
+export function login(program: Command): void {
+  clusterOptions(program.command('login'))
+    .argument('[user]', 'left out: say who is logged in')
+    .description('log in, so that later commands find the cluster and need no password')
+    .option(
+      '--password-file <file>',
+      'take the password from the first line of a file, and not from the terminal or a pipe',
+    )
+    .option('--lifetime <ms>', 'how long the login holds, such as 30d (default: 12h)', text =>
+      amount(text, 'ms'),
+    )
+    .option('--print-token', 'print a token for DMQ_TOKEN or Authorization: Bearer, and save nothing')
+    .addHelpText(
+      'after',
+      '\nExample:\n  dmq login admin -b host1:9091,host2:9091,host3:9091 --ca-file certs/ca.crt',
+    )
+    .action((user: string | undefined, flags: Flags, command: Command) =>
+      user === undefined ? tellCaller(command) : logIn(user, flags, command),
+    )
+
+  clusterOptions(program.command('logout'))
+    .description('end the login')
+    .option('--everywhere', 'end all logins of this user')
+    .addHelpText('after', '\nExample:\n  dmq logout')
+    .action(({ everywhere = false }: { everywhere?: boolean }, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        await client
+          .send({ method: 'DELETE', path: `${LOGIN}?everywhere=${everywhere}` })
+          .catch((error: unknown) => {
+            if (everywhere || (error as RequestFailed).code !== 'UNAUTHENTICATED') throw error
+          })
+        const isOfThisCluster = readLogin(ownLoginFile())?.bootstrap.some(url =>
+          client.urls.some(asked => new URL(asked).host === new URL(url).host),
+        )
+        if (isOfThisCluster && !process.env.DMQ_TOKEN) forgetLogin(ownLoginFile())
+        print({ loggedOut: true }, () => 'logged out')
+      }),
+    )
+}
+
+function tellCaller(command: Command): Promise<void> {
+  return inSession(command, async ({ client, print }) => {
+    const view = await client.send<CallerView>({ method: 'GET', path: LOGIN })
+    const roles = view.roles.length === 0 ? '' : `, with the roles ${view.roles.join(', ')}`
+    print(view, () =>
+      view.mechanism === 'none' ? 'not logged in' : `${view.principal}, by ${view.mechanism}${roles}`,
+    )
+  })
+}
+
+async function logIn(
+  user: string,
+  { passwordFile, lifetime, printToken }: Flags,
+  command: Command,
+): Promise<void> {
+  const password = await readPassword(passwordFile, `Password of ${user}`)
+  const work = async ({ client, print, credentials: { caFile } }: Session): Promise<void> => {
+    const bootstrap = [...client.urls]
+    const view = await client.send<TokenView>({
+      method: 'POST',
+      path: LOGIN,
+      body: lifetime === undefined ? {} : { lifetimeMs: lifetime },
+    })
+    const { token, expiresAt } = view
+    if (printToken) return print(view, () => token)
+    saveLogin(ownLoginFile(), {
+      bootstrap,
+      user,
+      token,
+      ...(caFile === null ? {} : { caFile: resolve(withHome(caFile)) }),
+    })
+    print({ user, expiresAt }, () => `logged in as ${view.user} until ${timeText(expiresAt)}`)
+  }
+  await inSession(command, work, basic(user, password))
+}

@@ -1,0 +1,70 @@
+import type { Command } from 'commander'
+import { counted } from '../../base/counted.ts'
+import { namedPath } from '../../protocol/rest/named-path.ts'
+import type { RoleList, UserView } from '../../protocol/rest/security-schemas.ts'
+import { ROLE } from '../../security/caller.ts'
+import { roleNameFault } from '../../security/roles.ts'
+import { RequestFailed } from '../rest-client.ts'
+import type { RuleFlags } from '../security/rule-options.ts'
+import { ruleOptions } from '../security/rule-options.ts'
+import { inSession } from '../session.ts'
+import { table } from '../table.ts'
+import { addRules } from './acl.ts'
+import { adminOptions, SECURITY, USERS, userText } from './user.ts'
+
+const ROLES = `${SECURITY}/roles`
+
+export function role(program: Command): void {
+  const group = program.command('role').description('give rights to many users at once')
+
+  adminOptions(group.command('list'))
+    .alias('ls')
+    .description('list roles and their members')
+    .addHelpText('after', '\nExample:\n  dmq role list')
+    .action((_flags: object, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        const { roles } = await client.send<RoleList>({ method: 'GET', path: ROLES })
+        const rows = roles.map(({ name, members, builtIn, acls }) => [
+          name,
+          members.join() || null,
+          builtIn ?? `${counted(acls.length, 'ACL')}: dmq acl list Role:${name}`,
+        ])
+        print(roles, () => table(['ROLE', 'MEMBERS', 'MAY DO'], rows))
+      }),
+    )
+
+  ruleOptions(adminOptions(group.command('create <role>')))
+    .description('make a role by giving it rights, as dmq acl add Role:NAME does')
+    .addHelpText('after', "\nExample:\n  dmq role create analysts --consume 'orders*' --group 'analysis-*'")
+    .action((name: string, flags: RuleFlags, command: Command) => {
+      const fault = roleNameFault(name)
+      return fault === null ? addRules(`${ROLE}${name}`, flags, command) : command.error(`error: ${fault}`)
+    })
+
+  for (const [verb, field, description] of [
+    ['grant', 'addRoles', 'make a user a member of a role'],
+    ['revoke', 'removeRoles', 'take a role from a user'],
+  ] as const)
+    adminOptions(group.command(`${verb} <role> <user>`))
+      .description(description)
+      .addHelpText('after', `\nExample:\n  dmq role ${verb} operator ada`)
+      .action((name: string, user: string, _flags: object, command: Command) =>
+        inSession(command, async ({ client, print }) => {
+          const { roles } = await client.send<RoleList>({
+            method: 'GET',
+            path: `${ROLES}?consistency=linearizable`,
+          })
+          if (!roles.some(one => one.name === name))
+            throw new RequestFailed(
+              'INVALID_REQUEST',
+              `there is no role ${name}; there are ${roles.map(one => one.name).join(', ')}. dmq role create makes one`,
+            )
+          const view = await client.send<UserView>({
+            method: 'PATCH',
+            path: namedPath(USERS, user),
+            body: { [field]: [name] },
+          })
+          print(view, () => userText(view))
+        }),
+      )
+}

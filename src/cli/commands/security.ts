@@ -1,0 +1,71 @@
+import { Argument, type Command } from 'commander'
+import { counted } from '../../base/counted.ts'
+import type { SecurityView } from '../../protocol/rest/security-schemas.ts'
+import type { Mode } from '../../security/mode.ts'
+import { modeText, STEPS } from '../../security/mode.ts'
+import { inSession } from '../session.ts'
+import { sheet, table } from '../table.ts'
+import { timeText } from '../views.ts'
+import { adminOptions, SECURITY } from './user.ts'
+
+export function security(program: Command): void {
+  const group = adminOptions(program.command('security'))
+    .description('show what the cluster demands, the certificates of its nodes, and who lacks TLS or a login')
+    .addHelpText('after', '\nExamples:\n  dmq security\n  dmq security set rights logged')
+    .action((_flags: object, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        const view = await client.send<SecurityView>({ method: 'GET', path: SECURITY })
+        print(view, () => securityText(view))
+      }),
+    )
+
+  adminOptions(group.command('set'))
+    .addArgument(new Argument('<setting>').choices(Object.keys(STEPS)))
+    .argument('<step>', 'tls and login: offered or required; rights: off, logged or enforced')
+    .description('take a step towards a secure cluster, or back; it first names who would be cut off')
+    .option('--force', 'cut them off')
+    .addHelpText('after', '\nExample:\n  dmq security set tls required')
+    .action(async (setting: keyof typeof STEPS, step: string, _flags: object, command: Command) => {
+      if (!(STEPS[setting] as readonly string[]).includes(step))
+        command.error(`error: ${setting} is one of ${STEPS[setting].join(', ')}`)
+      await inSession(command, async ({ client, print }) => {
+        const body = { [setting]: step, force: command.optsWithGlobals().force === true }
+        const mode = await client.send<Mode>({ method: 'PATCH', path: SECURITY, body })
+        print(mode, () => modeText(mode))
+      })
+    })
+}
+
+function securityText({ mode, admins, nodes, lacking }: SecurityView): string {
+  const head = sheet([
+    ['tls', mode.tls],
+    ['login', mode.login],
+    ['rights', mode.rights],
+    ['admins', admins.join(', ') || null],
+  ])
+  const rows = nodes.map(({ node, certificate, listeners }) => [
+    node,
+    certificate && timeText(certificate.expiresAt),
+    certificate?.issuer ?? null,
+    certificate && counted(certificate.trusted.length, 'CA'),
+    listeners.map(({ protocol, port }) => `${protocol}:${port}`).join(' ') || null,
+  ])
+  const isWithoutTls = nodes.every(({ certificate }) => certificate === null)
+  const faults = nodes.flatMap(({ node, fault }) =>
+    fault === null || isWithoutTls ? [] : `${node}: ${fault}`,
+  )
+  const clients = lacking.map(({ principal, address, listener, lacks }) => [
+    principal,
+    address,
+    listener,
+    lacks,
+  ])
+  return [
+    head,
+    table(['NODE', 'GOOD UNTIL', 'ISSUER', 'TRUSTS', 'LISTENERS'], rows),
+    ...(faults.length === 0 ? [] : [faults.join('\n')]),
+    ...(clients.length === 0
+      ? []
+      : [`Clients of the last minute:\n${table(['PRINCIPAL', 'FROM', 'AT', 'LACKS'], clients)}`]),
+  ].join('\n\n')
+}

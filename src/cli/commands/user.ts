@@ -1,0 +1,162 @@
+import { resolve } from 'node:path'
+import type { Command } from 'commander'
+import { printable } from '../../base/printable.ts'
+import { shellWord } from '../../base/shell-word.ts'
+import { withHome } from '../../io/text-file.ts'
+import { namedPath } from '../../protocol/rest/named-path.ts'
+import type { SecurityView, UserList, UserView } from '../../protocol/rest/security-schemas.ts'
+import { USER } from '../../security/caller.ts'
+import { BUILT_IN_ROLES } from '../../security/roles.ts'
+import { readPassword } from '../login/password-input.ts'
+import type { RestRequest } from '../rest-client.ts'
+import { clientSettings, loginListener } from '../security/client-settings.ts'
+import type { RuleFlags } from '../security/rule-options.ts'
+import { aclsOf, aclsText, applicationOptions } from '../security/rule-options.ts'
+import type { Session } from '../session.ts'
+import { clusterOptions, inSession } from '../session.ts'
+import { sheet, table } from '../table.ts'
+
+export const SECURITY = '/api/v1/metadata/security'
+export const USERS = `${SECURITY}/users`
+
+type PasswordFlags = { readonly password?: boolean; readonly passwordFile?: string; readonly scram?: boolean }
+type CreateFlags = PasswordFlags & RuleFlags & { readonly role?: string[]; readonly secret: boolean }
+
+/** Adds the options of commands that may have to run when nobody can log in. */
+export function adminOptions(command: Command): Command {
+  return clusterOptions(command).option(
+    '--as-node',
+    'act as a node, with the cluster key and, where TLS is required, the --tls-dir of a metadata node',
+  )
+}
+
+function passwordOptions(command: Command): Command {
+  return adminOptions(command)
+    .option(
+      '--password',
+      'for a person: ask for a password, and make no secret. It is good for dmq login and PLAIN',
+    )
+    .option('--password-file <file>', 'the same, from the first line of a file')
+    .option('--scram', 'that password is good for SCRAM too')
+}
+
+export function user(program: Command): void {
+  const group = program.command('user').description('create applications and people who log in')
+
+  applicationOptions(passwordOptions(group.command('create <name>')))
+    .description('create a user with its rights; prints its secret once, with settings for clients')
+    .option(
+      '--role <role>',
+      'admin, operator, viewer, or one of your own',
+      (role: string, before: string[] = []) => [...before, role],
+    )
+    .option('--no-secret', 'it logs in with a certificate, or a token of an issuer')
+    .addHelpText(
+      'after',
+      "\nExamples:\n  dmq user create billing --produce 'bills.*' --consume orders\n  dmq user create ada --password --role admin",
+    )
+    .action(async (name: string, flags: CreateFlags, command: Command) => {
+      const acls = aclsOf(`${USER}${name}`, flags, command)
+      const body = {
+        name,
+        roles: flags.role ?? [],
+        acls,
+        ...(flags.secret ? await passwordOf(name, flags) : { secret: false }),
+      }
+      await inSession(command, session => withSecret(session, { method: 'POST', path: USERS, body }))
+    })
+
+  passwordOptions(group.command('password <name>'))
+    .description('give a user a new secret or password; its connections and tokens end')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  dmq user password billing\n  dmq user password admin --tls-dir /etc/dmq/tls    # when nobody can log in',
+    )
+    .action(async (name: string, flags: PasswordFlags, command: Command) => {
+      const body = await passwordOf(name, flags)
+      await inSession(command, session =>
+        withSecret(session, { method: 'PATCH', path: namedPath(USERS, name), body }),
+      )
+    })
+
+  adminOptions(group.command('list'))
+    .alias('ls')
+    .description('list users')
+    .addHelpText('after', '\nExample:\n  dmq user list')
+    .action((_flags: object, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        const { users } = await client.send<UserList>({ method: 'GET', path: USERS })
+        const rows = users.map(({ name, roles, mechanisms }) => [
+          name,
+          roles.join() || null,
+          mechanisms.join() || null,
+        ])
+        print(users, () => table(['USER', 'ROLES', 'LOGS IN BY'], rows))
+      }),
+    )
+
+  adminOptions(group.command('describe <name>'))
+    .description('show the roles and ACLs of a user')
+    .addHelpText('after', '\nExample:\n  dmq user describe billing')
+    .action((name: string, _flags: object, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        const view = await client.send<UserView>({ method: 'GET', path: namedPath(USERS, name) })
+        print(view, () => userText(view))
+      }),
+    )
+
+  adminOptions(group.command('delete <name>'))
+    .description('delete a user with its ACLs; its connections end')
+    .addHelpText('after', '\nExample:\n  dmq user delete billing')
+    .action((name: string, _flags: object, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        await client.send({ method: 'DELETE', path: namedPath(USERS, name) })
+        print({ deleted: name }, () => `user ${printable(name)} deleted`)
+      }),
+    )
+}
+
+async function passwordOf(
+  name: string,
+  { password, passwordFile, scram = false }: PasswordFlags,
+): Promise<object> {
+  if (password !== true && passwordFile === undefined) return { secret: true }
+  return { password: await readPassword(passwordFile, `New password of ${name}`, true), scram }
+}
+
+async function withSecret({ client, print, credentials }: Session, request: RestRequest): Promise<void> {
+  // Asked first: a user that changes its own password is logged out by that.
+  const view = await client.send<SecurityView>({ method: 'GET', path: SECURITY }, 0).catch(() => null)
+  const made = await client.send<UserView>(request)
+  const { name: user, secret, roles } = made
+  if (secret === undefined) return print(made, () => userText(made))
+
+  const listener = view && loginListener(view)
+  const caFile = credentials.caFile && resolve(withHome(credentials.caFile))
+  const settings = listener && clientSettings({ ...listener, caFile, user, secret })
+  const forClients = settings
+    ? [
+        `kafkajs:\n${settings.kafkajs}`,
+        `librdkafka (kcat -F, confluent-kafka):\n${settings.librdkafka}`,
+        `Java:\n${settings.java}`,
+      ]
+    : ["No listener has SASL yet, so Kafka's clients cannot log in: see docs/operating/securing.md"]
+  const isPerson = roles.some(role => BUILT_IN_ROLES.has(role)) && made.acls.length === 0
+  print({ ...made, settings }, () =>
+    [
+      userText(made),
+      `The secret is shown only now:\n${secret}`,
+      ...(isPerson ? [`Log in with: dmq login ${shellWord(user)}`] : forClients),
+    ].join('\n\n'),
+  )
+}
+
+export function userText({ name, roles, mechanisms, logins, acls }: UserView): string {
+  const head = sheet([
+    ['user', name],
+    ['roles', roles.join(', ') || null],
+    ['logs in by', mechanisms.join(', ') || 'a certificate, or a token of an issuer'],
+    ['tokens', logins],
+  ])
+  return acls.length === 0 ? head : `${head}\n\n${aclsText(acls)}`
+}

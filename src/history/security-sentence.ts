@@ -1,0 +1,49 @@
+import { counted } from '../base/counted.ts'
+import type { Change } from '../metadata/change.ts'
+import type { ChangeAclsCommand } from '../metadata/commands/change-acls.ts'
+import type { ChangeTokensCommand } from '../metadata/commands/change-tokens.ts'
+import type { ChangeUserCommand } from '../metadata/commands/change-user.ts'
+import type { SetSecurityModeCommand } from '../metadata/commands/set-security-mode.ts'
+import { aclText } from '../security/acl.ts'
+import { modeText } from '../security/mode.ts'
+import type { SecurityChange } from '../security/security-table.ts'
+
+type SecurityCommand = ChangeUserCommand | ChangeAclsCommand | ChangeTokensCommand | SetSecurityModeCommand
+
+const RULES_NAMED = 3
+
+/** Says what a command has changed about who may do what. It names no verifier. */
+export function securitySentence(command: SecurityCommand, changes: readonly Change[]): string {
+  const rows = changes.flatMap(change => (change.kind === 'securityChanged' ? change.rows : []))
+  switch (command.type) {
+    case 'SetSecurityModeCommand':
+      return modeText(command.settings)
+    case 'ChangeTokensCommand':
+      return `user ${command.name} has logged ${command.add === undefined ? 'out' : 'in'}`
+    case 'ChangeAclsCommand':
+      return rulesIn(rows).join('; ')
+    case 'ChangeUserCommand':
+      return [userText(command, rows), ...rulesIn(rows)].join('; ')
+  }
+}
+
+function userText(
+  { name, action, credentials, addRoles = [], removeRoles = [] }: ChangeUserCommand,
+  rows: readonly SecurityChange[],
+): string {
+  if (rows.some(({ kind }) => kind === 'userRemoved')) return `user ${name} deleted`
+  const parts = [
+    ...(action === 'create' ? ['created'] : credentials === undefined ? [] : ['has new credentials']),
+    ...addRoles.map(role => `has the role ${role}`),
+    ...removeRoles.map(role => `has lost the role ${role}`),
+  ]
+  return `user ${name} ${parts.join(', ')}`.trim()
+}
+
+function rulesIn(rows: readonly SecurityChange[]): string[] {
+  const rules = rows.filter(row => 'acl' in row)
+  const named = rules
+    .slice(0, RULES_NAMED)
+    .map(({ kind, acl }) => `${kind === 'aclAdded' ? 'ACL added' : 'ACL removed'}: ${aclText(acl)}`)
+  return rules.length > RULES_NAMED ? [...named, `${counted(rules.length - RULES_NAMED, 'more ACL')}`] : named
+}

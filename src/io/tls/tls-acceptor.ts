@@ -1,0 +1,136 @@
+import { constants, type X509Certificate } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { createServer, type Server, type TLSSocket } from 'node:tls'
+import { lineOf } from '../../base/errors.ts'
+import type { OnClosing } from '../closing.ts'
+import type { Certificates } from './certificates.ts'
+import { chainOf, notePeer } from './peer.ts'
+
+/** Time from the opening of a connection to the end of its handshake. */
+const HANDSHAKE_MS = 20_000
+/** Connections that have not finished their handshakes. For each further one, the oldest is closed. */
+const UNFINISHED_MAX = 512
+const TLS_HANDSHAKE = 0x16
+
+export type TlsAcceptorOptions = {
+  readonly certificates: Certificates
+  /** Kafka's `ssl.client.auth`. With `requested`, a client whose certificate is not trusted is refused as well. */
+  readonly clientAuth: 'none' | 'requested' | 'required'
+  /** True: a connection that does not begin with TLS is handed on as it is. */
+  readonly takesPlain: boolean
+  readonly onClosing: OnClosing
+}
+
+/** Takes the connections of a port, and hands on those that have finished their handshakes. */
+export class TlsAcceptor {
+  readonly #options: TlsAcceptorOptions
+  readonly #accepted: (socket: Socket) => void
+  /** By the address and port of the other side, which the plain socket and the one with TLS have in common. */
+  readonly #unfinished = new Map<string, { readonly socket: Socket; readonly deadline: NodeJS.Timeout }>()
+  readonly #chains = new Map<TLSSocket, readonly X509Certificate[]>()
+  #server: Server
+
+  constructor(options: TlsAcceptorOptions, accepted: (socket: Socket) => void) {
+    this.#options = options
+    this.#accepted = accepted
+    this.#server = this.#newServer()
+    options.certificates.onReload(() => {
+      this.#server = this.#newServer()
+      for (const [socket, chain] of this.#chains)
+        if (!options.certificates.current.trusts(chain)) socket.destroy()
+    })
+  }
+
+  take(socket: Socket): void {
+    const key = keyOf(socket)
+    if (this.#unfinished.size >= UNFINISHED_MAX)
+      this.#forget(this.#unfinished.keys().next().value!)?.destroy()
+    this.#forget(key)?.destroy()
+    this.#unfinished.set(key, { socket, deadline: setTimeout(() => socket.destroy(), HANDSHAKE_MS) })
+    const end = (): void => void socket.destroy()
+    socket.on('error', end).on('end', end)
+    socket.once('close', () => this.#unfinished.get(key)?.socket === socket && this.#forget(key))
+    socket.once('data', (first: Buffer) => {
+      socket.off('end', end).pause().unshift(first)
+      if (first[0] === TLS_HANDSHAKE) this.#server.emit('connection', socket)
+      else this.#takePlain(socket)
+    })
+  }
+
+  /** Closes the connections that were not handed on. */
+  close(): void {
+    for (const key of [...this.#unfinished.keys()]) this.#forget(key)?.destroy()
+  }
+
+  #takePlain(socket: Socket): void {
+    this.#forget(keyOf(socket))
+    if (this.#options.takesPlain) {
+      this.#accepted(socket)
+      socket.resume()
+    } else
+      this.#refuse(
+        socket,
+        'it does not begin TLS, and this port has it. Set security.protocol to SSL or SASL_SSL',
+      )
+  }
+
+  /** One for each set of certificates, with every option: a server that is given new ones forgets the options that are not passed again. */
+  #newServer(): Server {
+    const { certificates, clientAuth } = this.#options
+    const server = createServer({
+      ...certificates.current.options,
+      requestCert: clientAuth !== 'none',
+      // Judged below, so that the log can say why.
+      rejectUnauthorized: false,
+      minVersion: 'TLSv1.2',
+      // A resumed or renegotiated session would have an identity that was not checked here.
+      secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+    })
+    server.on('secureConnection', socket => this.#finished(socket))
+    server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
+      if (error.code === 'ECONNRESET') socket.destroy()
+      else
+        this.#refuse(
+          socket,
+          `its handshake of TLS has failed (${error.code ?? lineOf(error)}). Does it trust the issuer of this node's certificate?`,
+        )
+    })
+    return server
+  }
+
+  #finished(socket: TLSSocket): void {
+    const { certificates, clientAuth } = this.#options
+    socket.on('error', () => socket.destroy())
+    this.#forget(keyOf(socket))
+    const chain = clientAuth === 'none' ? [] : chainOf(socket)
+    if (chain.length === 0 && clientAuth === 'required')
+      return this.#refuse(socket, 'it shows no certificate, and ssl.client.auth is required')
+    if (chain.length > 0) {
+      if (!socket.authorized || !certificates.current.trusts(chain))
+        return this.#refuse(
+          socket,
+          `its certificate is not trusted (${socket.authorizationError ?? 'of another issuer'})`,
+        )
+      notePeer(socket, chain[0]!)
+      this.#chains.set(socket, chain)
+      socket.once('close', () => this.#chains.delete(socket))
+    }
+    this.#accepted(socket)
+  }
+
+  #refuse(socket: Socket, text: string): void {
+    this.#options.onClosing({ reason: 'tls', text }, socket.remoteAddress ?? '')
+    socket.destroy()
+  }
+
+  #forget(key: string): Socket | undefined {
+    const unfinished = this.#unfinished.get(key)
+    this.#unfinished.delete(key)
+    clearTimeout(unfinished?.deadline)
+    return unfinished?.socket
+  }
+}
+
+function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`
+}

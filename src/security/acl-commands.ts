@@ -1,0 +1,62 @@
+import { shellWord } from '../base/shell-word.ts'
+import type { Acl, Need, ResourceType } from './acl.ts'
+import { aclKey, EVERY } from './acl.ts'
+import { allowing } from './application-acls.ts'
+import type { SeenRefusal } from './audit.ts'
+import { authorize, implies, writesSomeTopic } from './authorizer.ts'
+import type { SecurityTable } from './security-table.ts'
+
+const RESOURCE_FLAGS: Readonly<Partial<Record<ResourceType, string>>> = {
+  TOPIC: '--topic',
+  GROUP: '--group',
+  TRANSACTIONAL_ID: '--transactional-id',
+}
+
+/** Returns the narrowest rule that gives a principal a right. Null: the name is one that no rule can have alone. */
+export function aclFor(principal: string, { operation, resourceType, resourceName }: Need): Acl | null {
+  if (resourceName === EVERY || resourceName === '') return null
+  return allowing(
+    principal,
+    operation === 'ADMINISTER' ? 'ALTER' : operation,
+    resourceType,
+    resourceName,
+    true,
+  )
+}
+
+/** Returns the command of `dmq` that adds or removes a rule. Clients choose the names in it, so they are quoted for a shell. */
+export function aclCommand(verb: 'add' | 'remove', acl: Acl): string {
+  const { principal, host, permission, operation, resourceType, patternType, resourceName } = acl
+  const isPrefix = patternType === 'PREFIXED'
+  const name = shellWord(isPrefix ? `${resourceName}${EVERY}` : resourceName)
+  return [
+    `dmq acl ${verb} ${shellWord(principal)}`,
+    resourceType === 'CLUSTER'
+      ? '--cluster'
+      : `${RESOURCE_FLAGS[resourceType]}${resourceName.startsWith('-') ? '=' : ' '}${name}`,
+    ...(!isPrefix && resourceName !== EVERY && resourceName.endsWith(EVERY) ? ['--literal'] : []),
+    `--operation ${operation.toLowerCase().replaceAll('_', '-')}`,
+    ...(permission === 'DENY' ? ['--deny'] : []),
+    ...(host === EVERY ? [] : [`--host ${shellWord(host)}`]),
+  ].join(' ')
+}
+
+/** Returns rules that would allow what was refused. Left out: what is allowed by now, what a rule denies, and what another of them gives. */
+export function suggestedAcls(table: SecurityTable, refusals: readonly SeenRefusal[]): Acl[] {
+  const wanted = refusals
+    .filter(seen => seen.operation !== 'ADMINISTER' && authorize(table, seen, seen).by === null)
+    .flatMap(seen => aclFor(seen.principal, seen) ?? [])
+  const writers = new Set(
+    wanted.filter(acl => acl.resourceType === 'TOPIC' && acl.operation === 'WRITE').map(acl => acl.principal),
+  )
+  const isNeedless = (acl: Acl, others: readonly Acl[]): boolean =>
+    acl.operation === 'IDEMPOTENT_WRITE'
+      ? writers.has(acl.principal) || writesSomeTopic(table, { principal: acl.principal, address: '' })
+      : others.some(({ operation }) => implies(operation, acl.operation))
+
+  const distinct = [...new Map(wanted.map(acl => [aclKey(acl), acl]))]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([, acl]) => acl)
+  const byResource = Map.groupBy(distinct, acl => aclKey({ ...acl, operation: 'ALL' }))
+  return [...byResource.values()].flatMap(same => same.filter(acl => !isNeedless(acl, same)))
+}

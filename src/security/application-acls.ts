@@ -1,0 +1,50 @@
+import type { Acl, Operation, ResourceType } from './acl.ts'
+import { EVERY } from './acl.ts'
+
+/** What an application does. A name that ends with `*` is a prefix. */
+export type Application = {
+  readonly produce?: readonly string[]
+  readonly consume?: readonly string[]
+  /** Left out: its own name, alone or before `.` and `-`, if it consumes. */
+  readonly groups?: readonly string[] | undefined
+  /** Left out: the same, if it produces. */
+  readonly transactionalIds?: readonly string[] | undefined
+}
+
+/** Returns a rule that allows. `name` as in {@link Application}, unless it `isLiteral`. */
+export function allowing(
+  principal: string,
+  operation: Operation,
+  resourceType: ResourceType,
+  name: string,
+  isLiteral = false,
+): Acl {
+  const isPrefix = !isLiteral && name !== EVERY && name.endsWith(EVERY)
+  const pattern = isPrefix
+    ? ({ patternType: 'PREFIXED', resourceName: name.slice(0, -1) } as const)
+    : ({ patternType: 'LITERAL', resourceName: name } as const)
+  return { principal, host: EVERY, permission: 'ALLOW', operation, resourceType, ...pattern }
+}
+
+/** Returns the least rights that Kafka's clients need to do that. */
+export function applicationAcls(principal: string, application: Application, isLiteral = false): Acl[] {
+  const name = principal.slice(principal.indexOf(':') + 1)
+  // The bare prefix would give billing the groups of billing2.
+  const own = name.includes(EVERY) ? [] : [name, `${name}.*`, `${name}-*`]
+  const { produce = [], consume = [], groups, transactionalIds } = application
+  const rules = (
+    operation: Operation,
+    type: ResourceType,
+    names: readonly string[] | undefined,
+    isNeeded = false,
+  ): Acl[] =>
+    (names ?? (isNeeded ? own : [])).map(one =>
+      allowing(principal, operation, type, one, isLiteral && names !== undefined),
+    )
+  return [
+    ...rules('WRITE', 'TOPIC', produce),
+    ...rules('READ', 'TOPIC', consume),
+    ...rules('READ', 'GROUP', groups, consume.length > 0),
+    ...rules('WRITE', 'TRANSACTIONAL_ID', transactionalIds, produce.length > 0),
+  ]
+}

@@ -1,0 +1,79 @@
+import type { Acl, Need, Operation } from './acl.ts'
+import { aclText, EVERY, onTopic } from './acl.ts'
+import type { Caller } from './caller.ts'
+import { plainAddress, ROLE, USER, userNameOf } from './caller.ts'
+import { ADMIN, BUILT_IN_ROLES } from './roles.ts'
+import type { SecurityTable } from './security-table.ts'
+
+/** `by`: the rule, or the built-in role, that has decided; null: nothing allows it. */
+export type Verdict = { readonly isAllowed: boolean; readonly by: Acl | { readonly role: string } | null }
+
+export type Subject = Pick<Caller, 'principal' | 'address'>
+
+const NOTHING_ALLOWS: Verdict = { isAllowed: false, by: null }
+const EVERY_USER = `${USER}${EVERY}`
+/** Operations that an allowing rule gives beside its own. A denying one takes nothing more. */
+const IMPLIED: Readonly<Partial<Record<Operation, Operation>>> = {
+  READ: 'DESCRIBE',
+  WRITE: 'DESCRIBE',
+  DELETE: 'DESCRIBE',
+  ALTER: 'DESCRIBE',
+  ALTER_CONFIGS: 'DESCRIBE_CONFIGS',
+}
+
+/** Decides as Kafka's authorizer does: an administrator may do everything; else any rule that denies wins; else any that allows. */
+export function authorize(table: SecurityTable, subject: Subject, need: Need): Verdict {
+  const roles = rolesOf(table, subject.principal)
+  if (roles.includes(ADMIN)) return { isAllowed: true, by: { role: ADMIN } }
+
+  const operation = need.operation === 'ADMINISTER' ? 'ALTER' : need.operation
+  let allowing: Acl | null = null
+  for (const principal of principalsOf(subject, roles))
+    for (const acl of table.acls.about(principal, need.resourceType, need.resourceName)) {
+      if (!coversOperation(acl, operation) || !coversHost(acl, subject)) continue
+      if (acl.permission === 'DENY') return { isAllowed: false, by: acl }
+      allowing ??= acl
+    }
+  if (allowing !== null) return { isAllowed: true, by: allowing }
+
+  const role = roles.find(name => BUILT_IN_ROLES.get(name)?.grants(need))
+  return role === undefined ? NOTHING_ALLOWS : { isAllowed: true, by: { role } }
+}
+
+/** True if there is a topic, or could be one, that the subject may write. Such a subject gets a producer id. */
+export function writesSomeTopic(table: SecurityTable, subject: Subject): boolean {
+  for (const principal of principalsOf(subject, rolesOf(table, subject.principal)))
+    for (const acl of table.acls.of(principal, 'TOPIC')) {
+      if (acl.permission === 'DENY') continue
+      // No topic has this character, so that no literal rule denies the name.
+      const name = acl.patternType === 'PREFIXED' ? `${acl.resourceName}\0` : acl.resourceName
+      if (authorize(table, subject, onTopic('WRITE', name)).isAllowed) return true
+    }
+  return false
+}
+
+export function implies(given: Operation, wanted: Operation): boolean {
+  return IMPLIED[given] === wanted
+}
+
+function rolesOf(table: SecurityTable, principal: string): readonly string[] {
+  const name = table.users.size === 0 ? null : userNameOf(principal)
+  return (name === null ? undefined : table.users.get(name))?.roles ?? []
+}
+
+function principalsOf({ principal }: Subject, roles: readonly string[]): string[] {
+  return [principal, EVERY_USER, ...roles.map(role => `${ROLE}${role}`)]
+}
+
+function coversOperation({ operation, permission }: Acl, wanted: Operation): boolean {
+  return operation === wanted || operation === 'ALL' || (permission === 'ALLOW' && implies(operation, wanted))
+}
+
+function coversHost({ host }: Acl, { address }: Subject): boolean {
+  return host === EVERY || plainAddress(host) === plainAddress(address)
+}
+
+export function verdictText({ by }: Verdict): string {
+  if (by === null) return 'no rule allows it'
+  return 'role' in by ? `the role ${by.role} allows it` : aclText(by)
+}

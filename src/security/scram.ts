@@ -1,0 +1,139 @@
+import { createHash, createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto'
+import { promisify } from 'node:util'
+import type { Credential, ScramMechanism } from './user.ts'
+
+/** As Kafka has them. */
+export const SCRAM_ITERATIONS = { min: 4_096, max: 16_384 } as const
+const SALT_BYTES = 24
+const HASHES = {
+  'SCRAM-SHA-256': { name: 'sha256', bytes: 32 },
+  'SCRAM-SHA-512': { name: 'sha512', bytes: 64 },
+} as const
+
+/** A login is refused. The message is for the audit log: the client gets one text for all causes. */
+export class LoginRefused extends Error {
+  override name = 'LoginRefused'
+}
+
+export function isScram(mechanism: string): mechanism is ScramMechanism {
+  return Object.hasOwn(HASHES, mechanism)
+}
+
+/** Compares in a time that says nothing about where the two differ. */
+export function isSameSecret(one: Uint8Array, other: Uint8Array): boolean {
+  return one.length === other.length && timingSafeEqual(one, other)
+}
+
+export async function scramCredential(
+  mechanism: ScramMechanism,
+  password: string,
+  salt: Buffer = randomBytes(SALT_BYTES),
+  iterations: number = SCRAM_ITERATIONS.min,
+): Promise<Credential> {
+  const { name, bytes } = HASHES[mechanism]
+  const salted = await promisify(pbkdf2)(password, salt, iterations, bytes, name)
+  return saltedCredential(mechanism, salted, salt, iterations)
+}
+
+/** Makes what a server keeps of a salted password (RFC 5802). The salted password itself would be enough to log in. */
+export function saltedCredential(
+  mechanism: ScramMechanism,
+  salted: Buffer,
+  salt: Buffer,
+  iterations: number,
+): Credential {
+  const storedKey = hash(mechanism, hmac(mechanism, salted, 'Client Key'))
+  const parts = [salt, storedKey, hmac(mechanism, salted, 'Server Key')]
+  return { iterations, verifier: parts.map(part => part.toString('base64')).join('.') }
+}
+
+export async function isScramPassword(
+  mechanism: ScramMechanism,
+  known: Credential,
+  password: string,
+): Promise<boolean> {
+  const { verifier } = await scramCredential(mechanism, password, partsOf(known).salt, known.iterations)
+  return isSameSecret(Buffer.from(verifier), Buffer.from(known.verifier))
+}
+
+/** Returns a credential that no password fits. With the same `seed` it has the same salt, so that an unknown user looks like a known one. */
+export function decoyCredential(mechanism: ScramMechanism, seed: string): Credential {
+  const salt = hash(mechanism, Buffer.from(seed)).subarray(0, SALT_BYTES)
+  return saltedCredential(mechanism, randomBytes(32), salt, SCRAM_ITERATIONS.min)
+}
+
+const SASL_NAME = '(?:[^=,\\0]|=2C|=3D)+'
+const CLIENT_FIRST = new RegExp(
+  `^([ny],(?:a=(${SASL_NAME}))?,)(n=(${SASL_NAME}),r=([!-+\\--~]{1,1000})((?:,[^,]*)*))$`,
+)
+const CLIENT_FINAL = /^(c=([^,]*),r=([^,]*)(?:,[^,]*)*),p=([\w+/=]+)$/
+const MESSAGE_BYTES_MAX = 4_096
+
+/** The server's side of one SCRAM login (RFC 5802). Both steps throw {@link LoginRefused}. */
+export class ScramExchange {
+  readonly name: string
+  readonly serverFirst: string
+  readonly #mechanism: ScramMechanism
+  readonly #credential: Credential
+  readonly #header: string
+  readonly #clientFirst: string
+  readonly #nonce: string
+
+  /** Takes the client's first message. */
+  constructor(mechanism: ScramMechanism, message: Buffer, credentialOf: (name: string) => Credential) {
+    const [, header, actsAs, bare, name, nonce, extensions] = partsIn(message, CLIENT_FIRST)
+    if (actsAs !== undefined && actsAs !== name) throw new LoginRefused('it wants to act as another user')
+    if (/,tokenauth=true/i.test(extensions!)) throw new LoginRefused('there are no delegation tokens')
+    this.name = unescapedName(name!)
+    this.#mechanism = mechanism
+    this.#credential = credentialOf(this.name)
+    this.#header = header!
+    this.#clientFirst = bare!
+    this.#nonce = `${nonce}${randomBytes(18).toString('hex')}`
+    const { salt } = partsOf(this.#credential)
+    this.serverFirst = `r=${this.#nonce},s=${salt.toString('base64')},i=${this.#credential.iterations}`
+  }
+
+  /** Takes the client's proof. Returns the server's last message. */
+  finish(message: Buffer): string {
+    const [, withoutProof, binding, nonce, proof] = partsIn(message, CLIENT_FINAL)
+    // librdkafka before 2.6.1 puts its own nonce in front once more.
+    if (!nonce!.endsWith(this.#nonce)) throw new LoginRefused('its nonce is of another exchange')
+    if (binding !== Buffer.from(this.#header).toString('base64'))
+      throw new LoginRefused('its two messages have different headers')
+
+    const mechanism = this.#mechanism
+    const { storedKey, serverKey } = partsOf(this.#credential)
+    const said = `${this.#clientFirst},${this.serverFirst},${withoutProof}`
+    const signature = hmac(mechanism, storedKey, said)
+    const given = Buffer.from(proof!, 'base64')
+    const clientKey = given.map((byte, i) => byte ^ (signature[i] ?? 0))
+    if (!isSameSecret(hash(mechanism, clientKey), storedKey))
+      throw new LoginRefused('the user or the password is wrong')
+    return `v=${hmac(mechanism, serverKey, said).toString('base64')}`
+  }
+}
+
+export function unescapedName(name: string): string {
+  return name.replaceAll('=2C', ',').replaceAll('=3D', '=')
+}
+
+function partsIn(message: Buffer, form: RegExp): RegExpExecArray {
+  const parts = message.length > MESSAGE_BYTES_MAX ? null : form.exec(message.toString())
+  if (parts === null) throw new LoginRefused('its message is not of the form of SCRAM')
+  return parts
+}
+
+function partsOf({ verifier }: Credential): { salt: Buffer; storedKey: Buffer; serverKey: Buffer } {
+  const [salt = '', storedKey = '', serverKey = ''] = verifier.split('.')
+  const bytes = (text: string): Buffer => Buffer.from(text, 'base64')
+  return { salt: bytes(salt), storedKey: bytes(storedKey), serverKey: bytes(serverKey) }
+}
+
+function hash(mechanism: ScramMechanism, bytes: Uint8Array): Buffer {
+  return createHash(HASHES[mechanism].name).update(bytes).digest()
+}
+
+function hmac(mechanism: ScramMechanism, key: Buffer, text: string): Buffer {
+  return createHmac(HASHES[mechanism].name, key).update(text).digest()
+}

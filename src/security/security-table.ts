@@ -1,0 +1,68 @@
+import type { Acl } from './acl.ts'
+import { AclTable } from './acl-table.ts'
+import type { Mode } from './mode.ts'
+import { OPEN } from './mode.ts'
+import { ADMIN } from './roles.ts'
+import type { User } from './user.ts'
+
+/** A change of one row. */
+export type SecurityChange =
+  | { readonly kind: 'modeSet'; readonly mode: Mode }
+  | { readonly kind: 'userSet'; readonly user: User }
+  | { readonly kind: 'userRemoved'; readonly name: string }
+  | { readonly kind: 'aclAdded' | 'aclRemoved'; readonly acl: Acl }
+
+/** The mode, the users and the ACLs of a cluster: a part of its metadata. */
+export class SecurityTable {
+  #mode = OPEN
+  readonly #users = new Map<string, User>()
+  readonly #admins = new Set<string>()
+  readonly acls = new AclTable()
+  /** Grows with each change of a user. */
+  usersRevision = 0
+
+  get mode(): Mode {
+    return this.#mode
+  }
+
+  get users(): ReadonlyMap<string, User> {
+    return this.#users
+  }
+
+  /** Names of the users with the role `admin`. */
+  get admins(): ReadonlySet<string> {
+    return this.#admins
+  }
+
+  /** Returns the row as it was before; null: there was none. */
+  write(change: SecurityChange): SecurityChange | null {
+    if (change.kind === 'modeSet') {
+      const mode = this.#mode
+      this.#mode = change.mode
+      return mode === OPEN ? null : { kind: 'modeSet', mode }
+    }
+    if ('acl' in change) {
+      if (change.kind === 'aclAdded') this.acls.add(change.acl)
+      else this.acls.remove(change.acl)
+      return change.kind === 'aclAdded' ? null : { kind: 'aclAdded', acl: change.acl }
+    }
+
+    const name = change.kind === 'userSet' ? change.user.name : change.name
+    const user = this.#users.get(name)
+    this.usersRevision += 1
+    if (change.kind === 'userSet') this.#users.set(name, change.user)
+    else this.#users.delete(name)
+    if (this.#users.get(name)?.roles.includes(ADMIN)) this.#admins.add(name)
+    else this.#admins.delete(name)
+    return user === undefined ? null : { kind: 'userSet', user }
+  }
+
+  /** Returns the changes that fill an empty table with the same. */
+  rows(): SecurityChange[] {
+    return [
+      ...(this.#mode === OPEN ? [] : [{ kind: 'modeSet', mode: this.#mode } as const]),
+      ...this.#users.values().map(user => ({ kind: 'userSet', user }) as const),
+      ...this.acls.all().map(acl => ({ kind: 'aclAdded', acl }) as const),
+    ]
+  }
+}

@@ -1,0 +1,145 @@
+import type { AccessParts } from './access.ts'
+import { Access } from './access.ts'
+import type { AuditLine, Lacking } from './audit.ts'
+import { Audit } from './audit.ts'
+import type { Caller, Origin } from './caller.ts'
+import { isAnonymous, userNameOf } from './caller.ts'
+import type { PrincipalMapper } from './certificate-names.ts'
+import { principalMapper } from './certificate-names.ts'
+import type { Mode } from './mode.ts'
+import { Passwords } from './passwords.ts'
+import { decoyCredential, LoginRefused } from './scram.ts'
+import type { SecurityTable } from './security-table.ts'
+import type { Credential, ScramMechanism } from './user.ts'
+
+/** The answer to a wrong login comes no sooner than this, whatever was wrong (KIP-306). */
+const FAILURE_MS = 400
+/** A connection that has lost its login ends after this time. The answer to the request that took the login away still gets out. */
+const GRACE_MS = 300
+
+export type SecurityClock = {
+  epoch(): number
+  monotonic(): number
+  timer(delayMs: number, callback: () => void): unknown
+}
+
+export type SecurityParts = {
+  readonly table: () => SecurityTable
+  readonly clock: SecurityClock
+  /** The mode in force at this node. Left out: that of the table. */
+  readonly mode?: () => Mode
+  readonly tell?: (line: AuditLine) => void
+  /** Left out: the common name is the user. */
+  readonly userOfCertificate?: PrincipalMapper
+  /** Returns a text that is the same on all nodes, and that outsiders cannot compute. */
+  readonly seedOf: (name: string) => string
+}
+
+/** A connection that is served. `credentialsVersion` null: its user has no row. */
+type Served = {
+  readonly caller: Caller
+  readonly credentialsVersion: number | null
+  readonly end: () => void
+}
+
+/** Entry point of this room: logins and rights at one node. */
+export class Security implements AccessParts {
+  readonly audit: Audit
+  readonly userOfCertificate: PrincipalMapper
+  readonly #parts: SecurityParts
+  readonly #passwords = new Passwords()
+  readonly #served = new Set<Served>()
+  #lookedAt: readonly unknown[] = []
+
+  constructor(parts: SecurityParts) {
+    this.#parts = parts
+    this.audit = new Audit(parts.clock, parts.tell ?? (() => {}))
+    this.userOfCertificate = parts.userOfCertificate ?? principalMapper(null)
+  }
+
+  get table(): SecurityTable {
+    return this.#parts.table()
+  }
+
+  get mode(): Mode {
+    return this.#parts.mode?.() ?? this.table.mode
+  }
+
+  accessOf(caller: Caller): Access {
+    return new Access(caller, this)
+  }
+
+  /** Says what the mode requires and the caller lacks; null: nothing. */
+  lackOf(caller: Caller): Lacking['lacks'] | null {
+    const { tls, login } = this.mode
+    if (tls === 'required' && !caller.isEncrypted) return 'tls'
+    return login === 'required' && isAnonymous(caller) ? 'login' : null
+  }
+
+  /** Throws {@link LoginRefused}. */
+  async checkPassword(name: string, password: string, { address }: Origin): Promise<void> {
+    const user = this.table.users.get(name)
+    const isRight = user !== undefined && (await this.#passwords.isRight(user, password, address))
+    // The password may have been changed during its check.
+    if (!isRight || this.versionOf(name) !== user.credentialsVersion)
+      throw new LoginRefused('the user or the password is wrong')
+  }
+
+  scramCredential(mechanism: ScramMechanism, name: string): Credential {
+    // Made for known users too, so that both take the same time.
+    const decoy = decoyCredential(mechanism, this.#parts.seedOf(name))
+    return this.table.users.get(name)?.credentials[mechanism] ?? decoy
+  }
+
+  /** Returns the version of a user's credentials; null: there is no such user. */
+  versionOf(name: string | null): number | null {
+    return (name === null ? undefined : this.table.users.get(name))?.credentialsVersion ?? null
+  }
+
+  /** Notes a failed login. Resolves when it may be answered. `began`: on the monotonic clock. */
+  failed(
+    origin: Origin,
+    mechanism: string,
+    name: string | null,
+    cause: string,
+    began: number,
+  ): Promise<void> {
+    const { clock } = this.#parts
+    this.audit.loginFailed(origin, mechanism, this.versionOf(name) === null ? null : name, cause)
+    return new Promise(resolve => clock.timer(Math.max(0, began + FAILURE_MS - clock.monotonic()), resolve))
+  }
+
+  /** Notes that a caller is being served, until the returned function is called. `end` cuts it off. */
+  serving(caller: Caller, end: () => void): () => void {
+    const served = { caller, end, credentialsVersion: this.versionOf(userNameOf(caller.principal)) }
+    this.#served.add(served)
+    return () => void this.#served.delete(served)
+  }
+
+  /** Returns the callers that are served now, or were in the last `ms`, and have no TLS or no login. */
+  lackingWithin(ms: number): Lacking[] {
+    for (const { caller } of this.#served) this.audit.served(caller)
+    return this.audit.lackingWithin(ms)
+  }
+
+  /** Cuts off those who would not get in any more. To be called when the metadata has changed. */
+  review(): void {
+    const { table, mode } = this
+    const state = [table, table.usersRevision, mode]
+    if (state.every((part, i) => part === this.#lookedAt[i])) return
+    this.#lookedAt = state
+    for (const served of this.#served) {
+      if (this.#holds(served)) continue
+      this.#served.delete(served)
+      this.#parts.clock.timer(GRACE_MS, served.end)
+    }
+  }
+
+  #holds({ caller, credentialsVersion }: Served): boolean {
+    if (this.lackOf(caller) !== null) return false
+    if (credentialsVersion === null) return true
+    const user = this.table.users.get(userNameOf(caller.principal)!)
+    if (user?.credentialsVersion !== credentialsVersion) return false
+    return caller.tokenId === undefined || user.tokens.some(({ id }) => id === caller.tokenId)
+  }
+}

@@ -1,0 +1,34 @@
+import type { Controller } from '../../controller/controller.ts'
+import { ownWrite } from '../../controller/proposer.ts'
+import { CALLERS_ARE_KNOWN } from '../../metadata/features.ts'
+import type { MetadataState } from '../../metadata-node/metadata-state.ts'
+import { settingsOf } from '../../security/mode.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
+
+/**
+ * Returns a function with which a controller writes its security mode into the metadata, if that has an older one: in a new cluster that is to be
+ * secure, and after a recovery from older metadata.
+ */
+export function modeDuty(
+  controller: Controller,
+  metadata: MetadataState,
+  nodeSecurity: NodeSecurity,
+): () => void {
+  let isWriting = false
+  return () => {
+    const duties = controller.dutiesOrNull
+    const isPossible = metadata.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
+    if (duties === null || isWriting || !isPossible || !nodeSecurity.isAheadOfMetadata) return
+
+    isWriting = true
+    const { mode } = nodeSecurity.security
+    const intent = { type: 'SetSecurityModeCommand', settings: settingsOf(mode), after: mode.since } as const
+    // Not in the midst of applying a command. If it fails, the next change or the next controller tries again.
+    Promise.resolve()
+      .then(() => duties.proposer.propose(intent, ownWrite('security mode')))
+      .catch(() => {})
+      .finally(() => {
+        isWriting = false
+      })
+  }
+}

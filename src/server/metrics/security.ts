@@ -1,0 +1,45 @@
+import { AUDIT_KINDS } from '../../security/audit.ts'
+import { SECURE } from '../../security/mode.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
+import type { Exposition } from './exposition.ts'
+
+export function securityMetrics(scrape: Exposition, { security, watch }: NodeSecurity): void {
+  scrape.gauges(
+    {
+      name: 'dmq_certificate_expiry_timestamp_seconds',
+      help: 'When a certificate of this node expires, or one of its issuers.',
+      labels: ['use'],
+    },
+    tell => {
+      for (const [use, expiresAt] of watch.expiries) tell(expiresAt / 1_000, { use })
+    },
+  )
+  scrape.gauge(
+    {
+      name: 'dmq_certificate_files_bad',
+      help: 'Certificates whose files are bad now. The old ones stay in force.',
+    },
+    () => watch.faults,
+  )
+  scrape.gauges(
+    {
+      name: 'dmq_security_strict',
+      help: '1: TLS or a login is required, or rights are enforced.',
+      labels: ['setting'],
+    },
+    tell => {
+      for (const setting of ['tls', 'login', 'rights'] as const)
+        tell(Number(security.mode[setting] === SECURE[setting]), { setting })
+    },
+  )
+  scrape.counters(
+    {
+      name: 'dmq_audit_events_total',
+      help: 'Logins, failed logins, refusals, and what would be refused.',
+      labels: ['kind'],
+    },
+    tell => {
+      for (const kind of AUDIT_KINDS) tell(security.audit.countOf(kind), { kind })
+    },
+  )
+}

@@ -1,0 +1,173 @@
+import { isIP } from 'node:net'
+import { FatalError, lineOf } from '../../base/errors.ts'
+import type { HttpOptions } from '../../io/http-client.ts'
+import { isLoopback } from '../../io/ip-address.ts'
+import type { PemFiles } from '../../io/tls/certificate-set.ts'
+import { CertificateSet } from '../../io/tls/certificate-set.ts'
+import { Certificates, readTlsFolder } from '../../io/tls/certificates.ts'
+import type { Dial } from '../../io/tls/node-dialer.ts'
+import { nodeDialer } from '../../io/tls/node-dialer.ts'
+import { namesOf } from '../../io/tls/peer.ts'
+import type { World } from '../../io/world.ts'
+import type { Image } from '../../metadata/image.ts'
+import type { CertificateView } from '../../protocol/rest/security-schemas.ts'
+import type { AuditLine } from '../../security/audit.ts'
+import type { NodeName } from '../../security/caller.ts'
+import { nodeText } from '../../security/caller.ts'
+import type { PrincipalMapper } from '../../security/certificate-names.ts'
+import {
+  commonNameIn,
+  namesNode,
+  nodesIn,
+  nodeUri,
+  principalMapper,
+} from '../../security/certificate-names.ts'
+import { modeText } from '../../security/mode.ts'
+import { claimsOf } from '../../security/node-claim.ts'
+import { Security } from '../../security/security.ts'
+import type { SecurityTable } from '../../security/security-table.ts'
+import type { Log } from '../log/logger.ts'
+import type { NodeSetup } from '../node-setup.ts'
+import type { Options } from '../options/options.ts'
+import { CertificateWatch } from './certificate-watch.ts'
+import { KeptMode } from './kept-mode.ts'
+
+/** Certificates, logins and rights of one node, of either kind. */
+export class NodeSecurity {
+  readonly security: Security
+  readonly watch: CertificateWatch
+  /** Null: the node has none. */
+  readonly certificates: Certificates | null
+  /** For streams to other nodes; null: plain connections. */
+  readonly dial: Dial | null
+  /** For requests to other nodes. */
+  readonly http: HttpOptions
+  readonly #setup: NodeSetup
+  readonly #kept: KeptMode
+  readonly #image: () => Image
+  #toldMode = ''
+
+  /** Throws {@link FatalError} if the options or the certificates do not allow a start. */
+  constructor(
+    options: Options,
+    setup: NodeSetup,
+    { disk, clock }: Pick<World, 'disk' | 'clock'>,
+    image: () => Image,
+  ) {
+    const { self, identity, key, log, folder } = setup
+    const node = { kind: identity.kind, id: self.id }
+    const table = (): SecurityTable => image().security
+    const { tlsDir } = options
+    if (options.secure === 'true' && tlsDir === null)
+      throw new FatalError(
+        '--secure needs certificates. Make them with dmq cert create, and name the folder of this node with --tls-dir',
+      )
+
+    this.#setup = setup
+    this.#image = image
+    this.#kept = new KeptMode(disk, folder, table, options.secure === 'true')
+    this.watch = new CertificateWatch(clock, log)
+    this.security = new Security({
+      table,
+      clock,
+      mode: () => this.#kept.mode,
+      tell: auditLogger(log),
+      userOfCertificate: mapperOf(options),
+      seedOf: name => key.prove('decoy', name),
+    })
+
+    const check = (files: PemFiles): CertificateSet =>
+      ofNode(new CertificateSet(files, clock.epoch(), true), files, node, self.host)
+    const certificates = tlsDir === null ? null : new Certificates(() => readTlsFolder(tlsDir), check)
+    this.certificates = certificates && this.watch.add('node', certificates)
+    this.dial =
+      certificates &&
+      nodeDialer({
+        certificates,
+        isExpected: (names, { kind, id }) => namesNode(names, kind, id),
+        mayBePlain: () => this.security.mode.tls !== 'required',
+      })
+    this.http = { dial: this.dial, identify: claimsOf(node, key) }
+    this.refuseUnfitStart()
+  }
+
+  /** Throws {@link FatalError}. To be called again when the metadata on the disk is read. */
+  refuseUnfitStart(): void {
+    if (this.security.mode.tls === 'required' && this.certificates === null)
+      throw new FatalError(
+        'this cluster requires TLS, and this node has no certificate. Name its folder with --tls-dir; dmq cert create makes one',
+      )
+    if (this.#kept.isByOption && this.#image().topicCount > 0)
+      throw new FatalError(
+        `--secure is for new clusters, and ${this.#setup.folder} is of an open one: its clients would be cut off. Start without --secure (dmq server: with --insecure), and take the steps of docs/operating/securing.md`,
+      )
+  }
+
+  /** True if the metadata has an older mode than this node, or none. */
+  get isAheadOfMetadata(): boolean {
+    return this.security.mode !== this.security.table.mode
+  }
+
+  /** `isCurrent`: the node has caught up with the controller. */
+  metadataChanged(isCurrent = false): void {
+    const { log } = this.#setup
+    this.security.review()
+    let fault = ''
+    try {
+      this.#kept.keep()
+    } catch (error) {
+      fault = `the security mode cannot be written to the disk: ${lineOf(error)}`
+    }
+    if (isCurrent && this.isAheadOfMetadata && !this.#kept.isByOption)
+      fault = `the metadata has an older security mode than this node has seen. Was it restored? Here ${modeText(this.security.mode)}, until dmq security set says otherwise`
+    if (fault !== '' && fault !== this.#toldMode) log('error', 'security.kept', fault)
+    this.#toldMode = fault
+  }
+
+  get certificate(): CertificateView | null {
+    if (this.certificates === null) return null
+    const { own, expiresAt, anchors } = this.certificates.current
+    const nameOf = (subject = ''): string => commonNameIn(subject) ?? subject.replaceAll('\n', ',')
+    return { expiresAt, issuer: nameOf(own.issuer), trusted: anchors.map(({ subject }) => nameOf(subject)) }
+  }
+
+  /** Warns if other machines reach the REST API of a cluster that lets everybody in. */
+  async warnIfOpen(host: string): Promise<void> {
+    if ((await isLoopback(host)) !== false || this.security.mode.login === 'required') return
+    const text = `anybody who reaches this node at ${host} may use its REST API without a login. See docs/operating/securing.md`
+    this.#setup.log('warn', 'security.open', text, { host })
+  }
+}
+
+function ofNode(set: CertificateSet, { cert }: PemFiles, node: NodeName, host: string): CertificateSet {
+  const names = namesOf(set.own)
+  if (!namesNode(names, node.kind, node.id)) {
+    const named = nodesIn(names).map(nodeText).join(', ') || 'no node'
+    throw new FatalError(
+      `${cert.from} names ${named}, and this is ${nodeText(node)}. Its certificate needs the URI ${nodeUri(node)} among its alternative names`,
+    )
+  }
+  if ((isIP(host) === 0 ? set.own.checkHost(host) : set.own.checkIP(host)) === undefined)
+    throw new FatalError(
+      `${cert.from} is not for ${host}, the host at which others reach this node. It has: ${names.altNames}`,
+    )
+  return set
+}
+
+function mapperOf({ principalMappingRules }: Options): PrincipalMapper {
+  try {
+    return principalMapper(principalMappingRules)
+  } catch (error) {
+    throw new FatalError(`ssl.principal.mapping.rules: ${lineOf(error)}`)
+  }
+}
+
+function auditLogger(log: Log): (line: AuditLine) => void {
+  return ({ kind, text, fields, untold }) =>
+    log(
+      kind === 'login' ? 'info' : 'warn',
+      `audit.${kind}`,
+      untold === 0 ? text : `${text} (and ${untold} more of this kind since the last line)`,
+      { ...fields, untold },
+    )
+}

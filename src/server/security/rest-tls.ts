@@ -1,0 +1,30 @@
+import { lookup } from 'node:dns/promises'
+import type { Socket } from 'node:net'
+import type { FastifyInstance } from 'fastify'
+import { listen } from '../../api/http/app.ts'
+import type { NodeAddress } from '../../base/node-address.ts'
+import type { OnClosing } from '../../io/closing.ts'
+import type { Certificates } from '../../io/tls/certificates.ts'
+import { TlsAcceptor } from '../../io/tls/tls-acceptor.ts'
+
+/** Begins to serve REST. With certificates, one port takes HTTPS and HTTP: probes need no TLS, and the mode decides about the rest. */
+export async function listenForRest(
+  app: FastifyInstance,
+  { host, port }: NodeAddress,
+  { certificates, onClosing }: { readonly certificates: Certificates | null; readonly onClosing: OnClosing },
+): Promise<void> {
+  if (certificates === null) return listen(app, host, port)
+
+  const { server } = app
+  const serving = server.listeners('connection') as ((socket: Socket) => void)[]
+  const acceptor = new TlsAcceptor(
+    { certificates, clientAuth: 'requested', takesPlain: true, onClosing },
+    socket => {
+      for (const serve of serving) serve.call(server, socket)
+    },
+  )
+  server.removeAllListeners('connection').on('connection', socket => acceptor.take(socket))
+  app.addHook('preClose', async () => acceptor.close())
+  // For this name Fastify would open a second server, without TLS.
+  return listen(app, host === 'localhost' ? (await lookup(host, { order: 'ipv4first' })).address : host, port)
+}

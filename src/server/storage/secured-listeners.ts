@@ -1,0 +1,171 @@
+import type { LoginOptions } from '../../api/kafka/login/login.ts'
+import type { Mechanism, VerifyBearer } from '../../api/kafka/login/mechanisms.ts'
+import { MECHANISMS } from '../../api/kafka/login/mechanisms.ts'
+import { FatalError } from '../../base/errors.ts'
+import type { Clock } from '../../io/clock.ts'
+import { isLoopback } from '../../io/ip-address.ts'
+import type { Listener } from '../../io/request-server.ts'
+import type { PemFiles } from '../../io/tls/certificate-set.ts'
+import { CertificateSet } from '../../io/tls/certificate-set.ts'
+import { Certificates, readPem, readTlsFolder } from '../../io/tls/certificates.ts'
+import type { TlsAcceptorOptions } from '../../io/tls/tls-acceptor.ts'
+import type { Mode } from '../../security/mode.ts'
+import type { Log } from '../log/logger.ts'
+import type { Options } from '../options/options.ts'
+import { OPTIONS } from '../options/options.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
+import type { KafkaListener } from './kafka-listeners.ts'
+
+const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const
+type Protocol = (typeof PROTOCOLS)[number]
+
+export type SecuredListener = KafkaListener & Pick<Listener, 'tls'> & { readonly protocol: Protocol }
+
+type Parts = { readonly nodeSecurity: NodeSecurity; readonly clock: Clock; readonly log: Log }
+
+/** Gives each listener its protocol, by Kafka's options. Throws {@link FatalError} if they make no sense. */
+export async function securedListeners(
+  given: readonly KafkaListener[],
+  options: Options,
+  parts: Parts,
+): Promise<{ readonly listeners: readonly SecuredListener[]; readonly login: LoginOptions }> {
+  const named = protocolMap(options.protocolMap ?? '')
+  const hasCertificate = options.keystore !== null || options.tlsDir !== null
+  const protocols = given.map(
+    ({ name }) => named.get(name.toUpperCase()) ?? usualProtocol(name, options, hasCertificate, parts.log),
+  )
+  const certificates = protocols.some(protocol => protocol.endsWith('SSL'))
+    ? certificatesOf(options, parts)
+    : null
+
+  const listeners = given.map((listener, i): SecuredListener => {
+    const protocol = protocols[i]!
+    if (!protocol.endsWith('SSL')) return { ...listener, protocol }
+    // As in Kafka, the option is not for listeners with SASL.
+    const clientAuth = protocol === 'SSL' ? (options.clientAuth as TlsAcceptorOptions['clientAuth']) : 'none'
+    return { ...listener, protocol, tls: { certificates: certificates!, clientAuth } }
+  })
+  const withSasl = listeners.filter(({ protocol }) => protocol.startsWith('SASL'))
+  const mechanisms = withSasl.length === 0 ? [] : mechanismsOf(options)
+  const verifyBearer = mechanisms.includes('OAUTHBEARER') ? await verifierOf(options) : undefined
+  return {
+    listeners,
+    login: {
+      mechanisms: new Map(withSasl.map(({ name }) => [name, mechanisms])),
+      lifetimeMs: options.reauthMs!,
+      verifyBearer,
+    },
+  }
+}
+
+function protocolMap(text: string): Map<string, Protocol> {
+  const pairs = partsOf(text).map(pair => {
+    const [name, given, more] = pair.split(':').map(part => part.trim())
+    const protocol = PROTOCOLS.find(one => one === given)
+    if (protocol !== undefined && more === undefined) return [name!, protocol] as const
+    throw new FatalError(
+      `listener.security.protocol.map: expected NAME:PROTOCOL with one of ${PROTOCOLS.join(', ')}, got ${JSON.stringify(pair)}`,
+    )
+  })
+  return new Map(pairs)
+}
+
+function partsOf(text: string): string[] {
+  return text
+    .toUpperCase()
+    .split(',')
+    .map(part => part.trim())
+    .filter(part => part !== '')
+}
+
+function usualProtocol(name: string, { secure }: Options, hasCertificate: boolean, log: Log): Protocol {
+  const protocol =
+    PROTOCOLS.find(one => one === name.toUpperCase()) ?? (secure === 'true' ? 'SASL_SSL' : 'PLAINTEXT')
+  if (hasCertificate || !protocol.endsWith('SSL')) return protocol
+  // Earlier releases gave names no meaning, and a proxy may have added the TLS.
+  log(
+    'warn',
+    'kafka.open',
+    `listener ${name} has neither TLS nor a login, whatever its name: this node has no certificate. Give --tls-dir`,
+    { listener: name },
+  )
+  return 'PLAINTEXT'
+}
+
+function mechanismsOf({ saslMechanisms, oauthKeysUrl }: Options): Mechanism[] {
+  if (saslMechanisms === null) return MECHANISMS.filter(one => one !== 'OAUTHBEARER' || oauthKeysUrl !== null)
+  return partsOf(saslMechanisms).map(given => {
+    const mechanism = MECHANISMS.find(one => one === given)
+    if (mechanism !== undefined) return mechanism
+    throw new FatalError(
+      `sasl.enabled.mechanisms: expected some of ${MECHANISMS.join(', ')}, got ${JSON.stringify(given)}`,
+    )
+  })
+}
+
+/** Those of the node, unless clients are to see another one, or have another issuer. */
+function certificatesOf(
+  { keystore, truststore, tlsDir }: Options,
+  { nodeSecurity, clock }: Parts,
+): Certificates {
+  if (keystore === null && tlsDir === null)
+    throw new FatalError(
+      'a listener has TLS, and this node has no certificate. Give --tls-dir, or --ssl-keystore-location',
+    )
+  if (keystore === null && truststore === null) return nodeSecurity.certificates!
+
+  const read = (): PemFiles => {
+    const ofNode = tlsDir === null ? null : readTlsFolder(tlsDir)
+    const own = keystore === null ? null : readPem(keystore)
+    return {
+      cert: own ?? ofNode!.cert,
+      key: own ?? ofNode!.key,
+      ca: truststore === null ? (ofNode?.ca ?? null) : readPem(truststore),
+    }
+  }
+  return nodeSecurity.watch.add(
+    'kafka',
+    new Certificates(read, files => new CertificateSet(files, clock.epoch(), false)),
+  )
+}
+
+async function verifierOf({
+  oauthKeysUrl,
+  oauthIssuer,
+  oauthAudience,
+  oauthSubjectClaim,
+}: Options): Promise<VerifyBearer> {
+  if (oauthKeysUrl === null || oauthIssuer === null || oauthAudience === null)
+    throw new FatalError(
+      `OAUTHBEARER needs all of ${[OPTIONS.oauthKeysUrl, OPTIONS.oauthIssuer, OPTIONS.oauthAudience].map(({ key }) => key).join(', ')}: without one of them, tokens that are meant for others would be good here`,
+    )
+  const { bearerVerifier } = await import('../../io/bearer-tokens.ts')
+  const audiences = oauthAudience.split(',').map(one => one.trim())
+  return bearerVerifier({
+    keysUrl: oauthKeysUrl,
+    issuer: oauthIssuer,
+    audiences,
+    subjectClaim: oauthSubjectClaim!,
+  })
+}
+
+/** Warns of listeners at which other machines may write and read without a login. */
+export async function warnOfOpenListeners(
+  listeners: readonly SecuredListener[],
+  mode: Mode,
+  log: Log,
+): Promise<void> {
+  if (mode.login === 'required') return
+  for (const { name, host, port, protocol, tls } of listeners)
+    if (!protocol.startsWith('SASL') && tls?.clientAuth !== 'required' && (await isLoopback(host)) === false)
+      log(
+        'warn',
+        'kafka.open',
+        `anybody who reaches listener ${name} at ${host}:${port} may write and read all records: nobody has to log in there`,
+        {
+          listener: name,
+          host,
+          port,
+        },
+      )
+}

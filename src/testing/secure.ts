@@ -1,0 +1,87 @@
+import { KAFKA_LISTENER } from '../broker/listener.ts'
+import { RestClient } from '../cli/rest-client.ts'
+import type { ClusterKey } from '../io/cluster-key.ts'
+import type { UserList } from '../protocol/rest/security-schemas.ts'
+import type { Acl, Operation, ResourceType } from '../security/acl.ts'
+import { CLUSTER_NAME, OPERATIONS } from '../security/acl.ts'
+import { allowing, applicationAcls } from '../security/application-acls.ts'
+import { USER } from '../security/caller.ts'
+import { claimsOf } from '../security/node-claim.ts'
+import { credentialsOf } from '../security/passwords.ts'
+import type { AclOptions, SecurityOptions } from './types.ts'
+import { PATIENCE_MS } from './until.ts'
+import { usersOf } from './users.ts'
+
+const SECURITY = '/api/v1/metadata/security'
+
+/** Returns the flags of brokers whose clients have to log in. */
+export function saslFlags(security: SecurityOptions | undefined): Record<string, string> {
+  return security === undefined
+    ? {}
+    : { 'listener-security-protocol-map': `${KAFKA_LISTENER}:SASL_PLAINTEXT` }
+}
+
+/** Returns the header with which the test's own requests count as those of a node. */
+export function claimsFor(key: ClusterKey): ReturnType<typeof claimsOf> {
+  return claimsOf({ kind: 'metadata', id: 0 }, key)
+}
+
+/** Makes the users, and has the cluster refuse everybody else. Resolves with the version of the metadata that has all this. */
+export async function secure(
+  urls: readonly string[],
+  key: ClusterKey,
+  security: SecurityOptions,
+): Promise<number> {
+  const client = new RestClient(urls, PATIENCE_MS, undefined, { identify: claimsFor(key) })
+  try {
+    for (const [name, { password, roles = [], acls: more = [], ...application }] of usersOf(security)) {
+      const principal = `${USER}${name}`
+      const acls = [
+        ...applicationAcls(principal, application),
+        ...more.map(rule => aclOfRule(principal, rule)),
+      ]
+      await client.send({
+        method: 'POST',
+        path: `${SECURITY}/users`,
+        body: { name, secret: false, roles, acls },
+      })
+      // As verifiers, since a test may want a password that is too short for people.
+      await client.send({
+        method: 'PATCH',
+        path: `${SECURITY}/scram`,
+        body: { name, credentials: await credentialsOf(password, true) },
+      })
+    }
+    await client.send({
+      method: 'PATCH',
+      path: SECURITY,
+      body: { login: 'required', rights: 'enforced', force: true },
+    })
+    return (
+      await client.send<UserList>({ method: 'GET', path: `${SECURITY}/users?consistency=linearizable` })
+    ).version
+  } finally {
+    client.close()
+  }
+}
+
+function aclOfRule(
+  principal: string,
+  { operation, topic, group, transactionalId, cluster, deny }: AclOptions,
+): Acl {
+  const named = Object.entries({
+    TOPIC: topic,
+    GROUP: group,
+    TRANSACTIONAL_ID: transactionalId,
+    CLUSTER: cluster ? CLUSTER_NAME : undefined,
+  })
+  const [resource, other] = named.filter(([, name]) => name !== undefined)
+  if (resource === undefined || other !== undefined)
+    throw new Error('a rule has one of topic, group, transactionalId and cluster')
+  if (!Object.hasOwn(OPERATIONS, operation))
+    throw new Error(`operation is ${operation}; expected one of ${Object.keys(OPERATIONS).join(', ')}`)
+  return {
+    ...allowing(principal, operation as Operation, resource[0] as ResourceType, resource[1]!),
+    permission: deny ? 'DENY' : 'ALLOW',
+  }
+}
