@@ -8,6 +8,8 @@ import type { Step } from './stage.ts'
 export type Difference = {
   readonly caseName: string
   readonly step: string
+  /** The user that lacks a right. */
+  readonly by: string | undefined
   readonly path: string
   readonly kafka: Fields[string] | undefined
   readonly dmq: Fields[string] | undefined
@@ -31,10 +33,12 @@ export function compare(kafka: Transcripts, dmq: Transcripts): Verdict {
 
 function differencesIn(caseName: string, kafka: readonly Step[], dmq: readonly Step[]): Difference[] {
   const [theirs, ours] = [kafka, dmq].map(
-    steps => new Map(steps.map(({ name, fields }) => [name, fields])),
+    steps =>
+      new Map(steps.map(({ name, by, fields }) => [by === undefined ? name : `${name}\n${by}`, fields])),
   ) as [Map<string, Fields>, Map<string, Fields>]
-  return [...new Set([...theirs.keys(), ...ours.keys()])].flatMap(step => {
-    const [one, other] = [theirs.get(step) ?? {}, ours.get(step) ?? {}]
+  return [...new Set([...theirs.keys(), ...ours.keys()])].flatMap(key => {
+    const [step, by] = key.split('\n') as [string, string?]
+    const [one, other] = [theirs.get(key) ?? {}, ours.get(key) ?? {}]
     // A case that breaks off on both has compared nothing.
     const paths = [...new Set([...Object.keys(one), ...Object.keys(other)])].filter(
       path => path === 'why' || one[path] !== other[path],
@@ -42,6 +46,7 @@ function differencesIn(caseName: string, kafka: readonly Step[], dmq: readonly S
     return paths.map(path => ({
       caseName,
       step,
+      by,
       path,
       kafka: one[path],
       dmq: other[path],
@@ -62,16 +67,25 @@ function ownerOf(code: string): string {
   return code.slice(0, -'errorCode'.length)
 }
 
-function isMeant({ where }: KnownDifference, { caseName, step, path, circumstance }: Difference): boolean {
+function isMeant(
+  { where }: KnownDifference,
+  { caseName, step, by, path, circumstance }: Difference,
+): boolean {
   return where.some(
-    ({ steps = /./, paths = /./, when = circumstance }) =>
-      when === circumstance && steps.test(`${caseName} / ${step}`) && paths.test(path),
+    ({ steps = /./, paths = /./, when = circumstance, isRefused }) =>
+      (!isRefused || by !== undefined) &&
+      when === circumstance &&
+      steps.test(`${caseName} / ${step}`) &&
+      paths.test(path),
   )
 }
 
 /** Returns differences for people: for each step its first fields, error codes before all others. */
 export function differencesText(differences: readonly Difference[]): string {
-  const steps = Map.groupBy(differences, ({ caseName, step }) => `${caseName} / ${step}`)
+  const steps = Map.groupBy(
+    differences,
+    ({ caseName, step, by }) => `${caseName} / ${step}${by === undefined ? '' : `, by ${by}`}`,
+  )
   return Array.from(steps, ([step, some]) => {
     const first = some
       .toSorted((a, b) => Number(/errorCode$/.test(b.path)) - Number(/errorCode$/.test(a.path)))

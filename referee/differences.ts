@@ -12,6 +12,8 @@ export type KnownDifference = {
     readonly steps?: RegExp
     readonly paths?: RegExp
     readonly when?: Circumstance
+    /** Only for a user that lacks a right. */
+    readonly isRefused?: true
   }[]
 }
 
@@ -185,14 +187,6 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       { steps: /ApiVersions 3: ordinary$/, paths: /^supportedFeatures/ },
       { steps: /ApiVersions \d: ordinary$/, paths: /^supportedFeatures.*minVersion$/ },
       { steps: /^configs of groups/, paths: /configs\[(share|streams|errors\.deadletterqueue)\./ },
-    ],
-  },
-  {
-    what: 'Clients cannot log in, and there are no users',
-    why: 'It is not built yet',
-    where: [
-      { steps: /ApiVersions \d: ordinary$/, paths: /^apiKeys\[(17|36)\]/ },
-      { steps: /AlterUserScramCredentials/, paths: /errorCode$/ },
     ],
   },
   {

@@ -8,6 +8,8 @@ export type Case = {
   readonly brokers?: 2
   /** True: it changes what holds for all, so no other case runs beside it. */
   readonly isAlone?: true
+  /** True or false: it is played only on clusters with rights, or only on those without. */
+  readonly hasRights?: boolean
   readonly play: (stage: Stage) => Promise<unknown>
 }
 
@@ -64,12 +66,13 @@ export async function playAll(system: System, cases: readonly Case[]): Promise<T
 
 /** Plays cases on clusters of the sizes that they need. */
 export async function playOn(
-  start: (brokers: number) => Promise<System>,
+  start: (brokers: number, hasRights: boolean) => Promise<System>,
   cases: readonly Case[],
+  hasRights = false,
 ): Promise<Transcripts> {
   const transcripts: Transcripts = {}
   for (const [brokers, some] of Map.groupBy(cases, ({ brokers = 1 }) => brokers)) {
-    await using system = await start(brokers)
+    await using system = await start(brokers, hasRights)
     await warmUp(system)
     Object.assign(transcripts, await playAll(system, some))
   }

@@ -2,10 +2,11 @@ import { randomBytes } from 'node:crypto'
 import type { AnyApi, RequestOf, ResponseOf } from '../src/protocol/kafka/apis/api.ts'
 import { KAFKA_ERRORS } from '../src/protocol/kafka/error-codes.ts'
 import { until } from '../src/testing/until.ts'
-import { RawClient } from '../test/kafka/raw-client.ts'
+import type { RawClient } from '../test/kafka/raw-client.ts'
 import { createTopics, describeTransactions, findCoordinator, GROUP, metadata, TRANSACTION } from './apis.ts'
 import { FieldReader, type Fields } from './fields.ts'
-import type { System } from './systems.ts'
+import { ADMIN, usersFor } from './rights.ts'
+import { connectTo, type System } from './systems.ts'
 
 /** A request. Fields that are left out have their defaults. */
 export type Given<T> = T extends Buffer
@@ -16,13 +17,14 @@ export type Given<T> = T extends Buffer
       ? { [K in keyof T]?: Given<T[K]> }
       : T
 
-/** What a cluster has answered to one request of a case. */
-export type Step = { readonly name: string; readonly fields: Fields }
+/** What a cluster has answered to one request of a case. `by`: a user that lacks a right for it. */
+export type Step = { readonly name: string; readonly by?: string; readonly fields: Fields }
 export type Topic = { readonly name: string; readonly topicId: string }
 
 const TIMEOUT_MS = 30_000
+const CLOSED = { connection: 'closed' }
 /** APIs whose changes reach the brokers after their answers. */
-const CHANGING = /^(Create|DeleteTopics|Alter|Incremental|Elect|Update|Unregister)/
+const CHANGING = /^(Create|DeleteTopics|DeleteAcls|Alter|Incremental|Elect|Update|Unregister)/
 /** Errors that say nothing but "later". */
 const NOT_YET: readonly number[] = [
   KAFKA_ERRORS.COORDINATOR_LOAD_IN_PROGRESS,
@@ -42,6 +44,8 @@ export class Stage {
   readonly #clients = new Map<string, RawClient>()
   /** The broker that requests go to. */
   broker = 1
+  /** Who asks, where there are rights; null: nobody logs in. Undefined: all users that `usersFor` names. */
+  user: string | null | undefined
 
   constructor(system: System, prefix = newPrefix()) {
     this.#system = system
@@ -66,11 +70,17 @@ export class Stage {
     request: Given<RequestOf<A>>,
     shown: (answer: ResponseOf<A>) => unknown = answer => answer,
   ): Promise<ResponseOf<A>> {
-    const answer = await this.#send(api, version, request)
-    await this.note(
-      `${api.name} ${version}: ${what}`,
-      answer === null ? { connection: 'closed' } : shown(answer),
-    )
+    const name = `${api.name} ${version}: ${what}`
+    const isJudged = this.#system.hasRights && this.user === undefined
+    const { least, lesser } = isJudged
+      ? usersFor(api.name, request as object)
+      : { least: this.user, lesser: [] }
+    for (const user of lesser) {
+      const refusal = await this.#send(api, version, request, user)
+      await this.note(name, refusal === null ? CLOSED : shownOrWhole(refusal, shown), user)
+    }
+    const answer = await this.#send(api, version, request, least)
+    await this.note(name, answer === null ? CLOSED : shown(answer))
     return answer!
   }
 
@@ -87,10 +97,13 @@ export class Stage {
     return answer
   }
 
-  async note(name: string, value: unknown): Promise<void> {
-    const repeats = this.steps.filter(step => step.name.replace(/ \(\d+\)$/, '') === name).length
+  async note(name: string, value: unknown, by?: string): Promise<void> {
+    const repeats = this.steps.filter(
+      step => step.by === by && step.name.replace(/ \(\d+\)$/, '') === name,
+    ).length
     this.steps.push({
       name: repeats === 0 ? name : `${name} (${repeats + 1})`,
+      ...(by === undefined ? {} : { by }),
       fields: await this.#reader.read(value),
     })
   }
@@ -108,10 +121,7 @@ export class Stage {
     client.send(api, version, request as RequestOf<A>)
     return async () => {
       const answer = await answerOf(client, api, version)
-      await this.note(
-        `${api.name} ${version}: ${what}`,
-        answer === null ? { connection: 'closed' } : shown(answer),
-      )
+      await this.note(`${api.name} ${version}: ${what}`, answer === null ? CLOSED : shown(answer))
       return answer!
     }
   }
@@ -120,12 +130,13 @@ export class Stage {
     api: A,
     version: number,
     request: Given<RequestOf<A>>,
+    user: string | null = ADMIN,
   ): Promise<ResponseOf<A> | null> {
     const { answer } = await this.until(`${api.name} is answered`, async () => {
-      const client = await this.#client('')
+      const client = await this.#client('', user)
       client.send(api, version, request as RequestOf<A>)
       const answer = await answerOf(client, api, version)
-      if (answer === null) this.#clients.delete(`${this.broker} `)
+      if (answer === null) this.#clients.delete(`${this.broker} ${user} `)
       return saysLater(answer) ? null : { answer }
     })
     if (CHANGING.test(api.name) && !(request as { validateOnly?: boolean }).validateOnly)
@@ -135,10 +146,9 @@ export class Stage {
     return answer
   }
 
-  async #client(name: string): Promise<RawClient> {
-    const key = `${this.broker} ${name}`
-    if (!this.#clients.has(key))
-      this.#clients.set(key, await RawClient.connect(this.#system.ports[this.broker - 1]!))
+  async #client(name: string, user: string | null = ADMIN): Promise<RawClient> {
+    const key = `${this.broker} ${user} ${name}`
+    if (!this.#clients.has(key)) this.#clients.set(key, await connectTo(this.#system, this.broker, user))
     return this.#clients.get(key)!
   }
 
@@ -211,6 +221,15 @@ async function answerOf<A extends AnyApi>(
     throw error
   } finally {
     clearTimeout(timer)
+  }
+}
+
+/** A refusal may lack what a case looks for. */
+function shownOrWhole<T>(refusal: T, shown: (answer: T) => unknown): unknown {
+  try {
+    return shown(refusal)
+  } catch {
+    return refusal
   }
 }
 

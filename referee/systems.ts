@@ -2,34 +2,100 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { installKafka, startKafka } from '../bench/lib/kafka.ts'
+import {
+  CLUSTER_NAME,
+  OPERATIONS,
+  type Operation,
+  PATTERN_TYPES,
+  PERMISSIONS,
+  RESOURCE_TYPES,
+  type ResourceType,
+} from '../src/security/acl.ts'
 import { Gate } from '../src/testing/gate.ts'
 import { Nodes } from '../src/testing/nodes.ts'
+import { saslFlags, secure } from '../src/testing/secure.ts'
 import { PATIENCE_MS, until } from '../src/testing/until.ts'
 import { RawClient } from '../test/kafka/raw-client.ts'
-import { apiVersions, describeQuorum } from './apis.ts'
+import { logIn } from '../test/kafka/sasl-client.ts'
+import { apiVersions, createAcls, describeQuorum } from './apis.ts'
+import { ADMIN, allUsers, passwordOf } from './rights.ts'
 
 /** A cluster that cases are played on. Its brokers have the ids 1, 2, … and the racks `rack-1`, `rack-2`, … */
 export type System = AsyncDisposable & {
   readonly ports: readonly number[]
+  /** True: clients log in, as the users of `rights.ts`, and have only their rights. */
+  readonly hasRights: boolean
   /** Resolves when every broker acts on all changes that were answered until now. */
   caughtUp(): Promise<void>
 }
 
 const rackOf = (id: number): string => `rack-${id}`
 
-export async function startDmq(brokers: number, gate = new Gate()): Promise<System> {
+/** Opens a connection to a broker. `user` counts where there are rights; null: it does not log in. */
+export async function connectTo(
+  { ports, hasRights }: Pick<System, 'ports' | 'hasRights'>,
+  broker: number,
+  user: string | null = ADMIN,
+): Promise<RawClient> {
+  const client = await RawClient.connect(ports[broker - 1]!)
+  if (!hasRights || user === null) return client
+  const { errorCode, errorMessage } = await logIn(client, {
+    mechanism: 'PLAIN',
+    username: user,
+    password: passwordOf(user),
+  })
+  if (errorCode !== 0) throw new Error(`${user} cannot log in: ${errorMessage}`)
+  return client
+}
+
+async function withRules(system: System): Promise<System> {
+  if (!system.hasRights) return system
+  const creations = [...allUsers()].flatMap(([user, rights]) =>
+    rights.map(right => {
+      const [type, operation] = right.split('.') as [ResourceType, Operation]
+      const resource = {
+        resourceType: RESOURCE_TYPES[type],
+        resourceName: type === 'CLUSTER' ? CLUSTER_NAME : '*',
+        patternType: PATTERN_TYPES.LITERAL,
+      }
+      return {
+        ...resource,
+        principal: `User:${user}`,
+        host: '*',
+        operation: OPERATIONS[operation],
+        permissionType: PERMISSIONS.ALLOW,
+      }
+    }),
+  )
+  const client = await connectTo(system, 1)
+  await client.ask(createAcls, 3, { creations })
+  client.close()
+  await system.caughtUp()
+  return system
+}
+
+export async function startDmq(brokers: number, hasRights = false, gate = new Gate()): Promise<System> {
+  const security = hasRights
+    ? {
+        users: Object.fromEntries(
+          Array.from(allUsers().keys(), user => [user, { password: passwordOf(user) }]),
+        ),
+      }
+    : undefined
   const nodes = await Nodes.start(
     // Kafka's default, which a cluster inside a test shortens.
     {
       brokers,
       controllers: 1,
-      flags: { 'group-heartbeat-interval-ms': '5000' },
+      flags: { 'group-heartbeat-interval-ms': '5000', ...saslFlags(security) },
       controllerFlags: { 'session-timeout-ms': '600000' },
       rackOf,
     },
     gate,
   )
-  return {
+  if (security !== undefined) await nodes.reached(await secure(nodes.controllerUrls, nodes.key, security))
+  return withRules({
+    hasRights,
     ports: nodes.addresses.map(address => Number(address.split(':')[1])),
     async caughtUp() {
       const { version } = nodes.image
@@ -37,11 +103,26 @@ export async function startDmq(brokers: number, gate = new Gate()): Promise<Syst
       await until(isKnown, PATIENCE_MS, () => nodes.lastLogLines)
     },
     [Symbol.asyncDispose]: () => nodes.stop(),
-  }
+  })
+}
+
+function kafkaWithRights(): string[] {
+  const users = [ADMIN, ...allUsers().keys()].map(user => `"user_${user}"="${passwordOf(user)}"`).join(' ')
+  const module = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
+  return [
+    'listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'inter.broker.listener.name=PLAINTEXT',
+    'sasl.enabled.mechanisms=PLAIN',
+    'sasl.mechanism.inter.broker.protocol=PLAIN',
+    `listener.name.plaintext.plain.sasl.jaas.config=${module} username="${ADMIN}" password="${passwordOf(ADMIN)}" ${users};`,
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    // Brokers reach the controllers without a login.
+    `super.users=User:${ADMIN};User:ANONYMOUS`,
+  ]
 }
 
 /** Starts Apache Kafka. It differs from its defaults only where those need three brokers, make cases wait, or are options in DMQ. */
-export async function startApacheKafka(brokers: number): Promise<System> {
+export async function startApacheKafka(brokers: number, hasRights = false): Promise<System> {
   installKafka()
   const folder = mkdtempSync(join(tmpdir(), 'dmq-referee-'))
   const members = await startKafka(folder, brokers, id => [
@@ -53,13 +134,15 @@ export async function startApacheKafka(brokers: number): Promise<System> {
     `transaction.state.log.replication.factor=${brokers}`,
     'transaction.state.log.min.isr=1',
     'metadata.max.idle.interval.ms=10',
+    ...(hasRights ? kafkaWithRights() : []),
   ])
   const ports = members.map(({ port }) => port)
-  const clients = await Promise.all(ports.map(port => RawClient.connect(port)))
+  const clients = await Promise.all(ports.map((_, i) => connectTo({ ports, hasRights }, i + 1)))
 
   // Cases that ask while a look is under way share the next one.
   let [last, next]: [Promise<void>, Promise<void> | null] = [Promise.resolve(), null]
-  return {
+  return withRules({
+    hasRights,
     ports,
     caughtUp() {
       next ??= last.then(() => {
@@ -74,7 +157,7 @@ export async function startApacheKafka(brokers: number): Promise<System> {
       await Promise.all(members.map(member => member.end('SIGKILL')))
       rmSync(folder, { recursive: true, force: true })
     },
-  }
+  })
 }
 
 /** A broker of Kafka tells an offset of the metadata before it has acted on it. When it tells a later one, it has. */

@@ -26,8 +26,11 @@ const REQUIRE =
 const REQUIRED_BUILTINS: Plugin = {
   name: 'required-builtins',
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^node:/ }, ({ path, namespace }) =>
-      namespace === 'builtin' ? { path, external: true } : { path, namespace: 'builtin' },
+    // A dynamic import of the wrapper would have no named exports.
+    onResolve({ filter: /^node:/ }, ({ path, namespace, kind }) =>
+      namespace === 'builtin' || kind === 'dynamic-import'
+        ? { path, external: true }
+        : { path, namespace: 'builtin' },
     )
     onLoad({ filter: /.*/, namespace: 'builtin' }, ({ path }) => ({
       contents: `module.exports = require('${path}')`,

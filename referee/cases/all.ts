@@ -5,11 +5,12 @@ import { CONFIG_CASES } from './configs.ts'
 import { CONSUMER_GROUP_CASES } from './consumer-groups.ts'
 import { FETCH_CASES } from './fetch.ts'
 import { PRODUCE_CASES } from './produce.ts'
+import { SECURITY_CASES } from './security.ts'
 import { TOPIC_CASES } from './topics.ts'
 import { TRANSACTION_CASES } from './transactions.ts'
 
 /** The written cases: for each API the ordinary request, and the ways in which it can be wrong. */
-export const CASES: readonly Case[] = [
+const ALL: readonly Case[] = [
   PRODUCE_CASES,
   FETCH_CASES,
   TOPIC_CASES,
@@ -18,4 +19,9 @@ export const CASES: readonly Case[] = [
   CONSUMER_GROUP_CASES,
   TRANSACTION_CASES,
   CLUSTER_CASES,
+  SECURITY_CASES,
 ].flat()
+
+export const CASES = ALL.filter(({ hasRights }) => hasRights !== true)
+/** For clusters with logins and rights. */
+export const CASES_WITH_RIGHTS = ALL.filter(({ hasRights }) => hasRights !== false)

@@ -2,16 +2,11 @@ import {
   alterClientQuotas,
   alterPartitionReassignments,
   alterReplicaLogDirs,
-  alterUserScramCredentials,
   apiVersions,
-  createAcls,
-  deleteAcls,
-  describeAcls,
   describeClientQuotas,
   describeCluster,
   describeLogDirs,
   describeQuorum,
-  describeUserScramCredentials,
   electLeaders,
   listPartitionReassignments,
   unregisterBroker,
@@ -209,39 +204,6 @@ const removals = inVersions(unregisterBroker, [], 'requests', async (stage, vers
     await stage.ask(`broker ${brokerId}`, unregisterBroker, version, { brokerId })
 })
 
-const rights = inVersions(describeAcls, [], 'without an authorizer', async (stage, version) => {
-  const filter = {
-    resourceTypeFilter: 1,
-    resourceNameFilter: null,
-    patternTypeFilter: 1,
-    principalFilter: null,
-    hostFilter: null,
-    operation: 1,
-    permissionType: 1,
-  }
-  const rule = {
-    resourceType: 2,
-    resourceName: 'a',
-    principal: 'User:a',
-    host: '*',
-    operation: 3,
-    permissionType: 3,
-  }
-  await stage.ask('all', describeAcls, version, filter)
-  await stage.ask('one', createAcls, version, { creations: [rule] })
-  await stage.ask('all', deleteAcls, version, { filters: [filter] })
-})
-
-const users = inVersions(describeUserScramCredentials, [], 'requests', async (stage, version) => {
-  for (const names of [null, [], ['nobody'], ['nobody', 'nobody'], ['']])
-    await stage.ask(JSON.stringify(names), describeUserScramCredentials, version, {
-      users: names?.map(name => ({ name })) ?? null,
-    })
-  await stage.ask('deletes nobody', alterUserScramCredentials, 0, {
-    deletions: [{ name: 'nobody', mechanism: 1 }],
-  })
-})
-
 export const CLUSTER_CASES = [
   versions,
   clusters,
@@ -252,6 +214,4 @@ export const CLUSTER_CASES = [
   quotas,
   features,
   removals,
-  rights,
-  users,
 ].flat()

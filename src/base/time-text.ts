@@ -47,3 +47,15 @@ export function timeMeantBy(number: number, end: number): number | null {
     `${number} is beyond the last offset (${end}), and may be a time: give ${new Date(reading.time).toISOString().replace('.000', '')} for that, or latest for the end`,
   )
 }
+
+const YEAR_10000 = 253_402_300_800_000
+
+/**
+ * Returns a time such as `2026-11-21 08:01:17Z`: the Z says that it is UTC, whatever the machine's own zone. Clients may
+ * write any number as a timestamp. One that is no such time is shown as it is.
+ */
+export function timeText(epochMs: number | null): string | null {
+  if (epochMs === null) return null
+  if (!(epochMs >= 0 && epochMs < YEAR_10000)) return `(timestamp ${epochMs})`
+  return `${new Date(epochMs).toISOString().replace('T', ' ').slice(0, 19)}Z`
+}

@@ -172,7 +172,10 @@ function generated(schema: Schema, field = ''): fc.Arbitrary<unknown> {
     case 'integer':
       return fc.oneof(
         fc.constantFrom(schema.minimum ?? 0, schema.maximum ?? 2 ** 31),
-        fc.integer({ min: schema.minimum ?? 0, max: Math.min(schema.maximum ?? 100, 100) }),
+        fc.integer({
+          min: schema.minimum ?? 0,
+          max: Math.min(schema.maximum ?? 100, (schema.minimum ?? 0) + 100),
+        }),
       )
     case 'number':
       return fc.oneof(fc.integer(), fc.double({ noNaN: true, noDefaultInfinity: true }))

@@ -141,9 +141,12 @@ test(
 
 test('a server that others could reach wants --insecure, and bad options make no folder', async () => {
   for (const [args, text] of [
-    [['--host', '0.0.0.0'], /add --insecure/],
-    [['--listeners', 'A://0.0.0.0:9092'], /add --insecure/],
-    [['--voters', '192.0.2.1', '--name', '192.0.2.1', '--cluster-key', CLUSTER_KEY], /add --insecure/],
+    [['--host', '0.0.0.0'], /give --tls-dir.* --insecure/],
+    [['--listeners', 'A://0.0.0.0:9092'], /give --tls-dir.* --insecure/],
+    [
+      ['--voters', '192.0.2.1', '--name', '192.0.2.1', '--cluster-key', CLUSTER_KEY],
+      /give --tls-dir.* --insecure/,
+    ],
     [['--advertise', '0.0.0.0:9092'], /an address at which clients reach this server/],
     [['--advertise', 'kafka'], /an address at which clients reach this server/],
   ] as const)

@@ -31,6 +31,12 @@ export type Read = {
 /** Joins a group with these configs, which have the names of the Java client. The client is a member until SIGTERM. */
 export type Join = { readonly topic: string; readonly config: Readonly<Record<string, any>> }
 
+export const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512', 'PLAIN', 'OAUTHBEARER', 'certificate'] as const
+/** With TLS. `ca`, `certificate` and `key` are files. A client that cannot fetch a token from `tokenUrl` takes `token`. */
+export type Login = { readonly mechanism: (typeof MECHANISMS)[number] } & Readonly<
+  Record<'ca' | 'certificate' | 'key' | 'username' | 'password' | 'tokenUrl' | 'token', string>
+>
+
 export type ClientSpec = Program & {
   readonly command: readonly [string, ...string[]]
   readonly codecs: readonly Codec[]
@@ -38,6 +44,7 @@ export type ClientSpec = Program & {
   readonly hasAdmin: boolean
   /** Protocols of groups that are tested with it. */
   readonly groups: readonly GroupProtocol[]
+  readonly lacksTokens?: true
 }
 
 const program = (name: string): string => join(import.meta.dirname, 'clients', name)
@@ -62,6 +69,7 @@ export const CLIENTS: readonly ClientSpec[] = [
     codecs: CODECS,
     hasAdmin: false,
     groups: [],
+    lacksTokens: true,
   },
   {
     name: 'kafkajs',
@@ -115,8 +123,13 @@ export class ForeignClient {
   readonly #answers: ((event: any) => void)[] = []
   #log = ''
 
-  constructor({ command: [file, ...args] }: ClientSpec, servers: string, onEvent?: (event: any) => void) {
-    this.process = spawn(file, [...args, servers])
+  constructor(
+    { command: [file, ...args] }: ClientSpec,
+    servers: string,
+    onEvent?: (event: any) => void,
+    login?: Login,
+  ) {
+    this.process = spawn(file, [...args, servers, ...(login ? [JSON.stringify(login)] : [])])
     endWithUs(this.process)
 
     this.process.stderr!.on('data', chunk => {

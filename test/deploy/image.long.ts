@@ -89,7 +89,7 @@ test('the image is built, runs without root on a read-only root, and keeps its r
 
   const closed = start('--host', '0.0.0.0')
   assert.equal((await closed.ended)[0], 1)
-  assert.match(closed.output, /add --insecure/)
+  assert.match(closed.output, /give --tls-dir.* --insecure/)
   for (const value of ['before', 'after']) {
     const server = start('--insecure')
     await network.answers(0, 8081, '/health/in-sync', server)

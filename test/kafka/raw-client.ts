@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
+import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import type { Api, RequestOf, ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
 import { WireReader } from '../../src/protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../src/protocol/kafka/wire-writer.ts'
@@ -24,9 +25,9 @@ export class RawClient {
     socket.on('error', () => {})
   }
 
-  static async connect(port: number): Promise<RawClient> {
-    const socket = connect(port, 'localhost')
-    await once(socket, 'connect')
+  static async connect(port: number, tls?: ConnectionOptions): Promise<RawClient> {
+    const socket = tls === undefined ? connect(port, 'localhost') : connectTls(port, 'localhost', tls)
+    await once(socket, tls === undefined ? 'connect' : 'secureConnect')
     return new RawClient(socket)
   }
 
@@ -80,7 +81,7 @@ export class RawClient {
 
   /** Resolves when the other side has closed. */
   async closed(): Promise<void> {
-    if (!this.socket.closed) await once(this.socket, 'close')
+    if (!this.socket.closed) await new Promise(resolve => this.socket.once('close', resolve))
   }
 
   close(): void {

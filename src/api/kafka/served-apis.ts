@@ -26,8 +26,8 @@ const handleApiVersions = handler(apiVersions, ({ broker: { place } }, { cluster
 
 /** One file per API, and in `rights/` the rights of each. An API that is not here is not advertised. */
 export const SERVED: readonly ServedApi[] = [
-  served(handleApiVersions, NO_RIGHT),
   ...RECORD_APIS,
+  served(handleApiVersions, NO_RIGHT),
   ...TOPIC_APIS,
   ...GROUP_APIS,
   ...TRANSACTION_APIS,

@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import type { Static } from 'typebox'
 import { counted } from '../../base/counted.ts'
 import { sizeText } from '../../base/size-text.ts'
+import { timeText } from '../../base/time-text.ts'
 import type { DrainProgressSchema } from '../../protocol/rest/move-schemas.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
 import { wholeNumber } from '../arguments.ts'
@@ -10,7 +11,6 @@ import { readAtController } from '../controller-read.ts'
 import { Countdown, remainingText } from '../countdown.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { sheet, table } from '../table.ts'
-import { timeText } from '../views.ts'
 
 export type Progress = Static<typeof DrainProgressSchema> & { readonly remainingMs?: number | null }
 

@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander'
 import { printable } from '../../base/printable.ts'
+import { timeText } from '../../base/time-text.ts'
 import type { Content, RecordLine } from '../../protocol/rest/record-schemas.ts'
 import { wholeNumber } from '../arguments.ts'
 import { printJson, printText } from '../output.ts'
 import { Rate } from '../rate.ts'
 import { type RecordQuery, RecordStream } from '../records/record-stream.ts'
 import { clusterOptions, inSession } from '../session.ts'
-import { timeText } from '../views.ts'
 
 type ConsumeOptions = {
   readonly from?: string

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { timeText } from '../../base/time-text.ts'
 import type { FindingsView, FindingView } from '../../protocol/rest/history-schemas.ts'
 import { namedPath } from '../../protocol/rest/named-path.ts'
 import { CLUSTER_NAME } from '../../security/acl.ts'
@@ -7,7 +8,6 @@ import { readAtController } from '../controller-read.ts'
 import { partitionName, type TopicPartition } from '../partition-name.ts'
 import { operationsIn } from '../security/rule-options.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
-import { timeText } from '../views.ts'
 
 const EXPLAIN = '/api/v1/metadata/explain'
 

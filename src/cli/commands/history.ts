@@ -1,12 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import { counted } from '../../base/counted.ts'
-import { timeLike } from '../../base/time-text.ts'
+import { timeLike, timeText } from '../../base/time-text.ts'
 import type { HistorySchema } from '../../protocol/rest/history-schemas.ts'
 import { wholeNumber } from '../arguments.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
-import { timeText } from '../views.ts'
 
 type PageView = Static<typeof HistorySchema>
 type EntryView = PageView['entries'][number]

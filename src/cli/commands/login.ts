@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import type { Command } from 'commander'
+import { timeText } from '../../base/time-text.ts'
 import { withHome } from '../../io/text-file.ts'
 import type { CallerView, TokenView } from '../../protocol/rest/security-schemas.ts'
 import { amount } from '../arguments.ts'
@@ -9,7 +10,6 @@ import { readPassword } from '../login/password-input.ts'
 import type { RequestFailed } from '../rest-client.ts'
 import type { Session } from '../session.ts'
 import { clusterOptions, inSession } from '../session.ts'
-import { timeText } from '../views.ts'
 import { SECURITY } from './user.ts'
 
 const LOGIN = `${SECURITY}/login`

@@ -2,6 +2,7 @@ import { Argument, type Command, InvalidArgumentError } from 'commander'
 import type { Static } from 'typebox'
 import { counted } from '../../base/counted.ts'
 import { sizeText } from '../../base/size-text.ts'
+import { timeText } from '../../base/time-text.ts'
 import type { CopyList } from '../../protocol/rest/log-schemas.ts'
 import type {
   MoveThrottleState,
@@ -15,7 +16,6 @@ import { inOurWords } from '../remedies.ts'
 import { RequestFailed } from '../rest-client.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
-import { timeText } from '../views.ts'
 
 const PATH = '/api/v1/metadata/reassignments'
 

@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander'
 import type { Static } from 'typebox'
 import { counted } from '../../base/counted.ts'
+import { timeText } from '../../base/time-text.ts'
 import type { RebalanceAnswer, RebalanceState } from '../../protocol/rest/move-schemas.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
-import { timeText } from '../views.ts'
 
 type Plan = Static<typeof RebalanceAnswer>
 type State = Static<typeof RebalanceState>

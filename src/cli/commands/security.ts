@@ -1,11 +1,11 @@
 import { Argument, type Command } from 'commander'
 import { counted } from '../../base/counted.ts'
+import { timeText } from '../../base/time-text.ts'
 import type { SecurityView } from '../../protocol/rest/security-schemas.ts'
 import type { Mode } from '../../security/mode.ts'
 import { modeText, STEPS } from '../../security/mode.ts'
 import { inSession } from '../session.ts'
 import { sheet, table } from '../table.ts'
-import { timeText } from '../views.ts'
 import { adminOptions, SECURITY } from './user.ts'
 
 export function security(program: Command): void {

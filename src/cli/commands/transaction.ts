@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { printable } from '../../base/printable.ts'
+import { timeText } from '../../base/time-text.ts'
 import { namedPath } from '../../protocol/rest/named-path.ts'
 import type { TransactionList, TransactionView } from '../../protocol/rest/transaction-schemas.ts'
 import { typedName, withName } from '../arguments.ts'
@@ -8,7 +9,6 @@ import { partitionName } from '../partition-name.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { sheet, table } from '../table.ts'
-import { timeText } from '../views.ts'
 
 const PATH = '/api/v1/metadata/transactions'
 

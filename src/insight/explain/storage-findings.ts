@@ -1,6 +1,6 @@
 import { counted } from '../../base/counted.ts'
 import { sizeText } from '../../base/size-text.ts'
-import { timeText } from '../../cli/views.ts'
+import { timeText } from '../../base/time-text.ts'
 import type { Broker } from '../../metadata/broker.ts'
 import type { CompactionDelayView, StorageHealth } from '../../protocol/rest/storage-health.ts'
 import { type Finding, finding } from './finding.ts'

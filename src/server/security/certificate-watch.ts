@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts'
-import { timeText } from '../../cli/views.ts'
+import { timeText } from '../../base/time-text.ts'
 import type { Clock, Timer } from '../../io/clock.ts'
 import type { Certificates } from '../../io/tls/certificates.ts'
 import type { Log } from '../log/logger.ts'

@@ -4,13 +4,34 @@ import signal
 import sys
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
+from aiokafka.abc import AbstractTokenProvider
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 from aiokafka.errors import KafkaError
+from aiokafka.helpers import create_ssl_context
 
-from json_lines import print_event, serve
+from json_lines import LOGIN, print_event, serve
 
-SERVERS = {"bootstrap_servers": sys.argv[1]}
+
+class Tokens(AbstractTokenProvider):
+    async def token(self):
+        return LOGIN["token"]
+
+
+def secured(mechanism, ca, certificate, key, username, password, **_):
+    if mechanism == "certificate":
+        return {"security_protocol": "SSL", "ssl_context": create_ssl_context(cafile=ca, certfile=certificate, keyfile=key)}
+    return {
+        "security_protocol": "SASL_SSL",
+        "ssl_context": create_ssl_context(cafile=ca),
+        "sasl_mechanism": mechanism,
+        "sasl_plain_username": username,
+        "sasl_plain_password": password,
+        "sasl_oauth_token_provider": Tokens(),
+    }
+
+
+SERVERS = {"bootstrap_servers": sys.argv[1], **(secured(**LOGIN) if LOGIN else {})}
 
 
 def at_once(ability):

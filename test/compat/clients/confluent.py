@@ -6,9 +6,21 @@ from uuid import uuid4
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 
-from json_lines import print_event, serve
+from json_lines import LOGIN, print_event, serve
 
-SERVERS = {"bootstrap.servers": sys.argv[1]}
+
+def secured(mechanism, ca, certificate, key, username, password, tokenUrl, **_):
+    tls = {"ssl.ca.location": ca}
+    if mechanism == "certificate":
+        return {**tls, "security.protocol": "SSL", "ssl.certificate.location": certificate, "ssl.key.location": key}
+    sasl = {**tls, "security.protocol": "SASL_SSL", "sasl.mechanism": mechanism}
+    if mechanism != "OAUTHBEARER":
+        return {**sasl, "sasl.username": username, "sasl.password": password}
+    oidc = {"method": "oidc", "client.id": username, "client.secret": password, "token.endpoint.url": tokenUrl}
+    return {**sasl, **{f"sasl.oauthbearer.{name}": value for name, value in oidc.items()}}
+
+
+SERVERS = {"bootstrap.servers": sys.argv[1], **(secured(**LOGIN) if LOGIN else {})}
 ADMIN = AdminClient(SERVERS)
 
 

@@ -2,6 +2,8 @@
 import json
 import sys
 
+LOGIN = json.loads(sys.argv[2]) if len(sys.argv) > 2 else None
+
 
 def print_event(**event):
     print(json.dumps(event), flush=True)

@@ -3,12 +3,23 @@ import { randomUUID } from 'node:crypto'
 import { type Admin, CompressionTypes, Kafka, logLevel } from 'kafkajs'
 import type { Configure, Create, Join, Read, Write } from '../foreign-client.ts'
 import { printEvent, serve } from './json-lines.ts'
+import { login, tls } from './login.ts'
 
 /** Not `ConfigResourceTypes.TOPIC`: Node does not find this export of a CommonJS module. */
 const TOPIC = 2
 
 const kafka = new Kafka({
   brokers: process.argv[2]!.split(','),
+  ssl: tls ?? false,
+  ...(login !== null &&
+    login.mechanism !== 'certificate' && {
+      connectionTimeout: 60_000,
+      sasl: {
+        ...login,
+        mechanism: login.mechanism.toLowerCase(),
+        oauthBearerProvider: async () => ({ value: login!.token }),
+      } as never,
+    }),
   logLevel: logLevel.NOTHING,
   retry: { retries: 1_000, initialRetryTime: 50, maxRetryTime: 300 },
 })

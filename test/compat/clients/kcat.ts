@@ -3,9 +3,30 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { Read, Write } from '../foreign-client.ts'
 import { serve } from './json-lines.ts'
+import { login } from './login.ts'
+
+const LOGIN = Object.entries(
+  login === null
+    ? {}
+    : {
+        'ssl.ca.location': login.ca,
+        ...(login.mechanism === 'certificate'
+          ? {
+              'security.protocol': 'SSL',
+              'ssl.certificate.location': login.certificate,
+              'ssl.key.location': login.key,
+            }
+          : {
+              'security.protocol': 'SASL_SSL',
+              'sasl.mechanism': login.mechanism,
+              'sasl.username': login.username,
+              'sasl.password': login.password,
+            }),
+      },
+).flatMap(([name, value]) => ['-X', `${name}=${value}`])
 
 async function kcat(args: readonly string[], input = ''): Promise<string> {
-  const running = promisify(execFile)('kcat', ['-b', process.argv[2]!, ...args])
+  const running = promisify(execFile)('kcat', ['-b', process.argv[2]!, ...LOGIN, ...args])
   running.child.stdin!.end(input)
   return (await running).stdout
 }

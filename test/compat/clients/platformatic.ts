@@ -12,10 +12,19 @@ import {
 } from '@platformatic/kafka'
 import type { Configure, Create, Join, Read, Write } from '../foreign-client.ts'
 import { printEvent, serve } from './json-lines.ts'
+import { login, tls } from './login.ts'
 
 const servers = {
   clientId: 'test',
   bootstrapBrokers: process.argv[2]!.split(','),
+  ...(tls && { tls }),
+  ...(login !== null &&
+    login.mechanism !== 'certificate' && {
+      sasl:
+        login.mechanism === 'OAUTHBEARER'
+          ? { mechanism: login.mechanism, token: login.token }
+          : { mechanism: login.mechanism, username: login.username, password: login.password },
+    }),
   retries: 1_000,
   retryDelay: 100,
 }

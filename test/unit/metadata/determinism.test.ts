@@ -22,6 +22,7 @@ const COMMANDS = 200
 const LEAST = 5
 const ALWAYS_CHANGES: readonly CommandType[] = [
   'RaiseLeaderEpochsCommand',
+  'SetSecurityModeCommand',
   'AllocateProducerIdsCommand',
   'CreatePartitionsCommand',
   'CreateTopicCommand',
@@ -160,8 +161,8 @@ test('two images have the same hash exactly when they hold the same rows', () =>
     const image = new Image()
     for (let index = 1; index <= COMMANDS; index++) {
       apply(image, history.next(image), index)
-      const { cluster, brokers, topics } = renderImage(image)
-      const content = JSON.stringify({ cluster, brokers, topics })
+      const { cluster, security, brokers, topics } = renderImage(image)
+      const content = JSON.stringify({ cluster, security, brokers, topics })
       assert.equal(hashOf.get(content) ?? image.stateHash, image.stateHash)
       assert.equal(contentOf.get(image.stateHash) ?? content, content)
       hashOf.set(content, image.stateHash)
@@ -183,6 +184,7 @@ test('an empty image has the hash of nothing, again after everything is gone', (
       apply(image, { type: 'UnregisterBrokerCommand', time: 0, brokerId, force: false }, ++index)
     const nothing = new Image()
     nothing.putCluster(image.cluster)
+    nothing.putSecurity(image.security.rows())
     assert.deepEqual([image.stateHash, image.partitionCount], [nothing.stateHash, 0])
     assert.equal(new Image().stateHash, '0000000000000000')
   })

@@ -6,6 +6,8 @@ import { FEATURES } from '../../../src/metadata/features.ts'
 import type { Image } from '../../../src/metadata/image.ts'
 import { isWaiting } from '../../../src/metadata/reassignment.ts'
 import type { Partition } from '../../../src/metadata/table/partition-table.ts'
+import { allowing } from '../../../src/security/application-acls.ts'
+import { SECURE } from '../../../src/security/mode.ts'
 
 const NEWEST = FEATURES['metadata.version'].max
 const BROKER_IDS = [0, 1, 2, 3, 7]
@@ -65,6 +67,9 @@ export class History {
   }
 
   next(image: Image): Command {
+    // Beside the count, so that the other commands stay as they are.
+    const everyN = image.cluster.features['metadata.version'] === NEWEST ? 5 : 50
+    if (this.#count % everyN === 1 && this.#securedAt !== this.#count) return this.#changeSecurity(image)
     this.#count += 1
     // These are so rare that they come at fixed places: as random draws they would take the place of other commands.
     if (this.#count % 150 === 0) return { type: 'RaiseLeaderEpochsCommand', time: this.#time(), leap: 1_000 }
@@ -197,6 +202,45 @@ export class History {
     const value = ['50000', '50000', 'long', null][Math.floor(this.#count / 60) % 4] as string | null
     const config = { 'consumer.session.timeout.ms': value }
     return { type: 'ChangeOwnConfigCommand', time: this.#clock, kind: 'group', name: 'billing', config }
+  }
+
+  #securedAt = 0
+  #securityChanges = 0
+
+  #changeSecurity({ security }: Image): Command {
+    this.#securedAt = this.#count
+    const time = this.#clock
+    const [turn, variant] = [this.#securityChanges % 4, Math.floor(this.#securityChanges++ / 4) % 3]
+    const acl = allowing('User:ada', 'READ', 'TOPIC', 'orders*')
+    const credentials = { scrypt: { iterations: 1, verifier: `secret ${this.#count}` } }
+    const token = {
+      id: `${this.#count}`,
+      expiresAt: 2 ** 50,
+      verifier: 'secret',
+      credentialsVersion: security.users.get('ada')?.credentialsVersion ?? 0,
+    }
+    if (turn === 0)
+      return {
+        type: 'ChangeUserCommand',
+        time,
+        name: 'ada',
+        ...(variant === 0 ? { action: 'change' } : { action: 'upsert', credentials, addAcls: [acl] }),
+      }
+    if (turn === 1)
+      return {
+        type: 'ChangeTokensCommand',
+        time,
+        name: 'ada',
+        ...(variant === 2 ? { remove: ['none'] } : { add: token }),
+      }
+    if (turn === 2)
+      return {
+        type: 'ChangeAclsCommand',
+        time,
+        add: variant === 0 ? [acl] : [],
+        remove: variant === 1 ? [{}] : [],
+      }
+    return { type: 'SetSecurityModeCommand', time, settings: { ...SECURE, rights: 'logged' } }
   }
 
   #changeQuota(): Command {

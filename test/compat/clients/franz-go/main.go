@@ -69,6 +69,10 @@ func answer(one call) (any, error) {
 }
 
 func connect(options ...kgo.Opt) (*kgo.Client, error) {
+	options, err := withLogin(options)
+	if err != nil {
+		return nil, err
+	}
 	return kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(os.Args[1], ",")...))...)
 }
 

@@ -3,6 +3,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -33,8 +35,35 @@ public class Client {
   static final ObjectMapper JSON = new ObjectMapper();
   static final Properties SERVERS = new Properties();
 
+  static void logIn(Map<String, String> login) throws Exception {
+    var mechanism = login.get("mechanism");
+    SERVERS.put("ssl.truststore.type", "PEM");
+    SERVERS.put("ssl.truststore.location", login.get("ca"));
+    if (mechanism.equals("certificate")) {
+      SERVERS.put("security.protocol", "SSL");
+      SERVERS.put("ssl.keystore.type", "PEM");
+      SERVERS.put("ssl.keystore.certificate.chain", Files.readString(Path.of(login.get("certificate"))));
+      SERVERS.put("ssl.keystore.key", Files.readString(Path.of(login.get("key"))));
+      return;
+    }
+    var security = "org.apache.kafka.common.security.";
+    var module = mechanism.equals("PLAIN") ? "plain.Plain" : "scram.Scram";
+    var jaas = "%s%sLoginModule required username=\"%s\" password=\"%s\";";
+    SERVERS.put("security.protocol", "SASL_SSL");
+    SERVERS.put("sasl.mechanism", mechanism);
+    SERVERS.put("sasl.jaas.config", jaas.formatted(security, module, login.get("username"), login.get("password")));
+    if (!mechanism.equals("OAUTHBEARER")) return;
+    System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", login.get("tokenUrl"));
+    SERVERS.put("sasl.jaas.config", security + "oauthbearer.OAuthBearerLoginModule required;");
+    SERVERS.put("sasl.login.callback.handler.class", security + "oauthbearer.OAuthBearerLoginCallbackHandler");
+    SERVERS.put("sasl.oauthbearer.token.endpoint.url", login.get("tokenUrl"));
+    SERVERS.put("sasl.oauthbearer.client.credentials.client.id", login.get("username"));
+    SERVERS.put("sasl.oauthbearer.client.credentials.client.secret", login.get("password"));
+  }
+
   public static void main(String[] args) throws Exception {
     SERVERS.put("bootstrap.servers", args[0]);
+    if (args.length > 1) logIn(JSON.readValue(args[1], new TypeReference<Map<String, String>>() {}));
     var input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
       try {

@@ -11,6 +11,7 @@ import { type fetch, plainFetch } from '../../../../src/protocol/kafka/apis/fetc
 import type { listOffsets } from '../../../../src/protocol/kafka/apis/list-offsets.ts'
 import type { produce } from '../../../../src/protocol/kafka/apis/produce.ts'
 import { NO_UUID } from '../../../../src/protocol/kafka/fields.ts'
+import { OPEN_SECURITY, STRANGER } from '../../security/scene.ts'
 
 type Position = {
   readonly partition?: number
@@ -76,5 +77,11 @@ export function contextOf(broker: Broker, fetchedPartitions = 100): KafkaContext
 
 export function callOf(version: number): KafkaCall {
   const client = { listener: KAFKA_LISTENER, isOpen: true }
-  return { version, client, tookEffect() {}, loan: new Loan() } as unknown as KafkaCall
+  return {
+    version,
+    client,
+    access: OPEN_SECURITY.accessOf(STRANGER),
+    tookEffect() {},
+    loan: new Loan(),
+  } as unknown as KafkaCall
 }

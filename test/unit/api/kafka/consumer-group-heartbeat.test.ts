@@ -4,6 +4,7 @@ import { handleConsumerGroupHeartbeat } from '../../../../src/api/kafka/groups/c
 import type { KafkaCall, KafkaContext } from '../../../../src/api/kafka/handler.ts'
 import type { ConsumerHeartbeat } from '../../../../src/groups/consumer/messages.ts'
 import { Image } from '../../../../src/metadata/image.ts'
+import { OPEN_SECURITY, STRANGER } from '../../security/scene.ts'
 
 /** Returns the request that the coordinator gets for a heartbeat in which only `said` has changed. */
 async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
@@ -22,7 +23,12 @@ async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
   const same = { instanceId: null, rackId: null, rebalanceTimeoutMs: -1, serverAssignor: null }
   const lists = { subscribedTopicNames: null, subscribedTopicRegex: null, topicPartitions: null }
   const request = { groupId: 'g', memberId: 'a', memberEpoch: 1, ...same, ...lists, ...fields }
-  const call = { clientId: null, client: { host: 'host' }, version: 1 } as unknown as KafkaCall
+  const call = {
+    clientId: null,
+    client: { host: 'host' },
+    version: 1,
+    access: OPEN_SECURITY.accessOf(STRANGER),
+  } as unknown as KafkaCall
   await handleConsumerGroupHeartbeat.handle(context, request as never, call)
   return requests[0]!
 }

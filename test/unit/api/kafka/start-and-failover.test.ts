@@ -11,6 +11,7 @@ import { ControllerRequests } from '../../../../src/storage-node/controller-requ
 import { Brokers } from '../../broker/brokers.ts'
 import { FakeClock, settle } from '../../consensus/fake-clock.ts'
 import { Machine, plainBroker } from '../../metadata/machine.ts'
+import { OPEN_SECURITY } from '../../security/scene.ts'
 
 test('a node that has just started answers when it knows the brokers, itself at least', async () => {
   const machine = new Machine()
@@ -19,7 +20,10 @@ test('a node that has just started answers when it knows the brokers, itself at 
   await brokers.start(1)
   brokers.setStatus(1, 'OFFLINE')
 
-  const api = new KafkaApi({ broker: brokers.broker(1) } as KafkaContext, assert.ifError)
+  const api = new KafkaApi(
+    { broker: brokers.broker(1), security: OPEN_SECURITY } as KafkaContext,
+    assert.ifError,
+  )
   const allTopics = Buffer.from('0003000100000001ffffffffffff', 'hex')
   let answer: Buffer | null = null
   const client = { host: 'here', listener: KAFKA_LISTENER, isOpen: true, hold() {} }

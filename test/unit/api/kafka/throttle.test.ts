@@ -4,6 +4,7 @@ import type { KafkaContext } from '../../../../src/api/kafka/handler.ts'
 import { KafkaApi } from '../../../../src/api/kafka/kafka-api.ts'
 import { Throttle } from '../../../../src/api/kafka/throttle.ts'
 import type { Quota } from '../../../../src/metadata/quotas.ts'
+import { OPEN_SECURITY } from '../../security/scene.ts'
 
 const QUOTAS: readonly Quota[] = [
   { clientId: null, limits: { producer_byte_rate: 1_000, request_percentage: 50 } },
@@ -57,7 +58,7 @@ test('a client that is held up, and opens with a version that we lack, can read 
   const answerWith = async (quotas: readonly Quota[]) => {
     let now = 0
     const broker = { clock: { monotonic: () => now++ }, place: { image: { cluster: { quotas } } } }
-    const api = new KafkaApi({ broker } as unknown as KafkaContext, assert.ifError)
+    const api = new KafkaApi({ broker, security: OPEN_SECURITY } as unknown as KafkaContext, assert.ifError)
     let heldMs = 0
     const hold = (ms: number): void => {
       heldMs = ms

@@ -6,6 +6,7 @@ import { ClusterKey } from '../../../../src/io/cluster-key.ts'
 import type { HttpRequest } from '../../../../src/io/http-client.ts'
 import { FakeClock } from '../../consensus/fake-clock.ts'
 import { Machine } from '../../metadata/machine.ts'
+import { OPEN_SECURITY, STRANGER } from '../../security/scene.ts'
 
 test('a broker that does not answer holds up no list, and is named in it', async () => {
   const { image } = new Machine().withBrokers(1, 2, 3)
@@ -22,9 +23,10 @@ test('a broker that does not answer holds up no list, and is named in it', async
   const parts = {
     metadata: { image },
     http: { send },
+    security: OPEN_SECURITY,
     clock: new FakeClock(),
     key: new ClusterKey('k'.repeat(16)),
   }
-  const answer = await listGroups.handle(parts as unknown as Context, {} as never)
+  const answer = await listGroups.handle(parts as unknown as Context, { caller: STRANGER } as never)
   assert.deepEqual(answer, { groups: [group], silent: [3] })
 })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ClusterTopics } from '../../../../src/coordinators/groups/cluster-topics.ts'
 import { compiledPattern, TopicPattern } from '../../../../src/coordinators/groups/topic-pattern.ts'
+import { SecurityTable } from '../../../../src/security/security-table.ts'
 import { FakeClock } from '../../consensus/fake-clock.ts'
 
 test('a pattern names all topics that match as a whole, but internal ones', () => {
@@ -31,7 +32,11 @@ test('many names are looked at bit by bit', () => {
 
 test('while the look at the names is unfinished, a group keeps the topics that it has', () => {
   const topicNames = Array.from({ length: 100 }, (_, i) => `topic ${i}`)
-  const image: any = { topicNames, topicById: (id: string) => ({ name: `topic ${id}` }) }
+  const image: any = {
+    topicNames,
+    security: new SecurityTable(),
+    topicById: (id: string) => ({ name: `topic ${id}` }),
+  }
   let now = 0
   const topics = new ClusterTopics(() => image, { monotonic: () => now++ })
   assert.deepEqual(topics.matching('.*7', ['97', '98']), ['topic 7', 'topic 17', 'topic 97'])
