@@ -190,6 +190,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     ],
   },
   {
+    what: 'A client that tries to log in at a listener without SASL is refused, and its connection is closed',
+    why: 'Kafka refuses it too, and keeps the connection. Clients give up then',
+    where: [{ steps: /where nobody logs in \/ SaslAuthenticate/ }],
+  },
+  {
     what: 'Quotas for addresses, and for the rate of changes, are refused',
     why: 'They would have no effect',
     where: [{ steps: /AlterClientQuotas \d: (of an address|for mutations)$/, paths: /errorCode$/ }],

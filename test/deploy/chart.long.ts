@@ -8,10 +8,12 @@ import { endWithUs, freePorts, root, until } from '../cluster/processes.ts'
 import { CHART, objectsIn, output, REQUIRED, rendered, scratch, statefulSet, tool } from './tools.ts'
 
 const OUTSIDE = 'outside.address=$(POD_NAME).kafka.example.org:31092'
+const SECURE = ['insecure=false', 'tlsSecret=dmq-tls', 'keySecret=']
 const EXAMPLES = [
   [],
   ['servers=5', 'memory=2Gi', 'env.DMQ_LOG_LEVEL=debug'],
   [OUTSIDE, 'outside.type=NodePort'],
+  SECURE,
 ]
 
 /** Starts etcd and an API server on loopback. Returns what runs kubectl against it. */
@@ -107,5 +109,21 @@ test('the chart gives Prometheus both nodes of voters, and our alerts', () => {
   assert.match(
     rules.find(({ alert }: any) => alert === 'DmqDiskLow').annotations.summary,
     /\{\{ \$labels.instance \}\}/,
+  )
+})
+
+test('Prometheus reaches a secure cluster with TLS and a login', () => {
+  const values = [...SECURE, 'monitoring.podMonitor=true']
+  assert.throws(() => rendered(values), /monitoring.loginSecret/)
+  const { spec } = objectsIn(rendered([...values, 'monitoring.loginSecret=scraper'])).find(
+    ({ kind }) => kind === 'PodMonitor',
+  )
+  assert.deepEqual(
+    spec.podMetricsEndpoints.map(({ scheme, tlsConfig, basicAuth }: any) => [
+      scheme,
+      tlsConfig.ca.secret.name,
+      basicAuth.password.name,
+    ]),
+    Array(2).fill(['https', 'dmq-tls', 'scraper']),
   )
 })

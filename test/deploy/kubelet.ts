@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CLUSTER_KEY, main } from '../cluster/processes.ts'
+import type { Login } from './network.ts'
 import { Network, type Running } from './network.ts'
 import { statefulSet } from './tools.ts'
 
@@ -18,10 +19,12 @@ const SERVICE_LINKS = Object.fromEntries(
 export class Kubelet {
   readonly network: Network
   readonly pods: Running[] = []
-  readonly container = statefulSet().spec.template.spec.containers[0]
+  readonly container: any
   readonly #machines: number[] = []
 
-  constructor(machines: number) {
+  /** The Secret for TLS is the folder `certs/nodes` of the network. */
+  constructor(machines: number, values: readonly string[] = []) {
+    this.container = statefulSet(values).spec.template.spec.containers[0]
     this.network = new Network(machines)
     mkdirSync(join(this.network.folder, 'key'))
     writeFileSync(join(this.network.folder, 'key', 'cluster.key'), CLUSTER_KEY)
@@ -54,6 +57,7 @@ export class Kubelet {
     const volumes: Record<string, string> = {
       data: this.volumeOf(pod),
       key: join(this.network.folder, 'key'),
+      tls: join(this.network.folder, 'certs', 'nodes'),
     }
     const mounted = (text: string): string =>
       this.container.volumeMounts.reduce(
@@ -84,8 +88,12 @@ export class Kubelet {
     await this.ready(...pods)
   }
 
-  client() {
-    return this.network.client([0, 1, 2].map(pod => `dmq-${pod}.${DOMAIN}:9092`))
+  client(login?: Login) {
+    return this.network.client(
+      [0, 1, 2].map(pod => `dmq-${pod}.${DOMAIN}:9092`),
+      undefined,
+      login,
+    )
   }
 
   async metadata(pod: number, path: string): Promise<any> {

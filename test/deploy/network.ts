@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join } from 'node:path'
+import { connect as connectTls } from 'node:tls'
 import { Kafka, logLevel } from 'kafkajs'
 import { Hosts } from '../../bench/lib/hosts.ts'
 import { endWithUs, until } from '../cluster/processes.ts'
 import { output, scratch } from './tools.ts'
+
+export type Login = { readonly username: string; readonly password: string; readonly caFile: string }
 
 /** A process on one of the machines. */
 export class Running {
@@ -122,15 +125,26 @@ export class Network {
   }
 
   /** Returns a client on another machine. `route` changes an address on the way, as a published port does. */
-  client(brokers: readonly string[], route = (host: string, port: number) => ({ host, port })): Kafka {
+  client(
+    brokers: readonly string[],
+    route = (host: string, port: number) => ({ host, port }),
+    login?: Login,
+  ): Kafka {
     return new Kafka({
       brokers: [...brokers],
       logLevel: logLevel.NOTHING,
       retry: { retries: 1_000, initialRetryTime: 50, maxRetryTime: 300 },
+      ...(login && {
+        connectionTimeout: 60_000,
+        sasl: { mechanism: 'scram-sha-512', username: login.username, password: login.password },
+      }),
       socketFactory: ({ host: told, port: toldPort, onConnect }) => {
         const { host, port } = route(told, toldPort)
         assert.ok(this.#names.has(host), `a client was told the unknown name ${host}`)
-        return connect({ host: this.address(this.#names.get(host)!), port }, onConnect)
+        const place = { host: this.address(this.#names.get(host)!), port }
+        return login
+          ? connectTls({ ...place, servername: told, ca: readFileSync(login.caFile) }, onConnect)
+          : connect(place, onConnect)
       },
     })
   }

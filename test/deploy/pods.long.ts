@@ -3,9 +3,10 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { get } from 'node:http'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { numberIn } from '../../bench/lib/proc.ts'
-import { until } from '../cluster/processes.ts'
+import { main, until } from '../cluster/processes.ts'
 import { DOMAIN, Kubelet } from './kubelet.ts'
 import { read, write } from './network.ts'
 import { output } from './tools.ts'
@@ -187,4 +188,41 @@ test("with a producer and 100 slow consumers, a server stays below the chart's l
   const peakKiB = pids.reduce((sum, one) => sum + numberIn(one, 'status', 'VmHWM'), 0)
   assert.deepEqual([pids.length, kubelet.container.resources.limits.memory], [3, '1Gi'])
   assert.ok(peakKiB < 2 ** 20, `${peakKiB} KiB`)
+})
+
+test('with a Secret for TLS, pods are secure, take a renewed Secret while they run, and restart one after the other', async () => {
+  await using kubelet = new Kubelet(4, ['insecure=false', 'tlsSecret=dmq'])
+  const folder = join(kubelet.network.folder, 'certs')
+  const cert = (...args: string[]) => output(process.execPath, [main, 'cert', ...args, '--folder', folder])
+  const pods = [...ALL, 3]
+  cert('create', '--together', '--voters', '3', ...pods.map(pod => `dmq-${pod}.${DOMAIN}`), '--days', '10')
+  await kubelet.startAll(...pods)
+  const { secret } = JSON.parse(
+    await succeeds(kubelet, 'user', 'create', 'admin', '--role', 'admin', '--json'),
+  )
+  await succeeds(kubelet, 'topic', 'create', 't', '-p', '1', '-r', '3')
+  const client = kubelet.client({ username: 'admin', password: secret, caFile: join(folder, 'ca.crt') })
+  await write(client, 't', 'hello')
+  assert.deepEqual(
+    [
+      await kubelet.probe(0, 'livenessProbe'),
+      (await fetch(`http://${kubelet.network.address(0)}:8081/metrics`, { redirect: 'manual' })).status,
+    ],
+    [200, 308],
+  )
+
+  cert('renew')
+  await until('all have the renewed certificate', async () => {
+    const { nodes } = JSON.parse(await succeeds(kubelet, 'security', '--json'))
+    return (
+      nodes.length === 7 &&
+      nodes.every(({ certificate }: any) => certificate?.expiresAt > Date.now() + 300 * 86_400_000)
+    )
+  })
+  for (const pod of pods.toReversed()) {
+    await succeeds(kubelet, 'wait', 'safe-to-stop', `${101 + pod}`, '--timeout', '2m')
+    assert.equal(await kubelet.pods[pod]!.stop(), 0)
+    await kubelet.startAll(pod)
+  }
+  assert.deepEqual(await read(client, 't', 1), ['hello'])
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { CLUSTER_KEY, main, root } from '../cluster/processes.ts'
@@ -9,28 +9,43 @@ import { tool } from './tools.ts'
 
 const deploy = (name: string): string => join(root, 'deploy', name)
 
-test('systemd finds nothing wrong with the unit, and its command makes a cluster of three machines', async () => {
+test('systemd finds nothing wrong with the unit, and with the commands of the manual it makes a secure cluster of three machines', async () => {
   const verified = spawnSync('systemd-analyze', ['verify', deploy('dmq.service')], { encoding: 'utf8' })
   assert.deepEqual([verified.status, verified.stdout, verified.stderr], [0, '', ''])
 
-  await using network = new Network(3)
+  await using network = new Network(4)
   const { folder } = network
   symlinkSync(main, join(folder, 'dmq'))
-  writeFileSync(join(folder, 'cluster.key'), CLUSTER_KEY)
-  const line = /^ExecStart=(.*)/m.exec(readFileSync(deploy('dmq.service'), 'utf8'))![1]!
-  const env = { PATH: `${folder}:${process.env.PATH}`, DMQ_VOTERS: 'host1,host2,host3', DMQ_INSECURE: 'true' }
+  const env = { PATH: `${folder}:${process.env.PATH}`, HOME: folder, DMQ_COMPILED: '1' }
+  const shell = async (script: string): Promise<string> => {
+    const running = network.run(3, 'laptop', ['bash', '-ec', script], env, `cd ${folder}`)
+    assert.equal((await running.ended)[0], 0, running.output)
+    return running.output
+  }
+  const page = readFileSync(join(root, 'docs', 'operating', 'deploy.md'), 'utf8')
+  const lineOf = (start: string): string => page.split('\n').find(line => line.startsWith(start))!
+  await shell(lineOf('dmq cert create'))
+
+  const unit = readFileSync(deploy('dmq.service'), 'utf8')
+  assert.deepEqual(
+    unit.match(/(?<=^LoadCredential=)[^:]+/gm)!.sort(),
+    readdirSync(join(folder, 'certs', 'host1')).sort(),
+  )
+  const line = /^ExecStart=(.*)/m.exec(unit)![1]!
   const servers = [0, 1, 2].map(i => {
-    network.name([`host${i + 1}`, i])
-    return network.run(
-      i,
-      `host${i + 1}`,
-      line.replace('%S', `${folder}/${i}`).replace('%d', folder).split(' '),
-      env,
-    )
+    const host = `host${i + 1}`
+    network.name([host, i])
+    const command = line.replace('%S', `${folder}/${i}`).replace('%d', `${folder}/certs/${host}`)
+    return network.run(i, host, command.split(' '), { ...env, DMQ_VOTERS: 'host1,host2,host3' })
   })
   for (const [i, server] of servers.entries()) await network.answers(i, 8081, '/health/in-sync', server)
-  await write(network.client(['host1:9092']), 't', 'hello')
-  assert.deepEqual(await read(network.client(['host3:9092']), 't', 1), ['hello'])
+
+  const { secret } = JSON.parse(await shell(`${lineOf('dmq user create admin')} --json`))
+  await shell(`echo '${secret}' | ${lineOf('dmq login')}`)
+  const check = /```sh\n(dmq topic create.*?)```/s.exec(page)![1]!
+  assert.match(await shell(check), /hello[\s\S]*bootstrap.servers=host1:9092,host2:9092,host3:9092/)
+  const login = { username: 'admin', password: secret, caFile: join(folder, 'certs', 'ca.crt') }
+  assert.deepEqual(await read(network.client(['host3:9092'], undefined, login), 'orders', 1), ['hello'])
 })
 
 for (const file of ['compose.yml', 'compose-three.yml'])

@@ -1,8 +1,10 @@
 # The image that you have built from deploy/Containerfile. Required.
 image: ""
-# An existing Secret with the entry cluster.key. Required.
+# An existing Secret with tls.crt, tls.key and ca.crt: one certificate that names all servers.
+tlsSecret: ""
+# An existing Secret with the entry cluster.key. Default: the same.
 keySecret: ""
-# DMQ has no login and no TLS yet. Set this to true if every pod that reaches it may read and delete everything.
+# True: a new cluster is open, and every pod that reaches it may read and delete everything. It then needs no tlsSecret.
 insecure: false
 
 # More can be added at any time. Decommission a server before you take it away.
@@ -25,6 +27,8 @@ outside:
 # For the Prometheus operator.
 monitoring:
   podMonitor: false
+  # An existing Secret with the username and password of a user with the role viewer.
+  loginSecret: ""
   # --set-file monitoring.alerts=docs/alerts.yml
   alerts: ""
 

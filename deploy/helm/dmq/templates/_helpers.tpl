@@ -16,3 +16,21 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 {{- join "," $names }}
 {{- end }}
+
+{{/* Prometheus asks pods by their addresses. All have the same certificate, so any of its names will do. */}}
+{{- define "dmq.scraping" -}}
+{{- if .Values.tlsSecret -}}
+scheme: https
+tlsConfig:
+  serverName: {{ .Release.Name }}-0.{{ include "dmq.domain" . }}
+  ca: { secret: { name: {{ .Values.tlsSecret | quote }}, key: ca.crt } }
+{{- else -}}
+scheme: http
+{{- end }}
+{{- if or .Values.monitoring.loginSecret (ne (toString .Values.insecure) "true") }}
+{{- $name := required "monitoring.loginSecret: name a Secret with the username and password of a viewer" .Values.monitoring.loginSecret }}
+basicAuth:
+  username: { name: {{ $name | quote }}, key: username }
+  password: { name: {{ $name | quote }}, key: password }
+{{- end }}
+{{- end }}

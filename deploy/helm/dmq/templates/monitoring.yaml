@@ -9,10 +9,12 @@ spec:
     matchLabels: {{- include "dmq.labels" . | nindent 6 }}
   podMetricsEndpoints:
     - port: storage
+      {{- include "dmq.scraping" . | nindent 6 }}
       relabelings:
         - { targetLabel: job, replacement: dmq }
     # Only voters have a metadata node.
     - port: metadata
+      {{- include "dmq.scraping" . | nindent 6 }}
       relabelings:
         - { targetLabel: job, replacement: dmq }
         - action: keep

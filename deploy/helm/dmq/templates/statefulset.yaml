@@ -1,5 +1,6 @@
-{{- if ne (toString .Values.insecure) "true" }}
-{{- fail "DMQ has no login and no TLS yet: every pod that reaches it may read and delete everything. To accept that, set insecure=true" }}
+{{- $isOpen := eq (toString .Values.insecure) "true" }}
+{{- if not (or $isOpen .Values.tlsSecret) }}
+{{- fail "tlsSecret: name a Secret with tls.crt, tls.key and ca.crt. Without one, every pod that reaches DMQ may read and delete everything; to accept that, set insecure=true" }}
 {{- end }}
 {{- if lt (int .Values.servers) (int .Values.voters) }}
 {{- fail (printf "servers is %v and voters is %v: each voter needs a server" .Values.servers .Values.voters) }}
@@ -43,7 +44,9 @@ spec:
           image: {{ required "image: name the image that you have built from deploy/Containerfile" .Values.image | quote }}
           args:
             - server
+            {{- if $isOpen }}
             - --insecure
+            {{- end }}
             - --name=$(POD_NAME).{{ include "dmq.domain" . }}
             - --voters={{ include "dmq.voters" . }}
             - --allowed-hosts={{ .Release.Name }}.{{ .Release.Namespace }}
@@ -55,6 +58,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: DMQ_DATA_DIR, value: /var/lib/dmq }
             - { name: DMQ_CLUSTER_KEY_FILE, value: /etc/dmq/cluster.key }
+            {{- if .Values.tlsSecret }}
+            - { name: DMQ_TLS_DIR, value: /etc/tls }
+            {{- end }}
             - name: DMQ_BOOTSTRAP
               value: {{ include "dmq.voters" . | replace "," ":9091," }}:9091
             {{- range $name, $value := .Values.env }}
@@ -89,10 +95,18 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/dmq }
             - { name: key, mountPath: /etc/dmq, readOnly: true }
+            {{- if .Values.tlsSecret }}
+            # As a whole folder, so that a renewed Secret reaches the running pod.
+            - { name: tls, mountPath: /etc/tls, readOnly: true }
+            {{- end }}
       volumes:
+        {{- with .Values.tlsSecret }}
+        - name: tls
+          secret: { secretName: {{ . | quote }}, defaultMode: 288 }
+        {{- end }}
         - name: key
           secret:
-            secretName: {{ required "keySecret: name a Secret with the entry cluster.key" .Values.keySecret | quote }}
+            secretName: {{ required "keySecret: name a Secret with the entry cluster.key" (.Values.keySecret | default .Values.tlsSecret) | quote }}
             defaultMode: 288
   volumeClaimTemplates:
     - metadata:
