@@ -2,6 +2,7 @@
 //
 // Light clients read the topic again and again, when Kafka is warm. The last row is the limit: from memory, the processor time that
 // `sendfile` needs to send a file; from the disk, what dd reads. Needs Java 17, Maven and Python, and root for the disk.
+
 import { cpuOf, inTurns, type Target, withTargets } from './lib/kafka-targets.ts'
 import { readLightly } from './lib/light-consumer.ts'
 import { writeLightly } from './lib/light-producer.ts'
@@ -9,6 +10,7 @@ import { diskReadRate, forgetFiles, sendfileUs } from './lib/limits.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
+import { SECURE_TITLE } from './lib/secure-targets.ts'
 import { type Cost, inWarmTurns } from './lib/warm-turns.ts'
 
 const values = benchOptions('consume', 'How fast is a topic read from its start, beside Apache Kafka?', {
@@ -41,6 +43,15 @@ function figuresOf(bytes: number, { seconds, serverUs }: Omit<Cost, 'diskBytes'>
 }
 
 console.log(machineLine())
+await withTargets({ ...values, isSecure: true }, async all => {
+  const targets = all.slice(0, 2)
+  for (const target of targets) await fill(target)
+  printRuns(
+    `from memory, with ${SECURE_TITLE}`,
+    targets,
+    await inWarmTurns(targets, values.rounds, readFromMemory, figuresOf),
+  )
+})
 await withTargets(values, async all => {
   // Reading does not depend on whether records were synced, so Kafka with sync is left out.
   const targets = all.slice(0, 2)

@@ -5,6 +5,7 @@
 // writes to it, synced, shared by all copies. Needs Java 17, Maven, and about 70 GB of disk.
 //
 // The last table is about one client that waits for each acknowledgement. Its limit is one synced write and two round trips.
+
 import { inTurns, type Target, withNewTopics, withTargets } from './lib/kafka-targets.ts'
 import { type Load, writeLightly } from './lib/light-producer.ts'
 import { diskWriteRate, syncedWriteMs } from './lib/limits.ts'
@@ -12,6 +13,7 @@ import { machineLine } from './lib/machine.ts'
 import { acknowledgedMs } from './lib/one-by-one.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
+import { SECURE_TITLE } from './lib/secure-targets.ts'
 import { percentile } from './lib/stats.ts'
 import { inWarmTurns } from './lib/warm-turns.ts'
 
@@ -55,6 +57,10 @@ async function oneByOne({ port, topic, folder }: Target): Promise<Figures> {
 }
 
 console.log(machineLine())
+if (SECURE_TITLE.includes(values.only))
+  await withTargets({ ...values, isSecure: true }, targets =>
+    compare(`1 KB, with ${SECURE_TITLE}`, targets.slice(0, 2), { recordBytes: 1_000 }),
+  )
 await withTargets(values, async targets => {
   const plain = targets.slice(0, 2)
   const loads: [string, readonly Target[], Load][] = [

@@ -20,11 +20,11 @@ export type Verdict = { readonly unknown: Difference[]; readonly met: Set<KnownD
 
 const FIELDS_SHOWN = 6
 
-export function compare(kafka: Transcripts, dmq: Transcripts): Verdict {
+export function compare(kafka: Transcripts, dmq: Transcripts, hasRights = false): Verdict {
   const verdict: Verdict = { unknown: [], met: new Set() }
   for (const caseName of Object.keys(dmq))
     for (const difference of differencesIn(caseName, kafka[caseName] ?? [], dmq[caseName]!)) {
-      const known = KNOWN_DIFFERENCES.find(one => isMeant(one, difference))
+      const known = KNOWN_DIFFERENCES.find(one => (hasRights || !one.needsRights) && isMeant(one, difference))
       if (known === undefined) verdict.unknown.push(difference)
       else verdict.met.add(known)
     }

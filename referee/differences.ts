@@ -7,6 +7,8 @@ export type KnownDifference = {
   readonly what: string
   /** What Kafka does, and why DMQ does not. */
   readonly why: string
+  /** It shows only where there are rights. */
+  readonly needsRights?: true
   /** Patterns for `case / step`, and for the paths of its fields. What is left out fits all. */
   readonly where: readonly {
     readonly steps?: RegExp
@@ -193,6 +195,19 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     what: 'A client that tries to log in at a listener without SASL is refused, and its connection is closed',
     why: 'Kafka refuses it too, and keeps the connection. Clients give up then',
     where: [{ steps: /where nobody logs in \/ SaslAuthenticate/ }],
+  },
+  {
+    what: 'Rights come first. A request that lacks one and is wrong besides is refused for the right, under the name that it gave. An unknown type of resource counts as the cluster',
+    why: 'Kafka checks some forms before the rights. Neither does what was asked',
+    where: [
+      {
+        isRefused: true,
+        steps:
+          /(twice|no value|delete an unknown one|name and id|with another name|format 3|"__cluster_metadata"(, to validate)?)$/,
+      },
+      { steps: /Configs \d: (type [03]|an unknown type)$/, paths: /errorCode$/ },
+    ],
+    needsRights: true,
   },
   {
     what: 'Quotas for addresses, and for the rate of changes, are refused',

@@ -54,9 +54,13 @@ async function tryWritten(cases: readonly Case[], hasRights: boolean): Promise<b
   if (values.record) keepAnswers({ ...(only === '' ? {} : keptAnswers()), ...kafka })
   const dmq = await playOn(startDmq, cases, hasRights)
   // Kafka acts on some changes after it has answered, so it gets a second try. DMQ gets none.
-  const differing = new Set(compare(kafka, dmq).unknown.map(({ caseName }) => caseName))
+  const differing = new Set(compare(kafka, dmq, hasRights).unknown.map(({ caseName }) => caseName))
   const again = kept || values.record ? [] : cases.filter(({ name }) => differing.has(name))
-  const { unknown, met } = compare({ ...kafka, ...(await playOn(startApacheKafka, again, hasRights)) }, dmq)
+  const { unknown, met } = compare(
+    { ...kafka, ...(await playOn(startApacheKafka, again, hasRights)) },
+    dmq,
+    hasRights,
+  )
   if (unknown.length > 0) console.log(differencesText(unknown))
   const requests = Object.values(dmq).flat().length
   console.log(

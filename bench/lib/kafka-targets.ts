@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { installKafka, runKafka, startKafka } from './kafka.ts'
 import { cpuSeconds } from './machine.ts'
+import { Securing } from './secure-targets.ts'
 import { freePorts, LAST_SIGNAL, type Member, request, startDmq, startStorage, until } from './servers.ts'
 
 /** A topic of a cluster that speaks Kafka's protocol. */
@@ -18,10 +19,12 @@ export type Target = {
 }
 
 /** Size of each cluster. Every broker has a copy of each record. */
-export type Shape = { readonly brokers: number; readonly partitions: number }
+export type Shape = { readonly brokers: number; readonly partitions: number; readonly isSecure?: boolean }
 
 const TOPIC_COMMAND = 'org.apache.kafka.tools.TopicCommand'
 const SYNCED = ['--config', 'flush.messages=1']
+
+const idsOf = (brokers: number): number[] => Array.from({ length: brokers }, (_, i) => 101 + i)
 
 type Stop = () => Promise<unknown>
 
@@ -37,41 +40,73 @@ export async function withTargets(
   const stops: Stop[] = []
   installKafka()
   try {
-    const ours = await startOurs(join(folder, 'dmq'), shape, stops)
-    await work([ours, ...(await startTheirs(join(folder, 'kafka'), shape, stops))])
+    const securing = shape.isSecure
+      ? await Securing.prepare(join(folder, 'certs'), idsOf(shape.brokers))
+      : null
+    const ours = await startOurs(join(folder, 'dmq'), shape, stops, securing)
+    await work([ours, ...(await startTheirs(join(folder, 'kafka'), shape, stops, securing))])
   } finally {
     await Promise.all(stops.map(stop => stop()))
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
-async function startOurs(folder: string, { brokers, partitions }: Shape, stops: Stop[]): Promise<Target> {
-  const ids = Array.from({ length: brokers }, (_, i) => 101 + i)
-  const ports = await freePorts(brokers)
+async function startOurs(
+  folder: string,
+  { brokers, partitions }: Shape,
+  stops: Stop[],
+  securing: Securing | null,
+): Promise<Target> {
+  const ids = idsOf(brokers)
+  const ports = await freePorts(2 * brokers)
+  const plain = ports.splice(brokers)
   const group = await startDmq(folder, ids)
   stops.push(() => group.stop())
 
-  const servers = startStorage(folder, ids, id => ['--kafka-port', String(ports[ids.indexOf(id)])])
+  const servers = startStorage(
+    folder,
+    ids,
+    id =>
+      securing?.dmqArguments(plain[id - 101]!, ports[id - 101]!) ?? [
+        '--kafka-port',
+        String(ports[ids.indexOf(id)]),
+      ],
+  )
   stops.push(() => Promise.all(servers.map(server => server.end(LAST_SIGNAL))))
   const base = `${(await group.leader()).url}/api/v1/metadata`
   const topic = { topicName: 'bench', numPartitions: partitions, replicationFactor: brokers }
   await until('a topic', async () =>
     (await request('POST', `${base}/topics`, topic)).status === 201 ? true : null,
   )
+  await securing?.secureDmq(base, ports)
   return { name: 'DMQ', servers, port: ports[0]!, ports, topic: 'bench', folder }
 }
 
-async function startTheirs(folder: string, { brokers, partitions }: Shape, stops: Stop[]): Promise<Target[]> {
-  const servers = await startKafka(folder, brokers, () => [
-    `transaction.state.log.replication.factor=${Math.min(3, brokers)}`,
-    `transaction.state.log.min.isr=${Math.min(2, brokers)}`,
-    'log.segment.delete.delay.ms=1000',
-  ])
+async function startTheirs(
+  folder: string,
+  { brokers, partitions }: Shape,
+  stops: Stop[],
+  securing: Securing | null,
+): Promise<Target[]> {
+  const more = await freePorts(2 * brokers)
+  const servers = await startKafka(
+    folder,
+    brokers,
+    () => [
+      `transaction.state.log.replication.factor=${Math.min(3, brokers)}`,
+      `transaction.state.log.min.isr=${Math.min(2, brokers)}`,
+      'log.segment.delete.delay.ms=1000',
+      ...(securing?.kafkaLines ?? []),
+    ],
+    id => securing?.kafkaListeners(more[id - 1]!, more[brokers + id - 1]!) ?? [],
+  )
   stops.push(() => Promise.all(servers.map(server => server.end('SIGKILL'))))
-  const ports = servers.map(({ port }) => port)
+  const plain = servers[0]!.port
+  await createTopic({ port: plain, topic: 'bench' }, { brokers, partitions })
+  await createTopic({ port: plain, topic: 'synced' }, { brokers, partitions }, SYNCED)
+  const ports = securing === null ? servers.map(({ port }) => port) : more.slice(0, brokers)
   const port = ports[0]!
-  await createTopic({ port, topic: 'bench' }, { brokers, partitions })
-  await createTopic({ port, topic: 'synced' }, { brokers, partitions }, SYNCED)
+  await securing?.secureKafka(plain, ports)
   return [
     { name: 'Kafka', servers, port, ports, topic: 'bench', folder },
     { name: 'Kafka, synced', servers, port, ports, topic: 'synced', folder },

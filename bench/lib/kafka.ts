@@ -72,17 +72,19 @@ export async function runKafka(className: string, args: readonly string[], input
   return (await running).stdout
 }
 
-/** Starts brokers with Kafka's defaults, and the lines of `more` for each id. Each is a controller as well. */
+/** Starts brokers with Kafka's defaults, and the lines of `more` and further listeners for each id. Each is a controller as well. */
 export async function startKafka(
   folder: string,
   brokers = 1,
   more = (_id: number): string[] => [],
+  listenersOf = (_id: number): string[] => [],
 ): Promise<Member[]> {
   const ports = await freePorts(2 * brokers)
   const places = Array.from({ length: brokers }, (_, i) => ({
     id: i + 1,
     port: ports[2 * i]!,
     controller: ports[2 * i + 1]!,
+    listeners: listenersOf(i + 1),
   }))
 
   const voters = places.map(({ id, controller }) => `${id}@${HOST}:${controller}`).join(',')
@@ -98,11 +100,16 @@ export async function startKafka(
   return members
 }
 
-type Place = { readonly id: number; readonly port: number; readonly controller: number }
+type Place = {
+  readonly id: number
+  readonly port: number
+  readonly controller: number
+  readonly listeners: readonly string[]
+}
 
 async function startBroker(
   folder: string,
-  { id, port, controller }: Place,
+  { id, port, controller, listeners }: Place,
   voters: string,
   more: readonly string[],
 ): Promise<Member> {
@@ -112,7 +119,7 @@ async function startBroker(
     'process.roles=broker,controller',
     `node.id=${id}`,
     `controller.quorum.voters=${voters}`,
-    `listeners=PLAINTEXT://${HOST}:${port},CONTROLLER://${HOST}:${controller}`,
+    `listeners=${[`PLAINTEXT://${HOST}:${port}`, `CONTROLLER://${HOST}:${controller}`, ...listeners]}`,
     'controller.listener.names=CONTROLLER',
     `log.dirs=${join(folder, 'data')}`,
     ...more,

@@ -1,9 +1,11 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import type { AnyApi, RequestOf, ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
 import { metadata } from '../../src/protocol/kafka/apis/metadata.ts'
 import { WireReader } from '../../src/protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../src/protocol/kafka/wire-writer.ts'
+import { logIn, type User } from '../../test/kafka/sasl-client.ts'
 import { until } from './servers.ts'
 
 /** Room for the largest answer to a fetch. */
@@ -25,6 +27,8 @@ export function frameOf<A extends AnyApi>(api: A, version: number, request: Part
 
 /** A connection that costs its process little: answers are read into one buffer, and looked at there. */
 export class Link {
+  /** For ports with TLS and SASL. */
+  static readonly logins = new Map<number, { readonly ca: Buffer; readonly user: User }>()
   readonly #socket: Socket
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES)
   readonly #waiting: ((answer: Buffer) => void)[] = []
@@ -35,7 +39,8 @@ export class Link {
       buffer: () => this.#buffer.subarray(this.#filled),
       callback: (bytes: number) => this.#read(bytes),
     }
-    this.#socket = connect({ port, host: '127.0.0.1', noDelay: true, onread })
+    const [place, ca] = [{ port, host: '127.0.0.1', onread }, Link.logins.get(port)?.ca]
+    this.#socket = (ca === undefined ? connect(place) : connectTls({ ...place, ca })).setNoDelay()
     this.#socket.on('end', () =>
       this.#socket.destroy(new Error(`the broker at port ${port} has closed the connection`)),
     )
@@ -44,6 +49,11 @@ export class Link {
   static async to(port: number): Promise<Link> {
     const link = new Link(port)
     await once(link.#socket, 'connect')
+    const user = Link.logins.get(port)?.user
+    const ask = (api: AnyApi, version: number, request: object) =>
+      link.ask(api, version, frameOf(api, version, request), answer => answer)
+    if (user !== undefined && (await logIn({ ask } as never, user)).errorCode !== 0)
+      throw new Error(`no login at port ${port}`)
     return link
   }
 

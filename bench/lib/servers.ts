@@ -21,13 +21,20 @@ export async function request(
   method: string,
   url: string,
   body?: unknown,
+  login = '',
 ): Promise<{ status: number; body: any }> {
   try {
     const response = await fetch(url, {
       method,
       ...(body === undefined
         ? {}
-        : { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }),
+        : {
+            body: JSON.stringify(body),
+            headers: {
+              'content-type': 'application/json',
+              ...(login === '' ? {} : { authorization: `Basic ${btoa(login)}` }),
+            },
+          }),
       signal: AbortSignal.timeout(5_000),
     })
     const text = await response.text()

@@ -101,7 +101,9 @@ const rules = inVersions(describeAcls, [], 'rules', async (stage, version) => {
 })
 
 const users = inVersions(describeUserScramCredentials, [], 'requests', async (stage, version) => {
-  for (const names of [null, [], ['nobody'], ['nobody', 'nobody'], ['']])
+  for (const names of [null, [], ['nobody'], ['nobody', 'nobody'], ['']]) {
+    // Kafka sends no answer if it has to refuse a request without a list.
+    stage.user = names === null ? ADMIN : undefined
     await stage.ask(
       JSON.stringify(names),
       describeUserScramCredentials,
@@ -113,6 +115,7 @@ const users = inVersions(describeUserScramCredentials, [], 'requests', async (st
         results: answer.results.filter(({ credentialInfos }) => credentialInfos.length === 0),
       }),
     )
+  }
   await stage.ask('deletes nobody', alterUserScramCredentials, 0, {
     deletions: [{ name: 'nobody', mechanism: 1 }],
   })

@@ -21,7 +21,7 @@ describe('what Apache Kafka has answered to the written cases', () => {
 
   test('each known difference is still there', () => {
     assert.deepEqual(
-      KNOWN_DIFFERENCES.filter(one => !verdict.met.has(one)).map(({ what }) => what),
+      KNOWN_DIFFERENCES.filter(one => !one.needsRights && !verdict.met.has(one)).map(({ what }) => what),
       [],
     )
   })
