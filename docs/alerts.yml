@@ -284,6 +284,20 @@ groups:
         annotations:
           summary: The event loop of {{ $labels.instance }} is late by more than a quarter of a second.
           runbook: Is the machine short of CPU, or swapping? Late heartbeats bring elections.
+      - alert: DmqCertificateExpires
+        expr: dmq_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate of {{ $labels.instance }} expires within 30 days. Nobody can connect after that.
+          runbook: dmq cert renew, and copy the folders to the nodes. dmq security shows the certificates of all.
+      - alert: DmqCertificateFilesBad
+        expr: dmq_certificate_files_bad > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The certificate files of {{ $labels.instance }} are bad. It would not start again.
+          runbook: Its log says why, as event "certificate.reloaded".
       - alert: DmqServerErrors
         expr: sum by (instance) (rate(dmq_http_requests_total{status="500"}[5m])) > 0
         for: 1m

@@ -181,7 +181,7 @@ export class Records {
     return {
       disk,
       files: this.#files,
-      rows: new RowFiles(this.#files, limits.indexBytesMax),
+      rows: new RowFiles(this.#files, limits.indexBytesMax, this.#parts.salt),
       producerTable: new ProducerTable({ max: limits.producersMax, evicted }),
       tails: { spareBytes: limits.unsettledBytesMax / 3, batches: 0 },
       segmentBytes: limits.segmentBytes,

@@ -12,41 +12,46 @@ const [whileRunning, afterwards] = readFileSync(join(root, 'docs', 'start.md'), 
   .split('Stop the cluster with Ctrl-C')
   .map(part => Array.from(part.matchAll(/```sh\n(.*?)```/gs), ([, block]) => block!))
 
-test('the shell blocks of the start page run as they stand, at other ports', async t => {
-  const cwd = mkdtempSync(join(tmpdir(), 'dmq-start-'))
-  t.after(() => rmSync(cwd, { recursive: true }))
-  for (const name of ['bin', 'examples']) symlinkSync(join(root, name), join(cwd, name))
+for (const flags of [[], ['--secure']])
+  test(`the shell blocks of the start page run as they stand, at other ports, after ${['up', ...flags].join(' ')}`, async t => {
+    const cwd = mkdtempSync(join(tmpdir(), 'dmq-start-'))
+    t.after(() => rmSync(cwd, { recursive: true }))
+    for (const name of ['bin', 'examples']) symlinkSync(join(root, name), join(cwd, name))
 
-  const ports = await freePortsInRow(9)
-  const [metadata, storage, kafka] = [ports.slice(0, 3), ports.slice(3, 6), ports.slice(6)]
-  const args = ['--metadata-port', metadata[0], '--storage-port', storage[0], '--kafka-port', kafka[0]].map(
-    String,
-  )
-  const up = spawn(process.execPath, [main, 'up', ...args], { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
-  endWithUs(up)
-  t.after(() => up.kill())
-  let printed = ''
-  up.stdout.on('data', chunk => (printed += chunk))
-  await until(
-    () => `the cluster is ready: ${printed}`,
-    async () => printed.includes('The cluster is ready'),
-  )
+    const ports = await freePortsInRow(9)
+    const [metadata, storage, kafka] = [ports.slice(0, 3), ports.slice(3, 6), ports.slice(6)]
+    const args = ['--metadata-port', metadata[0], '--storage-port', storage[0], '--kafka-port', kafka[0]].map(
+      String,
+    )
+    const up = spawn(process.execPath, [main, 'up', ...flags, ...args], {
+      cwd,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    })
+    endWithUs(up)
+    t.after(() => up.kill())
+    let printed = ''
+    up.stdout.on('data', chunk => (printed += chunk))
+    await until(
+      () => `the cluster is ready: ${printed}`,
+      async () => printed.includes('The cluster is ready'),
+    )
 
-  const env = {
-    ...process.env,
-    PATH: `${dirname(process.execPath)}:${process.env.PATH}`,
-    DMQ_BOOTSTRAP: metadata.map(port => `localhost:${port}`).join(),
-    KAFKA_BROKERS: kafka.map(port => `localhost:${port}`).join(),
-  }
-  const run = async (blocks: readonly string[]): Promise<string> => {
-    const script = blocks.join('\n').replaceAll(/:909([123])/g, (_, id) => `:${metadata[id - 1]}`)
-    return (await promisify(execFile)('bash', ['-ec', script], { cwd, env })).stdout
-  }
+    const env = {
+      ...process.env,
+      PATH: `${dirname(process.execPath)}:${process.env.PATH}`,
+      CURL_HOME: '.dmq',
+      DMQ_BOOTSTRAP: metadata.map(port => `localhost:${port}`).join(),
+      KAFKA_BROKERS: kafka.map(port => `localhost:${port}`).join(),
+    }
+    const run = async (blocks: readonly string[]): Promise<string> => {
+      const script = blocks.join('\n').replaceAll(/:909([123])/g, (_, id) => `:${metadata[id - 1]}`)
+      return (await promisify(execFile)('bash', ['-ec', script], { cwd, env })).stdout
+    }
 
-  const shown = await run(whileRunning!)
-  assert.equal(shown.match(/\{"sum":12\}/g)?.length, 4, 'both records are read, before and after the kill')
+    const shown = await run(whileRunning!)
+    assert.equal(shown.match(/\{"sum":12\}/g)?.length, 4, 'both records are read, before and after the kill')
 
-  up.kill('SIGINT')
-  await once(up, 'exit')
-  assert.match(await run([whileRunning![0]!, ...afterwards!]), /CreateTopicCommand/)
-})
+    up.kill('SIGINT')
+    await once(up, 'exit')
+    assert.match(await run([whileRunning![0]!, ...afterwards!]), /CreateTopicCommand/)
+  })

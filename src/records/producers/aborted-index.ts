@@ -6,7 +6,7 @@ import { headerOf, isControl, isTransactional, lastOffsetOf } from '../../protoc
 import type { Gap } from '../gaps.ts'
 import type { FolderParts } from '../segments/log-folder.ts'
 import { removeFiles } from '../segments/log-folder.ts'
-import { NO_ROWS } from '../segments/row-files.ts'
+import { NO_ROWS, type RowFile } from '../segments/row-files.ts'
 import { SCAN_BYTES } from '../segments/segment-file.ts'
 import type { ReaderParts } from '../segments/segment-reader.ts'
 import type { RelearnedLog } from './relearning.ts'
@@ -15,9 +15,8 @@ import { Transactions } from './transactions.ts'
 
 /** Numbers of a row: producer id, epoch, first offset, offset of the marker, records, offset after the last record. */
 const WIDTH = 6
-const ROW_BYTES = WIDTH * Float64Array.BYTES_PER_ELEMENT
 
-/** `min`: fewer transactions stay in the checkpoint. `max`: rows of a page, which is read as a whole. */
+/** `min`: fewer transactions stay in the checkpoint. `max`: rows of a page, which is made again as a whole. */
 export type PageRows = { readonly min: number; readonly max: number }
 
 export type AbortedIndexParts = FolderParts &
@@ -64,8 +63,8 @@ export class AbortedIndex {
   async #inPages(pages: readonly AbortedPage[], from: number, to: number): Promise<Aborted[]> {
     const found: Aborted[] = []
     for (const page of pages) {
-      const rows = await this.#rowsOf(page)
       const markerMin = Math.max(from, page.keptFrom)
+      const rows = (await this.#rowsOf(page, markerMin, to + page.span)) ?? (await this.#rebuilt(page))
       const first = lowerBound(rows.length / WIDTH, i => rows[i * WIDTH + 3]! < markerMin)
       for (let at = first * WIDTH; at < rows.length; at += WIDTH)
         if (rows[at + 2]! < to) found.push(unpack(rows, at))
@@ -118,8 +117,8 @@ export class AbortedIndex {
     for (let next = 0; all.length >= min && next < all.length && this.#pins === 0; ) {
       const { pages } = transactions
       const last = pages.at(-1)
-      const before = last !== undefined && last.stored.bytes < max * ROW_BYTES ? last : undefined
-      const some = all.slice(next, next + max - (before?.stored.bytes ?? 0) / ROW_BYTES)
+      const before = last !== undefined && last.stored.rows < max ? last : undefined
+      const some = all.slice(next, next + max - (before?.stored.rows ?? 0))
       const page = await this.#extended(before ?? this.#newPage(some[0]!.first), some)
       // Records may have been deleted, cut off or read again meanwhile.
       if (page === null || transactions.pages !== pages || this.#pins > 0) return
@@ -129,25 +128,26 @@ export class AbortedIndex {
   }
 
   #newPage(from: number): AbortedPage {
-    return { id: ++this.#lastId, stored: NO_ROWS, from, keptFrom: 0, lastMarker: from, records: 0 }
+    return { id: ++this.#lastId, stored: NO_ROWS, from, keptFrom: 0, lastMarker: from, span: 0, records: 0 }
   }
 
   /** Writes transactions to the end of a page. Null: its file is gone, and is made again. */
   async #extended(page: AbortedPage, more: readonly Aborted[]): Promise<AbortedPage | null> {
     const { disk, folder, rows } = this.#parts
     this.#files.add(page.id)
-    if (page.stored.bytes === 0) await disk.makeFolder(folder)
+    if (page.stored.rows === 0) await disk.makeFolder(folder)
     try {
       return {
         ...page,
-        stored: await rows.append(this.#pathOf(page.id), page.stored, more.flatMap(pack)),
+        stored: await rows.append(this.#fileOf(page), more.flatMap(pack)),
         from: more.reduce((from, { first }) => Math.min(from, first), page.from),
         lastMarker: more.at(-1)?.marker ?? page.lastMarker,
+        span: more.reduce((span, { first, marker }) => Math.max(span, marker - first), page.span),
         records: more.reduce((sum, { records }) => sum + records, page.records),
       }
     } catch (error) {
       if (!isAbsent(error)) throw error
-      this.#rowsOf(page).catch(() => {})
+      this.#rebuilt(page).catch(() => {})
       return null
     }
   }
@@ -165,12 +165,17 @@ export class AbortedIndex {
     )
   }
 
-  async #rowsOf(page: AbortedPage): Promise<Float64Array> {
-    const rows =
-      page.stored.bytes === 0
-        ? new Float64Array()
-        : await this.#parts.rows.read(this.#pathOf(page.id), page.stored)
-    if (rows !== null) return rows
+  /** Reads the rows with markers between two offsets. Null: the file is missing or damaged. */
+  async #rowsOf(page: AbortedPage, from: number, to: number): Promise<Float64Array | null> {
+    if (page.stored.rows === 0) return new Float64Array()
+    const { rows } = this.#parts
+    const file = this.#fileOf(page)
+    const first = await rows.search(file, (numbers, at) => numbers[at + 3]! < from)
+    const end = first && (await rows.search(file, (numbers, at) => numbers[at + 3]! < to))
+    return first && end && rows.read(file, first.count, end.count)
+  }
+
+  #rebuilt(page: AbortedPage): Promise<Float64Array> {
     const { id } = page
     if (!this.#rebuilding.has(id))
       this.#rebuilding.set(
@@ -194,6 +199,10 @@ export class AbortedIndex {
       this.#parts.changed()
     }
     return Float64Array.from(own.flatMap(pack))
+  }
+
+  #fileOf({ id, stored }: AbortedPage): RowFile {
+    return { path: this.#pathOf(id), width: WIDTH, stored }
   }
 
   #pathOf(id: number): string {

@@ -33,6 +33,8 @@ export type AbortedPage = {
   /** Those with a marker before this offset are forgotten, though the file still has them. */
   readonly keptFrom: number
   readonly lastMarker: number
+  /** None of them began more offsets before its marker. */
+  readonly span: number
   /** Records of all transactions in the file. */
   readonly records: number
 }

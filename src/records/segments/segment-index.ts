@@ -6,7 +6,7 @@ import {
   maxTimestampOf,
   recordCountOf,
 } from '../../protocol/kafka/record-batch.ts'
-import type { StoredRows } from './row-files.ts'
+import type { RowFile, StoredRows } from './row-files.ts'
 import { NO_ROWS } from './row-files.ts'
 
 /** Bytes of a segment for one row of its index, about. A reader takes more than this from the disk anyway. */
@@ -81,6 +81,10 @@ export class SegmentIndex {
     return this.#stored
   }
 
+  fileAt(path: string): RowFile {
+    return { path, width: WIDTH, stored: this.#stored }
+  }
+
   get state(): IndexState {
     return {
       stored: this.#stored,
@@ -109,7 +113,7 @@ export class SegmentIndex {
   /** Returns the last row that is before a place; null: it is in the file. */
   recentRow(isBefore: IsBefore): IndexRow | null {
     const found = lastRow(this.#recent, isBefore)
-    return found ?? (this.#stored.bytes === 0 ? rowAt(this.#recent, 0) : null)
+    return found ?? (this.#stored.rows === 0 ? rowAt(this.#recent, 0) : null)
   }
 
   /** Returns the rows in memory from this position on. */
@@ -133,7 +137,7 @@ export class SegmentIndex {
 
   /** Notes that the file has the rows that {@link unstored} has returned. */
   wasStored(stored: StoredRows): void {
-    this.#recent = this.#recent.slice((stored.bytes - this.#stored.bytes) / Float64Array.BYTES_PER_ELEMENT)
+    this.#recent = this.#recent.slice((stored.rows - this.#stored.rows) * WIDTH)
     this.#stored = stored
   }
 
@@ -158,12 +162,11 @@ export function hiddenIn(batch: Buffer): number {
 }
 
 /** Returns the last of these rows that is before a place; null: none is. */
-export function lastRow(rows: ArrayLike<number>, isBefore: IsBefore): IndexRow | null {
-  const count = lowerBound(rows.length / WIDTH, i => isBefore(rowAt(rows, i)))
-  return count === 0 ? null : rowAt(rows, count - 1)
+function lastRow(rows: ArrayLike<number>, isBefore: IsBefore): IndexRow | null {
+  const count = lowerBound(rows.length / WIDTH, i => isBefore(rowAt(rows, i * WIDTH)))
+  return count === 0 ? null : rowAt(rows, (count - 1) * WIDTH)
 }
 
-export function rowAt(rows: ArrayLike<number>, row: number): IndexRow {
-  const at = row * WIDTH
+export function rowAt(rows: ArrayLike<number>, at: number): IndexRow {
   return { offset: rows[at]!, position: rows[at + 1]!, maxTimestamp: rows[at + 2]!, hidden: rows[at + 3]! }
 }

@@ -19,7 +19,7 @@ import {
   withoutSlack,
 } from './segment-file.ts'
 import type { BatchPlace, IndexRow, IsBefore } from './segment-index.ts'
-import { hiddenIn, INTERVAL_BYTES, lastRow, rowAt, SegmentIndex } from './segment-index.ts'
+import { hiddenIn, INTERVAL_BYTES, rowAt, SegmentIndex } from './segment-index.ts'
 import type { LogFacts, Run, RunParts } from './sound-runs.ts'
 import { soundRuns } from './sound-runs.ts'
 
@@ -137,20 +137,18 @@ export class SegmentReader {
       const index = await this.indexOf(segment)
       const recent = index.recentRow(isBefore)
       if (recent !== null) return recent
-      const rows = await this.#rowsInFile(segment, index)
-      if (rows !== null) return lastRow(rows, isBefore) ?? rowAt(rows, 0)
+      const file = index.fileAt(indexPath(segment.path))
+      const found = await this.#parts.rows.search(file, (numbers, at) => isBefore(rowAt(numbers, at)))
+      if (found !== null) return rowAt(found.row, 0)
+      this.#dropIndex(segment, index)
     }
   }
 
-  /** Null: the file is missing or damaged. The segment then has an empty index. */
-  async #rowsInFile(segment: Segment, index: SegmentIndex): Promise<Float64Array | null> {
-    const path = indexPath(segment.path)
-    const rows =
-      index.stored.bytes === 0 ? new Float64Array() : await this.#parts.rows.read(path, index.stored)
-    if (rows !== null || segment.index !== index) return rows
+  /** For an index whose file is missing or damaged. The segment then has an empty one. */
+  #dropIndex(segment: Segment, index: SegmentIndex): void {
+    if (segment.index !== index) return
     segment.index = new SegmentIndex(segment.base)
-    this.#parts.indexLost(path)
-    return null
+    this.#parts.indexLost(indexPath(segment.path))
   }
 
   /** Resolves with the index of the segment, when that covers all of it. */
@@ -181,10 +179,10 @@ export class SegmentReader {
   async #cutIndex(segment: Segment, cut: number): Promise<void> {
     const { index } = segment
     const { stored } = index
-    const rows = await this.#rowsInFile(segment, index)
+    const rows = await this.#parts.rows.read(index.fileAt(indexPath(segment.path)))
+    if (rows === null) return this.#dropIndex(segment, index)
     // A checkpoint may have moved rows to the file meanwhile.
-    if (rows !== null && segment.index === index && index.stored === stored)
-      segment.index = index.cutAt(cut, rows)
+    if (segment.index === index && index.stored === stored) segment.index = index.cutAt(cut, rows)
   }
 
   async *#runs(segment: Segment, from: BatchPlace, bytesMax: number, lending?: Lending): AsyncGenerator<Run> {

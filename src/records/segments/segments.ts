@@ -180,7 +180,7 @@ export class Segments {
       const unstored = index.unstored(unstoredBytesMax)
       if (unstored === null || !this.#segments.includes(segment)) continue
       try {
-        index.wasStored(await rows.append(indexPath(path), index.stored, unstored))
+        index.wasStored(await rows.append(index.fileAt(indexPath(path)), unstored))
       } catch (error) {
         if (!isAbsent(error)) throw error
         segment.index = new SegmentIndex(segment.base)

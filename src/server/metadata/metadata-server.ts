@@ -131,7 +131,7 @@ export async function startMetadataServer(
   // The order matters: a session belongs to the controller of one term, and must end before the controller begins its next term.
   listeners.push(now => sessions.leadershipChanged(now))
   listeners.push(now => controller.leadershipChanged(now))
-  const writeMode = modeDuty(controller, metadata, nodeSecurity)
+  const writeMode = modeDuty(controller, metadata, nodeSecurity, fatal)
   listeners.push(writeMode)
   metadata.onInstall = () => nodeSecurity.metadataChanged()
   metadata.onChange(() => {

@@ -13,6 +13,7 @@ export function modeDuty(
   controller: Controller,
   metadata: MetadataState,
   nodeSecurity: NodeSecurity,
+  fatal: (error: unknown) => void,
 ): () => void {
   let isWriting = false
   return () => {
@@ -20,6 +21,12 @@ export function modeDuty(
     const isPossible = metadata.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
     if (duties === null || isWriting || !isPossible || !nodeSecurity.isAheadOfMetadata) return
 
+    try {
+      // At its start the node knew only its snapshot, and not what the log has added.
+      nodeSecurity.refuseUnfitStart()
+    } catch (error) {
+      return fatal(error)
+    }
     isWriting = true
     const { mode } = nodeSecurity.security
     const intent = { type: 'SetSecurityModeCommand', settings: settingsOf(mode), after: mode.since } as const

@@ -179,3 +179,46 @@ test('bytes are trusted for five minutes after they were written or checked', ()
   assert.deepEqual([trusted.endFrom(50, TRUSTED_MS), trusted.endFrom(100, TRUSTED_MS)], [50, 200])
   assert.equal(trusted.endFrom(100, 99_999), 100, 'the clock was set back')
 })
+
+test('a search reads about as much of a long index as of a short one, and believes no row of another place or file', async () => {
+  const disk = new MemoryDisk()
+  const { records } = await openRecords(disk, {
+    ...OPTIONS,
+    segmentBytes: 2 ** 30,
+    indexIntervalBytes: 1,
+    abortedRowsMax: 8_192,
+  })
+  const counts = { short: 200, long: 2_000 }
+  for (const [topic, count] of Object.entries(counts)) {
+    const log = records.create(topic, 0)
+    await append(
+      log,
+      ...Array.from({ length: count }, (_, i) => [inTransaction('a', i), marker('abort')]).flat(),
+    )
+    log.commit(log.end)
+  }
+  await records.close()
+
+  const look = async (topic: keyof typeof counts) => {
+    const opened = await openRecords(disk, OPTIONS)
+    const [log, middle] = [logOf(opened.records, topic), counts[topic]]
+    let read = 0
+    disk.readFault = ({ path, bytes }) => {
+      if (/\.(index|aborted)$/.test(path)) read += bytes!
+    }
+    assert.equal(baseOffsetOf((await log.read(middle, 1))[0]!), middle)
+    assert.deepEqual(await firstsOf(log, middle, middle + 4), [middle, middle + 2])
+    await opened.records.close()
+    return { read, rebuilt: opened.rebuilt.length }
+  }
+  const [short, long] = [await look('short'), await look('long')]
+  assert.ok(short.read > 0 && long.read < 1.5 * short.read, `${short.read} and ${long.read} bytes`)
+  assert.equal(short.rebuilt + long.rebuilt, 0)
+
+  // Both files begin with the same numbers.
+  const pathOf = (topic: string) =>
+    filesIn(disk).find(path => path.includes(topic) && path.endsWith('.index'))!
+  disk.put(pathOf('short'), disk.readFile(pathOf('long')))
+  disk.put(pathOf('long'), Buffer.concat([Buffer.alloc(40), disk.readFile(pathOf('long'))]))
+  assert.deepEqual([(await look('short')).rebuilt, (await look('long')).rebuilt], [1, 1])
+})
