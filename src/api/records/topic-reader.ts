@@ -135,12 +135,17 @@ export class TopicReader {
   async *follow(): AsyncGenerator<TopicRecord[]> {
     for (const cursor of this.#cursors) cursor.end = Number.POSITIVE_INFINITY
     const asked = new Set<Promise<void>>()
+    // A request may fail while nobody waits for it, or after the reader has gone.
+    const failures: unknown[] = []
     for (;;) {
       for (const asking of this.#ask(WAIT_MS)) {
-        asked.add(asking)
-        void asking.then(() => asked.delete(asking))
+        const over: Promise<void> = asking
+          .catch(error => void failures.push(error))
+          .finally(() => asked.delete(over))
+        asked.add(over)
       }
-      if (this.#earliest === undefined) await Promise.race(asked)
+      if (this.#earliest === undefined && failures.length === 0) await Promise.race(asked)
+      if (failures.length > 0) throw failures[0]
       if (this.#isGone) throw this.#gone()
       yield await this.#oldest()
     }

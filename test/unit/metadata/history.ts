@@ -69,7 +69,8 @@ export class History {
   next(image: Image): Command {
     // Beside the count, so that the other commands stay as they are.
     const everyN = image.cluster.features['metadata.version'] === NEWEST ? 5 : 50
-    if (this.#count % everyN === 1 && this.#securedAt !== this.#count) return this.#changeSecurity(image)
+    if (this.changesSecurity && this.#count % everyN === 1 && this.#securedAt !== this.#count)
+      return this.#changeSecurity(image)
     this.#count += 1
     // These are so rare that they come at fixed places: as random draws they would take the place of other commands.
     if (this.#count % 150 === 0) return { type: 'RaiseLeaderEpochsCommand', time: this.#time(), leap: 1_000 }
@@ -204,6 +205,7 @@ export class History {
     return { type: 'ChangeOwnConfigCommand', time: this.#clock, kind: 'group', name: 'billing', config }
   }
 
+  changesSecurity = true
   #securedAt = 0
   #securityChanges = 0
 

@@ -429,6 +429,7 @@ function playAll(): void {
 /** Plays one run: its seed decides everything in it. */
 function play(seed: number): void {
   const history = new History(seed)
+  history.changesSecurity = false
   const image = new Image()
   const checks = invariants.map(invariant => guarded(invariant, seed))
   let before = new Map<string, State>()

@@ -87,7 +87,7 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
         topics,
         topic_count: topics.length,
         brokers,
-        data: JSON.parse(encodeCommand(command)),
+        data: JSON.parse(encodeCommand(command).replaceAll(/"secret[ \d]*"/g, '""')),
       }))
       assert.deepEqual(await historyOf(place), rows)
     })
