@@ -1,7 +1,7 @@
 // What does a broker cost when it holds ten times as much, beside Apache Kafka? npm run bench -- growth [--only NAME] ...
 //
 // One broker and one partition. Each case fills them, measures, fills them to ten times the size, and measures again. The broker is
-// killed before each measurement. Bytes that are read are those of the whole process, less what the client gets. Needs Linux, Java 17,
+// killed before each measurement. Bytes that are read are those of the whole process; a fetch asks for 100 KB. Needs Linux, Java 17,
 // Maven, and 25 GB of disk.
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -103,10 +103,10 @@ async function fetchAt({ port, topic }: Target, fetchOffset: number): Promise<nu
   })
 }
 
-async function kilobytesRead(target: Target, work: () => Promise<number>): Promise<number> {
+async function kilobytesRead(target: Target, work: () => Promise<unknown>): Promise<number> {
   const before = ioOf(target, 'rchar')
-  const returned = await work()
-  return Math.max(0, ioOf(target, 'rchar') - before - returned) / 1_000
+  await work()
+  return (ioOf(target, 'rchar') - before) / 1_000
 }
 
 /** `time`: one at which records were written. Returns the figures of {@link HEADINGS}. */
@@ -124,7 +124,7 @@ async function measure(target: Target, time: number, compaction: number): Promis
   const other = { ...target, topic: 'bench' }
   await Promise.all([fetchAt(other, 0), offsetAt(other, 0)])
   const fetched = await kilobytesRead(target, () => fetchAt(target, Math.floor(0.7 * end)))
-  const searched = await kilobytesRead(target, () => offsetAt(target, time).then(() => 0))
+  const searched = await kilobytesRead(target, () => offsetAt(target, time))
   const checkpoint = join(target.folder, 'storage-101', 'records', 'checkpoint.a')
   const { size = Number.NaN } = statSync(checkpoint, { throwIfNoEntry: false }) ?? {}
   return [startMs, fetched, searched, compaction, size / 1_000, memory]

@@ -124,7 +124,10 @@ export const addAborts = filler(32, async (client, id) => {
 
 export const addGroups = filler(32, async client => {
   await client.ask(findCoordinator, 2, { key: 'group', keyType: 0 })
-  await client.write(SMALL)
   const topics = [{ name: client.topic, partitions: [{ partitionIndex: 0, committedOffset: 1 }] }]
-  return i => client.ask(offsetCommit, 5, { groupId: `group-${i}`, generationId: -1, memberId: '', topics })
+  return async i => {
+    // Enough for a whole fetch at either size.
+    if (i % 50 === 0) await client.write([{ key: null, value: MEGABYTE.subarray(0, 15_625) }])
+    await client.ask(offsetCommit, 5, { groupId: `group-${i}`, generationId: -1, memberId: '', topics })
+  }
 })
