@@ -169,6 +169,7 @@ export class BrokerProcess implements Site {
       keptLogs: () => broker.keptLogs,
       compactor: () => broker.compactor,
       logOf: () => null,
+      writes: () => broker,
       groups: () => coordinators.groups,
       transactions: () => coordinators.transactions,
       lostTransactions: () => coordinators.lostTransactions,

@@ -50,6 +50,7 @@ export const ERRORS = {
   UNKNOWN_TRANSACTIONAL_ID: row(404, 105, false, 'No producer has used this transactional id.'),
   UNKNOWN_USER: row(404, 91, false, 'There is no such user.'),
   USER_ALREADY_EXISTS: row(409, 92, false, 'A user with this name exists.'),
+  NO_COPY: row(409, 44, false, 'The topic is not being copied from that source.'),
   LAST_ADMIN: row(409, 44, false, 'The cluster would be left without an administrator.'),
   WOULD_CUT_OFF: row(409, -1, true, 'The security mode would cut off nodes or clients.'),
   GROUP_NOT_EMPTY: row(409, 68, false, 'The consumer group has members.'),

@@ -4,10 +4,10 @@ import { awaitedReplicas } from '../metadata/reassignment.ts'
 import { countOf } from '../metadata/replication.ts'
 import type { Partition } from '../metadata/table/partition-table.ts'
 import type { Topic } from '../metadata/topic.ts'
-import { configNumber } from '../metadata/topic-config.ts'
+import { COPY_OF, configNumber } from '../metadata/topic-config.ts'
 import { type IsrProposal, type LogEnds, type Member, Replica } from '../partition/replica.ts'
 import type { BatchHeader } from '../protocol/kafka/record-batch.ts'
-import { headerOf, isTransactional, NO_PRODUCER } from '../protocol/kafka/record-batch.ts'
+import { headerOf, isControl, isTransactional, NO_PRODUCER } from '../protocol/kafka/record-batch.ts'
 import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { PartitionLog } from '../records/partition-log.ts'
 import type { SequenceVerdict } from '../records/producers/producers.ts'
@@ -282,6 +282,9 @@ export class HeldPartition implements LogEnds {
     if (needsMinIsr && !replica.isCommitting)
       return { kind: 'notEnoughReplicas', inSync: countOf(replica.partition.isr), minIsr: replica.minIsr }
 
+    // A copy has no transactions, and a marker would take the offset of a record that is still to come.
+    if (this.#config[COPY_OF] && isControl(batch))
+      return { kind: 'appended', baseOffset: this.end, endOffset: this.end }
     // Markers, and batches that coordinators write for a producer, have no sequence.
     const isNumbered = header.producerId !== NO_PRODUCER && header.baseSequence >= 0
     const verdict = isNumbered ? log.producers.judge(header) : null

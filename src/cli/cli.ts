@@ -4,6 +4,7 @@ import { broker } from './commands/broker.ts'
 import { cluster } from './commands/cluster.ts'
 import { config } from './commands/config.ts'
 import { consume } from './commands/consume.ts'
+import { copy } from './commands/copy.ts'
 import { explain } from './commands/explain.ts'
 import { features } from './commands/features.ts'
 import { group } from './commands/group.ts'
@@ -28,6 +29,7 @@ export function addClusterCommands(program: Command): void {
   topic(program)
   produce(program)
   consume(program)
+  copy(program)
   broker(program)
   leader(program)
   group(program)

@@ -11,8 +11,8 @@ export interface AsyncDisk {
   readFile(path: string): Promise<Buffer | null>
   /** Atomic and durable when it resolves. */
   replaceFile(path: string, bytes: Uint8Array): Promise<void>
-  /** Opens for reading and writing. `create` makes an empty file, whatever was there. */
-  open(path: string, mode: 'create' | 'existing'): Promise<AsyncFile>
+  /** Opens for reading and writing, or for `reading` alone. `create` makes an empty file, whatever was there. */
+  open(path: string, mode: 'create' | 'existing' | 'reading'): Promise<AsyncFile>
   /** Atomic; durable only after {@link syncFolder}. */
   rename(from: string, to: string): Promise<void>
   /** Removes a file. Does nothing if there is none. */
@@ -37,6 +37,8 @@ export interface AsyncFile {
    * Left out where the platform cannot do it.
    */
   writeBlocks?(bytes: Buffer, position: number): Promise<void>
+  /** Only for files of the system. No promise about what is stored may rest on it. */
+  truncate?(bytes: number): Promise<void>
   sync(): Promise<void>
   close(): Promise<void>
 }

@@ -13,7 +13,7 @@ export type HttpAnswer = {
 export type HttpRequest = {
   readonly method: 'GET' | 'POST' | 'PATCH' | 'DELETE'
   readonly url: string
-  readonly body?: string
+  readonly body?: string | Buffer
   readonly headers?: Readonly<Record<string, string>>
   readonly timeoutMs: number
   /** For {@link HttpOptions.identify}: the caller whose request this node passes on. */

@@ -30,7 +30,8 @@ export const nodeAsyncDisk: AsyncDisk = {
     await syncFolder(dirname(path))
   },
   async open(path, mode) {
-    const flags = mode === 'create' ? O_RDWR | O_CREAT | O_TRUNC : O_RDWR
+    const flags =
+      mode === 'create' ? O_RDWR | O_CREAT | O_TRUNC : mode === 'reading' ? fs.constants.O_RDONLY : O_RDWR
     const file = await fs.promises.open(path, flags, PRIVATE)
     return process.platform === 'linux' ? new LinuxFile(file) : new NodeFile(file)
   },
@@ -93,6 +94,10 @@ class NodeFile implements AsyncFile {
   async writeDurably(bytes: Buffer, position: number): Promise<void> {
     await this.write(bytes, position)
     return this.sync()
+  }
+
+  truncate(bytes: number): Promise<void> {
+    return this.#file.truncate(bytes)
   }
 
   sync(): Promise<void> {

@@ -24,7 +24,8 @@ type ChoiceRule = Rule & {
 }
 /** Pairs of partition and broker, such as `0:101,1:102`, or `*` for all. */
 type ReplicasRule = Rule & { readonly type: 'replicas'; readonly list: true }
-export type ConfigRule = IntegerRule | ShareRule | ChoiceRule | ReplicasRule
+type WordRule = Rule & { readonly type: 'word' }
+export type ConfigRule = IntegerRule | ShareRule | ChoiceRule | ReplicasRule | WordRule
 
 export const INT32_MAX = 2 ** 31 - 1
 export const INT64_MAX = 2n ** 63n - 1n
@@ -57,6 +58,8 @@ function writtenForm(text: string, rule: ConfigRule, takesJava: boolean): string
       // NaN passes, as it does in Kafka.
       return number === null || number < 0 || number > 1 ? null : `${number}`
     }
+    case 'word':
+      return /^[!-~]{0,200}$/.test(text) ? text : null
     case 'choice':
       return choiceIn(text, rule, takesJava)
     case 'replicas': {
@@ -82,6 +85,8 @@ function expectedBy(rule: ConfigRule): string {
       return `an integer from ${rule.min} to ${rule.max}`
     case 'share':
       return 'a number from 0 to 1'
+    case 'word':
+      return 'up to 200 visible characters of ASCII'
     case 'choice':
       return `one of ${rule.choices.join(', ')}${rule.list ? ' (several with commas)' : ''}`
     case 'replicas':

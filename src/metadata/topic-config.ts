@@ -21,8 +21,11 @@ const ADDED = { since: TOPICS_TAKE_KAFKAS_VALUES, isTopicOnly: true } as const
 const OFF = { type: 'choice', choices: ['true', 'false'], default: 'false', ...ADDED } as const
 const REPLICAS = { type: 'replicas', list: true, default: '', ...ADDED } as const
 
+/** A topic with this config is being copied, and takes records only from `dmq copy`. The value names its source. */
+export const COPY_OF = 'dmq.copy.of'
+
 /**
- * Configs of topics: all that Apache Kafka 4.4 has. Some change nothing here, and are taken because programs name
+ * Configs of topics: all that Apache Kafka 4.4 has, and one more. Some change nothing here, and are taken because programs name
  * them when they create or copy topics. `api/kafka/admin/config-purposes.ts` says which, and why.
  */
 export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
@@ -63,6 +66,7 @@ export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
   'segment.index.bytes': integer(4, INT32_MAX, 10_485_760),
   'segment.jitter.ms': integer(0, INT64_MAX, 0),
 
+  [COPY_OF]: { type: 'word', default: '', ...ADDED },
   'errors.deadletterqueue.group.enable': OFF,
   'follower.replication.throttled.replicas': REPLICAS,
   'internal.segment.bytes': { ...integer(-INT32_MAX - 1, INT32_MAX, 0), ...ADDED },

@@ -137,3 +137,47 @@ function hash(mechanism: ScramMechanism, bytes: Uint8Array): Buffer {
 function hmac(mechanism: ScramMechanism, key: Buffer, text: string): Buffer {
   return createHmac(HASHES[mechanism].name, key).update(text).digest()
 }
+
+/** The client's side of one SCRAM login. */
+export class ScramLogin {
+  readonly #mechanism: ScramMechanism
+  readonly #nonce = randomBytes(18).toString('hex')
+  readonly #bare: string
+
+  constructor(mechanism: ScramMechanism, name: string) {
+    this.#mechanism = mechanism
+    this.#bare = `n=${name.replaceAll('=', '=3D').replaceAll(',', '=2C')},r=${this.#nonce}`
+  }
+
+  get first(): string {
+    return `n,,${this.#bare}`
+  }
+
+  /** Returns the client's last message, and what a server that knows the password answers. Throws {@link LoginRefused}. */
+  async prove(
+    serverFirst: string,
+    password: string,
+  ): Promise<{ readonly final: string; readonly expected: string }> {
+    const mechanism = this.#mechanism
+    const [, nonce = '', salt = '', iterations] =
+      /^r=([^,]*),s=([^,]*),i=(\d{1,6})(?:,|$)/.exec(serverFirst) ?? []
+    if (!nonce.startsWith(this.#nonce) || Number(iterations) < SCRAM_ITERATIONS.min)
+      throw new LoginRefused('its answer is not of the form of SCRAM')
+    const { name, bytes } = HASHES[mechanism]
+    const salted = await promisify(pbkdf2)(
+      password,
+      Buffer.from(salt, 'base64'),
+      Number(iterations),
+      bytes,
+      name,
+    )
+    const said = `${this.#bare},${serverFirst},c=biws,r=${nonce}`
+    const clientKey = hmac(mechanism, salted, 'Client Key')
+    const signature = hmac(mechanism, hash(mechanism, clientKey), said)
+    const proof = Buffer.from(clientKey.map((byte, i) => byte ^ signature[i]!)).toString('base64')
+    return {
+      final: `c=biws,r=${nonce},p=${proof}`,
+      expected: `v=${hmac(mechanism, hmac(mechanism, salted, 'Server Key'), said).toString('base64')}`,
+    }
+  }
+}

@@ -2,6 +2,7 @@ import { Gate } from './gate.ts'
 import { Nodes } from './nodes.ts'
 import { Progress } from './progress.ts'
 import { reachOf } from './reach.ts'
+import { restore } from './restore.ts'
 import { saslFlags, secure } from './secure.ts'
 import { settingsOf } from './settings.ts'
 import { Topics } from './topics.ts'
@@ -39,6 +40,10 @@ export class Calls {
     const calls = new Calls(gate, nodes, { config: shared, topics })
     try {
       await calls.#topics.configure(shared)
+      if (options.from !== undefined) {
+        await restore(options.from, nodes.controllerUrls)
+        await nodes.reached(nodes.image.version)
+      }
       if (security !== undefined) await nodes.reached(await secure(nodes.controllerUrls, nodes.key, security))
       await calls.#createFirstTopics()
       return calls

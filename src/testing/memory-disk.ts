@@ -149,7 +149,7 @@ export function asyncDisk(disk: MemoryDisk): AsyncDisk {
     list: async path => disk.list(path),
     readFile: async path => (disk.exists(path) ? disk.readFile(path) : null),
     replaceFile: async (path, bytes) => disk.replaceFile(path, bytes),
-    open: async (path, mode) => fileOf(disk.open(path, mode)),
+    open: async (path, mode) => fileOf(disk.open(path, mode === 'reading' ? 'existing' : mode)),
     rename: async (from, to) => disk.rename(from, to),
     remove: async path => disk.remove(path),
     removeFolder: async path => disk.removeFolder(path),

@@ -10,6 +10,7 @@ import { inOrder, LATE_JOIN, partitionsOf, whyUnassigned } from './group-progres
 import { listed } from './listed.ts'
 import { KEY, ProcessNodes } from './process-nodes.ts'
 import { reachOf } from './reach.ts'
+import { restore } from './restore.ts'
 import { claimsFor, saslFlags, secure } from './secure.ts'
 import { settingsOf } from './settings.ts'
 import { contentOf, storedRecord } from './stored-records.ts'
@@ -55,6 +56,10 @@ export class ProcessCalls {
     try {
       await calls.#ready()
       await calls.#known(await calls.#controller('PATCH', '/configs', { config: shared }))
+      if (options.from !== undefined) {
+        await restore(options.from, nodes.controllerUrls)
+        await calls.#known(await calls.#controller('GET', '/configs?consistency=linearizable'))
+      }
       if (security !== undefined)
         await calls.#known({ version: await secure(nodes.controllerUrls, new ClusterKey(KEY), security) })
       await calls.#createFirstTopics()

@@ -57,6 +57,7 @@ const SHAPES = {
     config: TEXTS,
     host: HOST,
     advertisedHost: HOST,
+    from: { expected: 'the folder of a backup', fits: value => typeof value === 'string' },
     security: { expected: '{ users }', fits: isObject },
   } satisfies Shape<ClusterOptions>,
   security: { users: named('options', isObject) } satisfies Shape<SecurityOptions>,

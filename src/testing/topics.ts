@@ -9,6 +9,7 @@ import type { Duties } from '../controller/controller.ts'
 import { OWN_WRITE } from '../controller/proposer.ts'
 import { within } from '../io/clock.ts'
 import { nodeClock } from '../io/node-clock.ts'
+import { COPY_OF } from '../metadata/topic-config.ts'
 import { produce } from '../protocol/kafka/apis/produce.ts'
 import { partitionOfKey } from '../protocol/kafka/partitioner.ts'
 import { batchWith } from '../protocol/kafka/records.ts'
@@ -118,6 +119,8 @@ export class Topics {
 
   /** Writes one record after the other, as a producer with acks=all. */
   async produce(topic: string, records: readonly NewRecord[]): Promise<Position[]> {
+    if (this.#nodes.image.topic(topic)?.config[COPY_OF])
+      throw new Error(`${topic} is being copied, and takes no other records`)
     const positions: Position[] = []
     for (const record of records) {
       const partition = record.partition ?? (await this.#partitionFor(topic, record))

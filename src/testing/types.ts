@@ -14,6 +14,8 @@ export type ClusterOptions = {
   readonly host?: string
   /** Name by which clients reach the brokers. Default: `host`, or an address of this machine if that stands for all. */
   readonly advertisedHost?: string
+  /** A folder that `dmq copy` has written. The cluster begins with its topics, records and groups. */
+  readonly from?: string
   /** With this, every client has to log in (`SASL_PLAINTEXT`), and may do only what its user may. The user `admin` may do everything. */
   readonly security?: SecurityOptions
 }

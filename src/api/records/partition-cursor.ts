@@ -1,12 +1,8 @@
 import { messageOf } from '../../base/errors.ts'
 import { decompressed } from '../../protocol/kafka/compression.ts'
-import {
-  batchBytes,
-  headerOf,
-  isControl,
-  isTransactional,
-  lastOffsetOf,
-} from '../../protocol/kafka/record-batch.ts'
+import type { AbortedFrom } from '../../protocol/kafka/fetched-batches.ts'
+import { seenBatches, wholeBatches } from '../../protocol/kafka/fetched-batches.ts'
+import { headerOf, lastOffsetOf } from '../../protocol/kafka/record-batch.ts'
 import { contentBytes, type ReadRecord, recordsOneByOne } from '../../protocol/kafka/records.ts'
 import type { Range } from './records-from.ts'
 
@@ -18,7 +14,6 @@ export type TopicRecord = ReadRecord & {
 
 /** `isSeen`: consumers see its records. */
 type Batch = { readonly bytes: Buffer; readonly isSeen: boolean }
-type Aborted = { readonly producerId: number; readonly firstOffset: number }
 
 /** Memory of a record beside its content. */
 const RECORD_OVERHEAD = 200
@@ -94,8 +89,8 @@ export class PartitionCursor {
   }
 
   /** Takes batches as a consumer of committed records gets them. It keeps as many as `bytesMax` allows; the others come again. */
-  receive(answer: Buffer, aborted: readonly Aborted[], bytesMax: number): void {
-    const all = [...batchesIn(answer)]
+  receive(answer: Buffer, aborted: readonly AbortedFrom[], bytesMax: number): void {
+    const all = [...wholeBatches(answer)]
     this.wasEmpty = all.length === 0
     if (this.wasEmpty) return
 
@@ -171,26 +166,4 @@ function copyOf(record: TopicRecord): TopicRecord {
   const copy = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes)
   const headers = record.headers.map(({ name, value }) => ({ name, value: copy(value) }))
   return { ...record, key: copy(record.key), value: copy(record.value), headers }
-}
-
-/** Returns the whole batches: the last one may have been cut off. */
-function* batchesIn(bytes: Buffer): Generator<Buffer> {
-  for (let at = 0; at + 12 <= bytes.length && at + batchBytes(bytes, at) <= bytes.length; ) {
-    const batch = bytes.subarray(at, at + batchBytes(bytes, at))
-    yield batch
-    at += batch.length
-  }
-}
-
-/** Leaves out markers, and the records of aborted transactions: from the first offset of each to the next marker of its producer. */
-function seenBatches(all: readonly Buffer[], aborted: readonly Aborted[]): Buffer[] {
-  const coming = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
-  const producers = new Set<number>()
-  return all.filter(batch => {
-    const { producerId } = headerOf(batch)
-    while (coming[0] !== undefined && coming[0].firstOffset <= lastOffsetOf(batch))
-      producers.add(coming.shift()!.producerId)
-    if (isControl(batch)) producers.delete(producerId)
-    return !isControl(batch) && !(isTransactional(batch) && producers.has(producerId))
-  })
 }

@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import { REPLICATION_SESSION } from '../../io/session.ts'
+import { PIECES } from '../../protocol/rest/copy-schemas.ts'
 import { LINES } from '../../protocol/rest/record-schemas.ts'
 import { Answers } from '../http/answers.ts'
 import { type AppOptions, createApp } from '../http/app.ts'
@@ -17,6 +18,7 @@ import {
   describeCoordinatedGroup,
   listCoordinatedGroups,
 } from './storage/consumer-groups.ts'
+import { copyGroups, copyRecords } from './storage/copies.ts'
 import { giveUpDamage, showDamage } from './storage/damage.ts'
 import { storageFeatures } from './storage/features.ts'
 import { inSync } from './storage/in-sync.ts'
@@ -55,6 +57,8 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   readRecords,
   removeRecords,
   writeRecords,
+  copyRecords,
+  copyGroups,
   listCoordinatedGroups,
   describeCoordinatedGroup,
   commitForGroup,
@@ -87,7 +91,7 @@ export async function storageApi(
   await app.register(
     async scope => {
       keepRawJson(scope)
-      scope.addContentTypeParser(LINES, { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+      scope.addContentTypeParser([LINES, PIECES], { parseAs: 'buffer' }, (_, body, done) => done(null, body))
       mount(scope, STORAGE, context, answers)
     },
     { prefix: '/api/v1/storage' },

@@ -1,3 +1,4 @@
+import type { Broker } from '../../broker/broker.ts'
 import type { Compactor } from '../../broker/cleanup/compactor.ts'
 import type { KeptLogs } from '../../broker/cleanup/kept-logs.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
@@ -23,6 +24,7 @@ export type StorageContext = {
   readonly clock: Clock
   /** Null: this node has no replica of the partition. */
   readonly logOf: (topicId: string, partition: number) => HeldPartition | null
+  readonly writes: () => Pick<Broker, 'led' | 'capacity' | 'writeFault'>
   readonly lostRecords: () => LostRecords
   readonly compactor: () => Pick<Compactor, 'delayOf'>
   readonly keptLogs: () => KeptLogs

@@ -11,6 +11,7 @@ import { clusterOptions, inSession } from '../session.ts'
 import { sheet, table } from '../table.ts'
 import { damage } from './topic-damage.ts'
 import { deleteRecords } from './topic-delete-records.ts'
+import { promote } from './topic-promote.ts'
 
 type LogView = TopicLogs['partitions'][number]
 /** `log`: null if the leader did not answer; left out if no leader was asked. */
@@ -29,6 +30,7 @@ export function topic(program: Command): void {
   alter(group)
   remove(group)
   deleteRecords(group)
+  promote(group)
   damage(group)
 }
 

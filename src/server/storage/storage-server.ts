@@ -329,6 +329,7 @@ function recordsContext(
 ): Omit<StorageContext, 'broker' | 'key' | 'clock' | 'security' | 'equipment'> {
   return {
     logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
+    writes: () => broker,
     lostRecords: () => broker.lostRecords,
     keptLogs: () => broker.keptLogs,
     compactor: () => broker.compactor,

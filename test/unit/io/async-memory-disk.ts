@@ -14,7 +14,7 @@ export function asyncDisk(disk: MemoryDisk): AsyncDisk {
     list: path => later(() => (disk.exists(path) ? disk.list(path) : [])),
     readFile: path => later(() => (disk.exists(path) ? disk.readFile(path) : null)),
     replaceFile: (path, bytes) => later(() => disk.replaceFile(path, bytes)),
-    open: (path, mode) => later(() => fileOf(disk.open(path, mode))),
+    open: (path, mode) => later(() => fileOf(disk.open(path, mode === 'reading' ? 'existing' : mode))),
     rename: (from, to) => later(() => disk.rename(from, to)),
     remove: path => later(() => void (disk.exists(path) && disk.remove(path))),
     removeFolder: path => later(() => disk.removeFolder(path)),

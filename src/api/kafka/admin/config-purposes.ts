@@ -20,6 +20,7 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'flush.ms': 'No effect: every record is synced before it is acknowledged.',
   'follower.replication.throttled.replicas': NO_LIST,
   'index.interval.bytes': 'No effect: all indexes have the same density.',
+  'dmq.copy.of': 'Set by dmq copy: the topic takes no other records until dmq topic promote.',
   'internal.segment.bytes': 'No effect: segment.bytes takes small values itself.',
   'leader.replication.throttled.replicas': NO_LIST,
   'local.retention.bytes': NO_TIERS,

@@ -12,7 +12,7 @@ export function configsOf(
 ): DescribedConfig[] {
   // Kafka describes its internal configs only where they are set.
   const shown = topicConfigAt(cluster.features['metadata.version']!).filter(
-    ([name]) => !name.startsWith('internal.') || name in config,
+    ([name]) => !/^(internal|dmq)\./.test(name) || name in config,
   )
   return shown.map(([name, rule]) => {
     const own = name in config ? [{ name, value: config[name]!, source: SOURCE.topic }] : []

@@ -4,6 +4,7 @@ import type { AppendResult, HeldPartition } from '../../../broker/held-partition
 import type { Clock } from '../../../io/clock.ts'
 import type { Image } from '../../../metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../metadata/internal-topics.ts'
+import { COPY_OF } from '../../../metadata/topic-config.ts'
 import { PRODUCE_ADDS_PARTITIONS_FROM, produce, produced } from '../../../protocol/kafka/apis/produce.ts'
 import { errorNameOf, KAFKA_ERRORS } from '../../../protocol/kafka/error-codes.ts'
 import type { BatchHeader } from '../../../protocol/kafka/record-batch.ts'
@@ -104,6 +105,11 @@ function judge(
   if (INTERNAL_TOPICS.has(topic.name))
     return fault(KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION, `only brokers write to ${topic.name}`)
 
+  if (topic.config[COPY_OF])
+    return fault(
+      KAFKA_ERRORS.POLICY_VIOLATION,
+      `${topic.name} is being copied, and takes no other records. End that with dmq copy --finish, or dmq topic promote`,
+    )
   const led = broker.led(topic, index)
   if ('refused' in led) return fault(codeOf(led))
   const tooEarly = levelFault(image, recordsFromLevel)

@@ -1,0 +1,113 @@
+// How fast is a topic copied from Apache Kafka into DMQ, beside MirrorMaker 2? npm run bench -- copy [--partitions 10,1000] ...
+//
+// One broker of each. Time and CPU count from the first record that arrives, so that the start of the JVM is left out. CPU and memory
+// are those of the copying process. Needs Linux, Java 17 and Maven.
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { LATEST, listOffsets } from '../src/protocol/kafka/apis/list-offsets.ts'
+import { spawnKafka } from './lib/kafka.ts'
+import { type Target, withTargets } from './lib/kafka-targets.ts'
+import { writeLightly } from './lib/light-producer.ts'
+import { frameOf, Link } from './lib/link.ts'
+import { cpuSeconds, machineLine } from './lib/machine.ts'
+import { benchOptions } from './lib/options.ts'
+import { numberIn } from './lib/proc.ts'
+import { type Figures, printRuns } from './lib/rows.ts'
+import { until } from './lib/servers.ts'
+
+const values = benchOptions('copy', 'How fast is a topic copied, beside MirrorMaker 2?', {
+  partitions: [[10, 1_000], 'of the topic'],
+  megabytes: [1_000, 'in the topic, at least'],
+})
+const RECORD_BYTES = 1_000
+
+async function recordsIn(link: Link, name: string, count: number): Promise<number> {
+  const partitions = Array.from({ length: count }, (_, partitionIndex) => ({
+    partitionIndex,
+    timestamp: LATEST,
+  }))
+  const frame = frameOf(listOffsets, 2, { replicaId: -1, topics: [{ name, partitions }] as never })
+  return link.ask(listOffsets, 2, frame, ({ topics }) =>
+    topics[0]!.partitions.reduce((sum, { offset }) => sum + Math.max(0, offset), 0),
+  )
+}
+
+async function measure(
+  copier: ChildProcess,
+  arrived: () => Promise<number>,
+  records: number,
+): Promise<Figures> {
+  const pid = copier.pid!
+  try {
+    const first = await until('a first record', async () => (await arrived()) || null)
+    const [began, cpu] = [performance.now(), cpuSeconds(pid)]
+    await until('all records', async () => (await arrived()) >= records || null)
+    const megabytes = ((records - first) * RECORD_BYTES) / 1e6
+    return {
+      'MB/s': (1_000 * megabytes) / (performance.now() - began),
+      'CPU us/MB': (1e6 * (cpuSeconds(pid) - cpu)) / megabytes,
+      'peak MiB': numberIn(pid, 'status', 'VmHWM') / 1024,
+    }
+  } finally {
+    copier.kill('SIGKILL')
+  }
+}
+
+function dmqCopy(ours: Target, theirs: Target): ChildProcess {
+  const [{ port }] = JSON.parse(readFileSync(join(ours.folder, 'services.json'), 'utf8')).metadataServices
+  const ends = ['--from', `kafka://127.0.0.1:${theirs.port}`, '--to', `127.0.0.1:${port}`]
+  return spawn(
+    process.execPath,
+    ['bin/dmq.mjs', 'copy', ...ends, '--topic', 'bench', '--rename', 'bench=copied', '--follow'],
+    { stdio: 'inherit' },
+  )
+}
+
+function mirrorMaker(ours: Target, theirs: Target): ChildProcess {
+  const file = join(theirs.folder, 'mm2.properties')
+  const kinds = [
+    'checkpoints.topic',
+    'heartbeats.topic',
+    'offset-syncs.topic',
+    'offset.storage',
+    'status.storage',
+    'config.storage',
+  ]
+  const lines = [
+    'clusters=apache,dmq',
+    `apache.bootstrap.servers=127.0.0.1:${theirs.port}`,
+    `dmq.bootstrap.servers=127.0.0.1:${ours.port}`,
+    'apache->dmq.enabled=true',
+    'apache->dmq.topics=bench',
+    'tasks.max=2',
+    'dmq.producer.batch.size=262144',
+    'replication.factor=1',
+    ...kinds.map(kind => `${kind}.replication.factor=1`),
+  ]
+  writeFileSync(file, lines.join('\n'))
+  return spawnKafka('org.apache.kafka.connect.mirror.MirrorMaker', [file])
+}
+
+console.log(machineLine())
+for (const partitions of values.partitions)
+  await withTargets({ brokers: 1, partitions }, async targets => {
+    const [ours, theirs] = targets as [Target, Target]
+    let records = 0
+    while (records * RECORD_BYTES < values.megabytes * 1e6)
+      records += (await writeLightly(theirs, { recordBytes: RECORD_BYTES }, AbortSignal.timeout(200))).records
+    using link = await Link.to(ours.port)
+    const runs = [
+      [await measure(dmqCopy(ours, theirs), () => recordsIn(link, 'copied', partitions), records)],
+      [await measure(mirrorMaker(ours, theirs), () => recordsIn(link, 'apache.bench', partitions), records)],
+    ]
+    printRuns(
+      `${partitions} partitions`,
+      [
+        { ...ours, name: 'dmq copy' },
+        { ...theirs, name: 'MirrorMaker 2' },
+      ],
+      runs,
+    )
+  })

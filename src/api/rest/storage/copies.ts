@@ -1,0 +1,178 @@
+import Type from 'typebox'
+import { DmqError } from '../../../base/errors.ts'
+import type { HeldPartition } from '../../../broker/held-partition.ts'
+import { COPY_OF } from '../../../metadata/topic-config.ts'
+import { copiedBatchFault, type LastRecord, recordDigest } from '../../../protocol/kafka/copied-batches.ts'
+import { wholeBatches } from '../../../protocol/kafka/fetched-batches.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../../protocol/kafka/record-batch.ts'
+import {
+  CopiedGroupsAnswer,
+  CopiedGroupsBody,
+  CopyAnswer,
+  CopyQuery,
+  PIECES,
+  PIECES_BYTES_MAX,
+  type Piece,
+  piecesIn,
+} from '../../../protocol/rest/copy-schemas.ts'
+import { RecordsParams } from '../../../protocol/rest/record-schemas.ts'
+import { onGroup, onTopic } from '../../../security/acl.ts'
+import { refusal } from '../rights/judge.ts'
+import { clusterRight, topicRight } from '../rights/needs.ts'
+import { type StorageContext, storageEndpoint } from '../storage-context.ts'
+
+const COMMIT_MS = 5_000
+/** Batches without records that may follow the last record, and it is still found. */
+const EMPTY_BATCHES_MAX = 16
+
+export const copyRecords = storageEndpoint({
+  name: 'copyRecords',
+  method: 'POST',
+  path: '/copies/:topic',
+  needs: topicRight('WRITE'),
+  bodyBytesMax: PIECES_BYTES_MAX,
+  schema: {
+    summary: 'For dmq copy: appends batches with their offsets to partitions that this node leads.',
+    description:
+      'A piece is appended only if it begins at the end of the log. Either way the answer has that end, when it is committed.',
+    params: RecordsParams,
+    querystring: CopyQuery,
+    body: Type.String({
+      description: 'pieces: partition (i32), offset (i64), start of the log (i64), length (i32), batches',
+    }),
+    consumes: [PIECES],
+    response: { 200: CopyAnswer },
+  },
+  async handle(context, { params, query, body }) {
+    const pieces = Array.from(piecesIn(Buffer.isBuffer(body) ? body : Buffer.from(body)), checked)
+    const writes = context.writes()
+    await writes.capacity()
+    const topic = context.broker.image.topic(params.topic)
+    if (topic === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${params.topic} does not exist`)
+    if (query.of === '' || topic.config[COPY_OF] !== query.of)
+      throw new DmqError('NO_COPY', `${topic.name} is no copy of that source, or has been promoted`)
+
+    const answers = pieces.map(async piece => {
+      const led = writes.led(topic, piece.partition)
+      const outcome =
+        'refused' in led ? { why: 'this node does not lead it' } : await take(context, led.held, piece)
+      return { partition: piece.partition, ...outcome }
+    })
+    return { partitions: await Promise.all(answers) }
+  },
+})
+
+function checked({ bytes, ...piece }: Omit<Piece, 'batches'> & { readonly bytes: Buffer }): Piece {
+  const batches: Buffer[] = []
+  let [next, left] = [piece.at, bytes.length]
+  const refused = (why: string): DmqError =>
+    new DmqError(
+      'INVALID_REQUEST',
+      `the batch for offset ${next} of partition ${piece.partition} is refused: ${why}`,
+    )
+  for (const batch of wholeBatches(bytes)) {
+    const fault = copiedBatchFault(batch, next)
+    if (fault !== null) throw refused(fault)
+    batches.push(batch)
+    next = lastOffsetOf(batch) + 1
+    left -= batch.length
+  }
+  if (left > 0) throw refused('it is cut off')
+  if (piece.start > next) throw refused(`the log is to begin at ${piece.start}`)
+  return { ...piece, batches }
+}
+
+/** Appends before its first wait, so that no other request comes between the look at the end and the batches. */
+async function take(
+  { writes, clock }: StorageContext,
+  held: HeldPartition,
+  { at, start, batches }: Piece,
+): Promise<Omit<CopyAnswer['partitions'][number], 'partition'>> {
+  const isNext = held.end === at && batches.length > 0
+  const { writeFault } = writes()
+  if (isNext && writeFault !== null) return { why: writeFault }
+  // Copies, since the log may keep a batch for long, and the whole body with it.
+  for (const batch of isNext ? batches : [])
+    if (held.appendAsLeader(Buffer.from(batch)).kind !== 'appended')
+      return { why: 'too few replicas are in sync' }
+
+  const { end } = held
+  const isCommitted = await new Promise<boolean>(resolve => {
+    const timer = clock.timer(COMMIT_MS, () => resolve(false))
+    held.whenCommitted(end, isReached => {
+      timer.cancel()
+      resolve(isReached)
+    })
+  })
+  if (!isCommitted) return { why: 'its records are not committed yet' }
+  if (isNext && at === 0 && start > 0) await held.deleteBefore(start)
+  const last = batches.length === 0 ? await lastRecordOf(held, end) : null
+  return { end, ...(last === null ? {} : { last }) }
+}
+
+async function lastRecordOf(held: HeldPartition, end: number): Promise<LastRecord | null> {
+  for (let [offset, left] = [end - 1, EMPTY_BATCHES_MAX]; offset >= held.start && left > 0; left--) {
+    const read = await held.read({ offset, bytesMax: 1, upTo: 'highWatermark' })
+    const batch = read.kind === 'records' ? read.batches[0] : undefined
+    if (batch === undefined) break
+    const last = await recordDigest(batch)
+    if (last !== null) return last
+    offset = baseOffsetOf(batch) - 1
+  }
+  return null
+}
+
+export const copyGroups = storageEndpoint({
+  name: 'copyGroups',
+  method: 'POST',
+  path: '/copied-groups',
+  needs: clusterRight('DESCRIBE'),
+  bodyBytesMax: 32 * 2 ** 20,
+  schema: {
+    summary:
+      'For dmq copy: moves offsets forward, in topics that are being copied, for groups without members that this node coordinates.',
+    body: CopiedGroupsBody,
+    response: { 200: CopiedGroupsAnswer },
+  },
+  async handle(context, { body, caller }) {
+    const access = context.security.accessOf(caller)
+    const needs = body.groups.flatMap(({ groupId, offsets }) => [
+      onGroup('READ', groupId),
+      ...offsets.map(({ topic }) => onTopic('READ', topic)),
+    ])
+    const lacking = needs.find(need => !access.may(need))
+    if (lacking !== undefined) throw refusal(caller, lacking)
+    const groups = context.groups()
+    if (groups.partitionOf('') === undefined) await groups.createTopic()
+
+    const answer: CopiedGroupsAnswer = { set: [], withMembers: [] }
+    const setting = body.groups.map(async ({ groupId, offsets }) => {
+      const shard = await groups.shardOf(groupId)
+      if (typeof shard === 'string') return
+      const kept = shard.group(groupId)
+      if (kept !== undefined && kept.group.state !== 'Empty') return void answer.withMembers.push(groupId)
+      const before = new Map(
+        (kept === undefined ? [] : groups.offsetsOf(kept)).map(one => [
+          `${one.partition} ${one.topic}`,
+          one.offset,
+        ]),
+      )
+      const forward = offsets.flatMap(one => {
+        const topic = context.broker.image.topic(one.topic)
+        const isForward = one.offset > (before.get(`${one.partition} ${one.topic}`) ?? -1)
+        // The source's leader epoch means nothing here, and would leave Java's consumer waiting for it.
+        return topic?.config[COPY_OF] && isForward
+          ? { ...one, leaderEpoch: -1, time: context.clock.epoch(), topicId: topic.id }
+          : []
+      })
+      const isBehind = offsets.some(({ topic }) => context.broker.image.topic(topic) === undefined)
+      const error =
+        forward.length === 0
+          ? null
+          : await shard.commit(groupId, { memberId: '', instanceId: null, generation: -1 }, forward)
+      if (error === null && !isBehind) answer.set.push(groupId)
+    })
+    await Promise.all(setting)
+    return answer
+  },
+})

@@ -1,0 +1,121 @@
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { amount, duration, wholeNumber } from '../arguments.ts'
+import type { CredentialFlags } from '../login/credentials.ts'
+import { tlsOptions } from '../session.ts'
+
+type Pair = readonly [string, string]
+
+export type CopyFlags = CredentialFlags & {
+  readonly from: string
+  readonly fromConfig?: string
+  readonly to?: string
+  readonly topic: readonly string[]
+  readonly group: readonly string[]
+  readonly rename: readonly Pair[]
+  readonly config: readonly Pair[]
+  readonly replicationFactor?: number
+  readonly until?: number
+  readonly keep?: number
+  readonly bytesPerSecond?: number
+  readonly metrics?: URL
+  readonly timeout: number
+} & Partial<
+    Readonly<
+      Record<'dryRun' | 'follow' | 'finish' | 'verify' | 'skipLost' | 'acceptRetention' | 'json', boolean>
+    >
+  >
+
+const EXAMPLES = `
+Examples:
+  dmq copy --from kafka://prod:9092 --to /backup/prod
+  dmq copy --from /backup/prod --to https://new:9091 --finish
+  dmq copy --from kafka://old:9092 --to https://new:9091 --follow`
+
+export function copy(program: Command): void {
+  const several = <T>(flags: string, purpose: string, read: (text: string) => T[]): Option =>
+    new Option(flags, purpose)
+      .argParser((text, before: T[]) => [...before, ...read(text)])
+      .default([], 'none')
+  tlsOptions(program.command('copy'))
+    .description(
+      'copy topics, records and groups with their offsets: from any Kafka or a backup, to DMQ or a backup',
+    )
+    .requiredOption('--from <source>', 'kafka://host:9092, or the folder of a backup')
+    .option('--from-config <file>', "the properties of a Kafka client, for the source's TLS and login")
+    .option('--to <target>', 'metadata nodes of DMQ as https://host:9091, or a folder')
+    .addOption(
+      several('--topic <names>', "only these, or with 'bills.*' all that begin so", text =>
+        text.split(',').map(name => name.trim()),
+      ),
+    )
+    .addOption(
+      several('--group <name>', 'only this group, or prefix; may be given several times', text => [text]),
+    )
+    .addOption(several('--rename <old=new>', 'the name of a topic at the target', text => [pairIn(text)]))
+    .addOption(
+      several('--config <name=value>', 'a config of new topics, in place of that of the source', text => [
+        pairIn(text),
+      ]),
+    )
+    .option(
+      '-r, --replication-factor <n>',
+      'of new topics (default: as at the source, or as many as there are brokers)',
+      wholeNumber,
+    )
+    .option('--until <time>', 'only records up to this time, such as 2026-12-24T18:00:00Z', timeIn)
+    .addOption(
+      new Option('--dry-run', 'say what would be copied, and what cannot be').conflicts(['follow', 'finish']),
+    )
+    .addOption(new Option('--follow', 'go on with what comes, until Ctrl-C').conflicts(['finish', 'until']))
+    .option('--finish', 'copy the rest, check that nothing is left, and open the topics')
+    .addOption(new Option('--verify', 'read a backup through, and copy nothing').conflicts('to'))
+    .option(
+      '--keep <age>',
+      'delete older files of the backup, such as 30d; never those of compacted topics',
+      ageIn,
+    )
+    .option('--skip-lost', 'go on, though the source has deleted records before they were copied')
+    .option('--accept-retention', "go on, though the target's retention will delete records")
+    .option('--bytes-per-second <n>', 'at most so many, such as 50MB', rateIn)
+    .option('--metrics <host:port>', 'with --follow: serve /metrics there', addressIn)
+    .option('--timeout <ms>', 'how long to try when nothing moves', duration, 30_000)
+    .option('--json', 'print JSON')
+    .addHelpText('after', EXAMPLES)
+    .action(async (flags: CopyFlags, command: Command) => {
+      if (flags.to === undefined && !flags.verify) command.error('error: where to? Give --to, or --verify')
+      if (new Set(flags.rename.map(([, name]) => name)).size < flags.rename.length)
+        command.error('error: --rename gives two topics the same name')
+      const { runCopy } = await import('../copy/run-copy.ts')
+      await runCopy(flags)
+    })
+}
+
+function refused(expected: string): never {
+  throw new InvalidArgumentError(`Expected ${expected}.`)
+}
+
+function pairIn(text: string): Pair {
+  const [, name, value] =
+    /^\s*([\w.-]+)=([\w.,-]+)\s*$/.exec(text) ?? refused('two words with = between them')
+  return [name!, value!]
+}
+
+function timeIn(text: string): number {
+  const time = /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:?\d\d)$/i.test(text) ? Date.parse(text) : Number.NaN
+  return Number.isNaN(time) ? refused('a time with its zone, such as 2026-12-24T18:00:00Z') : time
+}
+
+/** A bare number would be milliseconds, and delete nearly everything. */
+function ageIn(text: string): number {
+  return /[a-z]\s*$/i.test(text) ? duration(text) : refused('an age with its unit, such as 30d')
+}
+
+function rateIn(text: string): number {
+  return amount(text, 'bytes/s') || refused('more than 0')
+}
+
+function addressIn(text: string): URL {
+  return (
+    (/:\d+$/.test(text) ? URL.parse(`metrics://${text}`) : null) ?? refused('an address such as 0.0.0.0:9100')
+  )
+}

@@ -1,0 +1,92 @@
+import Type, { type Static } from 'typebox'
+import { DmqError } from '../../base/errors.ts'
+import { readI64, writeI64 } from '../kafka/record-batch.ts'
+
+export { COPY_OF } from '../../metadata/topic-config.ts'
+
+export const PIECES = 'application/vnd.dmq.pieces'
+/** Kafka's requests have the same limit, so every batch that a cluster has taken fits. */
+export const PIECES_BYTES_MAX = 104 * 2 ** 20
+const HEAD_BYTES = 24
+
+/** Batches for a partition whose log ends at `at`. Without batches it only asks for the end. `start`: an empty log begins there. */
+export type Piece = {
+  readonly partition: number
+  readonly at: number
+  readonly start: number
+  readonly batches: readonly Buffer[]
+}
+
+/** Each piece is: partition (i32), at (i64), start (i64), the length of its batches (i32), and those. */
+export function piecesBytes(pieces: readonly Piece[]): Buffer {
+  return Buffer.concat(
+    pieces.flatMap(({ partition, at, start, batches }) => {
+      const head = Buffer.alloc(HEAD_BYTES)
+      head.writeInt32BE(partition, 0)
+      writeI64(head, at, 4)
+      writeI64(head, start, 12)
+      head.writeInt32BE(
+        batches.reduce((sum, { length }) => sum + length, 0),
+        20,
+      )
+      return [head, ...batches]
+    }),
+  )
+}
+
+/** Throws INVALID_REQUEST. */
+export function* piecesIn(body: Buffer): Generator<Omit<Piece, 'batches'> & { readonly bytes: Buffer }> {
+  for (let at = 0; at < body.length; ) {
+    const end = at + HEAD_BYTES + (at + HEAD_BYTES > body.length ? 0 : body.readUInt32BE(at + 20))
+    if (end > body.length) throw new DmqError('INVALID_REQUEST', `the piece at byte ${at} is cut off`)
+    yield {
+      partition: body.readInt32BE(at),
+      at: readI64(body, at + 4),
+      start: readI64(body, at + 12),
+      bytes: body.subarray(at + HEAD_BYTES, end),
+    }
+    at = end
+  }
+}
+
+const Offset = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
+
+export const CopyQuery = Type.Object({
+  of: Type.String({ maxLength: 200, description: "the topic's dmq.copy.of" }),
+})
+
+export const CopyAnswer = Type.Object({
+  partitions: Type.Array(
+    Type.Object({
+      partition: Type.Integer(),
+      end: Type.Optional(
+        Type.Integer({ description: 'all before it is committed. Left out: ask again, at the leader' }),
+      ),
+      why: Type.Optional(Type.String()),
+      last: Type.Optional(Type.Object({ offset: Type.Integer(), digest: Type.String() })),
+    }),
+  ),
+})
+export type CopyAnswer = Static<typeof CopyAnswer>
+
+export const CopiedGroup = Type.Object({
+  groupId: Type.String({ maxLength: 32_767 }),
+  offsets: Type.Array(
+    Type.Object({
+      topic: Type.String({ maxLength: 249 }),
+      partition: Type.Integer({ minimum: 0 }),
+      offset: Offset,
+      metadata: Type.String({ maxLength: 4_096 }),
+    }),
+  ),
+})
+export type CopiedGroup = Static<typeof CopiedGroup>
+
+export const CopiedGroupsBody = Type.Object({ groups: Type.Array(CopiedGroup, { maxItems: 1_000 }) })
+export const CopiedGroupsAnswer = Type.Object({
+  set: Type.Array(Type.String()),
+  withMembers: Type.Array(
+    Type.String({ description: 'left alone. Groups in neither list have another coordinator' }),
+  ),
+})
+export type CopiedGroupsAnswer = Static<typeof CopiedGroupsAnswer>

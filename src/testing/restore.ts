@@ -1,0 +1,28 @@
+import { nodeAsyncDisk } from '../io/node-async-disk.ts'
+import { ClusterTarget } from '../transfer/cluster-target.ts'
+import { Copy } from '../transfer/copy.ts'
+import { FolderSource } from '../transfer/folder/folder-source.ts'
+import { PATIENCE_MS } from './until.ts'
+
+/** Restores a backup into a cluster that is still open. Its records stay, however old the backup is. */
+export async function restore(folder: string, urls: readonly string[]): Promise<void> {
+  const source = await FolderSource.open(nodeAsyncDisk, folder)
+  const target = new ClusterTarget(urls, {}, PATIENCE_MS)
+  const config = { 'retention.ms': '-1', 'retention.bytes': '-1' }
+  const copy = new Copy(source, target, {
+    topics: [],
+    groups: [],
+    renamed: new Map(),
+    config,
+    timeoutMs: PATIENCE_MS,
+    now: Date.now,
+    tell: () => {},
+  })
+  try {
+    await copy.plan()
+    await copy.run()
+    await copy.finish()
+  } finally {
+    await target.close()
+  }
+}

@@ -1,0 +1,202 @@
+import { FatalError, messageOf } from '../base/errors.ts'
+import { httpUrl } from '../base/node-address.ts'
+import { HttpClient, type HttpOptions, type HttpRequest, isUntrusted } from '../io/http-client.ts'
+import { COPY_OF } from '../metadata/topic-config.ts'
+import {
+  type CopiedGroup,
+  type CopiedGroupsAnswer,
+  type CopyAnswer,
+  PIECES,
+  type Piece,
+  piecesBytes,
+} from '../protocol/rest/copy-schemas.ts'
+import type { BrokerView, TopicView } from '../protocol/rest/schemas.ts'
+import type { Appended, NewTopic, Target, TargetTopic } from './ends.ts'
+import { Later } from './patience.ts'
+
+const METADATA = '/api/v1/metadata'
+const GROUPS_AT_ONCE = 200
+/** A leader answers within five seconds, also when it cannot commit. */
+const ANSWER_MS_MIN = 10_000
+
+class Refused extends FatalError {
+  readonly code: string
+
+  constructor(code: string, message: string) {
+    super(`the target says ${code}: ${message}`)
+    this.code = code
+  }
+}
+
+/** A cluster of DMQ, over REST. Every request may be repeated. */
+export class ClusterTarget implements Target {
+  readonly isCluster = true
+  readonly #urls: string[]
+  readonly #http: HttpClient
+  readonly #timeoutMs: number
+  readonly #leaders = new Map<string, readonly (number | null)[]>()
+  #brokers = new Map<number, string>()
+
+  /** `urls`: of metadata nodes. */
+  constructor(urls: readonly string[], http: HttpOptions, timeoutMs: number) {
+    this.#urls = [...urls]
+    this.#http = new HttpClient(http)
+    this.#timeoutMs = Math.max(ANSWER_MS_MIN, timeoutMs)
+  }
+
+  async #send<T>(request: Omit<HttpRequest, 'timeoutMs'>): Promise<T> {
+    const { origin } = new URL(request.url)
+    const { status, body } = await this.#http
+      .send({ ...request, timeoutMs: this.#timeoutMs })
+      .catch(error => {
+        throw isUntrusted(error)
+          ? new FatalError(
+              `the certificate of ${origin} is not trusted (${messageOf(error)}). Give the ca.crt of the target with --ca-file`,
+            )
+          : new Later(`no answer from ${origin} (${messageOf(error) || error.code})`)
+      })
+    if (status < 300) return body as T
+    const { code = `status ${status}`, message = '' } =
+      (body as { error?: { code: string; message: string } } | null)?.error ?? {}
+    throw status >= 502 || status === 429
+      ? new Later(`${origin} says ${code}: ${message}`)
+      : new Refused(code, message)
+  }
+
+  async #metadata<T>(method: HttpRequest['method'], path: string, body?: object): Promise<T> {
+    const sent = body === undefined ? {} : { body: JSON.stringify(body) }
+    const url = this.#urls[0]!
+    try {
+      return await this.#send<T>({
+        method,
+        url: `${url}${METADATA}${path}`,
+        headers: { prefer: 'forward' },
+        ...sent,
+      })
+    } catch (error) {
+      if (error instanceof Later && this.#urls[0] === url) this.#urls.push(this.#urls.shift()!)
+      throw error
+    }
+  }
+
+  async #lookAtBrokers(): Promise<void> {
+    const { brokers } = await this.#metadata<{ brokers: readonly BrokerView[] }>('GET', '/brokers')
+    const serving = brokers.filter(({ status }) => status !== 'OFFLINE')
+    this.#brokers = new Map(serving.map(({ brokerId, host, port }) => [brokerId, httpUrl(host, port)]))
+  }
+
+  async topics(): Promise<Map<string, TargetTopic>> {
+    await this.#lookAtBrokers()
+    const found = new Map<string, TargetTopic>()
+    for (let after: string | undefined = ''; after !== undefined; ) {
+      const query = after === '' ? '' : `&after=${after}`
+      const page: { topics: readonly TopicView[]; next?: string } = await this.#metadata(
+        'GET',
+        `/topics?consistency=linearizable&limit=1000${query}`,
+      )
+      for (const { topicName, numPartitions, config } of page.topics)
+        found.set(topicName, { origin: config[COPY_OF] || null, partitions: numPartitions })
+      after = page.next
+    }
+    return found
+  }
+
+  async ensure(
+    { name, origin, config, partitions: numPartitions, replicationFactor: wanted }: NewTopic,
+    isNew: boolean,
+  ): Promise<void> {
+    this.#leaders.delete(name)
+    if (this.#brokers.size === 0) throw new Later('the target has no broker')
+    const replicationFactor = Math.min(wanted, this.#brokers.size)
+    // With fewer replicas than at the source, its minimum could never be met.
+    const { 'min.insync.replicas': minimum, ...others } = config
+    const fitting = { ...(Number(minimum) <= replicationFactor ? config : others), [COPY_OF]: origin }
+    try {
+      if (isNew)
+        await this.#metadata('POST', '/topics', {
+          topicName: name,
+          numPartitions,
+          replicationFactor,
+          config: fitting,
+        })
+      else await this.#metadata('POST', `/topics/${name}/partitions`, { numPartitions })
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error
+      // Another command, or an attempt whose answer was lost, may have done it.
+      const there = (await this.topics()).get(name)
+      if (there?.origin !== origin || there.partitions < numPartitions) throw error
+    }
+  }
+
+  async append(topic: string, origin: string, pieces: readonly Piece[]): Promise<Appended[] | null> {
+    try {
+      const found = await this.#append(topic, origin, pieces)
+      const all = pieces.map(
+        ({ partition }) => found.get(partition) ?? { why: 'it has no leader at the target' },
+      )
+      if (all.some(({ end }) => end === undefined)) this.#leaders.delete(topic)
+      return all
+    } catch (error) {
+      this.#leaders.delete(topic)
+      if (!(error instanceof Refused && ['NO_COPY', 'UNKNOWN_TOPIC'].includes(error.code))) throw error
+      // A node may not know the topic yet.
+      if ((await this.topics()).get(topic)?.origin === origin) throw new Later(error.message)
+      return null
+    }
+  }
+
+  async #append(topic: string, origin: string, pieces: readonly Piece[]): Promise<Map<number, Appended>> {
+    let leaders = this.#leaders.get(topic)
+    if (leaders === undefined) {
+      leaders = (await this.#metadata<TopicView>('GET', `/topics/${topic}`)).partitions.map(
+        ({ leader }) => leader,
+      )
+      if (leaders.some(id => !this.#brokers.has(id ?? -1))) await this.#lookAtBrokers()
+      this.#leaders.set(topic, leaders)
+    }
+    const byNode = Map.groupBy(pieces, ({ partition }) => this.#brokers.get(leaders[partition] ?? -1))
+    const answers = Array.from(byNode, async ([node, some]) => {
+      if (node === undefined) return []
+      const url = `${node}/api/v1/storage/copies/${topic}?of=${encodeURIComponent(origin)}`
+      return (
+        await this.#send<CopyAnswer>({
+          method: 'POST',
+          url,
+          body: piecesBytes(some),
+          headers: { 'content-type': PIECES },
+        })
+      ).partitions
+    })
+    return new Map((await Promise.all(answers)).flat().map(one => [one.partition, one]))
+  }
+
+  async commit({ groups = [] }: { readonly groups?: readonly CopiedGroup[] }): Promise<string[]> {
+    if (groups.length > 0) await this.#lookAtBrokers()
+    const withMembers: string[] = []
+    for (let at = 0; at < groups.length; at += GROUPS_AT_ONCE) {
+      let left = groups.slice(at, at + GROUPS_AT_ONCE)
+      for (const node of this.#brokers.values()) {
+        if (left.length === 0) break
+        const answer = await this.#send<CopiedGroupsAnswer>({
+          method: 'POST',
+          url: `${node}/api/v1/storage/copied-groups`,
+          body: JSON.stringify({ groups: left }),
+        })
+        withMembers.push(...answer.withMembers)
+        left = left.filter(
+          ({ groupId }) => !answer.set.includes(groupId) && !answer.withMembers.includes(groupId),
+        )
+      }
+      if (left.length > 0) throw new Later(`group ${left[0]!.groupId} has no coordinator at the target`)
+    }
+    return withMembers
+  }
+
+  async promote(topic: string): Promise<void> {
+    await this.#metadata('PATCH', `/topics/${topic}`, { config: { [COPY_OF]: null } })
+  }
+
+  async close(): Promise<void> {
+    this.#http.close()
+  }
+}

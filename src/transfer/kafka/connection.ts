@@ -1,0 +1,142 @@
+import { connect, isIP, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import { FatalError, messageOf } from '../../base/errors.ts'
+import { isUntrusted } from '../../io/http-client.ts'
+import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
+import { saslAuthenticate, saslHandshake } from '../../protocol/kafka/apis/sasl.ts'
+import { WireReader } from '../../protocol/kafka/wire-reader.ts'
+import { WireWriter } from '../../protocol/kafka/wire-writer.ts'
+import { isScram, LoginRefused, ScramLogin } from '../../security/scram.ts'
+import { Later } from '../patience.ts'
+import type { LoginSettings } from './login-settings.ts'
+
+export type Address = { readonly host: string; readonly port: number }
+
+const CLIENT_ID = 'dmq-copy'
+const ANSWER_BYTES_MAX = 256 * 2 ** 20
+
+/** A connection to a broker of Kafka, for one request at a time. Methods throw {@link Later} or {@link FatalError}. */
+export class KafkaConnection {
+  readonly #socket: Socket
+  readonly #name: string
+  readonly #timeoutMs: number
+  #chunks: Buffer[] = []
+  #bytes = 0
+  #waiting: PromiseWithResolvers<Buffer> | null = null
+  #endsAt = Number.POSITIVE_INFINITY
+
+  static async open(
+    address: Address,
+    { tls, sasl }: LoginSettings,
+    timeoutMs: number,
+  ): Promise<KafkaConnection> {
+    const named = isIP(address.host) === 0 ? { servername: address.host } : {}
+    const socket = tls === null ? connect(address) : connectTls({ ...address, ...named, ...tls })
+    const connection = new KafkaConnection(socket.setNoDelay(), `${address.host}:${address.port}`, timeoutMs)
+    try {
+      if (sasl !== null) await connection.#logIn(sasl)
+      return connection
+    } catch (error) {
+      connection.close()
+      throw error instanceof LoginRefused
+        ? new FatalError(`the login of ${sasl!.username} at ${connection.#name} has failed: ${error.message}`)
+        : error
+    }
+  }
+
+  private constructor(socket: Socket, name: string, timeoutMs: number) {
+    this.#socket = socket
+    this.#name = name
+    this.#timeoutMs = timeoutMs
+    socket.on('data', chunk => this.#received(chunk))
+    socket.on('timeout', () => socket.destroy(new Error('it is silent')))
+    socket.on('error', error =>
+      this.#waiting?.reject(
+        isUntrusted(error)
+          ? new FatalError(
+              `the certificate of ${name} is not trusted (${error.message}). Name its issuer with ssl.ca.location`,
+            )
+          : new Later(
+              `no answer from ${name} (${messageOf(error) || (error as NodeJS.ErrnoException).code})`,
+            ),
+      ),
+    )
+    socket.on('close', () =>
+      this.#waiting?.reject(
+        new Later(`${name} has closed the connection. If it wants TLS or a login, give --from-config`),
+      ),
+    )
+  }
+
+  get isUsable(): boolean {
+    return !this.#socket.destroyed && performance.now() < this.#endsAt
+  }
+
+  /** Fields that are left out have their defaults. */
+  async ask<A extends AnyApi>(
+    api: A,
+    version: number,
+    request: Partial<RequestOf<A>>,
+  ): Promise<ResponseOf<A>> {
+    if (this.#socket.destroyed) throw new Later(`${this.#name} has closed the connection`)
+    const writer = new WireWriter()
+    writer.i32(0)
+    writer.i16(api.key)
+    writer.i16(version)
+    writer.i32(0)
+    writer.i16(CLIENT_ID.length)
+    writer.text(CLIENT_ID)
+    if (version >= api.flexible) writer.varint(0)
+    api.request(version).write(writer, request)
+    const frame = Buffer.concat(writer.finish())
+    frame.writeInt32BE(frame.length - 4)
+
+    this.#waiting = Promise.withResolvers()
+    this.#socket.setTimeout(this.#timeoutMs).write(frame)
+    const answer = await this.#waiting.promise
+    this.#socket.setTimeout(0)
+    try {
+      // Behind the length and the correlation id; flexible versions have no tags there either.
+      return api
+        .response(version)
+        .read(new WireReader(answer, version >= api.flexible ? 9 : 8)) as ResponseOf<A>
+    } catch (error) {
+      throw new FatalError(`${this.#name} does not answer ${api.name} as Kafka does (${messageOf(error)})`)
+    }
+  }
+
+  #received(chunk: Buffer): void {
+    this.#chunks.push(chunk)
+    this.#bytes += chunk.length
+    if (this.#bytes < 4) return
+    if (this.#chunks[0]!.length < 4) this.#chunks = [Buffer.concat(this.#chunks)]
+    const length = this.#chunks[0]!.readUInt32BE()
+    if (length > ANSWER_BYTES_MAX)
+      this.#socket.destroy(new Error("it does not speak Kafka's protocol, or wants TLS"))
+    if (this.#bytes < 4 + length) return
+    this.#waiting?.resolve(Buffer.concat(this.#chunks))
+    this.#chunks = []
+    this.#bytes = 0
+  }
+
+  async #logIn({ mechanism, username, password }: NonNullable<LoginSettings['sasl']>): Promise<void> {
+    const { errorCode, mechanisms } = await this.ask(saslHandshake, 1, { mechanism })
+    if (errorCode !== 0)
+      throw new LoginRefused(`it takes ${mechanisms.join(', ') || 'no login'} there, and not ${mechanism}`)
+    const say = async (message: string): Promise<string> => {
+      const answer = await this.ask(saslAuthenticate, 1, { authBytes: Buffer.from(message) })
+      if (answer.errorCode !== 0) throw new LoginRefused('the user or the password is wrong')
+      // A new connection takes the place of a renewal.
+      if (answer.sessionLifetimeMs > 0) this.#endsAt = performance.now() + 0.8 * answer.sessionLifetimeMs
+      return answer.authBytes.toString()
+    }
+    if (!isScram(mechanism)) return void (await say(`\0${username}\0${password}`))
+    const login = new ScramLogin(mechanism, username)
+    const { final, expected } = await login.prove(await say(login.first), password)
+    if ((await say(final)) !== expected) throw new LoginRefused('the broker does not know the password')
+  }
+
+  close(): void {
+    this.#socket.destroy()
+  }
+}

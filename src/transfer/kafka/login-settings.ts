@@ -1,0 +1,56 @@
+import { FatalError } from '../../base/errors.ts'
+import { withHome } from '../../io/text-file.ts'
+import { certificatesIn, keyIn } from '../../io/tls/certificate-set.ts'
+import { readPem } from '../../io/tls/certificates.ts'
+
+export type LoginSettings = {
+  readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string } | null
+  readonly sasl: { readonly mechanism: string; readonly username: string; readonly password: string } | null
+}
+
+export const NO_LOGIN: LoginSettings = { tls: null, sasl: null }
+const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
+
+/** Reads the properties of a Kafka client, by Java's names or librdkafka's. `password` goes before that of the file. Throws {@link FatalError}. */
+export function readLoginSettings(file: string, password?: string): LoginSettings {
+  const given = propertiesIn(readPem(withHome(file)).text)
+  const first = (...names: string[]): string | undefined => names.map(name => given.get(name)).find(Boolean)
+  const fault = (text: string): FatalError => new FatalError(`${file}: ${text}`)
+  const protocol = first('security.protocol')?.toUpperCase() ?? 'PLAINTEXT'
+  if (!/^(SASL_)?(SSL|PLAINTEXT)$/.test(protocol))
+    throw fault(`security.protocol is ${protocol}; expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL`)
+
+  const pem = (...names: string[]) =>
+    first(...names) === undefined ? null : readPem(withHome(first(...names)!))
+  const ca = pem('ssl.ca.location', 'ssl.truststore.location')
+  const cert = pem('ssl.certificate.location', 'ssl.keystore.location')
+  const key = pem('ssl.key.location') ?? cert
+  const tls = {
+    ...(ca && { ca: certificatesIn(ca).join('') }),
+    ...(cert && {
+      cert: certificatesIn(cert).join(''),
+      key: keyIn(key!).export({ type: 'pkcs8', format: 'pem' }) as string,
+    }),
+  }
+  const settings = { tls: protocol.endsWith('SSL') ? tls : null, sasl: null }
+  if (!protocol.startsWith('SASL')) return settings
+
+  const mechanism = first('sasl.mechanism', 'sasl.mechanisms')?.toUpperCase() ?? 'missing'
+  if (!MECHANISMS.includes(mechanism))
+    throw fault(`sasl.mechanism is ${mechanism}; expected one of ${MECHANISMS.join(', ')}`)
+  const part = (name: string): string | undefined =>
+    first(`sasl.${name}`) ??
+    new RegExp(`\\b${name}\\s*=\\s*(["'])(.*?)\\1`).exec(first('sasl.jaas.config') ?? '')?.[2]
+  const [username, secret] = [part('username'), password || part('password')]
+  if (!username || !secret)
+    throw fault(
+      'a login needs sasl.username and sasl.password, or sasl.jaas.config. The password may be in DMQ_SOURCE_PASSWORD',
+    )
+  return { ...settings, sasl: { mechanism, username, password: secret } }
+}
+
+function propertiesIn(text: string): Map<string, string> {
+  const lines = text.replaceAll(/\\[ \t]*\r?\n\s*/g, ' ').split(/\r\n?|\n/)
+  const pairs = lines.map(line => /^\s*([\w.]+)\s*[=:]\s*(.*?)\s*$/.exec(line)).filter(pair => pair !== null)
+  return new Map(pairs.map(([, name, value]) => [name!, value!]))
+}

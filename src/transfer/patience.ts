@@ -1,0 +1,42 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { FatalError, messageOf } from '../base/errors.ts'
+
+const PAUSE_MS = 100
+
+/** Counts the time in which nothing has gone on. */
+export class Patience {
+  readonly #timeoutMs: number
+  #since = performance.now()
+
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs
+  }
+
+  moved(): void {
+    this.#since = performance.now()
+  }
+
+  /** Waits before the next try. Throws {@link GaveUp} when the time is over. */
+  async wait(why: string): Promise<void> {
+    if (performance.now() - this.#since >= this.#timeoutMs)
+      throw new GaveUp(`${why} (tried for ${this.#timeoutMs} ms)`)
+    await pause(PAUSE_MS)
+  }
+
+  /** Repeats work that fails for a reason that may pass. */
+  async insist<T>(work: () => Promise<T>): Promise<T> {
+    for (;;)
+      try {
+        return await work()
+      } catch (error) {
+        if (!(error instanceof Later)) throw error
+        await this.wait(messageOf(error))
+      }
+  }
+}
+
+/** A node is away, or a leader has changed. */
+export class Later extends Error {}
+
+/** That has lasted too long. Only a copy that follows goes on. */
+export class GaveUp extends FatalError {}

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { type EachMessagePayload, Kafka, logLevel } from 'kafkajs'
+import { endWithUs, main, until } from '../cluster/processes.ts'
+
+/** Starts `dmq copy`. The parts of `line` have no blanks. */
+export function startCopy(line: string, env: NodeJS.ProcessEnv = {}) {
+  const running = promisify(execFile)(
+    process.execPath,
+    [main, 'copy', '--timeout', '2m', ...line.split(' ')],
+    { env: { ...process.env, ...env } },
+  )
+  endWithUs(running.child)
+  const ended = running
+    .catch(error => error)
+    .then(({ code = 0, stdout, stderr }) => ({ code, out: stdout as string, err: stderr as string }))
+  return { child: running.child, ended }
+}
+
+export async function copy(line: string, env?: NodeJS.ProcessEnv): Promise<string> {
+  const { code, out, err } = await startCopy(line, env).ended
+  assert.equal(code, 0, err)
+  return out + err
+}
+
+/** Returns the one line with which it fails. */
+export async function refusedCopy(line: string, env?: NodeJS.ProcessEnv): Promise<string> {
+  const { code, out, err } = await startCopy(line, env).ended
+  assert.equal(code, 1, out + err)
+  return err.trimEnd().split('\n').at(-1)!
+}
+
+export function clientOf(brokers: readonly string[]): Kafka {
+  return new Kafka({
+    brokers: [...brokers],
+    logLevel: logLevel.NOTHING,
+    retry: { retries: 1_000, initialRetryTime: 50, maxRetryTime: 300 },
+  })
+}
+
+/** Reads so many committed records, from where the group is or from the start. Returns them by partition and offset. */
+export async function consumed(
+  kafka: Kafka,
+  topic: string,
+  count: number,
+  groupId = `reader-${Math.random()}`,
+) {
+  const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100 })
+  const records: (EachMessagePayload['message'] & { partition: number })[] = []
+  await consumer.subscribe({ topic, fromBeginning: true })
+  await consumer.run({
+    autoCommit: false,
+    eachMessage: async ({ partition, message }) => void records.push({ ...message, partition }),
+  })
+  await until(
+    () => `${count} records of ${topic}, and not ${records.length}`,
+    async () => records.length >= count,
+  )
+  await consumer.disconnect()
+  return records
+    .map(({ partition, offset, timestamp, key, value, headers }) => ({
+      partition,
+      offset: Number(offset),
+      timestamp,
+      key: key?.toString(),
+      value: value?.toString(),
+      headers,
+    }))
+    .sort((a, b) => a.partition - b.partition || a.offset - b.offset)
+}

@@ -1,0 +1,282 @@
+import assert from 'node:assert/strict'
+import { randomBytes, randomInt } from 'node:crypto'
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, describe, test } from 'node:test'
+import { CompressionTypes, type Kafka } from 'kafkajs'
+import { runKafka, startKafka } from '../../bench/lib/kafka.ts'
+import type { Member } from '../../bench/lib/servers.ts'
+import { type Cluster, until } from '../cluster/processes.ts'
+import { CLIENTS, CODECS, CONFLUENT, ForeignClient } from '../compat/foreign-client.ts'
+import { APACHE_KAFKA, unlessInstalled } from '../compat/installed.ts'
+import { kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
+import { NumberWriter } from '../kafka/number-writer.ts'
+import { clientOf, consumed, copy, startCopy } from './copying.ts'
+
+describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
+  const home = mkdtempSync(join(tmpdir(), 'dmq-copy-'))
+  let members: Member[]
+  let cluster: Cluster
+  let [theirBrokers, ourBrokers]: string[][] = []
+  let [theirs, ours]: Kafka[] = []
+  let line: string
+
+  before(async () => {
+    members = await startKafka(join(home, 'kafka'), 3, () => [
+      'log.retention.ms=-1',
+      'log.cleaner.backoff.ms=100',
+      'group.initial.rebalance.delay.ms=0',
+      'offsets.topic.num.partitions=3',
+      'transaction.state.log.num.partitions=3',
+    ])
+    cluster = await startKafkaCluster(3)
+    theirBrokers = members.map(({ port }) => `127.0.0.1:${port}`)
+    ourBrokers = await Promise.all(
+      cluster.storage.map(async node => `localhost:${await kafkaPort(cluster, node)}`),
+    )
+    ;[theirs, ours] = [clientOf(theirBrokers), clientOf(ourBrokers)]
+    line = `--from kafka://${theirBrokers} --to ${cluster.metadata[0]!.url}`
+  })
+  after(async () => {
+    await Promise.all([
+      ...(members ?? []).map(member => member.end('SIGKILL')),
+      cluster?.[Symbol.asyncDispose](),
+    ])
+    rmSync(home, { recursive: true })
+  })
+
+  async function asAdmin<T>(
+    kafka: Kafka,
+    work: (admin: ReturnType<Kafka['admin']>) => Promise<T>,
+  ): Promise<T> {
+    const admin = kafka.admin()
+    await admin.connect()
+    return work(admin).finally(() => admin.disconnect())
+  }
+  const create = (topic: string, numPartitions: number, config: Record<string, string> = {}) =>
+    asAdmin(theirs!, async admin => {
+      const configEntries = Object.entries(config).map(([name, value]) => ({ name, value }))
+      await until('it is created', () =>
+        admin
+          .createTopics({
+            topics: [{ topic, numPartitions, replicationFactor: 3, configEntries }],
+            waitForLeaders: false,
+          })
+          .catch(() => null),
+      )
+      await until('it is served', () => admin.fetchTopicOffsets(topic).catch(() => null))
+    })
+  const isrsAreFull = (kafka: Kafka, topic: string) =>
+    asAdmin(kafka, admin =>
+      until('the ISRs are full', () =>
+        admin.fetchTopicMetadata({ topics: [topic] }).then(
+          ({ topics }) => topics[0]!.partitions.every(({ isr }) => isr.length === 3),
+          () => false,
+        ),
+      ),
+    )
+
+  test('transactions, holes, a deleted start and a batch of 20 MB arrive at the same offsets, and every client reads them', async t => {
+    await create('mixed', 1, {
+      'cleanup.policy': 'compact,delete',
+      'segment.ms': '1',
+      'min.cleanable.dirty.ratio': '0',
+      'message.timestamp.type': 'LogAppendTime',
+    })
+    await create('large', 1, { 'max.message.bytes': '30000000' })
+    const [plain, one, other] = [
+      theirs!.producer(),
+      ...['one', 'other'].map(transactionalId => theirs!.producer({ transactionalId })),
+    ] as const
+    await Promise.all([plain, one!, other!].map(producer => producer.connect()))
+    const send = (sender: Pick<typeof plain, 'send'>, ...keys: string[]) =>
+      sender.send({
+        topic: 'mixed',
+        compression: CompressionTypes.GZIP,
+        messages: keys.map(key => ({ key, value: key, headers: { h: key } })),
+      })
+    await send(plain, 'cut', 'a', 'twice')
+    const [committed, aborted] = [await one!.transaction(), await other!.transaction()]
+    for (const [sender, key] of [
+      [committed, 'b'],
+      [aborted, 'no'],
+      [committed, 'c'],
+      [plain, 'twice'],
+    ] as const)
+      await send(sender, key)
+    await Promise.all([aborted.abort(), committed.commit()])
+    await until('it is compacted', async () => {
+      await send(plain, 'last')
+      return (await consumed(theirs!, 'mixed', 6)).filter(({ key }) => key === 'twice').length === 1
+    })
+    await asAdmin(theirs!, async admin => {
+      await admin.fetchTopicOffsets('mixed')
+      await admin.deleteTopicRecords({ topic: 'mixed', partitions: [{ partition: 0, offset: '1' }] })
+    })
+    await plain.send({
+      topic: 'large',
+      messages: [
+        { key: null, value: randomBytes(10_000_000).toString('hex') },
+        { key: 'k', value: null },
+      ],
+    })
+    await Promise.all([plain, one!, other!].map(producer => producer.disconnect()))
+
+    assert.match(await copy(`${line} --topic mixed,large --dry-run`), /mixed: it has LogAppendTime/)
+    await copy(`${line} --topic mixed,large --finish`)
+    assert.deepEqual(await consumed(ours!, 'large', 2), await consumed(theirs!, 'large', 2))
+    const [ourRecords, theirRecords] = [
+      await consumed(ours!, 'mixed', 5),
+      await consumed(theirs!, 'mixed', 5),
+    ]
+    assert.deepEqual(ourRecords.slice(0, 4), theirRecords.slice(0, 4))
+    const offsetsAt = (kafka: Kafka) => asAdmin(kafka, admin => admin.fetchTopicOffsets('mixed'))
+    assert.deepEqual(await offsetsAt(ours!), await offsetsAt(theirs!))
+    assert.equal((await cluster.read('/topics/mixed')).body.config['retention.ms'], '-1')
+    for (const spec of CLIENTS)
+      await t.test(spec.name, unlessInstalled(spec), async () => {
+        const client = new ForeignClient(spec, ourBrokers!.join())
+        const read = await client
+          .call('read', { topic: 'mixed', count: 5, offset: 1 })
+          .finally(() => client.kill())
+        assert.deepEqual(read.slice(0, 5), ['a', 'b', 'c', 'twice', 'last'])
+      })
+    await isrsAreFull(ours!, 'mixed')
+    assert.deepEqual(
+      cluster.storage.flatMap(node => node.logged('records.damaged')),
+      [],
+    )
+  })
+
+  test('batches of every codec arrive', unlessInstalled(CONFLUENT), async t => {
+    await create('codecs', 1)
+    const [writer, reader] = [theirBrokers!, ourBrokers!].map(
+      brokers => new ForeignClient(CONFLUENT, brokers.join()),
+    ) as [ForeignClient, ForeignClient]
+    t.after(() => [writer, reader].map(client => client.kill()))
+    for (const codec of CODECS)
+      await writer.call('write', {
+        topic: 'codecs',
+        values: [codec.repeat(200)],
+        codec,
+        acks: 'all',
+        idempotent: true,
+      })
+    await copy(`${line} --topic codecs --finish`)
+    assert.deepEqual(
+      await reader.call('read', { topic: 'codecs', count: CODECS.length }),
+      CODECS.map(codec => codec.repeat(200)),
+    )
+  })
+
+  test('under load, two commands and leaders of both ends are killed 50 times: every record is there once, and the group goes on', async () => {
+    await create('numbers', 3)
+    const writer = new NumberWriter(theirs!, { topic: 'numbers', pauseMs: 2 })
+    await writer.start()
+    const start = () => {
+      const command = startCopy(`${line} --topic numbers --follow --json`)
+      const round = new Promise(resolve => command.child.stdout!.once('data', resolve))
+      return {
+        ...command,
+        worked: Promise.race([round, command.ended.then(({ err }) => assert.fail(err))]).catch(
+          error => error,
+        ),
+      }
+    }
+    const commands = [start(), start()]
+    for (let kill = 0; kill < 50; kill++) {
+      await writer.more(1 + randomInt(60))
+      if (kill === 25) {
+        await members[0]!.end('SIGKILL')
+        members[0]!.restart()
+      } else if (kill % 8 === 7) {
+        const node = cluster.storage[kill % 3]!
+        await node.end('SIGKILL')
+        node.start()
+      } else {
+        const command = commands[kill % 2]!
+        if (kill % 3 === 0) assert.ok(!((await command.worked) instanceof Error), `${await command.worked}`)
+        command.child.kill('SIGKILL')
+        assert.equal((await command.ended).code, null, (await command.ended).err)
+        commands[kill % 2] = start()
+      }
+    }
+    await writer.stop()
+    for (const { child } of commands) child.kill('SIGKILL')
+    await asAdmin(theirs!, admin =>
+      admin.setOffsets({
+        groupId: 'service',
+        topic: 'numbers',
+        partitions: [0, 1, 2].map(partition => ({ partition, offset: '5' })),
+      }),
+    )
+    await copy(`${line} --topic numbers --finish`)
+    const all = await consumed(theirs!, 'numbers', writer.acknowledged.length)
+    assert.deepEqual(await consumed(ours!, 'numbers', all.length), all)
+    assert.deepEqual(
+      await consumed(ours!, 'numbers', all.length - 15, 'service'),
+      all.filter(({ offset }) => offset >= 5),
+    )
+  })
+
+  test('three brokers of Kafka go on from the files of a backup, with its groups, also after their leaders change', async () => {
+    await cluster.dmq('topic', 'create', 'out', '-p', '2', '-r', '3')
+    const producer = ours!.producer({ transactionalId: 'out' })
+    await producer.connect()
+    for (const outcome of ['commit', 'abort', 'commit'] as const) {
+      const transaction = await producer.transaction()
+      await transaction.send({
+        topic: 'out',
+        messages: [0, 1].map(partition => ({ partition, value: outcome })),
+      })
+      await transaction[outcome]()
+    }
+    await producer.disconnect()
+    const all = await consumed(ours!, 'out', 4)
+    await asAdmin(ours!, admin =>
+      admin.setOffsets({
+        groupId: 'leaving',
+        topic: 'out',
+        partitions: [0, 1].map(partition => ({ partition, offset: '1' })),
+      }),
+    )
+    const folder = join(home, 'out')
+    await copy(`--from kafka://${ourBrokers} --to ${folder} --topic out`)
+
+    await create('out', 2)
+    await isrsAreFull(theirs!, 'out')
+    await Promise.all(members.map(member => member.end('SIGKILL')))
+    for (const id of [1, 2, 3]) {
+      const data = join(home, 'kafka', `${id}`, 'data')
+      for (const name of ['out-0', 'out-1']) {
+        for (const file of readdirSync(join(data, name)).filter(one => one !== 'partition.metadata'))
+          rmSync(join(data, name, file))
+        cpSync(join(folder, name), join(data, name), { recursive: true })
+      }
+      for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
+        rmSync(join(data, name), { force: true })
+    }
+    for (const member of members) member.restart()
+    await isrsAreFull(theirs!, 'out')
+    assert.deepEqual(await consumed(theirs!, 'out', 4), all)
+    await runKafka('org.apache.kafka.tools.consumer.group.ConsumerGroupCommand', [
+      ...['--bootstrap-server', theirBrokers!.join(), '--timeout', '120000', '--group', 'leaving'],
+      ...['--reset-offsets', '--from-file', join(folder, 'groups.csv'), '--execute'],
+    ])
+
+    await members[1]!.end('SIGTERM')
+    const later = theirs!.producer({ idempotent: true })
+    await later.connect()
+    for (const partition of [0, 1])
+      await later.send({ topic: 'out', messages: [{ partition, value: 'new' }] })
+    await later.disconnect()
+    members[1]!.restart()
+    await isrsAreFull(theirs!, 'out')
+    const read = await consumed(theirs!, 'out', 4, 'leaving')
+    assert.deepEqual(
+      read.map(({ offset, value }) => `${offset}:${value}`),
+      ['4:commit', '6:new', '4:commit', '6:new'],
+    )
+  })
+})
