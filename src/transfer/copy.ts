@@ -1,5 +1,6 @@
 import { FatalError } from '../base/errors.ts'
 import { inParallel } from '../base/in-parallel.ts'
+import { nodeClock } from '../io/node-clock.ts'
 import type { CopiedGroup } from '../protocol/rest/copy-schemas.ts'
 import {
   type Config,
@@ -194,8 +195,8 @@ export class Copy {
     await this.#createTopics()
     const patience = new Patience(this.#options.timeoutMs)
     for (let before = -1; ; ) {
-      const due = performance.now() + COMMIT_MS
-      await this.#lanes.run(this.partitions, () => signal?.aborted === true || performance.now() > due)
+      const due = nodeClock.monotonic() + COMMIT_MS
+      await this.#lanes.run(this.partitions, () => signal?.aborted === true || nodeClock.monotonic() > due)
       if (signal?.aborted || this.partitions.every(({ isDone }) => isDone)) break
       await this.#target.commit({})
       if (this.totals.bytes > before) patience.moved()

@@ -1,5 +1,6 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import { inParallel } from '../base/in-parallel.ts'
+import { sleep } from '../io/clock.ts'
+import { nodeClock } from '../io/node-clock.ts'
 import { recordCountOf } from '../protocol/kafka/record-batch.ts'
 import type { Piece } from '../protocol/rest/copy-schemas.ts'
 import { nameOf, type Read, type Source, type Target } from './ends.ts'
@@ -119,7 +120,7 @@ export class Lanes {
     const { bytesPerSecond } = this.#options
     if (bytesPerSecond === undefined) return
     const bytes = pieces.flatMap(({ batches }) => batches).reduce((sum, { length }) => sum + length, 0)
-    this.#paidAt = Math.max(this.#paidAt, performance.now()) + (1_000 * bytes) / bytesPerSecond
-    await pause(Math.max(0, this.#paidAt - performance.now()))
+    this.#paidAt = Math.max(this.#paidAt, nodeClock.monotonic()) + (1_000 * bytes) / bytesPerSecond
+    await sleep(nodeClock, Math.max(0, this.#paidAt - nodeClock.monotonic()))
   }
 }

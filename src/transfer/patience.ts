@@ -1,26 +1,27 @@
-import { setTimeout as pause } from 'node:timers/promises'
 import { FatalError, messageOf } from '../base/errors.ts'
+import { sleep } from '../io/clock.ts'
+import { nodeClock } from '../io/node-clock.ts'
 
 const PAUSE_MS = 100
 
 /** Counts the time in which nothing has gone on. */
 export class Patience {
   readonly #timeoutMs: number
-  #since = performance.now()
+  #since = nodeClock.monotonic()
 
   constructor(timeoutMs: number) {
     this.#timeoutMs = timeoutMs
   }
 
   moved(): void {
-    this.#since = performance.now()
+    this.#since = nodeClock.monotonic()
   }
 
   /** Waits before the next try. Throws {@link GaveUp} when the time is over. */
   async wait(why: string): Promise<void> {
-    if (performance.now() - this.#since >= this.#timeoutMs)
+    if (nodeClock.monotonic() - this.#since >= this.#timeoutMs)
       throw new GaveUp(`${why} (tried for ${this.#timeoutMs} ms)`)
-    await pause(PAUSE_MS)
+    await sleep(nodeClock, PAUSE_MS)
   }
 
   /** Repeats work that fails for a reason that may pass. */

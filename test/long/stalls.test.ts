@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
+import { allowing } from '../../src/security/application-acls.ts'
 import { Cluster, type NodeProcess } from '../cluster/processes.ts'
 
 /**
@@ -19,6 +20,7 @@ const LARGE = 10_000
 let cluster: Cluster
 let node: NodeProcess
 let stalls: string
+let login: Record<string, string> = {}
 
 before(async () => {
   const args = ['--session-timeout-ms', '3600000', '--leader-balance-delay-ms', '0']
@@ -54,8 +56,8 @@ type Asked = { readonly status: number; readonly text: string }
 
 /** Like {@link cluster.write}, but returns only text: parsing 50 MB would take too long. */
 async function ask(method: string, path: string, body?: unknown): Promise<Asked> {
-  const headers = { 'content-type': 'application/json' }
-  const sent = body === undefined ? {} : { body: JSON.stringify(body), headers }
+  const headers = { 'content-type': 'application/json', ...login }
+  const sent = body === undefined ? { headers: login } : { body: JSON.stringify(body), headers }
   const response = await fetch(`${node.url}${path}`, { method, ...sent })
   return { status: response.status, text: await response.text() }
 }
@@ -369,6 +371,7 @@ const AMONG_NODES = [
   ),
   'GET /api/v1/raft/status',
   'DELETE /api/v1/raft/members/{id}',
+  `GET ${M}/security/report`,
   ...['heartbeat', 'storage-heartbeat', 'sync'].map(name => `POST ${M}/${name}`),
 ]
 
@@ -384,6 +387,50 @@ const OF_STORAGE_NODES = [
   `POST ${M}/consumer-groups/{groupId}/offsets`,
   ...['consumer-groups/{groupId}', 'transactions/{transactionalId}'].map(path => `DELETE ${M}/${path}`),
 ]
+
+test('users and rights', async () => {
+  const S = `${M}/security`
+  const rules = (from: number) => ({
+    acls: Array.from({ length: 500 }, (_, i) =>
+      allowing(i % 2 === 0 ? 'Role:team' : `User:u${i}`, 'READ', 'TOPIC', `t${from + i}*`),
+    ),
+  })
+  for (let from = 0; from < LARGE; from += 500) await assertSucceeds('POST', '/security/acls', rules(from))
+  for (let i = 0; i < 500; i++)
+    await assertSucceeds('POST', '/security/users', { name: `u${i}`, roles: ['team'], secret: false })
+  const at = (attempt: number) => `/security/users/u${attempt}`
+  for (const path of ['', '/acls', '/acls/suggestions', '/roles', '/users', '/login'])
+    await isTried(`GET ${S}${path}`)
+  await isTried(`GET ${S}/users/{user}`, { at })
+  await isTried(`GET ${M}/explain/access/{user}`, {
+    at: () => '/explain/access/u1?resourceType=TOPIC&resourceName=t1',
+  })
+  await isTried(`POST ${S}/acls`, { body: attempt => rules(LARGE + 500 * attempt) })
+  await isTried(`POST ${S}/acls/delete`, {
+    body: attempt => ({ filters: [{ principal: `User:u${101 + 2 * attempt}` }] }),
+  })
+  await isTried(`PATCH ${S}/users/{user}`, { at, body: () => ({ password: 'a chosen password' }) })
+  await isTried(`PATCH ${S}/scram`, {
+    body: () => ({ name: 'u0', credentials: { 'SCRAM-SHA-256': { iterations: 4_096, verifier: 'a.b.c' } } }),
+    status: 204,
+  })
+  await isTried(`DELETE ${S}/users/{user}`, { at, status: 204 })
+  await isTried(`PATCH ${S}`, { body: () => ({ rights: 'logged' }) })
+  await isTried(`POST ${S}/users`, {
+    body: attempt => ({ name: `new${attempt}`, password: 'a chosen password' }),
+    status: 201,
+  })
+
+  const withToken = async () => {
+    login = { authorization: `Basic ${btoa('new0:a chosen password')}` }
+    await isTried(`POST ${S}/login`, { body: () => ({}), status: 201 })
+    login = { authorization: `Bearer ${JSON.parse((await ask('POST', `${S}/login`, {})).text).token}` }
+  }
+  await withToken()
+  await isTried(`DELETE ${S}/login`, { again: withToken, status: 204 })
+  login = {}
+  await isTried('GET /api/v1/raft/newcomer')
+})
 
 test('no endpoint was left out', async t => {
   const longest = measured.toSorted((a, b) => b.ms - a.ms).slice(0, 10)

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import { decompressed } from './compression.ts'
+import { crc32c } from './crc32c.ts'
 import {
   baseOffsetOf,
   checksumOf,
@@ -91,8 +91,6 @@ export async function recordDigest(batch: Buffer, offset?: number): Promise<Last
   if (record === undefined) return null
   return {
     offset: record.offset,
-    digest: createHash('sha256')
-      .update(recordBytes(record, 0, record.timestamp))
-      .digest('hex'),
+    digest: crc32c(recordBytes(record, 0, record.timestamp)).toString(16),
   }
 }

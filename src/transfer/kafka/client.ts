@@ -1,8 +1,9 @@
+import type { Address } from '../../io/foreign-socket.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
 import { metadata } from '../../protocol/kafka/apis/metadata.ts'
 import { NO_UUID } from '../../protocol/kafka/fields.ts'
 import { Later } from '../patience.ts'
-import { type Address, KafkaConnection } from './connection.ts'
+import { KafkaConnection } from './connection.ts'
 import type { LoginSettings } from './login-settings.ts'
 
 export type Metadata = ResponseOf<typeof metadata>

@@ -1,7 +1,7 @@
-import { connect, isIP, type Socket } from 'node:net'
-import { connect as connectTls } from 'node:tls'
 import { FatalError, messageOf } from '../../base/errors.ts'
+import { type Address, connectTo, type ForeignSocket } from '../../io/foreign-socket.ts'
 import { isUntrusted } from '../../io/http-client.ts'
+import { nodeClock } from '../../io/node-clock.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
 import { saslAuthenticate, saslHandshake } from '../../protocol/kafka/apis/sasl.ts'
 import { WireReader } from '../../protocol/kafka/wire-reader.ts'
@@ -10,14 +10,12 @@ import { isScram, LoginRefused, ScramLogin } from '../../security/scram.ts'
 import { Later } from '../patience.ts'
 import type { LoginSettings } from './login-settings.ts'
 
-export type Address = { readonly host: string; readonly port: number }
-
 const CLIENT_ID = 'dmq-copy'
 const ANSWER_BYTES_MAX = 256 * 2 ** 20
 
 /** A connection to a broker of Kafka, for one request at a time. Methods throw {@link Later} or {@link FatalError}. */
 export class KafkaConnection {
-  readonly #socket: Socket
+  readonly #socket: ForeignSocket
   readonly #name: string
   readonly #timeoutMs: number
   #chunks: Buffer[] = []
@@ -30,9 +28,11 @@ export class KafkaConnection {
     { tls, sasl }: LoginSettings,
     timeoutMs: number,
   ): Promise<KafkaConnection> {
-    const named = isIP(address.host) === 0 ? { servername: address.host } : {}
-    const socket = tls === null ? connect(address) : connectTls({ ...address, ...named, ...tls })
-    const connection = new KafkaConnection(socket.setNoDelay(), `${address.host}:${address.port}`, timeoutMs)
+    const connection = new KafkaConnection(
+      connectTo(address, tls),
+      `${address.host}:${address.port}`,
+      timeoutMs,
+    )
     try {
       if (sasl !== null) await connection.#logIn(sasl)
       return connection
@@ -44,7 +44,7 @@ export class KafkaConnection {
     }
   }
 
-  private constructor(socket: Socket, name: string, timeoutMs: number) {
+  private constructor(socket: ForeignSocket, name: string, timeoutMs: number) {
     this.#socket = socket
     this.#name = name
     this.#timeoutMs = timeoutMs
@@ -69,7 +69,7 @@ export class KafkaConnection {
   }
 
   get isUsable(): boolean {
-    return !this.#socket.destroyed && performance.now() < this.#endsAt
+    return !this.#socket.destroyed && nodeClock.monotonic() < this.#endsAt
   }
 
   /** Fields that are left out have their defaults. */
@@ -127,7 +127,7 @@ export class KafkaConnection {
       const answer = await this.ask(saslAuthenticate, 1, { authBytes: Buffer.from(message) })
       if (answer.errorCode !== 0) throw new LoginRefused('the user or the password is wrong')
       // A new connection takes the place of a renewal.
-      if (answer.sessionLifetimeMs > 0) this.#endsAt = performance.now() + 0.8 * answer.sessionLifetimeMs
+      if (answer.sessionLifetimeMs > 0) this.#endsAt = nodeClock.monotonic() + 0.8 * answer.sessionLifetimeMs
       return answer.authBytes.toString()
     }
     if (!isScram(mechanism)) return void (await say(`\0${username}\0${password}`))

@@ -21,6 +21,8 @@ import { refusal } from '../rights/judge.ts'
 import { clusterRight, topicRight } from '../rights/needs.ts'
 import { type StorageContext, storageEndpoint } from '../storage-context.ts'
 
+type Outcome = { readonly end?: number; readonly why?: string }
+
 const COMMIT_MS = 5_000
 /** Batches without records that may follow the last record, and it is still found. */
 const EMPTY_BATCHES_MAX = 16
@@ -43,7 +45,7 @@ export const copyRecords = storageEndpoint({
     consumes: [PIECES],
     response: { 200: CopyAnswer },
   },
-  async handle(context, { params, query, body }) {
+  async handle(context, { params, query, body, caller }) {
     const pieces = Array.from(piecesIn(Buffer.isBuffer(body) ? body : Buffer.from(body)), checked)
     const writes = context.writes()
     await writes.capacity()
@@ -52,11 +54,15 @@ export const copyRecords = storageEndpoint({
     if (query.of === '' || topic.config[COPY_OF] !== query.of)
       throw new DmqError('NO_COPY', `${topic.name} is no copy of that source, or has been promoted`)
 
+    // A checksum would tell a short record.
+    const mayRead = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
     const answers = pieces.map(async piece => {
       const led = writes.led(topic, piece.partition)
-      const outcome =
+      const outcome: Outcome =
         'refused' in led ? { why: 'this node does not lead it' } : await take(context, led.held, piece)
-      return { partition: piece.partition, ...outcome }
+      const isAsked = 'held' in led && outcome.end !== undefined && piece.batches.length === 0
+      const last = isAsked && mayRead ? await lastRecordOf(led.held, outcome.end!) : null
+      return { partition: piece.partition, ...outcome, ...(last && { last }) }
     })
     return { partitions: await Promise.all(answers) }
   },
@@ -87,7 +93,7 @@ async function take(
   { writes, clock }: StorageContext,
   held: HeldPartition,
   { at, start, batches }: Piece,
-): Promise<Omit<CopyAnswer['partitions'][number], 'partition'>> {
+): Promise<Outcome> {
   const isNext = held.end === at && batches.length > 0
   const { writeFault } = writes()
   if (isNext && writeFault !== null) return { why: writeFault }
@@ -106,8 +112,7 @@ async function take(
   })
   if (!isCommitted) return { why: 'its records are not committed yet' }
   if (isNext && at === 0 && start > 0) await held.deleteBefore(start)
-  const last = batches.length === 0 ? await lastRecordOf(held, end) : null
-  return { end, ...(last === null ? {} : { last }) }
+  return { end }
 }
 
 async function lastRecordOf(held: HeldPartition, end: number): Promise<LastRecord | null> {
