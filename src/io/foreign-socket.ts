@@ -7,5 +7,11 @@ export type Address = { readonly host: string; readonly port: number }
 /** Connects to a server that is no node of this cluster. With `tls`, its certificate has to name its host. */
 export function connectTo(address: Address, tls: ConnectionOptions | null): ForeignSocket {
   const named = isIP(address.host) === 0 ? { servername: address.host } : {}
-  return (tls === null ? connect(address) : connectTls({ ...address, ...named, ...tls })).setNoDelay()
+  const socket = tls === null ? connect(address) : connectTls({ ...address, ...named, ...tls })
+  return socket.setNoDelay().on('timeout', () => socket.destroy(new Error('it is silent')))
+}
+
+/** The socket ends with an error when no byte moves for this long. 0: never. */
+export function endAfterSilence(socket: ForeignSocket, ms: number): void {
+  socket.setTimeout(ms)
 }

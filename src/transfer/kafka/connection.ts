@@ -1,5 +1,5 @@
 import { FatalError, messageOf } from '../../base/errors.ts'
-import { type Address, connectTo, type ForeignSocket } from '../../io/foreign-socket.ts'
+import { type Address, connectTo, endAfterSilence, type ForeignSocket } from '../../io/foreign-socket.ts'
 import { isUntrusted } from '../../io/http-client.ts'
 import { nodeClock } from '../../io/node-clock.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
@@ -49,7 +49,6 @@ export class KafkaConnection {
     this.#name = name
     this.#timeoutMs = timeoutMs
     socket.on('data', chunk => this.#received(chunk))
-    socket.on('timeout', () => socket.destroy(new Error('it is silent')))
     socket.on('error', error =>
       this.#waiting?.reject(
         isUntrusted(error)
@@ -92,9 +91,10 @@ export class KafkaConnection {
     frame.writeInt32BE(frame.length - 4)
 
     this.#waiting = Promise.withResolvers()
-    this.#socket.setTimeout(this.#timeoutMs).write(frame)
+    endAfterSilence(this.#socket, this.#timeoutMs)
+    this.#socket.write(frame)
     const answer = await this.#waiting.promise
-    this.#socket.setTimeout(0)
+    endAfterSilence(this.#socket, 0)
     try {
       // Behind the length and the correlation id; flexible versions have no tags there either.
       return api
