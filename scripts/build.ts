@@ -1,7 +1,8 @@
 // npm run build: compiles src/ to dist/, which the published package runs.
+
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { bundleProgram, bundleTesting } from './bundle.ts'
+import { bundleProgram, bundleTesting, writeConsole } from './bundle.ts'
 import { run } from './run.ts'
 
 const root = join(import.meta.dirname, '..')
@@ -12,6 +13,7 @@ const status = run('tsc', ['-p', 'tsconfig.build.json'])
 if (status !== 0) process.exit(status)
 await bundleProgram()
 await bundleTesting()
+await writeConsole()
 
 // Both entry points of dmq/testing, `import` and `require`, have types of their own.
 for (const name of ['index', 'global', 'types']) {

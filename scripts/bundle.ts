@@ -1,6 +1,8 @@
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
+import { bundleConsole } from '../src/server/console/bundle.ts'
+import { BUILT_CONSOLE } from '../src/server/console/files.ts'
 
 const root = join(import.meta.dirname, '..')
 const source = (path: string): string => join(root, 'src', `${path}.ts`)
@@ -12,7 +14,8 @@ const COMMON = {
   bundle: true,
   platform: 'node',
   logLevel: 'warning',
-  external: NATIVE,
+  // Only a node that runs from the sources loads esbuild.
+  external: [...NATIVE, 'esbuild'],
 } satisfies BuildOptions
 
 /** Gives ES modules a `require`, which bundled packages in CommonJS call. */
@@ -88,4 +91,12 @@ export async function bundleTesting(): Promise<void> {
   await build({ ...common, ...COMMONJS, ...small, entryPoints: sources('worker', 'serve') })
   // The thread is the same for `import` and `require`.
   writeFileSync(join(outdir, 'worker.js'), "import './worker.cjs'\n")
+}
+
+/** Bundles the console into `dist/console`, from where nodes serve it. */
+export async function writeConsole(): Promise<void> {
+  const files = await bundleConsole()
+  rmSync(BUILT_CONSOLE, { recursive: true, force: true })
+  mkdirSync(BUILT_CONSOLE, { recursive: true })
+  for (const [name, bytes] of files) writeFileSync(join(BUILT_CONSOLE, name), bytes)
 }

@@ -4,16 +4,17 @@
 // the two cores that they are made for. The tests of one room share a process (`rooms.ts`).
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
 // speed.
+
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
-import { bundleProgram, bundleTesting } from './bundle.ts'
+import { bundleProgram, bundleTesting, writeConsole } from './bundle.ts'
 import { byRoom } from './rooms.ts'
 import { runAll } from './run.ts'
 
 // Hundreds of processes run the same sources: each is compiled once.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '..', 'node_modules', '.cache', 'compiled')
 // Nodes, commands and the clusters of `dmq/testing` run as they are published: they start in less than half the time.
-await Promise.all([bundleProgram(), bundleTesting()])
+await Promise.all([bundleProgram(), bundleTesting(), writeConsole()])
 process.env.DMQ_COMPILED = '1'
 process.env.STORAGE_SPOIL_MEMORY = 'true'
 const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']

@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path'
 import { test } from 'node:test'
 
 const root = dirname(import.meta.dirname)
-const files = globSync('src/**/*.ts', { cwd: root }).sort()
+const files = globSync('src/**/*.{ts,tsx}', { cwd: root }).sort()
 
 const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8')
 
@@ -60,7 +60,7 @@ test('the value machines are pure', () => {
 test('files, sockets and clocks are reached through io alone', () => {
   const world = /^node:(?!zlib|path|util)/
   // The log in a database has its driver in the same folder. Only nodes with such a log load it.
-  const mayTouchTheWorld = /^src\/(io|server|testing|cli|raft-log\/sql)\//
+  const mayTouchTheWorld = /^src\/(io|server|testing|cli|console|raft-log\/sql)\//
   for (const file of files.filter(name => !mayTouchTheWorld.test(name))) {
     const isAllowed = (name: string) =>
       NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && roomOf(file) === 'security')
@@ -85,7 +85,7 @@ test('every file and folder of src/ that a page names is there', () => {
 
 test('names say what things are', () => {
   for (const file of files) {
-    assert.match(file, /^src\/[a-z0-9/-]+\.ts$/, `${file} is not in kebab case`)
+    assert.match(file, /^src\/[a-z0-9/-]+\.tsx?$/, `${file} is not in kebab case`)
     assert.doesNotMatch(file, /(utils?|helpers?|common|manager|impl)\b/, file)
   }
 })

@@ -97,7 +97,9 @@ const VALUES = [
 ]
 const CHOICES = ['delete', 'compact, delete', 'delete,delete', 'LogAppendTime', 'createtime', 'zstd', 'none']
 
-const values: Case[] = Object.keys(TOPIC_CONFIG).map(name => ({
+const OF_KAFKA = Object.keys(TOPIC_CONFIG).filter(name => !name.startsWith('dmq.'))
+
+const values: Case[] = OF_KAFKA.map(name => ({
   name: `values of ${name}`,
   async play(stage) {
     const all = [...VALUES, ...CHOICES]

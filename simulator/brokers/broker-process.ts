@@ -4,6 +4,7 @@ import { pool } from '../../src/base/memory-pool.ts'
 import { Broker } from '../../src/broker/broker.ts'
 import { KeptLogs } from '../../src/broker/cleanup/kept-logs.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
+import { LedFigures } from '../../src/broker/led-figures.ts'
 import type { Coordinators } from '../../src/coordinators/coordinators.ts'
 import { startCoordinators } from '../../src/coordinators/coordinators.ts'
 import type { LostTransaction } from '../../src/coordinators/transactions/lost-transactions.ts'
@@ -24,6 +25,7 @@ import { RecordsSpace, roomForCompaction } from '../../src/server/storage/record
 import type { BrokerEvents } from '../../src/storage-node/events.ts'
 import { LastRegistration } from '../../src/storage-node/last-registration.ts'
 import { MetadataClient } from '../../src/storage-node/metadata-client.ts'
+import { RecentVersions } from '../../src/storage-node/recent-versions.ts'
 import { StorageNode } from '../../src/storage-node/storage-node.ts'
 import type { StartedProcess } from '../invariants/brokers-trust.ts'
 import { Violation } from '../invariants/violation.ts'
@@ -165,6 +167,9 @@ export class BrokerProcess implements Site {
       broker: node,
       key,
       clock,
+      recordsBytes: () => 0,
+      figures: new LedFigures(),
+      recentVersions: new RecentVersions(),
       lostRecords: () => broker.lostRecords,
       keptLogs: () => broker.keptLogs,
       compactor: () => broker.compactor,

@@ -72,7 +72,7 @@ export class EndpointTable<Context extends Guard> {
 async function received(body: unknown): Promise<unknown> {
   if (body === undefined) return null
   if (body instanceof TextParts) return JSON.parse([...body.texts].join('')) as unknown
-  if (body instanceof ByteParts) return Array.fromAsync(body.make())
+  if (body instanceof ByteParts) return Array.fromAsync(body.make(new AbortController().signal))
   return JSON.parse(JSON.stringify(body)) as unknown
 }
 

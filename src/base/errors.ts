@@ -79,6 +79,7 @@ export const ERRORS = {
   VOTER_MISMATCH: row(409, 125, false, 'Sender or receiver is not the recorded voter.'),
   MEMBERSHIP_CHANGE_REFUSED: row(409, -1, true, 'The members cannot be changed so, or not now.'),
   IDEMPOTENCY_KEY_REUSED: row(409, -1, false, 'The Idempotency-Key came before with another request.'),
+  VERSION_CHANGED: row(409, -1, false, 'The metadata has changed since the plan was made. Nothing was done.'),
   VERSION_COMPACTED: row(410, -1, false, 'The changes since that version are gone.'),
   BODY_TOO_LARGE: row(413, 10, false, 'The request body is over the limit.'),
   UNSUPPORTED_MEDIA_TYPE: row(415, -1, false, 'The request body is not JSON.'),

@@ -81,6 +81,7 @@ export class Consensus {
   readonly #disk: DiskWatch
   #refusalOf: (type: string) => string | null = () => null
   #leadership: Leadership
+  #leaderHeardAt: number | null = null
   readonly #succession: Succession
 
   constructor(options: RaftOptions & SnapshotOptions, restored: Restored, parts: ConsensusParts) {
@@ -107,6 +108,11 @@ export class Consensus {
 
   get leadership(): Leadership {
     return this.#leadership
+  }
+
+  /** Time since the last message of a node that this one took for the leader. It goes on while there is none. */
+  get leaderHeardAgoMs(): number | null {
+    return this.#leaderHeardAt === null ? null : this.#now() - this.#leaderHeardAt
   }
 
   get applied(): number {
@@ -191,6 +197,7 @@ export class Consensus {
 
   /** A message from another node's stream. */
   receive(envelope: Envelope): void {
+    if (envelope.from === this.#leadership.leader) this.#leaderHeardAt = this.#now()
     this.#step({ type: 'message', envelope })
   }
 

@@ -35,6 +35,7 @@ export type HistoryEntryView = Omit<HistoryEntry, 'statuses' | 'partitions'> & {
    * page.
    */
   readonly complete: boolean
+  readonly statuses?: HistoryEntry['statuses']
 }
 
 export type HistoryPage = {
@@ -57,7 +58,7 @@ export function historyPage(history: History, image: Image, filter: HistoryFilte
   const { from, after, to = Number.POSITIVE_INFINITY, limit } = filter
   const since = Math.max(after ?? 0, (from ?? 1) - 1)
   const open = from === undefined && after === undefined
-  if (!open && since < history.from) throw compacted(since + 1, history.from)
+  if (!open) assertKnownAfter(history, since)
 
   const known = open ? history.entries : history.entries.slice(history.positionAfter(since))
   const { mayKnow } = filter
@@ -84,10 +85,12 @@ function narrowed(entry: HistoryEntry, mayKnow: (topic: string) => boolean): His
   ]
 }
 
-function compacted(from: number, knownAfter: number): DmqError {
-  return new DmqError(
+/** Throws VERSION_COMPACTED unless all that came after this version is known. */
+export function assertKnownAfter({ from: knownAfter }: History, version: number): void {
+  if (version >= knownAfter) return
+  throw new DmqError(
     'VERSION_COMPACTED',
-    `the history from version ${from} on was asked for; this node knows what came after version ${knownAfter}. ` +
+    `the history from version ${version + 1} on was asked for; this node knows what came after version ${knownAfter}. ` +
       `Ask from ${knownAfter + 1} on, or another metadata node.`,
     { knownAfter },
   )
@@ -126,7 +129,7 @@ function mayTouch({ topics, topicCount, brokers, time }: HistoryEntry, image: Im
 }
 
 function entryView(entry: HistoryEntry, { topic, broker }: HistoryFilter): HistoryEntryView {
-  const { statuses: _, partitions, topics, brokers, ...told } = entry
+  const { statuses, partitions, topics, brokers, ...told } = entry
   const filtered = topic !== undefined || broker !== undefined
   const asked = partitions.filter(
     change =>
@@ -138,6 +141,7 @@ function entryView(entry: HistoryEntry, { topic, broker }: HistoryFilter): Histo
     ...told,
     topics: topics.slice(0, NAMES_SHOWN),
     brokers: brokers.slice(0, NAMES_SHOWN),
+    ...(statuses.length === 0 ? {} : { statuses }),
     partitions: shown.map(changeView),
     complete: shown.length === asked.length && partitions.length === entry.partitionCount,
   }

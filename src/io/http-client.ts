@@ -20,6 +20,9 @@ export type HttpRequest = {
   readonly onBehalfOf?: string
 }
 
+export type OpenRequest = Omit<HttpRequest, 'timeoutMs'> & { readonly idleMs: number }
+export type OpenAnswer = Omit<HttpAnswer, 'body'> & { readonly body: AsyncGenerator<Buffer> }
+
 /** Sends requests as {@link HttpClient} does. */
 export type HttpSender = Pick<HttpClient, 'send'>
 
@@ -49,14 +52,17 @@ type Sent = Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers' | 'onBehalfO
  */
 export class HttpClient {
   readonly #agent = new Agent(CONNECTIONS)
+  /** A stream may last for hours, and must not make other requests wait for a connection. */
+  readonly #streamAgent = new Agent({ timeout: CONNECTION_MS })
   /** Agent for HTTPS, for the CLI. */
   #secureAgent: Agent | null = null
   readonly #options: HttpOptions
 
   constructor(options: HttpOptions = {}) {
     this.#options = options
-    if (options.dial)
-      this.#agent.createConnection = connectionBy(options.dial, sent => (sent as Expecting).expected)
+    for (const agent of [this.#agent, this.#streamAgent])
+      if (options.dial)
+        agent.createConnection = connectionBy(options.dial, sent => (sent as Expecting).expected)
   }
 
   async send({ timeoutMs, ...rest }: HttpRequest): Promise<HttpAnswer> {
@@ -75,6 +81,13 @@ export class HttpClient {
    * nothing arrives for `idleMs`. The connection is closed when the caller stops reading.
    */
   async *stream({ url, idleMs }: { url: string; idleMs: number }): AsyncGenerator<Buffer> {
+    const { status, body } = await this.open({ method: 'GET', url, idleMs })
+    if (status !== 200) throw refusalOf(status, await text(body))
+    yield* body
+  }
+
+  /** Resolves with an answer of any status when its head is there. The connection is closed when the caller stops reading, or `left` is aborted. */
+  async open({ idleMs, ...request }: OpenRequest, left?: AbortSignal): Promise<OpenAnswer> {
     const idle = new AbortController()
     const inTime = async <T>(coming: Promise<T>): Promise<T> => {
       const timer = setTimeout(() => idle.abort(), idleMs)
@@ -86,24 +99,29 @@ export class HttpClient {
         clearTimeout(timer)
       }
     }
-    const response = await inTime(this.#answer({ method: 'GET', url, signal: idle.signal }))
-    if (response.statusCode !== 200) throw refusalOf(response.statusCode!, await inTime(text(response)))
 
-    const chunks = response[Symbol.asyncIterator]() as AsyncIterator<Buffer>
-    try {
-      for (;;) {
-        const { done, value } = await inTime(chunks.next())
-        if (done === true) return
-        yield value
+    const signal = left === undefined ? idle.signal : AbortSignal.any([idle.signal, left])
+    const response = await inTime(this.#answer({ ...request, signal }, this.#streamAgent))
+    // Nobody may have begun to read when it is cut off.
+    response.on('error', () => {})
+    async function* body(): AsyncGenerator<Buffer> {
+      const chunks = response[Symbol.asyncIterator]() as AsyncIterator<Buffer>
+      try {
+        for (let next = await inTime(chunks.next()); next.done !== true; next = await inTime(chunks.next()))
+          yield next.value
+      } finally {
+        response.destroy()
       }
-    } finally {
-      response.destroy()
     }
+    return { status: response.statusCode!, headers: response.headers, body: body() }
   }
 
-  async #answer({ url: given, body, onBehalfOf, ...options }: Sent): Promise<IncomingMessage> {
+  async #answer(
+    { url: given, body, onBehalfOf, ...options }: Sent,
+    plain = this.#agent,
+  ): Promise<IncomingMessage> {
     const url = this.#options.tls ? withTls(new URL(given)) : new URL(given)
-    const agent = url.protocol === 'https:' ? await this.#secure() : this.#agent
+    const agent = url.protocol === 'https:' ? await this.#secure() : plain
     const type = body === undefined ? {} : { 'content-type': 'application/json' }
     const headers = {
       ...type,
@@ -133,6 +151,7 @@ export class HttpClient {
 
   close(): void {
     this.#agent.destroy()
+    this.#streamAgent.destroy()
     this.#secureAgent?.destroy()
   }
 }

@@ -12,7 +12,7 @@ import { type RowHash, RowHasher, StateHash } from './state-hash.ts'
 import type { ChangedRows } from './table/changed-rows.ts'
 import type { Departure } from './table/departure.ts'
 import type { PartitionPage } from './table/partition-page.ts'
-import type { PartitionHealth } from './table/partition-scan.ts'
+import type { OnTrouble, PartitionHealth } from './table/partition-scan.ts'
 import {
   type CapturedTable,
   type LoadedTable,
@@ -212,8 +212,11 @@ export class Image implements WritableImage {
     return this.#topics.at(number)
   }
 
-  partitionHealth(): PartitionHealth {
-    return this.#partitions.scan.health(brokerId => this.#brokers.get(brokerId)?.status === 'ONLINE')
+  partitionHealth(onTrouble?: OnTrouble): PartitionHealth {
+    return this.#partitions.scan.health(
+      brokerId => this.#brokers.get(brokerId)?.status === 'ONLINE',
+      onTrouble,
+    )
   }
 
   /** Counts the partitions that the broker leads, and all that it has a replica of. */

@@ -1,7 +1,7 @@
 import type { Need, Operation } from './acl.ts'
 import { CLUSTER_NAME, OPERATIONS } from './acl.ts'
 import type { Audit } from './audit.ts'
-import { authorize, writesSomeTopic } from './authorizer.ts'
+import { allowsSomeTopic, authorize } from './authorizer.ts'
 import type { Caller } from './caller.ts'
 import type { Mode } from './mode.ts'
 import type { SecurityTable } from './security-table.ts'
@@ -63,7 +63,7 @@ export class Access {
   }
 
   get writesSomeTopic(): boolean {
-    return writesSomeTopic(this.#parts.table, this.caller)
+    return allowsSomeTopic(this.#parts.table, this.caller, 'WRITE')
   }
 
   /** Returns Kafka's "authorized operations": a bit for each. */

@@ -3,7 +3,7 @@ import type { Acl, Need, ResourceType } from './acl.ts'
 import { aclKey, EVERY } from './acl.ts'
 import { allowing } from './application-acls.ts'
 import type { SeenRefusal } from './audit.ts'
-import { authorize, implies, writesSomeTopic } from './authorizer.ts'
+import { allowsSomeTopic, authorize, implies } from './authorizer.ts'
 import type { SecurityTable } from './security-table.ts'
 
 const RESOURCE_FLAGS: Readonly<Partial<Record<ResourceType, string>>> = {
@@ -51,7 +51,8 @@ export function suggestedAcls(table: SecurityTable, refusals: readonly SeenRefus
   )
   const isNeedless = (acl: Acl, others: readonly Acl[]): boolean =>
     acl.operation === 'IDEMPOTENT_WRITE'
-      ? writers.has(acl.principal) || writesSomeTopic(table, { principal: acl.principal, address: '' })
+      ? writers.has(acl.principal) ||
+        allowsSomeTopic(table, { principal: acl.principal, address: '' }, 'WRITE')
       : others.some(({ operation }) => implies(operation, acl.operation))
 
   const distinct = [...new Map(wanted.map(acl => [aclKey(acl), acl]))]

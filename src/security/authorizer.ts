@@ -41,13 +41,13 @@ export function authorize(table: SecurityTable, subject: Subject, need: Need): V
 }
 
 /** True if there is a topic, or could be one, that the subject may write. Such a subject gets a producer id. */
-export function writesSomeTopic(table: SecurityTable, subject: Subject): boolean {
+export function allowsSomeTopic(table: SecurityTable, subject: Subject, operation: Operation): boolean {
   for (const principal of principalsOf(subject, rolesOf(table, subject.principal)))
     for (const acl of table.acls.of(principal, 'TOPIC')) {
       if (acl.permission === 'DENY') continue
       // No topic has this character, so that no literal rule denies the name.
       const name = acl.patternType === 'PREFIXED' ? `${acl.resourceName}\0` : acl.resourceName
-      if (authorize(table, subject, onTopic('WRITE', name)).isAllowed) return true
+      if (authorize(table, subject, onTopic(operation, name)).isAllowed) return true
     }
   return false
 }

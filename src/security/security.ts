@@ -16,6 +16,8 @@ import type { Credential, ScramMechanism } from './user.ts'
 const FAILURE_MS = 400
 /** A connection that has lost its login ends after this time. The answer to the request that took the login away still gets out. */
 const GRACE_MS = 300
+/** The tokens of open answers are looked at this often. */
+const EXPIRY_MS = 500
 
 export type SecurityClock = {
   epoch(): number
@@ -50,6 +52,7 @@ export class Security implements AccessParts {
   readonly #passwords = new Passwords()
   readonly #served = new Set<Served>()
   #lookedAt: readonly unknown[] = []
+  #isWatching = false
 
   constructor(parts: SecurityParts) {
     this.#parts = parts
@@ -113,6 +116,7 @@ export class Security implements AccessParts {
   serving(caller: Caller, end: () => void): () => void {
     const served = { caller, end, credentialsVersion: this.versionOf(userNameOf(caller.principal)) }
     this.#served.add(served)
+    if (caller.tokenId !== undefined) this.#watchExpiry()
     return () => void this.#served.delete(served)
   }
 
@@ -128,7 +132,23 @@ export class Security implements AccessParts {
     const state = [table, table.usersRevision, mode]
     if (state.every((part, i) => part === this.#lookedAt[i])) return
     this.#lookedAt = state
-    for (const served of this.#served) {
+    this.#cutOff(this.#served)
+  }
+
+  /** A stream may last longer than its token. */
+  #watchExpiry(): void {
+    if (this.#isWatching) return
+    this.#isWatching = true
+    this.#parts.clock.timer(EXPIRY_MS, () => {
+      this.#isWatching = false
+      const holders = [...this.#served].filter(({ caller }) => caller.tokenId !== undefined)
+      this.#cutOff(holders)
+      if (holders.length > 0) this.#watchExpiry()
+    })
+  }
+
+  #cutOff(some: Iterable<Served>): void {
+    for (const served of some) {
       if (this.#holds(served)) continue
       this.#served.delete(served)
       this.#parts.clock.timer(GRACE_MS, served.end)
@@ -140,6 +160,10 @@ export class Security implements AccessParts {
     if (credentialsVersion === null) return true
     const user = this.table.users.get(userNameOf(caller.principal)!)
     if (user?.credentialsVersion !== credentialsVersion) return false
-    return caller.tokenId === undefined || user.tokens.some(({ id }) => id === caller.tokenId)
+    const now = this.#parts.clock.epoch()
+    return (
+      caller.tokenId === undefined ||
+      user.tokens.some(({ id, expiresAt }) => id === caller.tokenId && expiresAt > now)
+    )
   }
 }

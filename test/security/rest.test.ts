@@ -100,10 +100,16 @@ describe('logins and rights over REST', () => {
   })
 
   test('without rights, a user gets only what every client needs, and lists that are empty', async () => {
-    const lists = ['topics', 'consumer-groups', 'transactions', 'history']
-    const forAll = [...lists, 'brokers', 'controller', 'features', 'security/login'].map(
-      path => `GET /metadata/${path}`,
-    )
+    const lists = ['topics', 'consumer-groups', 'transactions', 'history', 'figures/topics', 'figures/groups']
+    const forAll = [
+      ...lists,
+      'brokers',
+      'controller',
+      'features',
+      'events',
+      'security/login',
+      'security/rights',
+    ].map(path => `GET /metadata/${path}`)
     const others = [
       'GET /docs',
       'GET /nothing',

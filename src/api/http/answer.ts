@@ -26,13 +26,17 @@ export class TextParts {
 export class ByteParts {
   /** Media type. */
   readonly type: string
-  readonly make: () => AsyncGenerator<Uint8Array>
+  /** `left` is aborted when the client is gone. */
+  readonly make: (left: AbortSignal) => AsyncIterable<Uint8Array>
   /** Name of what is read, in the plural, for those who are refused because too many read it. */
   readonly what: string
+  /** So many may be read at a time: each takes memory for as long as its client reads. */
+  readonly readersMax: number
 
-  constructor(type: string, make: () => AsyncGenerator<Uint8Array>, what: string) {
+  constructor(type: string, make: ByteParts['make'], what: string, readersMax = 16) {
     this.type = type
     this.make = make
     this.what = what
+    this.readersMax = readersMax
   }
 }

@@ -9,8 +9,6 @@ const PIECE_CHARACTERS = 32 * 1024
 /** An answer up to this length is sent as a whole. */
 const WHOLE_CHARACTERS = 4 * PIECE_CHARACTERS
 const LONG_ANSWERS_MAX = 64
-/** Each takes memory for as long as its client reads. */
-const BYTE_STREAMS_MAX = 16
 /**
  * A client that reads nothing for this long is cut off. An unfinished answer costs memory: the old values of rows that
  * change are kept for it.
@@ -24,7 +22,8 @@ const IDLE_MS = 30_000
 export class Answers {
   readonly #clock: Pick<Clock, 'afterPending'>
   #longAnswers = 0
-  #byteStreams = 0
+  /** By what is read. */
+  readonly #readers = new Map<string, number>()
 
   constructor(clock: Pick<Clock, 'afterPending'>) {
     this.#clock = clock
@@ -63,19 +62,18 @@ export class Answers {
     return reply.send(stream)
   }
 
-  #sendBytes(request: FastifyRequest, reply: FastifyReply, { type, make, what }: ByteParts): FastifyReply {
-    if (this.#byteStreams >= BYTE_STREAMS_MAX)
+  #sendBytes(request: FastifyRequest, reply: FastifyReply, parts: ByteParts): FastifyReply {
+    const { type, make, what, readersMax } = parts
+    const count = (more: number): void => void this.#readers.set(what, (this.#readers.get(what) ?? 0) + more)
+    if ((this.#readers.get(what) ?? 0) >= readersMax)
       throw new DmqError(
         'OVERLOADED',
-        `${BYTE_STREAMS_MAX} ${what} are being read from this node; try again, or another node`,
+        `${readersMax} ${what} are being read from this node; try again, or another node`,
       )
 
-    this.#byteStreams += 1
-    const stream = byteStream(make())
-    stream.once('close', () => {
-      this.#byteStreams -= 1
-    })
-
+    count(1)
+    const stream = byteStream(make(leaving(reply)))
+    stream.once('close', () => count(-1))
     endWhenIdle(stream, request.raw.socket, IDLE_MS)
     return reply.header('connection', 'close').type(type).send(stream)
   }
@@ -100,4 +98,12 @@ function next(texts: Generator<string>, characters: number): { text: string; isW
     text += part.value
   }
   return { text, isWhole: false }
+}
+
+/** Returns a signal that is aborted when the answer is over, or its client is gone. */
+export function leaving({ raw }: FastifyReply): AbortSignal {
+  const left = new AbortController()
+  if (raw.closed) left.abort()
+  else raw.once('close', () => left.abort())
+  return left.signal
 }

@@ -54,7 +54,9 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
   const answer = (problem: Problem, reply: FastifyReply) => {
     const final = options.onProblem?.(problem, reply) ?? problem
     showVersion(reply)
-    if (final.details?.login !== undefined)
+    // A browser would ask for the password itself, over the form of the console.
+    const { 'sec-fetch-site': site, 'sec-fetch-dest': destination } = reply.request.headers
+    if (final.details?.login !== undefined && !(site === 'same-origin' && destination === 'empty'))
       void reply.header('www-authenticate', 'Basic realm="DMQ", charset="UTF-8"')
     return reply.status(ERRORS[final.code].status).send(bodyOf(final))
   }

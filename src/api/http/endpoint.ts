@@ -17,6 +17,8 @@ export type Call<Params = unknown, Query = unknown, Body = unknown> = {
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
   /** The JSON body as it came: the proof of the cluster key is over it. */
   readonly rawBody?: string | undefined
+  /** Returns a signal that is aborted when the client is gone. Only calls over HTTP have it. */
+  readonly left?: () => AbortSignal
   /** Sets a header of the answer. */
   setHeader(name: string, value: string): void
 }
@@ -37,11 +39,12 @@ export type Schemas<Params extends TSchema, Query extends TSchema, Body extends 
 export type Unchecked = Readonly<Record<'params' | 'query' | 'body', Readonly<Record<string, unknown>>>>
 
 /**
- * What a caller needs for an endpoint. `nothing`: not even TLS or a login. `login`: whatever the mode requires of every caller. `nodes`: where the cluster is
+ * What a caller needs for an endpoint. `nothing`: not even TLS or a login. `tls`: that, if the mode requires it. `login`: whatever the mode requires of every caller. `nodes`: where the cluster is
  * not open, only nodes of these kinds, and each for itself. Else the rights that a request needs.
  */
 export type Needs =
   | 'nothing'
+  | 'tls'
   | 'login'
   | { readonly nodes: readonly NodeKind[] }
   | ((request: Unchecked, access: Access) => readonly Need[])

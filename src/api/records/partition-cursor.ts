@@ -162,7 +162,7 @@ export function sizeOf(record: TopicRecord): number {
 }
 
 /** Returns the same record without the batch in which it lies. */
-function copyOf(record: TopicRecord): TopicRecord {
+export function copyOf(record: TopicRecord): TopicRecord {
   const copy = (bytes: Buffer | null): Buffer | null => bytes && Buffer.from(bytes)
   const headers = record.headers.map(({ name, value }) => ({ name, value: copy(value) }))
   return { ...record, key: copy(record.key), value: copy(record.value), headers }

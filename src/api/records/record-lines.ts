@@ -1,12 +1,17 @@
 import type { NewRecord } from '../../protocol/kafka/records.ts'
+import { contentBytes } from '../../protocol/kafka/records.ts'
 import { bytesOf, contentOf } from '../../protocol/rest/record-line.ts'
 import type { NewRecordLine, RecordLine } from '../../protocol/rest/record-schemas.ts'
 import type { TopicRecord } from './partition-cursor.ts'
 
-export function recordLine(record: TopicRecord): RecordLine {
+export function recordLine(whole: TopicRecord, contentMax = Number.POSITIVE_INFINITY): RecordLine {
+  const record = contentBytes(whole) > contentMax ? shortened(whole, contentMax) : whole
+  const isCut = contentBytes(record) < contentBytes(whole)
+  const cut = { key: whole.key?.length ?? 0, value: whole.value?.length ?? 0, headers: whole.headers.length }
   const { partition, offset, timestamp, key, value, headers, unreadable } = record
   return {
     ...(unreadable === undefined ? {} : { unreadable }),
+    ...(isCut ? { cut } : {}),
     partition,
     offset,
     timestamp,
@@ -14,6 +19,31 @@ export function recordLine(record: TopicRecord): RecordLine {
     value: contentOf(value),
     headers: headers.map(({ name, value }) => ({ name, value: contentOf(value) })),
   }
+}
+
+function shortened(record: TopicRecord, bytesMax: number): TopicRecord {
+  let left = bytesMax
+  const headers = []
+  for (const { name, value } of record.headers) {
+    left -= 1 + name.length
+    if (left < 0) break
+    headers.push({ name, value: beginningOf(value, left) })
+    left -= value?.length ?? 0
+  }
+  return {
+    ...record,
+    key: beginningOf(record.key, bytesMax),
+    value: beginningOf(record.value, bytesMax),
+    headers,
+  }
+}
+
+/** Cuts between two characters, so that text stays text. */
+function beginningOf(bytes: Buffer | null, bytesMax: number): Buffer | null {
+  if (bytes === null || bytes.length <= bytesMax) return bytes
+  let end = bytesMax
+  while (end > Math.max(0, bytesMax - 3) && (bytes[end]! & 0xc0) === 0x80) end -= 1
+  return bytes.subarray(0, end)
 }
 
 /** A record that is to be written, and the partition that its line names. */

@@ -20,6 +20,8 @@ export type Search = {
   /** It goes on with what comes. */
   readonly isLive: boolean
   readonly isWanted: (record: TopicRecord) => boolean
+  /** Left out: the line has the whole record. */
+  readonly contentMax?: number | undefined
 }
 
 /** Reading ends after so many records that were found, bytes of content that were looked at, or milliseconds. */
@@ -46,18 +48,19 @@ export class RecordSearch {
   }
 
   /** Yields the place where reading begins, then records and signs of life, and at last why it ended. */
-  async *lines(): AsyncGenerator<readonly ReadLine[]> {
+  async *lines(left?: AbortSignal): AsyncGenerator<readonly ReadLine[]> {
     let saidAt = this.#clock.monotonic()
     let isPlaceTold = false
 
     try {
       for await (const chunk of this.#chunks()) {
+        if (left?.aborted) return
         const { found, rest } = this.#look(chunk)
         const spent = this.#spent
         const mustSay = isPlaceTold !== (this.#reader !== null) || this.#clock.monotonic() - saidAt > SIGN_MS
         isPlaceTold = this.#reader !== null
 
-        if (found.length > 0) yield found.map(recordLine)
+        if (found.length > 0) yield found.map(record => recordLine(record, this.#search.contentMax))
         if (spent !== null) return yield [this.#state(spent, rest)]
         if (mustSay) yield [this.#state('reading')]
         if (mustSay || found.length > 0) saidAt = this.#clock.monotonic()

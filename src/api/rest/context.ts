@@ -1,4 +1,4 @@
-import { DmqError } from '../../base/errors.ts'
+import { DmqError, remedied } from '../../base/errors.ts'
 import type { Consensus } from '../../consensus/consensus.ts'
 import type { BrokerLinks } from '../../controller/brokers/broker-links.ts'
 import type { Controller } from '../../controller/controller.ts'
@@ -59,4 +59,14 @@ export function notModified(context: Context, call: Call): Answer | null {
   const isKnown =
     given === '*' || given.split(',').some(candidate => candidate.trim().replace(/^W\//, '') === tag)
   return isKnown ? new Answer(304) : null
+}
+
+/** Throws VERSION_CHANGED if a write is for a plan that is out of date. */
+export function assertVersion(
+  { metadata: { image } }: Context,
+  { ifVersion }: { readonly ifVersion?: number },
+): void {
+  if (ifVersion === undefined || ifVersion === image.version) return
+  const fact = `the plan is about version ${ifVersion}, and the metadata has version ${image.version}; nothing was done.`
+  throw new DmqError('VERSION_CHANGED', ...remedied(fact, 'Make the plan anew.'))
 }

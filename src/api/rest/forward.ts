@@ -8,6 +8,7 @@ const PASSED_BACK = [
   'x-metadata-version',
   'content-type',
   'etag',
+  'set-cookie',
   'x-controller-leader',
   'x-controller-url',
   IDEMPOTENCY_REPLAYED,

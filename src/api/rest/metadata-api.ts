@@ -2,8 +2,11 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import { remedied } from '../../base/errors.ts'
 import { STREAM_PATH } from '../../io/node-network.ts'
 import { CONTROLLER_SESSION } from '../../io/session.ts'
+import { LINES } from '../../protocol/rest/record-schemas.ts'
 import { Answers } from '../http/answers.ts'
 import { type AppOptions, createApp } from '../http/app.ts'
+import type { PageFiles } from '../http/console-page.ts'
+import { serveConsole } from '../http/console-page.ts'
 import type { Endpoint } from '../http/endpoint.ts'
 import type { Problem } from '../http/problem.ts'
 import { keepRawJson } from '../http/raw-json.ts'
@@ -34,6 +37,7 @@ import { plan } from './metadata/plan.ts'
 import { changeQuota, listQuotas } from './metadata/quotas.ts'
 import { alterReassignments, cancelReassignment, listReassignments } from './metadata/reassignments.ts'
 import { describeRebalance, rebalance, stopRebalance } from './metadata/rebalance.ts'
+import { RECORDS } from './metadata/records.ts'
 import { registerBroker } from './metadata/register-broker.ts'
 import { serviceHeartbeat } from './metadata/service-heartbeat.ts'
 import { sync, syncIncremental } from './metadata/sync.ts'
@@ -41,6 +45,7 @@ import { syncHash } from './metadata/sync-hash.ts'
 import { syncPush } from './metadata/sync-push.ts'
 import { syncSnapshot } from './metadata/sync-snapshot.ts'
 import { syncConsistency, syncStatus } from './metadata/sync-status.ts'
+import { describeTopicConfigs } from './metadata/topic-configs.ts'
 import { describeTopic, listTopics } from './metadata/topics.ts'
 import {
   abortTransaction,
@@ -52,6 +57,12 @@ import { unregisterBroker } from './metadata/unregister-broker.ts'
 import { updateTopic } from './metadata/update-topic.ts'
 import { mount } from './mount.ts'
 import { OPERATIONS, type Operations } from './operations/operations.ts'
+import { events } from './overview/events.ts'
+import { groupFigures, showTrends, topicFigures } from './overview/figures.ts'
+import type { LookoutContext } from './overview/lookout.ts'
+import { explainTheCluster, showOverview } from './overview/overview.ts'
+import { showDiff, showSteps } from './overview/past.ts'
+import { showQuorum } from './overview/quorum.ts'
 import { append } from './raft/append.ts'
 import { addMember, removeMember } from './raft/members.ts'
 import { describeNewcomer } from './raft/newcomer.ts'
@@ -61,9 +72,11 @@ import { timeoutNow } from './raft/timeout-now.ts'
 import { transferLeadership } from './raft/transfer.ts'
 import { vote } from './raft/vote.ts'
 import { identifyCallers } from './rights/callers.ts'
+import { cookieNameOf } from './rights/login-cookie.ts'
 import { addAcls, explainAccessOf, listAcls, removeAcls, suggestAcls } from './security/acls.ts'
 import { describeCaller, logIn, logOut } from './security/logins.ts'
 import { changeSecurity, describeSecurity } from './security/mode.ts'
+import { describeRights } from './security/own-rights.ts'
 import { securityReport } from './security/reports.ts'
 import {
   changeScram,
@@ -115,6 +128,8 @@ export const METADATA: readonly Endpoint<Context>[] = [
   listReassignments,
   listCopies,
   topicLogs,
+  describeTopicConfigs,
+  showQuorum,
   describeThrottle,
   setThrottle,
   rebalance,
@@ -147,6 +162,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   changeSecurity,
   securityReport,
   describeCaller,
+  describeRights,
   logIn,
   logOut,
   listUsers,
@@ -161,6 +177,17 @@ export const METADATA: readonly Endpoint<Context>[] = [
   removeAcls,
   suggestAcls,
   explainAccessOf,
+]
+/** More of them, which need the lookout. */
+const OVERVIEW = [
+  showOverview,
+  explainTheCluster,
+  events,
+  topicFigures,
+  groupFigures,
+  showTrends,
+  showDiff,
+  showSteps,
 ]
 /** Endpoints under `/api/v1/raft`. */
 export const RAFT = [
@@ -179,11 +206,14 @@ export type MetadataApiOptions = Pick<
   AppOptions,
   'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onClosing' | 'onBug'
 > &
-  Pick<Operations, 'readiness' | 'scrape'>
+  Pick<Operations, 'readiness' | 'scrape'> & { readonly consoleFiles: PageFiles }
 
 /** The REST API of a metadata node: one file per endpoint, all of them listed here. */
-export async function metadataApi(context: Context, options: MetadataApiOptions): Promise<FastifyInstance> {
-  const { readiness, scrape, ...common } = options
+export async function metadataApi(
+  context: LookoutContext,
+  options: MetadataApiOptions,
+): Promise<FastifyInstance> {
+  const { readiness, scrape, consoleFiles, ...common } = options
   const app = await createApp({
     ...common,
     title: 'DMQ metadata node',
@@ -195,13 +225,25 @@ export async function metadataApi(context: Context, options: MetadataApiOptions)
   // Nothing else listens for errors of an upgraded socket: one without a listener would end the process.
   app.server.on('upgrade', (_, socket) => socket.on('error', () => {}))
 
-  identifyCallers(app, { ...context, reached: (version, ms) => context.metadata.reached(version, ms) })
+  identifyCallers(app, {
+    ...context,
+    reached: (version, ms) => context.metadata.reached(version, ms),
+    cookieName: () => cookieNameOf(context.consensus.status().clusterId),
+  })
   const answers = new Answers(context.clock)
   await app.register(
     async scope => {
       keepRawJson(scope)
       forwardWrites(scope, context)
-      mount(scope, METADATA, context, answers)
+      mount(scope, [...METADATA, ...OVERVIEW], context, answers)
+    },
+    { prefix: '/api/v1/metadata' },
+  )
+  await app.register(
+    async scope => {
+      scope.removeAllContentTypeParsers()
+      scope.addContentTypeParser(LINES, { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+      mount(scope, RECORDS, context, answers)
     },
     { prefix: '/api/v1/metadata' },
   )
@@ -213,6 +255,7 @@ export async function metadataApi(context: Context, options: MetadataApiOptions)
     { prefix: '/api/v1/raft' },
   )
   mount(app, OPERATIONS, { ...context, readiness, scrape }, answers)
+  serveConsole(app, consoleFiles)
   return app
 }
 

@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Answers } from '../http/answers.ts'
+import { leaving } from '../http/answers.ts'
 import type { Call, Endpoint } from '../http/endpoint.ts'
 import { enter, type Guard } from './authorization.ts'
 import { judge } from './rights/judge.ts'
@@ -40,5 +41,17 @@ export function mount<Context extends Guard>(
 function callOf(operation: string, request: FastifyRequest, reply: FastifyReply): Call {
   const { caller, params, query, body, method, url, headers, rawBody } = request
   const setHeader: Call['setHeader'] = (name, value) => void reply.header(name, value)
-  return { caller, operation, params, query, body, method, url, headers, rawBody, setHeader }
+  return {
+    caller,
+    operation,
+    params,
+    query,
+    body,
+    method,
+    url,
+    headers,
+    rawBody,
+    setHeader,
+    left: () => leaving(reply),
+  }
 }

@@ -21,6 +21,7 @@ import {
 import { copyGroups, copyRecords } from './storage/copies.ts'
 import { giveUpDamage, showDamage } from './storage/damage.ts'
 import { storageFeatures } from './storage/features.ts'
+import { coordinatedGroups, ledTopics, versionTimes } from './storage/figures.ts'
 import { inSync } from './storage/in-sync.ts'
 import { deleteKeptLogs, listKeptLogs } from './storage/kept-logs.ts'
 import { logEnds } from './storage/log-ends.ts'
@@ -54,6 +55,9 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   positions,
   logs,
   logEnds,
+  ledTopics,
+  coordinatedGroups,
+  versionTimes,
   readRecords,
   removeRecords,
   writeRecords,

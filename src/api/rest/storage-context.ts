@@ -2,6 +2,7 @@ import type { Broker } from '../../broker/broker.ts'
 import type { Compactor } from '../../broker/cleanup/compactor.ts'
 import type { KeptLogs } from '../../broker/cleanup/kept-logs.ts'
 import type { HeldPartition } from '../../broker/held-partition.ts'
+import type { LedFigures } from '../../broker/led-figures.ts'
 import type { LostRecords } from '../../broker/repair/lost-records.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { LostTransactions } from '../../coordinators/transactions/lost-transactions.ts'
@@ -10,6 +11,7 @@ import type { Clock } from '../../io/clock.ts'
 import type { ClusterKey } from '../../io/cluster-key.ts'
 import type { NodeReport } from '../../protocol/rest/security-schemas.ts'
 import type { Security } from '../../security/security.ts'
+import type { RecentVersions } from '../../storage-node/recent-versions.ts'
 import type { StorageNode } from '../../storage-node/storage-node.ts'
 import { endpointsOf } from '../http/endpoint.ts'
 import type { RecordAccess } from '../records/record-access.ts'
@@ -32,6 +34,9 @@ export type StorageContext = {
   readonly transactions: () => TransactionCoordinator
   readonly lostTransactions: () => LostTransactions
   readonly records: () => RecordAccess
+  readonly recordsBytes: () => number
+  readonly figures: LedFigures
+  readonly recentVersions: RecentVersions
 }
 
 export const storageEndpoint = endpointsOf<StorageContext>()

@@ -2,6 +2,7 @@ import type { Command } from 'commander'
 import { timeText } from '../../base/time-text.ts'
 import type { FindingsView, FindingView } from '../../protocol/rest/history-schemas.ts'
 import { namedPath } from '../../protocol/rest/named-path.ts'
+import type { ClusterFindings } from '../../protocol/rest/overview-schemas.ts'
 import { CLUSTER_NAME } from '../../security/acl.ts'
 import { typedName, wholeNumber, withName } from '../arguments.ts'
 import { readAtController } from '../controller-read.ts'
@@ -15,8 +16,18 @@ export function explain(program: Command): void {
   const group = program
     .command('explain')
     .description(
-      'say what is wrong with a partition, a broker, a consumer group or the rights of a user, and why',
+      'say what is wrong with the cluster, a partition, a broker, a consumer group or the rights of a user, and why',
     )
+
+  clusterOptions(group.command('cluster', { isDefault: true }))
+    .description('whether everything is served; dmq explain alone does the same')
+    .addHelpText('after', '\nExample:\n  dmq explain')
+    .action(async (_options: object, command: Command) => {
+      await inSession(command, async session => {
+        const view = await session.client.send<ClusterFindings>({ method: 'GET', path: EXPLAIN })
+        session.print(view, () => [`${view.verdict}.`, findingsText(view.findings)].join('\n\n').trim())
+      })
+    })
 
   clusterOptions(group.command('partition'))
     .argument('<partition>', 'such as orders-3', partitionName)

@@ -48,6 +48,10 @@ export type FindingCode =
   | 'ACCESS_DENIED'
   | 'ACCESS_NOTE'
   | 'CERTIFICATE_EXPIRES'
+  | 'NO_CONTROLLER'
+  | 'VOTER_AWAY'
+  | 'DIVERGED'
+  | 'NO_BROKER'
 
 /** Time and version at which something came about, as far as they are known. */
 export type Origin = { readonly since?: number; readonly version?: number }

@@ -16,6 +16,10 @@ export type PartitionHealth = {
   readonly ledByOthers: number
 }
 
+/** The worst that can be said of a partition. */
+export type Trouble = 'leaderless' | 'underMinIsr' | 'underReplicated'
+export type OnTrouble = (row: number, topicNumber: number, trouble: Trouble) => void
+
 /** Parts of the partition table that a scan reads. */
 export type ScannedTable = {
   readonly pages: readonly PartitionPage[]
@@ -105,7 +109,7 @@ export class PartitionScan {
   }
 
   /** Counts the partitions that are not as they should be: one pass over three columns, and a closer look at those few. */
-  health(mayLead: (brokerId: number) => boolean): PartitionHealth {
+  health(mayLead: (brokerId: number) => boolean, onTrouble?: OnTrouble): PartitionHealth {
     const health = { offline: 0, underReplicated: 0, underMinIsr: 0, ledByOthers: 0 }
     const everyone = this.#table.lists.fullMasks()
     const first = this.#table.lists.firstMembers(() => true)
@@ -124,9 +128,18 @@ export class PartitionScan {
         const original = countOf(everyone[list]! & ~adding)
         const minIsr = Math.min(original, minIsrs[page.topics[at]!]!)
 
-        if (leader[at] === NOBODY) health.offline += 1
-        if (countOf(isr[at]! & ~adding) < original) health.underReplicated += 1
-        if (countOf(isr[at]!) < minIsr) health.underMinIsr += 1
+        const isOffline = leader[at] === NOBODY
+        const isShort = countOf(isr[at]! & ~adding) < original
+        const refuses = countOf(isr[at]!) < minIsr
+        if (isOffline) health.offline += 1
+        if (isShort) health.underReplicated += 1
+        if (refuses) health.underMinIsr += 1
+        if (isOffline || isShort || refuses)
+          onTrouble?.(
+            row,
+            page.topics[at]!,
+            isOffline ? 'leaderless' : refuses ? 'underMinIsr' : 'underReplicated',
+          )
         const couldLead = (isr[at]! & 1) !== 0 && !this.#table.moves.begun.has(row) && mayLead(first[list]!)
         if (couldLead && !preferred) health.ledByOthers += 1
       }

@@ -87,6 +87,7 @@ export const PositionsAnswer = Type.Object({
         description: 'since the first record behind the offset was made; 0: there is none',
       }),
       to: Nullable(Type.Integer()),
+      offset: Type.Optional(Type.Integer({ description: 'as it was asked' })),
     }),
   ),
 })
@@ -141,6 +142,13 @@ export const ResetBody = Type.Object(
     ),
     topics: Type.Optional(
       Type.Array(Topic, { maxItems: 1_000, description: 'default: all that it has read' }),
+    ),
+    offsets: Type.Optional(
+      Type.Array(Type.Object({ topic: Topic, partition: Partition, offset: Offset }, closed), {
+        minItems: 1,
+        maxItems: 10_000,
+        description: 'in place of all the above: exactly these, as a dry run has shown them',
+      }),
     ),
     dryRun: Type.Optional(Type.Boolean()),
   },

@@ -22,7 +22,7 @@ export const HistoryQuery = Type.Object(
 )
 export type HistoryQuery = Static<typeof HistoryQuery>
 
-const PartitionState = Type.Object({
+export const PartitionState = Type.Object({
   leader: Nullable(Id),
   leaderEpoch: Version,
   partitionEpoch: Version,
@@ -48,6 +48,17 @@ export const HistorySchema = Type.Object({
       topics: Type.Array(Type.String(), { description: 'the first of topicCount' }),
       topicCount: Type.Integer(),
       brokers: Type.Array(Id),
+      statuses: Type.Optional(
+        Type.Array(
+          Type.Object({
+            brokerId: Id,
+            before: Nullable(Type.String()),
+            after: Nullable(Type.String()),
+            reason: Type.String(),
+          }),
+          { description: 'brokers whose status it changed; null: not registered' },
+        ),
+      ),
       partitions: Type.Array(
         Type.Object({
           topic: Type.String(),

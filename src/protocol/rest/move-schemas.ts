@@ -162,6 +162,7 @@ export const RebalanceState = Type.Object({
 })
 
 export const RebalanceAnswer = Type.Object({
+  version: Type.Optional(Type.Integer({ description: 'of the metadata that the plan is about' })),
   started: Type.Boolean({ description: 'the controller carries it out, a few moves at a time' }),
   complete: Type.Boolean({ description: 'these moves are all; false: more follow when they are done' }),
   copies: Type.Integer({ description: 'replicas that are copied' }),

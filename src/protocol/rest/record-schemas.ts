@@ -37,6 +37,21 @@ export const RecordsQuery = Type.Object(
           'only records whose value is JSON and matches: total > 100 and customer.id = "c-7"; operators are =, !=, <, <=, >, >= and exists',
       }),
     ),
+    newestFirst: Type.Optional(
+      Type.Boolean({ description: 'reads backwards: the records before `from`, which is latest by default' }),
+    ),
+    contentMax: Type.Optional(
+      Type.Integer({
+        minimum: 16,
+        description: 'cuts a key, a value or the headers after so many bytes; the line then has `cut`',
+      }),
+    ),
+    perSecond: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        description: 'a sample of at most so many records a second; `leftOut` counts the others',
+      }),
+    ),
     live: Type.Optional(
       Type.Boolean({ description: 'goes on with what comes, until the connection is closed' }),
     ),
@@ -63,6 +78,15 @@ export const RecordLine = Type.Object({
   key: Content,
   value: Content,
   headers: Headers,
+  cut: Type.Optional(
+    Type.Object(
+      { key: Type.Integer(), value: Type.Integer(), headers: Type.Integer() },
+      {
+        description:
+          'the line is not the whole record: the bytes of its key and value, and the number of its headers',
+      },
+    ),
+  ),
   unreadable: Type.Optional(Type.String({ description: 'why nobody can read the batch that begins here' })),
 })
 export type RecordLine = Static<typeof RecordLine>
@@ -75,6 +99,10 @@ export type ReadingLine = {
   readonly state: 'reading' | 'end' | 'limit' | 'bytes' | 'time'
   readonly read: number
   readonly next?: string
+  /** Newest first: all that is newer than this time was looked at. */
+  readonly backTo?: number
+  /** Records that a sample has left out so far. */
+  readonly leftOut?: number
 }
 export type ReadLine = RecordLine | ReadingLine | { readonly error: { code: string; message: string } }
 
@@ -82,7 +110,7 @@ export type ReadLine = RecordLine | ReadingLine | { readonly error: { code: stri
  * A record that is to be written. Lines that were read can be written again: if a line has an `offset`, its key decides the partition, and its
  * `partition` does not count.
  */
-export type NewRecordLine = Partial<Omit<RecordLine, 'unreadable'>>
+export type NewRecordLine = Partial<Omit<RecordLine, 'unreadable' | 'cut'>>
 
 /** Limit for the body of a request that writes. */
 export const WRITE_BYTES_MAX = 8 * 1024 * 1024

@@ -146,6 +146,16 @@ export type AlterPartitionsBody = Static<typeof AlterPartitionsBody>
 export const WriteQuery = Type.Object(wait, closed)
 export type WriteQuery = Static<typeof WriteQuery>
 
+export const PlannedWriteQuery = Type.Object(
+  {
+    ...wait,
+    ifVersion: Type.Optional(
+      Type.Integer({ minimum: 0, description: 'only if the metadata still has the version of the plan' }),
+    ),
+  },
+  closed,
+)
+
 export const ReadQuery = Type.Object(read, closed)
 export type ReadQuery = Static<typeof ReadQuery>
 

@@ -5,6 +5,8 @@ import type { Context } from '../../api/rest/context.ts'
 import { RecoveredPartitions } from '../../api/rest/metadata/recovered-partitions.ts'
 import { metadataApi, metadataSessionApi } from '../../api/rest/metadata-api.ts'
 import type { Readiness } from '../../api/rest/operations/endpoint.ts'
+import type { LookoutContext } from '../../api/rest/overview/lookout.ts'
+import { Lookout } from '../../api/rest/overview/lookout.ts'
 import { admitsStream } from '../../api/rest/rights/callers.ts'
 import { counted } from '../../base/counted.ts'
 import { FatalError } from '../../base/errors.ts'
@@ -23,6 +25,7 @@ import { Image } from '../../metadata/image.ts'
 import { MetadataHeartbeats } from '../../metadata-node/heartbeats.ts'
 import { MetadataNode } from '../../metadata-node/metadata-node.ts'
 import { watchClosings } from '../closed-connections.ts'
+import { consoleFiles } from '../console/files.ts'
 import { front } from '../front.ts'
 import { listeningAt, tellIfAlone } from '../listening.ts'
 import type { Log } from '../log/logger.ts'
@@ -141,7 +144,10 @@ export async function startMetadataServer(
   nodeSecurity.metadataChanged()
   if (mirror !== undefined) listeners.push(now => mirror.leadershipChanged(now))
 
-  const { app, onClosing } = await apiOf(context, common, {
+  const lookout = new Lookout(context, error => common.onBug(error, { method: 'SURVEY', url: '/figures' }))
+  listeners.push(now => lookout.leadershipChanged(now))
+
+  const { app, onClosing } = await apiOf({ ...context, lookout }, common, {
     node,
     nodeSecurity,
     leaderships,
@@ -185,6 +191,7 @@ export async function startMetadataServer(
     },
     async stop() {
       nodeSecurity.watch.stop()
+      lookout.survey.stop()
       founding.stop()
       ownAddress.stop()
       heartbeats.stop()
@@ -275,7 +282,7 @@ type ApiParts = {
 
 /** Builds the REST API, with the metrics of the process. */
 async function apiOf(
-  context: Context,
+  context: LookoutContext,
   common: ReturnType<typeof front>,
   { node, nodeSecurity, leaderships, mirror, log, clock }: ApiParts,
 ): Promise<{ app: FastifyInstance; onClosing: OnClosing }> {
@@ -290,7 +297,14 @@ async function apiOf(
   if (mirror !== undefined) mirrorMetrics(scrape, mirror)
   const onClosing = watchClosings(log, clock, scrape)
   return {
-    app: await metadataApi(context, { ...common, requests, readiness: isReady, scrape, onClosing }),
+    app: await metadataApi(context, {
+      ...common,
+      requests,
+      readiness: isReady,
+      scrape,
+      onClosing,
+      consoleFiles: consoleFiles(),
+    }),
     onClosing,
   }
 }

@@ -9,6 +9,7 @@ import { counted } from '../../base/counted.ts'
 import { pool } from '../../base/memory-pool.ts'
 import { Broker, type BrokerParts } from '../../broker/broker.ts'
 import { KeptLogs } from '../../broker/cleanup/kept-logs.ts'
+import { LedFigures } from '../../broker/led-figures.ts'
 import type { Coordinators } from '../../coordinators/coordinators.ts'
 import { startCoordinators } from '../../coordinators/coordinators.ts'
 import type { LostTransaction } from '../../coordinators/transactions/lost-transactions.ts'
@@ -27,6 +28,7 @@ import type { Security } from '../../security/security.ts'
 import { MetadataCopy } from '../../storage-node/copy/metadata-copy.ts'
 import { LastRegistration } from '../../storage-node/last-registration.ts'
 import { MetadataClient } from '../../storage-node/metadata-client.ts'
+import { RecentVersions } from '../../storage-node/recent-versions.ts'
 import { StorageNode } from '../../storage-node/storage-node.ts'
 import { watchClosings } from '../closed-connections.ts'
 import { front } from '../front.ts'
@@ -204,6 +206,8 @@ export async function startStorageServer(
     clock,
     security,
     equipment,
+    recordsBytes: () => records.bytes,
+    recentVersions: new RecentVersions(),
     ...recordsContext(broker, coordinators, kafka),
   }
   const sessionApi = storageSessionApi(context, onBug)
@@ -223,6 +227,7 @@ export async function startStorageServer(
     changed() {
       nodeSecurity.metadataChanged(node.serves)
       broker.metadataChanged()
+      context.recentVersions.note(node.image.version, clock.epoch())
       const level = node.image.cluster.features['metadata.version']!
       if (node.serves && level >= PRODUCER_IDS_ARE_GIVEN) coordinators.producerIds.stockUp()
     },
@@ -326,8 +331,12 @@ function recordsContext(
   broker: Broker,
   coordinators: Coordinators,
   kafka: KafkaServer,
-): Omit<StorageContext, 'broker' | 'key' | 'clock' | 'security' | 'equipment'> {
+): Omit<
+  StorageContext,
+  'broker' | 'key' | 'clock' | 'security' | 'equipment' | 'recordsBytes' | 'recentVersions'
+> {
   return {
+    figures: new LedFigures(),
     logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
     writes: () => broker,
     lostRecords: () => broker.lostRecords,

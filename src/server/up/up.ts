@@ -318,6 +318,7 @@ function welcome(
 
   return [
     `The cluster is ready after ${(tookMs / 1_000).toFixed(1)} s. Metadata node ${controller} is the controller: ${url}`,
+    `The console: ${metadata[0]!.url}/console/`,
     `Data is kept in ${folder} for the next start. Ctrl-C stops everything.`,
     '',
     'Five things to try in another terminal:',

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { PIECES } from '../../../src/protocol/rest/copy-schemas.ts'
 import { ask } from '../../cluster/processes.ts'
 import { cluster, controller } from './shared-cluster.ts'
 
@@ -112,6 +113,7 @@ test('the contract is published as OpenAPI 3.1, every operation with a summary a
           const content = operation.requestBody?.content
           const schema = content?.['application/json']?.schema
           if (path.includes('/records/')) assert.deepEqual(Object.keys(content), ['application/x-ndjson'])
+          else if (path.endsWith('/copies/{topic}')) assert.deepEqual(Object.keys(content), [PIECES])
           else if (WITHOUT_BODY.includes(name)) assert.equal(schema, undefined, name)
           else assert.equal(schema.type, name.endsWith('/reassignments') ? 'array' : 'object', name)
         } else assert.equal(operation.requestBody, undefined, name)

@@ -18,6 +18,7 @@ import { Answer } from '../../http/answer.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { refusal } from '../rights/judge.ts'
 import { groupRight } from '../rights/needs.ts'
+import { knownPartition } from './known-partition.ts'
 import { askAll, askCoordinator, askLeaders, askStorage, type Coordinated } from './storage-requests.ts'
 
 type Position = PositionsAnswer['positions'][number]
@@ -95,12 +96,15 @@ export const resetGroup = metadataEndpoint({
     const access = context.security.accessOf(caller)
     // Kafka demands READ of who commits. An operator may not read, and resets all the same.
     const operation = access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : 'READ'
-    const topics = new Set(body.topics ?? offsets.map(({ topic }) => topic))
+    const topics = new Set(body.topics ?? (body.offsets ?? offsets).map(({ topic }) => topic))
     const lacking = [...topics].map(topic => onTopic(operation, topic)).find(need => !access.may(need))
     if (lacking !== undefined) throw refusal(caller, lacking)
     const wanted = body.topics?.flatMap(topic => partitionsOf(context, topic)) ?? offsets
     const before = new Map(offsets.map(each => [nameOf(each), each.offset]))
-    const plan = await resetPlan(context, body, wanted, before)
+    const plan =
+      body.offsets === undefined
+        ? await resetPlan(context, body, wanted, before)
+        : exactPlan(context, body, before)
     if (body.dryRun !== true)
       await askCoordinator(context, coordinated(groupId), 'POST', {
         path: '/offsets',
@@ -148,6 +152,19 @@ async function resetPlan(
         `the group has committed nothing for ${name}, so there is no offset to shift; \`to\` says one`,
       )
     return { topic, partition, before: known, after: Math.min(Math.max(from + shift, at.start), at.end) }
+  })
+}
+
+function exactPlan(
+  context: Context,
+  { offsets, to, shift, topics }: ResetBody,
+  before: ReadonlyMap<string, number>,
+): ResetAnswer['offsets'] {
+  if ((to ?? shift ?? topics) !== undefined)
+    throw new DmqError('INVALID_REQUEST', '`offsets` says everything; leave out `to`, `shift` and `topics`')
+  return offsets!.map(({ topic, partition, offset: after }) => {
+    knownPartition(context, { topic, id: partition })
+    return { topic, partition, before: before.get(nameOf({ topic, partition })) ?? null, after }
   })
 }
 

@@ -2,8 +2,8 @@ import { DmqError } from '../../../base/errors.ts'
 import { nextTurn } from '../../../controller/in-steps.ts'
 import { drainProgress } from '../../../controller/moves/drain-progress.ts'
 import { DrainProgressSchema } from '../../../protocol/rest/move-schemas.ts'
-import { BrokerParams, ReadQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
-import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { BrokerParams, PlannedWriteQuery, ReadQuery } from '../../../protocol/rest/schemas.ts'
+import { assertVersion, awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 import { bytesLeftOn } from './logs.ts'
@@ -48,11 +48,14 @@ function changeOfDrain({ mode, summary, ...endpoint }: Change) {
   return metadataEndpoint({
     ...endpoint,
     needs: clusterRight('ALTER'),
-    schema: { summary, params: BrokerParams, querystring: WriteQuery, response },
+    schema: { summary, params: BrokerParams, querystring: PlannedWriteQuery, response },
     async handle(context, call) {
       const { brokerId } = call.params
       assertNoFields(call.body)
-      await context.controller.duties.brokers.drain(brokerId, mode, writeOf(context, call))
+      const { brokers, proposer } = context.controller.duties
+      const write = writeOf(context, call)
+      if (!proposer.isRepeat(write)) assertVersion(context, call.query)
+      await brokers.drain(brokerId, mode, write)
       // Draining and counting are long turns if the broker holds very many replicas: other work comes between them.
       await nextTurn(context.clock)
       return progress(context, brokerId)

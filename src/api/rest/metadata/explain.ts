@@ -6,7 +6,6 @@ import { explainGroup } from '../../../insight/explain/explain-group.ts'
 import { explainPartition, lostTransaction } from '../../../insight/explain/explain-partition.ts'
 import { removalEntry } from '../../../insight/explain/past.ts'
 import type { Broker } from '../../../metadata/broker.ts'
-import type { TopicPartition } from '../../../metadata/image.ts'
 import { GroupParams } from '../../../protocol/rest/group-schemas.ts'
 import { ExplainPartitionParams, FindingsSchema } from '../../../protocol/rest/history-schemas.ts'
 import { NameQuery, nameIn } from '../../../protocol/rest/named-path.ts'
@@ -15,6 +14,7 @@ import { storageHealthIn } from '../../../protocol/rest/storage-health.ts'
 import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
 import { clusterRight, groupRight, topicRight } from '../rights/needs.ts'
 import { groupWithLag } from './consumer-groups.ts'
+import { knownPartition } from './known-partition.ts'
 import { logsOf, lostTransactionsIn } from './logs.ts'
 
 export const explainABroker = metadataEndpoint({
@@ -107,22 +107,6 @@ export const explainAGroup = metadataEndpoint({
     return { version: image.version, findings: [...lost, ...findings] }
   },
 })
-
-export function knownPartition(
-  { metadata: { image } }: Context,
-  params: ExplainPartitionParams,
-): TopicPartition {
-  const topic = image.topic(params.topic)
-  if (topic === undefined)
-    throw new DmqError('UNKNOWN_TOPIC', `topic ${JSON.stringify(params.topic.slice(0, 300))} does not exist`)
-  const row = topic.rows[params.id]
-  if (row !== undefined) return { topic, partition: image.partition(row) }
-  const last = topic.rows.length - 1
-  throw new DmqError(
-    'UNKNOWN_PARTITION',
-    `topic ${topic.name} has no partition ${params.id}; they are 0 to ${last}`,
-  )
-}
 
 function knownBroker({ metadata: { image, history } }: Context, brokerId: number): Broker {
   const broker = image.broker(brokerId)

@@ -1,7 +1,7 @@
 import { RebalanceAnswer, RebalanceBody, RebalanceState } from '../../../protocol/rest/move-schemas.ts'
-import { WriteQuery } from '../../../protocol/rest/schemas.ts'
+import { PlannedWriteQuery, WriteQuery } from '../../../protocol/rest/schemas.ts'
 import { Answer } from '../../http/answer.ts'
-import { metadataEndpoint } from '../context.ts'
+import { assertVersion, metadataEndpoint } from '../context.ts'
 import { clusterRight } from '../rights/needs.ts'
 import { writeOf } from '../write.ts'
 
@@ -17,14 +17,16 @@ export const rebalance = metadataEndpoint({
   schema: {
     summary: 'Evens out replicas and leaders: a plan with a reason for each move; without dryRun it starts.',
     body: RebalanceBody,
-    querystring: WriteQuery,
+    querystring: PlannedWriteQuery,
     response: { 200: RebalanceAnswer },
   },
   async handle(context, call) {
     const { automaticMoves, proposer } = context.controller.duties
     const write = writeOf(context, call)
     const repeats = proposer.isRepeat(write)
-    const plan = await automaticMoves.planRebalance(MOVES_MAX)
+    const { version } = context.metadata.image
+    const plan = { ...(await automaticMoves.planRebalance(MOVES_MAX)), version }
+    if (!repeats) assertVersion(context, call.query)
     if (call.body.dryRun === true) return { started: false, ...plan }
 
     if (repeats || plan.moves.length > 0) await automaticMoves.rebalance(write)

@@ -11,7 +11,7 @@ import { onTransaction } from '../../../security/acl.ts'
 import { Answer } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
 import { clusterRight, transactionRight } from '../rights/needs.ts'
-import { knownPartition } from './explain.ts'
+import { knownPartition } from './known-partition.ts'
 import { askAll, askCoordinator, askStorage } from './storage-requests.ts'
 
 /** The leader may have to rewrite a whole segment. */

@@ -4,7 +4,15 @@ import { DmqError, remedied } from '../../../base/errors.ts'
 import { isEncrypted, peerOf } from '../../../io/tls/peer.ts'
 import { refuse } from '../../../io/upgrade-refusal.ts'
 import type { Caller, NodeKind, NodeName, Origin } from '../../../security/caller.ts'
-import { anonymousAt, nodeAt, nodeText, plainAddress, REST, userAt } from '../../../security/caller.ts'
+import {
+  anonymousAt,
+  isPrivate,
+  nodeAt,
+  nodeText,
+  plainAddress,
+  REST,
+  userAt,
+} from '../../../security/caller.ts'
 import { namesNode, nodeUri } from '../../../security/certificate-names.ts'
 import { isOpen } from '../../../security/mode.ts'
 import { CLAIM_HEADER, claimIn } from '../../../security/node-claim.ts'
@@ -15,6 +23,7 @@ import type { Needs } from '../../http/endpoint.ts'
 import { bodyOf, problemOf } from '../../http/problem.ts'
 import type { Guard } from '../authorization.ts'
 import { loginNeeded, requirePrivate } from './judge.ts'
+import { cookieIn } from './login-cookie.ts'
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -35,6 +44,8 @@ const PASSED_ON_BY_STORAGE =
 export type CallersParts = Guard & {
   /** Resolves when this node has that version of the metadata, or the time is over. */
   readonly reached: (version: number, timeoutMs: number) => Promise<unknown>
+  /** Name of the cookie that has a token. Left out: this node takes none. */
+  readonly cookieName?: () => string
 }
 
 /** Finds the caller of every request before its body is read, and refuses those that lack what the mode requires. */
@@ -51,6 +62,7 @@ export function identifyCallers(app: FastifyInstance, parts: CallersParts): void
           .status(308)
           .header('location', `https://${request.host}${request.url}`)
           .send(bodyOf(problemOf(tlsNeeded())))
+      if (lack === 'login' && request.routeOptions.config.needs === 'tls') return done()
       if (lack !== null) return done(lack === 'tls' ? tlsNeeded() : loginNeeded())
       security.audit.served(caller)
       // An answer may go on for hours.
@@ -109,6 +121,15 @@ function callerOf(request: FastifyRequest, parts: CallersParts): Caller | Promis
       : byToken(credentials!, origin, parts)
   }
 
+  const cookie = headers.cookie && parts.cookieName && cookieIn(headers.cookie, parts.cookieName())
+  // A browser goes on sending a cookie whose login is over. That is no attempt to get in.
+  if (cookie && isPrivate(stranger))
+    return holderOf(cookie, origin, parts).then(holder => holder ?? byCertificate(raw, stranger, security))
+  return byCertificate(raw, stranger, security)
+}
+
+function byCertificate(raw: IncomingMessage, stranger: Caller, security: Security): Caller {
+  const origin = originOf(raw)
   const peer = peerOf(raw.socket)
   const name = peer && security.userOfCertificate(peer)
   if (name === null) return stranger
@@ -200,21 +221,30 @@ async function byPassword(
   return caller
 }
 
-async function byToken(
+/** Returns the caller that a token stands for; null: it is wrong, or not good any more. */
+async function holderOf(
   text: string,
   origin: Origin,
   { security, clock, reached }: CallersParts,
-): Promise<Caller> {
-  const began = clock.monotonic()
+): Promise<Caller | null> {
   const token = tokenIn(text)
-  if (token !== null) await reached(token.version, TOKEN_WAIT_MS)
-  const user = token && security.table.users.get(token.name)
-  if (user && isTokenOf(user, token, clock.epoch()))
-    return { ...userAt(origin, user.name, 'token'), tokenId: token.id }
+  if (token === null) return null
+  await reached(token.version, TOKEN_WAIT_MS)
+  const user = security.table.users.get(token.name)
+  const isGood = user !== undefined && isTokenOf(user, token, clock.epoch())
+  return isGood ? { ...userAt(origin, user.name, 'token'), tokenId: token.id } : null
+}
+
+async function byToken(text: string, origin: Origin, parts: CallersParts): Promise<Caller> {
+  const { security, clock } = parts
+  const began = clock.monotonic()
+  const holder = await holderOf(text, origin, parts)
+  if (holder !== null) return holder
+
   await security.failed(
     origin,
     'token',
-    token?.name ?? null,
+    tokenIn(text)?.name ?? null,
     'the token is wrong, or not good any more',
     began,
   )

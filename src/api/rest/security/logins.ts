@@ -7,6 +7,7 @@ import { newToken, tokenText } from '../../../security/tokens.ts'
 import { Answer } from '../../http/answer.ts'
 import { metadataEndpoint } from '../context.ts'
 import { loginNeeded } from '../rights/judge.ts'
+import { cookieNameOf, setCookieText } from '../rights/login-cookie.ts'
 import { writeOf } from '../write.ts'
 
 const path = '/security/login'
@@ -33,7 +34,7 @@ export const logIn = metadataEndpoint({
       'Gives a token for the password in Authorization: Basic. It is good for 12 hours, unless lifetimeMs says otherwise.',
     body: LoginBody,
     querystring: WriteQuery,
-    response: { 201: TokenView },
+    response: { 201: TokenView, 204: { type: 'null', description: 'the token is in Set-Cookie' } },
   },
   async handle(context, call) {
     const { caller, body } = call
@@ -41,7 +42,8 @@ export const logIn = metadataEndpoint({
     if (caller.mechanism !== 'password') throw loginNeeded()
     const name = userNameOf(caller.principal)!
     const { proposer } = context.controller.duties
-    const { token, secret } = newToken(proposer.now() + (body.lifetimeMs ?? TOKEN_MS.usual))
+    const { lifetimeMs = TOKEN_MS.usual, cookiePath } = body
+    const { token, secret } = newToken(proposer.now() + lifetimeMs)
     // A repeat could not be told the secret, so each request makes a token.
     await proposer.submit(writeOf(context, { ...call, headers: {} }), () => ({
       type: 'ChangeTokensCommand',
@@ -49,7 +51,14 @@ export const logIn = metadataEndpoint({
       add: { ...token, credentialsVersion: caller.credentialsVersion! },
     }))
     const text = tokenText({ name, version: context.metadata.image.version, id: token.id, secret })
-    return new Answer(201, { token: text, user: name, expiresAt: token.expiresAt })
+    if (cookiePath === undefined)
+      return new Answer(201, { token: text, user: name, expiresAt: token.expiresAt })
+    const attributes = { path: cookiePath, lifetimeMs, isEncrypted: caller.isEncrypted }
+    call.setHeader(
+      'set-cookie',
+      setCookieText(cookieNameOf(context.consensus.status().clusterId), text, attributes),
+    )
+    return new Answer(204)
   },
 })
 

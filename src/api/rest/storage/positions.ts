@@ -38,5 +38,5 @@ async function positionOf(context: StorageContext, { topic, partition, offset, t
   const ageMs = offset === undefined ? 0 : await ageBehind(held, offset, context.clock.epoch())
   const places = { earliest: start, latest: end }
   const at = to === undefined ? null : typeof to === 'number' ? await offsetAt(held, to) : places[to]
-  return [{ topic, partition, start, end, ageMs, to: at }]
+  return [{ topic, partition, start, end, ageMs, to: at, ...(offset === undefined ? {} : { offset }) }]
 }

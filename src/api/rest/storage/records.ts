@@ -1,6 +1,6 @@
 import { Type } from 'typebox'
 import { DmqError } from '../../../base/errors.ts'
-import type { WrittenLine } from '../../../protocol/rest/record-schemas.ts'
+import type { ReadLine, WrittenLine } from '../../../protocol/rest/record-schemas.ts'
 import {
   DeletedRecords,
   DeletionQuery,
@@ -13,11 +13,13 @@ import {
 } from '../../../protocol/rest/record-schemas.ts'
 import type { Caller } from '../../../security/caller.ts'
 import { ByteParts } from '../../http/answer.ts'
+import { backwardLines } from '../../records/backward-search.ts'
 import type { TopicRecord } from '../../records/partition-cursor.ts'
 import type { RecordAccess } from '../../records/record-access.ts'
 import { deletePlanned, planDeletion } from '../../records/record-deletion.ts'
 import { RecordSearch } from '../../records/record-search.ts'
 import { fromOf } from '../../records/records-from.ts'
+import { sampled } from '../../records/sampling.ts'
 import type { TopicWriter } from '../../records/topic-writer.ts'
 import { matcherOf } from '../../records/where.ts'
 import type { Ticket } from '../../records/write-ticket.ts'
@@ -45,7 +47,16 @@ export const readRecords = storageEndpoint({
   },
   async handle(context, { params: { topic }, query, caller }) {
     const client = accessOf(context, topic).client.as(caller)
-    const { live: isLive = false, from = isLive ? 'latest' : 'earliest' } = query
+    const {
+      live: isLive = false,
+      newestFirst = false,
+      from = isLive || newestFirst ? 'latest' : 'earliest',
+    } = query
+    if (isLive && newestFirst)
+      throw new DmqError(
+        'INVALID_REQUEST',
+        'live goes on to newer records, and newestFirst to older ones; give one of them',
+      )
     const { limit = isLive ? ALL : LIMIT, maxBytes = ALL, maxMs = ALL } = query
     const partitions = partitionsOf(context, topic, query.partition)
     const search = {
@@ -55,9 +66,14 @@ export const readRecords = storageEndpoint({
       from: fromOf(from, partitions),
       isLive,
       isWanted: filterOf(query),
+      contentMax: query.contentMax,
     }
     const budget = { records: limit, bytes: maxBytes, ms: maxMs }
-    return new ByteParts(LINES, () => bytesOf(new RecordSearch(search, budget)), 'streams of records')
+    const make = (left: AbortSignal): AsyncGenerator<Buffer> => {
+      const all = newestFirst ? backwardLines(search, budget) : new RecordSearch(search, budget).lines(left)
+      return bytesOf(query.perSecond === undefined ? all : sampled(all, query.perSecond, context.clock))
+    }
+    return new ByteParts(LINES, make, 'streams of records')
   },
 })
 
@@ -157,7 +173,6 @@ function hasText({ key, value, headers }: TopicRecord, text: string): boolean {
   return all.some(bytes => bytes?.includes(text) === true)
 }
 
-async function* bytesOf(search: RecordSearch): AsyncGenerator<Buffer> {
-  for await (const lines of search.lines())
-    yield Buffer.from(lines.map(line => `${JSON.stringify(line)}\n`).join(''))
+async function* bytesOf(all: AsyncIterable<readonly ReadLine[]>): AsyncGenerator<Buffer> {
+  for await (const lines of all) yield Buffer.from(lines.map(line => `${JSON.stringify(line)}\n`).join(''))
 }

@@ -1,0 +1,57 @@
+import type { RightsView } from '../../protocol/rest/overview-schemas.ts'
+import { Store, useStore } from '../state/store.ts'
+import { API, apiErrorOf, authorizeWith, read, write } from './client.ts'
+
+/** Errors of a login whose password was right: only a controller can make a token. */
+const NO_TOKEN = ['NO_CONTROLLER', 'NOT_CONTROLLER', 'COMMIT_TIMEOUT']
+export const ANONYMOUS = 'User:ANONYMOUS'
+
+/** The caller and its rights on the cluster. `needed`: the node serves nobody without a login. Null: not known yet. */
+export const session = new Store<RightsView | 'needed' | null>(null)
+
+export async function checkSession(): Promise<void> {
+  try {
+    const rights = await read<RightsView>('/security/rights')
+    if (JSON.stringify(rights) !== JSON.stringify(session.value)) session.set(rights)
+  } catch (error) {
+    if (apiErrorOf(error).code !== 'UNAUTHENTICATED') return
+    authorizeWith(null)
+    session.set('needed')
+  }
+}
+
+export async function logIn(user: string, password: string): Promise<void> {
+  const bytes = new TextEncoder().encode(`${user}:${password}`)
+  const authorization = `Basic ${btoa(String.fromCharCode(...bytes))}`
+  try {
+    await write('POST', '/security/login?timeoutMs=3000', { cookiePath: API.pathname }, { authorization })
+  } catch (error) {
+    if (!NO_TOKEN.includes(apiErrorOf(error).code)) throw error
+    // The console is needed most when the quorum is lost. The password then stays in the memory of this tab.
+    authorizeWith(authorization)
+  }
+  await checkSession()
+}
+
+export async function logOut(): Promise<void> {
+  authorizeWith(null)
+  await write('DELETE', '/security/login').catch(error => {
+    if (apiErrorOf(error).code !== 'UNAUTHENTICATED') throw error
+  })
+  await checkSession()
+}
+
+/** For pages, which are shown only when the caller is known. */
+export function useSession(): RightsView {
+  const now = useStore(session)
+  return typeof now === 'object' && now !== null ? now : NOBODY
+}
+
+const NOBODY: RightsView = {
+  principal: ANONYMOUS,
+  hasUsers: false,
+  cluster: [],
+  createsTopics: false,
+  topic: [],
+  group: [],
+}

@@ -1,0 +1,142 @@
+import type { VNode } from 'preact'
+import { printable } from '../../../base/printable.ts'
+import type { GroupView } from '../../../protocol/rest/group-schemas.ts'
+import { namedPath, write } from '../../api/client.ts'
+import { useRead, useRights } from '../../api/use-read.ts'
+import { Facts, Problem, Time, Title } from '../../parts/basics.tsx'
+import { Charts } from '../../parts/charts.tsx'
+import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
+import { Explanation } from '../../parts/findings.tsx'
+import { PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
+import { go, href } from '../../state/route.ts'
+import { dmq } from '../../text/commands.ts'
+import { count, span } from '../../text/numbers.ts'
+import { GroupMark } from './groups.tsx'
+import { ResetOffsets } from './reset-offsets.tsx'
+
+type Offset = GroupView['offsets'][number]
+
+/** What is left may be the end of a transaction, which nobody has to read. */
+function lagOf({ lag, lagMs }: Offset): number | null {
+  return lagMs === 0 ? 0 : lag
+}
+
+export function GroupPage({ group }: { readonly group: string }): VNode {
+  const path = namedPath('/consumer-groups', group)
+  const { data, error } = useRead<GroupView>(path)
+  const rights = useRights({ group })?.group ?? []
+  return (
+    <>
+      <Title name={group} above={<a href="#/groups">Groups</a>}>
+        {data && rights.includes('READ') && (
+          <Opener label="Reset offsets">{close => <ResetOffsets group={data} close={close} />}</Opener>
+        )}
+        {data && rights.includes('DELETE') && (
+          <Opener label="Delete group">
+            {close => (
+              <Dialog title={`Delete ${group}`} close={close}>
+                <ActionForm
+                  verb="Delete"
+                  command={dmq('group delete', [group])}
+                  confirm={group}
+                  run={() => write('DELETE', path).then(() => go('#/groups'))}
+                >
+                  <p>The cluster forgets how far this group has read.</p>
+                </ActionForm>
+              </Dialog>
+            )}
+          </Opener>
+        )}
+      </Title>
+      <Problem error={error} />
+      {data && <Group group={data} />}
+    </>
+  )
+}
+
+function Group({ group }: { readonly group: GroupView }): VNode {
+  const { groupId, state, members, offsets, coordinator } = group
+  const isKnown = offsets.every(({ lag }) => lag !== null)
+  const lagMs = isKnown ? offsets.reduce((most, one) => Math.max(most, one.lagMs!), 0) : null
+  const skip = useSkip()
+  const sorted = offsets.toSorted((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition)
+  const readerOf = ({ topic, partition }: Offset): string =>
+    printable(
+      members.find(({ assignment }) =>
+        assignment.some(one => one.topic === topic && one.partitions.includes(partition)),
+      )?.clientId ?? 'nobody',
+    )
+  return (
+    <>
+      <div class="summary">
+        <Facts
+          of={{
+            State: <GroupMark state={state} members={members.length} lagMs={lagMs} />,
+            Lag: count(isKnown ? offsets.reduce((sum, one) => sum + lagOf(one)!, 0) : null),
+            Behind: span(lagMs),
+            Members: count(members.length),
+            Coordinator: `broker ${coordinator}`,
+          }}
+        />
+        <Charts of={{ group: groupId }} titles={{ lag: 'Lag', lagMs: 'Behind' }} />
+      </div>
+      <Explanation path={namedPath('/explain/group', groupId)} />
+      <h2>Offsets</h2>
+      {offsets.length === 0 ? (
+        <p class="faint">It has committed nothing yet.</p>
+      ) : (
+        <Table
+          label="Offsets"
+          rows={sorted.slice(skip, skip + PAGE_ROWS)}
+          keyOf={({ topic, partition }) => `${topic}-${partition}`}
+          columns={[
+            {
+              title: 'Partition',
+              is: 'long',
+              cell: ({ topic, partition, offset }) => (
+                <a
+                  data-row
+                  href={href(['topics', topic], { partition, from: offset })}
+                >{`${topic}-${partition}`}</a>
+              ),
+            },
+            { title: 'Read by', is: 'key wide', cell: readerOf },
+            { title: 'Committed', is: 'number wide', cell: ({ offset }) => count(offset) },
+            { title: 'End', is: 'number wide', cell: ({ end }) => count(end) },
+            { title: 'Lag', is: 'number', cell: one => count(lagOf(one)) },
+            { title: 'Behind', is: 'number', cell: one => span(one.lagMs) },
+            {
+              title: 'Last commit',
+              is: 'number wide',
+              cell: ({ committedAt }) => <Time at={committedAt} ago />,
+            },
+          ]}
+        />
+      )}
+      <Pager total={offsets.length} />
+      {members.length > 0 && (
+        <>
+          <h2>Members</h2>
+          <Table
+            label="Members"
+            rows={members}
+            keyOf={({ memberId }) => memberId}
+            columns={[
+              { title: 'Client', is: 'key', cell: ({ clientId }) => printable(clientId) },
+              { title: 'Host', cell: ({ host }) => host },
+              {
+                title: 'Reads',
+                is: 'long',
+                cell: ({ assignment }) =>
+                  printable(
+                    assignment.map(({ topic, partitions }) => `${topic} ${partitions.join(', ')}`).join('; '),
+                  ) || 'nothing',
+              },
+              { title: 'Member id', is: 'key wide', cell: ({ memberId }) => printable(memberId) },
+            ]}
+          />
+        </>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,65 @@
+import type {
+  NewRecordLine,
+  ReadLine,
+  RecordLine,
+  WrittenLine,
+} from '../../../protocol/rest/record-schemas.ts'
+import { ApiError, linesOf, request } from '../../api/client.ts'
+import { type Query, queryText } from '../../state/route.ts'
+
+export type Place = { readonly partition: number; readonly offset: number }
+
+/** Yields records and lines of progress. Throws {@link ApiError}. */
+export async function* readLines(
+  topic: string,
+  query: Query,
+  signal?: AbortSignal,
+): AsyncGenerator<Exclude<ReadLine, { error: unknown }>> {
+  const response = await request(
+    `/records/${topic}${queryText(query)}`,
+    signal === undefined ? {} : { signal },
+  )
+  for await (const lines of linesOf(response))
+    for (const text of lines) {
+      const line: ReadLine = JSON.parse(text)
+      if ('error' in line) throw new ApiError(line.error.code, line.error.message)
+      yield line
+    }
+}
+
+/** Without `contentMax`, the record is whole. */
+export async function readOne(
+  topic: string,
+  { partition, offset }: Place,
+  contentMax?: number,
+): Promise<RecordLine> {
+  for await (const line of readLines(topic, { partition, from: offset, limit: 1, contentMax }))
+    if ('offset' in line && line.offset === offset) return line
+  throw new ApiError(
+    'NO_RECORD',
+    `partition ${partition} has no record at offset ${offset}: it was deleted, compacted away or aborted, or is not written yet`,
+  )
+}
+
+export async function whole(topic: string, record: RecordLine): Promise<RecordLine> {
+  return record.cut === undefined ? record : readOne(topic, record)
+}
+
+export async function writeOne(topic: string, record: NewRecordLine): Promise<Place> {
+  const init = {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-ndjson' },
+    body: `${JSON.stringify(record)}\n`,
+  }
+  const written: WrittenLine = await (await request(`/records/${topic}`, init)).json()
+  if ('error' in written) throw new ApiError(written.error.code, written.error.message)
+  return written
+}
+
+export function download(name: string, content: BlobPart): void {
+  const link = document.createElement('a')
+  link.href = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }))
+  link.download = name
+  link.click()
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
+}

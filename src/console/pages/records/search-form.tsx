@@ -1,0 +1,62 @@
+import type { VNode } from 'preact'
+import { now } from '../../api/feed.ts'
+import { Choice, Field, TimeField, useFields } from '../../parts/fields.tsx'
+import { go, hrefWith } from '../../state/route.ts'
+import type { Wanted } from './use-search.ts'
+
+const KINDS = { newest: 'the newest', earliest: 'the oldest', time: 'a time', offset: 'an offset' }
+
+/** Puts a search into the address. `onSearch` is called also if it is the same. */
+export function SearchForm({
+  wanted,
+  onSearch,
+}: {
+  readonly wanted: Wanted
+  readonly onSearch: () => void
+}): VNode {
+  const { from, isLive } = wanted
+  const kind = from === '' ? 'newest' : from === 'earliest' ? from : /^\d+$/.test(from) ? 'offset' : 'time'
+  const [fields, bind] = useFields({
+    kind,
+    time: kind === 'time' ? from : `${new Date(now.value - 600_000).toISOString().slice(0, 19)}Z`,
+    offset: kind === 'offset' ? from : '0',
+    filter: wanted.filter,
+    where: wanted.where,
+    partition: wanted.partition,
+  })
+  const search = (live: boolean): void => {
+    const { filter, where, partition, time, offset } = fields
+    const places: Record<string, string> = { earliest: 'earliest', time, offset: offset.trim() }
+    go(
+      hrefWith({
+        filter,
+        where,
+        partition: partition.trim(),
+        from: live ? null : places[fields.kind],
+        live,
+        record: null,
+      }),
+    )
+    onSearch()
+  }
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    search(false)
+  }
+  return (
+    <form class="search" onSubmit={submit}>
+      <Field label="Contains" hint="in key, value or headers" {...bind('filter')} />
+      <Field label="Where" hint='total > 100 and customer.id = "c-7"' {...bind('where')} />
+      <Field label="Partition" hint="all" kind="number" {...bind('partition')} />
+      <Choice label="From" choices={KINDS} {...bind('kind')} />
+      {fields.kind === 'time' && <TimeField {...bind('time')} />}
+      {fields.kind === 'offset' && <Field label="Offset" kind="number" {...bind('offset')} />}
+      <button type="submit" class="first">
+        Search
+      </button>
+      <button type="button" onClick={() => search(!isLive)}>
+        {isLive ? 'Stop following' : 'Follow'}
+      </button>
+    </form>
+  )
+}

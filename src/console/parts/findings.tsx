@@ -1,0 +1,70 @@
+import type { VNode } from 'preact'
+import { printable } from '../../base/printable.ts'
+import type { FindingsView, FindingView } from '../../protocol/rest/history-schemas.ts'
+import { useRead } from '../api/use-read.ts'
+import { type Parent, Time } from './basics.tsx'
+
+/** What is so, since when, why, and what to do. `children` come before the fact. */
+export function Finding({ finding, children }: Parent & { readonly finding: FindingView }): VNode {
+  const remedy = remedyOf(finding)
+  return (
+    <>
+      <p class="fact">
+        {children} <Fact {...finding} />
+      </p>
+      <Causes of={finding} />
+      {remedy !== undefined && (
+        <p class="remedy">
+          <b>To do</b> {printable(remedy)}
+        </p>
+      )}
+    </>
+  )
+}
+
+function remedyOf({ remedy, because }: FindingView): string | undefined {
+  return remedy ?? because.map(remedyOf).find(Boolean)
+}
+
+function Fact({ what, since }: FindingView): VNode {
+  return (
+    <>
+      {printable(what)}
+      {since !== undefined && (
+        <span class="faint">
+          {' '}
+          since <Time at={since} />
+        </span>
+      )}
+    </>
+  )
+}
+
+function Causes({ of: { because } }: { readonly of: FindingView }): VNode | null {
+  if (because.length === 0) return null
+  return (
+    <ul class="causes">
+      {because.map(cause => (
+        <li key={cause.what}>
+          <span class="faint">because</span> <Fact {...cause} />
+          <Causes of={cause} />
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+/** Shows what `explain` says of something, unless it is healthy. */
+export function Explanation({ path }: { readonly path: string }): VNode | null {
+  const findings = useRead<FindingsView>(path).data?.findings.filter(({ code }) => code !== 'HEALTHY') ?? []
+  if (findings.length === 0) return null
+  return (
+    <ul class="findings">
+      {findings.slice(0, 5).map(finding => (
+        <li key={finding.what}>
+          <Finding finding={finding} />
+        </li>
+      ))}
+    </ul>
+  )
+}

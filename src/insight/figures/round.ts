@@ -1,0 +1,36 @@
+import type { CoordinatedGroups, GroupFigures, LedTopics } from '../../protocol/rest/figure-schemas.ts'
+
+export type CommittedAt = { readonly topic: string; readonly partition: number; readonly offset?: number }
+export type Position = CommittedAt & { readonly end: number; readonly ageMs: number }
+
+/** What the storage nodes are asked. Null, or a position that is left out: there was no answer. */
+export type StorageNodes = {
+  topics(brokerId: number): Promise<LedTopics | null>
+  groups(brokerId: number): Promise<CoordinatedGroups | null>
+  positions(wanted: readonly CommittedAt[]): Promise<Position[]>
+}
+
+/** `written` is a counter that never goes back. `rate`: its growth in a second. */
+export type Flow = { readonly written: number; readonly rate: number | null; readonly bytes: number | null }
+export type TopicSize = Flow & { readonly records: number | null; readonly lastRecordAt: number | null }
+export type GroupLag = Omit<GroupFigures, 'lagRate'>
+
+/** What the storage nodes have said at one time. A topic is left out unless all its leaders have answered. */
+export type Round = {
+  readonly time: number | null
+  readonly cluster: Flow
+  readonly brokers: ReadonlyMap<number, Flow>
+  /** By topic id. */
+  readonly topics: ReadonlyMap<string, TopicSize>
+  readonly groups: readonly GroupLag[]
+  readonly silent: readonly number[]
+}
+
+export const NO_ROUND: Round = {
+  time: null,
+  cluster: { written: 0, rate: null, bytes: null },
+  brokers: new Map(),
+  topics: new Map(),
+  groups: [],
+  silent: [],
+}
