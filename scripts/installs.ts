@@ -46,6 +46,10 @@ async function tryCommand(dmq: string, cwd: string): Promise<void> {
     await ask('topic', 'create', 't')
     await ask('produce', 't', '--value', 'hello')
     assert.match(await ask('consume', 't'), /hello/)
+    const page = `http://localhost:${metadata}/console/`
+    await until('the address of the console is printed', async () => output.includes(page) || null)
+    const [script] = /main-\w+\.js/.exec(await (await fetch(page)).text())!
+    assert.match(await (await fetch(page + script)).text(), /Last changes/)
   } finally {
     up.kill()
     await once(up, 'exit')

@@ -31,7 +31,10 @@ before(async () => {
     storage: 1,
     args: ['--session-timeout-ms', '3600000', '--election-timeout-ms', '60000'],
   })
-  operations = (await Promise.all(cluster.all.map(operationsOf))).flat()
+  // The stream of events has no end, and takes no input.
+  operations = (await Promise.all(cluster.all.map(operationsOf)))
+    .flat()
+    .filter(({ path }) => !path.endsWith('/events'))
   await cluster.write('POST', '/topics', { topicName: 'kept', numPartitions: 2, replicationFactor: 1 })
   await settled(cluster.all)
 })

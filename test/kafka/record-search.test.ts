@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { after, before, test } from 'node:test'
-import { ask } from '../cluster/processes.ts'
+import { ask, until } from '../cluster/processes.ts'
 import { createTopic, InnerCluster, kafkaPort } from './kafka-cluster.ts'
 
 /** Tests how records are searched over REST: filters, budgets, and how a search goes on. */
@@ -103,4 +103,87 @@ test('a node that has enough readers says so, and dmq asks the next one', async 
   assert.match(body.error.message, /^16 streams of records are being read from this node/)
   assert.equal(await cluster.dmq('consume', 'busy', '--values'), 'found\n')
   for (const reader of readers) reader.destroy()
+})
+
+test('newest first gives every record once, in parts of any size, with and without a filter', async () => {
+  await write('back', 7, numbers(3_000))
+  for (const [budget, filter] of [
+    [{ limit: 130 }, ''],
+    [{ limit: 3 }, '77'],
+    [{ maxBytes: 1 }, '1234'],
+    [{ maxMs: 1 }, '9'],
+  ] as const) {
+    const found: string[] = []
+    for (let last: Line = { next: 'latest' }; last.state !== 'end'; ) {
+      const lines = await search('back', { newestFirst: 'true', from: last.next!, filter, ...budget })
+      found.push(...valuesOf(lines))
+      last = lines.at(-1)!
+    }
+    assert.deepEqual(
+      found,
+      numbers(3_000)
+        .filter(value => value.includes(filter))
+        .reverse(),
+    )
+  }
+  assert.deepEqual(valuesOf(await search('back', { newestFirst: 'true', partition: 1, from: 2 })), ['8', '1'])
+  assert.equal((await ask('GET', `${urlOf('back')}?newestFirst=true&live=true`)).status, 400)
+})
+
+test('newest first reads records again that do not fit into its memory together', async () => {
+  await createTopic(cluster, 'heavy', { numPartitions: 40 })
+  const headers = { 'content-type': 'application/x-ndjson' }
+  for (const value of numbers(12))
+    await fetch(urlOf('heavy'), {
+      method: 'POST',
+      headers,
+      body: JSON.stringify({ partition: 3, value: value.padEnd(200_000) }),
+    })
+  const lines = await search('heavy', { newestFirst: 'true', contentMax: 16 })
+  assert.deepEqual(
+    valuesOf(lines),
+    numbers(12)
+      .reverse()
+      .map(value => value.padEnd(16)),
+  )
+})
+
+test('a cut record keeps whole characters, says its size, and cannot be written', async () => {
+  await write('cut', 1, ['short', `a${'é'.repeat(20)}`])
+  const [, short, long] = (await search('cut', { contentMax: 16 })) as any[]
+  assert.deepEqual(
+    [short.cut, long.value, long.cut],
+    [undefined, `a${'é'.repeat(7)}`, { key: 0, value: 41, headers: 0 }],
+  )
+  const answer = await fetch(urlOf('cut'), {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-ndjson' },
+    body: JSON.stringify(long),
+  })
+  assert.match(await answer.text(), /only the beginning of a record/)
+})
+
+test('a metadata node passes records and errors on, to more readers than it has pooled connections, and lets go of them', async () => {
+  await write('relayed', 2, numbers(3))
+  const relayed = `${cluster.url}/api/v1/metadata/records/relayed`
+  assert.equal(await (await fetch(relayed)).text(), await (await fetch(urlOf('relayed'))).text())
+  assert.match((await ask('GET', `${relayed}?partition=9`)).body.error.message, /has no partition 9/)
+  assert.equal((await ask('GET', `${relayed}-not`)).body.error.code, 'UNKNOWN_TOPIC')
+  const ticket = await fetch(`${relayed}?ticket=new`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-ndjson' },
+  })
+  assert.ok(ticket.headers.has('x-next-ticket'))
+  assert.equal((await ask('DELETE', `${relayed}?before=latest`)).body.partitions[0].to, 2)
+
+  for (const method of ['GET', 'HEAD', 'GET']) {
+    const left = new AbortController()
+    for (let i = 0; i < 12; i++)
+      await until(
+        'a reader is served',
+        async () => (await fetch(`${relayed}?live=true`, { method, signal: left.signal })).ok,
+      )
+    assert.equal((await cluster.read('/topics/relayed/logs')).body.partitions.length, 2)
+    left.abort()
+  }
 })

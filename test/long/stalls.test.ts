@@ -167,6 +167,16 @@ const READS: Record<string, readonly string[]> = {
     '/history?topic=large-0&limit=1000',
     '/history?broker=101',
   ],
+  'GET /api/v1/metadata/history/diff': ['/history/diff?from=1000&to=1020'],
+  'GET /api/v1/metadata/history/steps': ['/history/steps?since=0'],
+  'GET /api/v1/metadata/overview': ['/overview'],
+  'GET /api/v1/metadata/explain': ['/explain'],
+  'GET /api/v1/metadata/quorum': ['/quorum'],
+  'GET /api/v1/metadata/trends': ['/trends'],
+  'GET /api/v1/metadata/figures/topics': ['/figures/topics?sort=trouble&limit=1000'],
+  'GET /api/v1/metadata/figures/groups': ['/figures/groups'],
+  'GET /api/v1/metadata/security/rights': ['/security/rights?topic=large-0'],
+  'GET /api/v1/metadata/topics/{name}/configs': ['/topics/large-0/configs'],
   'GET /api/v1/metadata/explain/partition/{topic}/{id}': ['/explain/partition/large-0/1'],
   'GET /api/v1/metadata/explain/broker/{brokerId}': ['/explain/broker/101'],
 }
@@ -191,6 +201,14 @@ test('the documentation of all endpoints is made once, in steps', async () => {
 })
 
 test('reads', allReads)
+
+test('events', async () => {
+  tried.add(`GET ${M}/events`)
+  await isQuick('events', async () => {
+    for await (const piece of (await fetch(`${node.url}${M}/events`)).body!)
+      return assert.match(Buffer.from(piece).toString(), /verdict/)
+  })
+})
 
 test('plans', async () => {
   for (const plan of [
@@ -377,6 +395,7 @@ const AMONG_NODES = [
 
 /** Requests that this node passes on to storage nodes. */
 const OF_STORAGE_NODES = [
+  ...['GET', 'POST', 'DELETE'].map(method => `${method} ${M}/records/{topic}`),
   `GET ${M}/topics/{name}/logs`,
   `POST ${M}/topics/{name}/partitions/{id}/lost-transactions/{firstOffset}`,
   `GET ${M}/reassignments/copies`,

@@ -123,6 +123,10 @@ describe('logins and rights over REST', () => {
       await servedTo(() => ({ user: nobody! }), [403]),
       [...PROBES, ...forAll, ...others].sort(),
     )
+    assert.doesNotMatch(
+      (await cluster.ask(controller!, 'GET', `${METADATA}/events`, undefined, { user: nobody! })).text,
+      /overview/,
+    )
     for (const path of lists)
       assert.doesNotMatch(
         (await cluster.ask(controller!, 'GET', `${METADATA}/${path}`, undefined, { user: nobody! })).text,

@@ -143,7 +143,8 @@ export class SecureCluster {
     }
     return new Promise((resolve, reject) => {
       request(options, async response => {
-        const content = await text(response)
+        const isEndless = response.headers['content-type'] === 'text/event-stream'
+        const content = await text(isEndless ? response.take(1) : response)
         const isJson = response.headers['content-type']?.startsWith('application/json')
         resolve({
           status: response.statusCode!,

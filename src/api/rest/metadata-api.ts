@@ -241,7 +241,6 @@ export async function metadataApi(
   )
   await app.register(
     async scope => {
-      scope.removeAllContentTypeParsers()
       scope.addContentTypeParser(LINES, { parseAs: 'buffer' }, (_, body, done) => done(null, body))
       mount(scope, RECORDS, context, answers)
     },

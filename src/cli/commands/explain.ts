@@ -21,7 +21,7 @@ export function explain(program: Command): void {
 
   clusterOptions(group.command('cluster', { isDefault: true }))
     .description('whether everything is served; dmq explain alone does the same')
-    .addHelpText('after', '\nExample:\n  dmq explain')
+    .addHelpText('after', '\nExamples:\n  dmq explain\n  dmq explain cluster --json')
     .action(async (_options: object, command: Command) => {
       await inSession(command, async session => {
         const view = await session.client.send<ClusterFindings>({ method: 'GET', path: EXPLAIN })

@@ -114,7 +114,8 @@ refused('queries are checked like bodies', async () => {
 
 refused('other methods, other paths and other versions of HTTP find nothing', async () => {
   const paths = [
-    '/',
+    '/console/..%2fpackage.json',
+    '/console/main.tsx',
     '/api',
     '/api/v1',
     '/api/v2/metadata/topics',

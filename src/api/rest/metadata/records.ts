@@ -29,7 +29,8 @@ async function relay({ metadata: { image }, http }: Context, call: Call): Promis
   const { search } = new URL(call.url, 'http://node')
   const url = `${httpUrl(host, port)}/api/v1/storage/records/${topic}${search}`
   const method = call.method === 'HEAD' ? 'GET' : (call.method as HttpRequest['method'])
-  const lines = method === 'POST' ? { body: call.body as Buffer, headers: { 'content-type': LINES } } : {}
+  const lines =
+    method === 'POST' ? { body: call.body as Buffer | string, headers: { 'content-type': LINES } } : {}
   const request = { method, url, onBehalfOf: JSON.stringify(call.caller), idleMs: PATIENCE_MS, ...lines }
   const answer = await http.open(request, call.left?.()).catch((error: unknown) => {
     const outcome = method === 'GET' || neverSent(error) ? 'try again' : 'the outcome is unknown'

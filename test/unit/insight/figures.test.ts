@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { GroupLags } from '../../../src/insight/figures/group-lags.ts'
+import { sortedPage } from '../../../src/insight/figures/listing.ts'
+import { NO_ROUND } from '../../../src/insight/figures/round.ts'
+import { TopicTally } from '../../../src/insight/figures/topic-tally.ts'
+import { Trends } from '../../../src/insight/figures/trends.ts'
+import { FakeClock } from '../consensus/fake-clock.ts'
+import { HistoryMachine } from '../controller/history-machine.ts'
+
+function done<T>(steps: Generator<void, T>): T {
+  for (;;) {
+    const step = steps.next()
+    if (step.done) return step.value
+  }
+}
+
+test('a page is that of the whole sorted list, with unknown values last', () => {
+  const items = Array.from({ length: 12_000 }, (_, i) => i)
+  const keyOf = (i: number) => (i % 7 === 0 ? undefined : i % 5 === 0 ? null : (i * 7_919) % 1_000)
+  const kept = items.filter(i => keyOf(i) !== undefined)
+  for (const sign of [1, -1]) {
+    const all = [
+      ...kept.filter(i => keyOf(i) !== null).sort((a, b) => sign * (keyOf(a)! - keyOf(b)!)),
+      ...kept.filter(i => keyOf(i) === null),
+    ]
+    for (const skip of [0, 8_200, 20_000])
+      assert.deepEqual(done(sortedPage(items, keyOf, { descending: sign < 0, skip })), {
+        total: kept.length,
+        page: all.slice(skip, skip + 100),
+      })
+  }
+})
+
+test('a rate survives the restart of a broker and the move of a leader; a topic with a silent leader is not known', () => {
+  const { image } = new HistoryMachine().withBrokers(1, 2).withTopic('orders', [
+    [1, 2],
+    [2, 1],
+  ])
+  const { id } = image.topic('orders')!
+  const tally = new TopicTally()
+  const report = (brokerId: number, led: number, written: number) => ({
+    brokerId,
+    led: {
+      bytes: 10,
+      topics:
+        led === 0
+          ? []
+          : [{ topic: 'orders', led, bytes: 5 * led, records: led, written, lastRecordAt: brokerId }],
+    },
+  })
+  const round = (seconds: number, ...reports: any[]) => done(tally.add(image, reports, 1_000 * seconds))
+
+  assert.deepEqual(round(0, report(1, 1, 500), report(2, 1, 700)).topics.get(id), {
+    written: 0,
+    rate: null,
+    bytes: 10,
+    records: 2,
+    lastRecordAt: 2,
+  })
+  assert.equal(round(10, report(1, 1, 600), report(2, 1, 800)).topics.get(id)!.rate, 20)
+  const silent = round(20, report(1, 1, 600), { brokerId: 2, led: null })
+  assert.deepEqual([silent.topics.size, silent.cluster.bytes], [0, 20])
+  assert.equal(round(30, report(1, 2, 650), report(2, 0, 0)).cluster.written, 250)
+  assert.equal(round(40, report(1, 1, 0), report(2, 1, 810)).cluster.written, 260)
+  assert.equal(round(50, report(1, 1, 5), report(2, 1, 810)).cluster.written, 265)
+})
+
+test('trends keep an hour in points of 15 s, however often there is a round', () => {
+  const trends = new Trends()
+  for (let second = 0; second <= 9_000; second += second < 8_000 ? 15 : 1) {
+    const groups = [
+      {
+        name: 'g',
+        state: 'Stable',
+        members: 1,
+        topics: [],
+        committedAt: null,
+        lag: 20_000 - 2 * second,
+        lagMs: 1,
+      },
+    ]
+    const topics = new Map([['quiet', { written: 0, rate: 0, bytes: 7, records: 1, lastRecordAt: null }]])
+    trends.add({
+      ...NO_ROUND,
+      time: 1_000 * second,
+      cluster: { written: 3 * second, rate: 3, bytes: second },
+      groups,
+      topics,
+    })
+  }
+  const { times, rate, bytes } = trends.ofNode('cluster')
+  assert.deepEqual([times.length, times.at(-1)], [242, 9_000_000])
+  assert.deepEqual(
+    bytes,
+    times.map(time => time / 1_000),
+  )
+  assert.deepEqual(new Set(rate!.slice(1)), new Set([3]))
+  assert.equal(trends.lagRate('g'), -2)
+  assert.deepEqual(new Set(trends.ofTopic('quiet').bytes), new Set([7]))
+  assert.deepEqual(new Set(trends.ofTopic('unknown').bytes), new Set([null]))
+})
+
+test('lag leaves out the end of a transaction, is unknown without a leader, and costs no read while a group stands still', async () => {
+  const clock = new FakeClock()
+  const reads: number[] = []
+  const positions = async (wanted: readonly any[]) => {
+    reads.push(...wanted.flatMap(({ offset }) => offset ?? []))
+    return wanted
+      .filter(({ partition }) => partition < 2)
+      .map(one => ({ ...one, end: 10, ageMs: one.offset === 9 ? 0 : 5_000 }))
+  }
+  const lags = new GroupLags({ clock, storage: { positions } as any })
+  const groups = [
+    [4, 9],
+    [10, 10],
+    [0, 0, 0],
+  ].map((offsets, i) => ({
+    groupId: `g${i}`,
+    state: 'Empty',
+    members: 0,
+    topics: ['t'],
+    committedAt: null,
+    offsets: offsets.map((offset, partition) => ({ topic: 't', partition, offset })),
+  }))
+  const look = async () => (await lags.of(groups)).map(({ lag, lagMs }) => [lag, lagMs])
+  assert.deepEqual(await look(), [
+    [6, 5_000],
+    [0, 0],
+    [null, null],
+  ])
+  await clock.pass(1_000)
+  assert.deepEqual((await look())[0], [6, 6_000])
+  assert.deepEqual(reads, [4, 9, 9])
+})
