@@ -23,15 +23,18 @@ const values = benchOptions('copy', 'How fast is a topic copied, beside MirrorMa
 })
 const RECORD_BYTES = 1_000
 
-async function recordsIn(link: Link, name: string, count: number): Promise<number> {
+/** Returns the end of each partition; -1: it is not served. */
+async function endsIn(link: Link, name: string, count: number): Promise<number[]> {
   const partitions = Array.from({ length: count }, (_, partitionIndex) => ({
     partitionIndex,
     timestamp: LATEST,
   }))
   const frame = frameOf(listOffsets, 2, { replicaId: -1, topics: [{ name, partitions }] as never })
-  return link.ask(listOffsets, 2, frame, ({ topics }) =>
-    topics[0]!.partitions.reduce((sum, { offset }) => sum + Math.max(0, offset), 0),
-  )
+  return link.ask(listOffsets, 2, frame, ({ topics }) => topics[0]!.partitions.map(({ offset }) => offset))
+}
+
+async function recordsIn(link: Link, name: string, count: number): Promise<number> {
+  return (await endsIn(link, name, count)).reduce((sum, end) => sum + Math.max(0, end), 0)
 }
 
 async function measure(
@@ -94,6 +97,11 @@ console.log(machineLine())
 for (const partitions of values.partitions)
   await withTargets({ brokers: 1, partitions }, async targets => {
     const [ours, theirs] = targets as [Target, Target]
+    using theirLink = await Link.to(theirs.port)
+    await until(
+      'Kafka leads all partitions',
+      async () => !(await endsIn(theirLink, 'bench', partitions)).includes(-1) || null,
+    )
     let records = 0
     while (records * RECORD_BYTES < values.megabytes * 1e6)
       records += (await writeLightly(theirs, { recordBytes: RECORD_BYTES }, AbortSignal.timeout(200))).records

@@ -36,6 +36,8 @@ export class ClusterTarget implements Target {
   readonly #timeoutMs: number
   readonly #leaders = new Map<string, readonly (number | null)[]>()
   #brokers = new Map<number, string>()
+  /** A version of the metadata that has all promotions. */
+  #promotedAt: number | null = null
 
   /** `urls`: of metadata nodes. */
   constructor(urls: readonly string[], http: HttpOptions, timeoutMs: number) {
@@ -194,6 +196,22 @@ export class ClusterTarget implements Target {
 
   async promote(topic: string): Promise<void> {
     await this.#metadata('PATCH', `/topics/${topic}`, { config: { [COPY_OF]: null } })
+    this.#promotedAt = null
+  }
+
+  async assertPromoted(): Promise<void> {
+    this.#promotedAt ??= (
+      await this.#metadata<{ version: number }>('GET', '/topics?consistency=linearizable&limit=1')
+    ).version
+    await this.#lookAtBrokers()
+    for (const [id, node] of this.#brokers) {
+      const late = `the topics are promoted, but broker ${id} does not know that yet`
+      const url = `${node}/api/v1/storage/status?partitions=false`
+      const status = await this.#send<{ metadataVersion: number }>({ method: 'GET', url }).catch(error => {
+        throw error instanceof Later ? new Later(`${late}: ${error.message}`) : error
+      })
+      if (!(status.metadataVersion >= this.#promotedAt)) throw new Later(late)
+    }
   }
 
   async close(): Promise<void> {

@@ -287,5 +287,6 @@ export class Copy {
     await inParallel(this.topics, TOPICS_AT_ONCE, ({ topic }) =>
       this.#insist(() => this.#target.promote(topic.name)),
     )
+    await this.#insist(() => this.#target.assertPromoted())
   }
 }

@@ -92,5 +92,7 @@ export interface Target {
   }): Promise<string[]>
   /** Opens a topic for other writers. */
   promote(topic: string): Promise<void>
+  /** Throws `Later` unless every broker knows of all that was promoted. One that is late would refuse producers for good, and take more copies. */
+  assertPromoted(): Promise<void>
   close(): Promise<void>
 }

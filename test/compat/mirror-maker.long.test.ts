@@ -36,6 +36,8 @@ async function fill(client: Kafka, topic: string): Promise<void> {
     timestamp: `${Date.now() - i}`,
   }))
   await until('the records are written', () => producer.send({ topic, messages }).catch(() => null))
+  const partitions = [0, 1, 2].map(partition => ({ partition, offset: `${RECORDS / 3}` }))
+  await admin.setOffsets({ groupId: `service ${topic}`, topic, partitions })
   await Promise.all([admin.disconnect(), producer.disconnect()])
 }
 
@@ -65,7 +67,7 @@ async function contentOf(client: Kafka, topic: string) {
 }
 
 describe('MirrorMaker 2', unlessInstalled(APACHE_KAFKA), () => {
-  test('copies records and configs from Apache Kafka into DMQ, and out of it', async t => {
+  test('copies records, configs and groups from Apache Kafka into DMQ, and out of it', async t => {
     await using apache = await startApacheKafka(1)
     await using dmq = await startDmq(1)
     await Promise.all([apache, dmq].map(warmUp))
@@ -92,6 +94,13 @@ describe('MirrorMaker 2', unlessInstalled(APACHE_KAFKA), () => {
         'dmq->apache.topics=out',
       ],
       'replication.factor=1',
+      ...['apache->dmq', 'dmq->apache'].flatMap(way => [
+        `${way}.sync.group.offsets.enabled=true`,
+        `${way}.offset.lag.max=0`,
+        ...['sync.group.offsets', 'emit.checkpoints', 'refresh.groups'].map(
+          name => `${way}.${name}.interval.seconds=1`,
+        ),
+      ]),
       ...topicKinds.map(kind => `${kind}.replication.factor=1`),
     ]
     writeFileSync(join(folder, 'mm2.properties'), lines.join('\n'))
@@ -112,5 +121,21 @@ describe('MirrorMaker 2', unlessInstalled(APACHE_KAFKA), () => {
     assert.deepEqual(intoCopy, into)
     assert.deepEqual(outOfCopy, outOf)
     assert.deepEqual([into.config, outOf.config], [CONFIG, CONFIG])
+    for (const [client, from, topic] of [
+      [ours, 'apache', 'in'],
+      [theirs, 'dmq', 'out'],
+    ] as const) {
+      const admin = client.admin()
+      const hasArrived = async () => {
+        const [found] = await admin.fetchOffsets({
+          groupId: `service ${topic}`,
+          topics: [`${from}.${topic}`],
+        })
+        return found!.partitions.every(({ offset }) => Number(offset) === RECORDS / 3)
+      }
+      await until(`the group of ${topic} has arrived`, hasArrived, PATIENCE_MS).finally(() =>
+        admin.disconnect(),
+      )
+    }
   })
 })

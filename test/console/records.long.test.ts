@@ -5,10 +5,10 @@ import { Partitioners } from 'kafkajs'
 import type { Browser } from 'playwright-core'
 import { ERRORS } from '../../src/base/errors.ts'
 import { CODECS, recompressed } from '../../src/protocol/kafka/compression.ts'
-import { batchWith, sealedBatch } from '../../src/protocol/kafka/records.ts'
-import { PIECES } from '../../src/protocol/rest/copy-schemas.ts'
+import { sealedBatch } from '../../src/protocol/kafka/records.ts'
 import { type Cluster, until } from '../cluster/processes.ts'
 import { unlessInstalled } from '../compat/installed.ts'
+import { batchOfValues, topicOfBatches } from '../copy/copying.ts'
 import { createTopic, patientClient, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { CHROMIUM, launch, Visit } from './browser.ts'
 import { commit, consume, linesIn, produce } from './scene.ts'
@@ -172,14 +172,7 @@ describe('the console reads and writes records', unlessInstalled(CHROMIUM), () =
   })
 
   test('all codecs are read, and a damaged batch costs only itself', async () => {
-    // A copy takes batches as they are, as a release did that looked into none.
-    await createTopic(cluster, 'codecs', { config: { 'dmq.copy.of': 'test' } })
-    const batchOf = (value: string, codec: number) =>
-      recompressed(
-        batchWith([{ key: null, value: Buffer.from(value) }], { timestamp: Date.now() }),
-        codec,
-        {},
-      )
+    const batchOf = (value: string, codec: number) => recompressed(batchOfValues(value), codec, {})
     const batches = await Promise.all(Object.entries(CODECS).map(([name, codec]) => batchOf(name, codec)))
     const now = Date.now()
     batches.splice(
@@ -193,16 +186,7 @@ describe('the console reads and writes records', unlessInstalled(CHROMIUM), () =
         attributes: CODECS.gzip,
       }),
     )
-    for (const [offset, batch] of batches.entries()) batch.writeBigInt64BE(BigInt(offset))
-    const all = Buffer.concat(batches)
-    const head = Buffer.alloc(24)
-    head.writeInt32BE(all.length, 20)
-    const copied = await fetch(`${cluster.storage[0]!.url}/api/v1/storage/copies/codecs?of=test`, {
-      method: 'POST',
-      headers: { 'content-type': PIECES },
-      body: Buffer.concat([head, all]),
-    })
-    assert.match(await copied.text(), /"end":6/)
+    await topicOfBatches(cluster.metadata[0]!.url, 'codecs', batches)
 
     await using visit = await open('topics/codecs')
     const rows = await visit.rows('Records', found => found.length === 6)

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import {
   appendFileSync,
@@ -13,13 +14,15 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { promisify } from 'node:util'
 import { batch } from '../../referee/cases/requests.ts'
 import { covers } from '../../src/protocol/kafka/copied-batches.ts'
 import { PIECES, piecesBytes } from '../../src/protocol/rest/copy-schemas.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { ask, dmq, freePorts, until } from '../cluster/processes.ts'
+import { createTopic, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { SecureCluster } from '../security/secure-cluster.ts'
-import { clientOf, consumed, copy, refusedCopy, startCopy } from './copying.ts'
+import { batchOfValues, clientOf, consumed, copy, refusedCopy, startCopy, topicOfBatches } from './copying.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-copy-'))
 after(() => rmSync(home, { recursive: true }))
@@ -85,6 +88,12 @@ test('a cluster is deleted and comes back from its backup, with its groups; also
   await using inTest = await startCluster({ from: folder })
   await inTest.produce('orders', ...values('own'))
   assert.equal((await contentOf(inTest, 'orders')).at(-1), '4:own')
+
+  const script = `const { startCluster } = await import('dmq/testing'); await using cluster = await startCluster({ from: process.argv[1] }); console.log((await cluster.records('orders')).length)`
+  const running = promisify(execFile)(process.execPath, ['--input-type=module', '-e', script, folder], {
+    env: { ...process.env, DMQ_TEST_PROCESSES: '1' },
+  })
+  assert.equal((await running).stdout, '4\n')
 })
 
 test('a standby follows new topics and partitions, refuses other writers, outlives a deleted source topic, and is promoted', async t => {
@@ -146,6 +155,69 @@ test('a standby follows new topics and partitions, refuses other writers, outliv
     [1, true],
     err,
   )
+})
+
+test('a log that begins at 5,000,000, inside a batch, begins there on all replicas; groups come from all brokers', async () => {
+  await using source = await startCluster({ brokers: 3, topics: { empty: 3 } })
+  await using target = await startCluster({ brokers: 3 })
+  await topicOfBatches(source.restUrl, 'late', [
+    ...covers(0, 4_999_998),
+    batchOfValues('gone', 'too', 'first', 'second'),
+  ])
+  await dmq([source.restUrl], 'topic', 'delete-records', 'late', '-p', '0', '--before', '5000000')
+  const names = Array.from({ length: 9 }, (_, i) => `group-${i}`)
+  await Promise.all(names.map((name, i) => setGroup(source, name, 'late', 5_000_000 + (i % 3))))
+  const read = async ({ restUrl }: Cluster, path: string) =>
+    (await ask('GET', `${restUrl}/api/v1/metadata${path}`)).body
+  assert.equal(
+    new Set((await read(source, '/consumer-groups')).groups.map(({ coordinator }: any) => coordinator)).size,
+    3,
+  )
+
+  await copy(`${from(source)} --to ${target.restUrl} -r 3 --finish`)
+  assert.deepEqual(await contentOf(target, 'late'), ['5000000:first', '5000001:second'])
+  assert.equal((await read(target, '/topics/empty')).numPartitions, 3)
+  for (const [i, name] of names.entries())
+    assert.deepEqual(
+      (await target.committed(name)).map(({ offset }) => offset),
+      [5_000_000 + (i % 3)],
+    )
+  for (const { host, port } of (await read(target, '/brokers')).brokers)
+    await until(`the replica at ${port} begins there`, async () => {
+      const { body } = await ask('GET', `http://${host}:${port}/api/v1/storage/partitions/late/0`)
+      return body.logStartOffset === 5_000_000 && body.leo === 5_000_002
+    })
+})
+
+test('a promotion is over only when every leader knows of it, however many topics there are', async () => {
+  await using cluster = await startKafkaCluster()
+  const config = { 'dmq.copy.of': 'a/b' }
+  const names = Array.from({ length: 1_000 }, (_, i) => `a-${i}`)
+  await Promise.all(
+    names.map(topicName => cluster.write('POST', '/topics', { topicName, assignments: [[101]] })),
+  )
+  await createTopic(cluster, 'last', { config })
+  const [leader] = cluster.storage
+
+  leader!.pause()
+  let isOver = false
+  const promoting = cluster.dmq('topic', 'promote', '--all', '--timeout', '2m').finally(() => (isOver = true))
+  await until(
+    'the controller has promoted it',
+    async () => (await cluster.read('/topics/last')).body.config['dmq.copy.of'] === undefined,
+  )
+  // A command that did not wait would be over before another has even started.
+  await cluster.dmq('topic', 'list')
+  assert.equal(isOver, false)
+  leader!.wake()
+  assert.equal(await promoting, '1 topic opened: last\n')
+  const body = piecesBytes([{ partition: 0, at: 0, start: 0, batches: [batchOfValues('late')] }])
+  const late = await fetch(`${leader!.url}/api/v1/storage/copies/last?of=a/b`, {
+    method: 'POST',
+    headers: { 'content-type': PIECES },
+    body,
+  })
+  assert.match(await late.text(), /NO_COPY/)
 })
 
 test('no topic is opened while a group has members at either end; one at the target is left alone', async () => {
@@ -239,6 +311,20 @@ test('a silent source, a wrong password and a missing right each give one line; 
     settings,
     /^dmq acl add User:app --topic own --operation read$[\s\S]*^dmq quota set --user=app producer_byte_rate=5$/m,
   )
+
+  const pem = await cluster.certificates.addClient('app', 1)
+  const ways = {
+    SASL_SSL: 'sasl.mechanism=PLAIN\nsasl.username=app',
+    SSL: `ssl.certificate.location=${pem}/tls.crt\nssl.key.location=${pem}/tls.key`,
+  }
+  for (const [protocol, more] of Object.entries(ways)) {
+    writeFileSync(
+      file,
+      `security.protocol=${protocol}\nssl.ca.location=${cluster.certificates.caFile}\n${more}`,
+    )
+    const other = `--from kafka://${cluster.brokers(protocol as 'SSL')} --from-config ${file} --topic own --to ${join(home, protocol)}`
+    assert.match(await copy(other, env), /copied 1 record/)
+  }
 
   const admin = {
     DMQ_USER: 'admin',

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { type EachMessagePayload, Kafka, logLevel } from 'kafkajs'
-import { endWithUs, main, until } from '../cluster/processes.ts'
+import { lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
+import { batchWith } from '../../src/protocol/kafka/records.ts'
+import { PIECES, piecesBytes } from '../../src/protocol/rest/copy-schemas.ts'
+import { ask, dmq, endWithUs, main, until } from '../cluster/processes.ts'
 
 /** Starts `dmq copy`. The parts of `line` have no blanks. */
 export function startCopy(line: string, env: NodeJS.ProcessEnv = {}) {
@@ -68,4 +71,38 @@ export async function consumed(
       headers,
     }))
     .sort((a, b) => a.partition - b.partition || a.offset - b.offset)
+}
+
+/** Makes a topic whose first partition holds exactly these batches, from offset 0 on. Their offsets are written here. */
+export async function topicOfBatches(
+  restUrl: string,
+  topicName: string,
+  batches: readonly Buffer[],
+): Promise<void> {
+  const topic = { topicName, numPartitions: 1, replicationFactor: 1, config: { 'dmq.copy.of': 'test' } }
+  const { leader } = (await ask('POST', `${restUrl}/api/v1/metadata/topics`, topic)).body.partitions[0]
+  const { host, port } = (await ask('GET', `${restUrl}/api/v1/metadata/brokers/${leader}`)).body
+  let next = 0
+  for (const batch of batches) {
+    batch.writeBigInt64BE(BigInt(next))
+    next = lastOffsetOf(batch) + 1
+  }
+  const request = {
+    method: 'POST',
+    headers: { 'content-type': PIECES },
+    body: piecesBytes([{ partition: 0, at: 0, start: 0, batches }]),
+  }
+  await until('the batches are taken', async () =>
+    (
+      await (await fetch(`http://${host}:${port}/api/v1/storage/copies/${topicName}?of=test`, request)).text()
+    ).includes(`"end":${next}`),
+  )
+  await dmq([restUrl], 'topic', 'promote', topicName)
+}
+
+export function batchOfValues(...values: string[]): Buffer {
+  return batchWith(
+    values.map(value => ({ key: null, value: Buffer.from(value) })),
+    { timestamp: Date.now() },
+  )
 }

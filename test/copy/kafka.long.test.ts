@@ -7,12 +7,17 @@ import { after, before, describe, test } from 'node:test'
 import { CompressionTypes, type Kafka } from 'kafkajs'
 import { runKafka, startKafka } from '../../bench/lib/kafka.ts'
 import type { Member } from '../../bench/lib/servers.ts'
+import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
+import { covers } from '../../src/protocol/kafka/copied-batches.ts'
 import { type Cluster, until } from '../cluster/processes.ts'
 import { CLIENTS, CODECS, CONFLUENT, ForeignClient } from '../compat/foreign-client.ts'
 import { APACHE_KAFKA, unlessInstalled } from '../compat/installed.ts'
+import { Member as GroupMember } from '../compat/member.ts'
+import { range, writeNumbers } from '../kafka/group-member.ts'
 import { kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { NumberWriter } from '../kafka/number-writer.ts'
-import { clientOf, consumed, copy, startCopy } from './copying.ts'
+import { RawClient } from '../kafka/raw-client.ts'
+import { batchOfValues, clientOf, consumed, copy, refusedCopy, startCopy, topicOfBatches } from './copying.ts'
 
 describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
   const home = mkdtempSync(join(tmpdir(), 'dmq-copy-'))
@@ -147,6 +152,130 @@ describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
       cluster.storage.flatMap(node => node.logged('records.damaged')),
       [],
     )
+  })
+
+  test('no client stands still before 10,000 empty batches, or a hole of more than 2^31 offsets', async t => {
+    const empty = Array.from({ length: 10_000 }, () => covers(0, 1)).flat()
+    const batches = [
+      batchOfValues('a'),
+      ...empty,
+      batchOfValues('b'),
+      ...covers(0, 2 ** 32),
+      batchOfValues('c'),
+    ]
+    await topicOfBatches(cluster.metadata[0]!.url, 'holes', batches)
+    await copy(
+      `--from kafka://${ourBrokers} --to ${cluster.metadata[0]!.url} --topic holes --rename holes=copied -r 3 --finish`,
+    )
+    assert.deepEqual(
+      (await consumed(ours!, 'copied', 3)).map(({ offset }) => offset),
+      [0, 10_001, 10_002 + 2 ** 32],
+    )
+    for (const spec of CLIENTS)
+      await t.test(spec.name, unlessInstalled(spec), async () => {
+        const client = new ForeignClient(spec, ourBrokers!.join())
+        const read = () =>
+          Promise.all(['holes', 'copied'].map(topic => client.call('read', { topic, count: 3 })))
+        assert.deepEqual(await read().finally(() => client.kill()), Array(2).fill(['a', 'b', 'c']))
+      })
+  })
+
+  test('a group that has committed leader epoch 50 reads on at the target', async t => {
+    await create('epochs', 1)
+    await writeNumbers(theirs!, 'epochs', 0, 5)
+    const readers = CLIENTS.filter(({ name }) => /java|confluent/i.test(name))
+    assert.equal(readers.length, 2)
+    const clients = await Promise.all(members.map(({ port }) => RawClient.connect(port)))
+    const topics = [
+      {
+        name: 'epochs',
+        partitions: [
+          { partitionIndex: 0, committedOffset: 3, committedLeaderEpoch: 50, committedMetadata: '' },
+        ],
+      },
+    ]
+    for (const { name: groupId } of readers) {
+      await asAdmin(theirs!, admin => admin.fetchOffsets({ groupId }))
+      const request: any = {
+        groupId,
+        generationId: -1,
+        memberId: '',
+        groupInstanceId: null,
+        retentionTimeMs: -1,
+        topics,
+      }
+      await until('its coordinator takes it', async () => {
+        const answers = await Promise.all(clients.map(client => client.ask(offsetCommit, 7, request)))
+        return answers.some(answer => answer.topics[0]!.partitions[0]!.errorCode === 0)
+      })
+    }
+    for (const client of clients) client.close()
+    await copy(`${line} --topic epochs --finish`)
+    await writeNumbers(ours!, 'epochs', 5, 1)
+    for (const spec of readers)
+      await t.test(spec.name, unlessInstalled(spec), async () => {
+        const member = new GroupMember(spec, ourBrokers!.join(), 'epochs', { 'group.id': spec.name })
+        await until('it has read to the end', async () => member.fault ?? member.read.includes(5)).finally(
+          () => member.end('SIGKILL'),
+        )
+        assert.deepEqual(member.read, [3, 4, 5])
+      })
+  })
+
+  test('an unclean election at the source stops the partition, whether the command runs or not', async () => {
+    const configEntries = [
+      { name: 'unclean.leader.election.enable', value: 'true' },
+      { name: 'min.insync.replicas', value: '1' },
+    ]
+    const topic = { topic: 'unclean', replicaAssignment: [{ partition: 0, replicas: [1, 2] }], configEntries }
+    await asAdmin(theirs!, admin =>
+      until('it is created', () =>
+        admin.createTopics({ topics: [topic], waitForLeaders: false }).catch(() => null),
+      ),
+    )
+    const isLedBy = (leader: number, inSync: number) =>
+      asAdmin(clientOf([theirBrokers![2]!]), admin =>
+        until(`${leader} leads`, async () => {
+          const found = await admin.fetchTopicMetadata({ topics: ['unclean'] }).catch(() => null)
+          return found?.topics[0]?.partitions.every(one => one.leader === leader && one.isr.length === inSync)
+        }),
+      )
+    await isLedBy(1, 2)
+    await writeNumbers(theirs!, 'unclean', 0, 5)
+    await members[1]!.end('SIGTERM')
+    await isLedBy(1, 1)
+    await writeNumbers(theirs!, 'unclean', 5, 5)
+
+    const stopped = `${line} --topic unclean --rename unclean=stopped`
+    await copy(stopped)
+    const following = startCopy(`${line} --topic unclean --follow --json`)
+    let told = ''
+    following.child.stderr!.on('data', text => (told += text))
+    await until(
+      'all is copied',
+      async () =>
+        (await cluster.readAt(cluster.metadata[0]!, '/topics/unclean/logs')).body.partitions[0].endOffset ===
+        10,
+    )
+
+    await members[0]!.end('SIGKILL')
+    members[1]!.restart()
+    await isLedBy(2, 1)
+    await writeNumbers(theirs!, 'unclean', 100, 8)
+    await until(
+      () => `the command notices: ${told}`,
+      async () => /unclean-0: .*lost/.test(told),
+    )
+    following.child.kill('SIGTERM')
+    assert.equal((await following.ended).code, 1)
+    assert.match(await refusedCopy(stopped), /unclean-0: .*lost/)
+    for (const name of ['unclean', 'stopped'])
+      assert.deepEqual(
+        (await consumed(ours!, name, 10)).map(({ value }) => Number(value)),
+        range(10),
+      )
+    members[0]!.restart()
+    await isrsAreFull(theirs!, 'epochs')
   })
 
   test('batches of every codec arrive', unlessInstalled(CONFLUENT), async t => {

@@ -1,11 +1,9 @@
 import type { Command } from 'commander'
 import { counted } from '../../base/counted.ts'
-import { COPY_OF } from '../../protocol/rest/copy-schemas.ts'
-import type { TopicView } from '../../protocol/rest/schemas.ts'
+import { ClusterTarget } from '../../transfer/cluster-target.ts'
+import { Patience } from '../../transfer/patience.ts'
 import { RequestFailed } from '../rest-client.ts'
 import { clusterOptions, inSession } from '../session.ts'
-
-const TOPICS = '/api/v1/metadata/topics'
 
 export function promote(group: Command): void {
   clusterOptions(group.command('promote [names...]'))
@@ -16,25 +14,9 @@ export function promote(group: Command): void {
     .addHelpText('after', '\nExample:\n  dmq topic promote --all')
     .action((names: string[], { all = false }: { all?: boolean }, command: Command) => {
       if (all === names.length > 0) command.error('error: name topics, or give --all')
-      return inSession(command, async ({ client, print }) => {
-        const { topics } = await client.send<{ topics: readonly TopicView[] }>({
-          method: 'GET',
-          path: `${TOPICS}?consistency=linearizable`,
-        })
-        const copies = topics.filter(({ config }) => config[COPY_OF]).map(({ topicName }) => topicName)
-        const other = names.find(name => !copies.includes(name))
-        if (other !== undefined)
-          throw new RequestFailed(
-            'NO_COPY',
-            `there is no topic ${other} that is being copied; nothing was changed`,
-          )
-        const promoted = all ? copies : names
-        for (const name of promoted)
-          await client.send({
-            method: 'PATCH',
-            path: `${TOPICS}/${name}`,
-            body: { config: { [COPY_OF]: null } },
-          })
+      return inSession(command, async ({ client, credentials, print, timeoutMs }) => {
+        const target = new ClusterTarget(client.urls, credentials.http, timeoutMs)
+        const promoted = await promoteIn(target, all ? null : names, timeoutMs).finally(() => target.close())
         print(
           { promoted },
           () =>
@@ -42,4 +24,22 @@ export function promote(group: Command): void {
         )
       })
     })
+}
+
+/** `names` null: all copies. Returns those that were opened. */
+async function promoteIn(
+  target: ClusterTarget,
+  names: readonly string[] | null,
+  timeoutMs: number,
+): Promise<readonly string[]> {
+  const insist = <T>(work: () => Promise<T>): Promise<T> => new Patience(timeoutMs).insist(work)
+  const topics = await insist(() => target.topics())
+  const isCopy = (name: string): boolean => topics.get(name)?.origin != null
+  const other = names?.find(name => !isCopy(name))
+  if (other !== undefined)
+    throw new RequestFailed('NO_COPY', `there is no topic ${other} that is being copied; nothing was changed`)
+  const promoted = names ?? [...topics.keys()].filter(isCopy)
+  for (const name of promoted) await insist(() => target.promote(name))
+  await insist(() => target.assertPromoted())
+  return promoted
 }

@@ -240,6 +240,8 @@ export class FolderTarget implements Target {
 
   async promote(): Promise<void> {}
 
+  async assertPromoted(): Promise<void> {}
+
   async close(): Promise<void> {}
 }
 

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { writeLightly } from '../../bench/lib/light-producer.ts'
+import { numberIn } from '../../bench/lib/proc.ts'
+import { type Cluster, until } from '../cluster/processes.ts'
+import { createTopic, kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
+import { startCopy } from './copying.ts'
+
+const PARTITIONS = 1_000
+const RECORD_BYTES = 1_000
+const MIB_MAX = 400
+
+/** Returns the most memory that the command has had, in MiB. */
+async function peakOf(line: string): Promise<number> {
+  const { child, ended } = startCopy(line)
+  let peak = 0
+  await until(
+    line,
+    async () => {
+      if (child.exitCode !== null) return true
+      peak = Math.max(peak, numberIn(child.pid!, 'status', 'VmHWM') / 1_024)
+      return false
+    },
+    3_000_000,
+  )
+  assert.equal((await ended).code, 0, (await ended).err)
+  return peak
+}
+
+async function endsOf(cluster: Cluster, topic: string): Promise<number[]> {
+  const all = async () => (await cluster.read(`/topics/${topic}/logs`)).body.partitions
+  return (
+    await until('all leaders answer', () => all().then(logs => logs.length === PARTITIONS && logs))
+  ).map(({ endOffset }: any) => endOffset)
+}
+
+test('10 GB in 1,000 partitions go to a folder and back in bounded memory, and no faster than they may', {
+  timeout: 7_200_000,
+}, async t => {
+  await using cluster = await startKafkaCluster()
+  const port = await kafkaPort(cluster)
+  const fill = async (topic: string, bytes: number): Promise<number> => {
+    await createTopic(cluster, topic, { numPartitions: PARTITIONS })
+    let written = 0
+    while (written < bytes)
+      written +=
+        RECORD_BYTES *
+        (
+          await writeLightly(
+            { port, topic } as any,
+            { recordBytes: RECORD_BYTES },
+            AbortSignal.timeout(bytes / 1e7),
+          )
+        ).records
+    return written
+  }
+  const from = `--from kafka://localhost:${port}`
+
+  const [bytes, rate] = [await fill('limited', 1e8), 20e6]
+  const began = performance.now()
+  await peakOf(`${from} --to ${join(cluster.home, 'limited')} --topic limited --bytes-per-second ${rate}`)
+  assert.ok(performance.now() - began >= (1_000 * bytes) / rate)
+
+  await fill('large', 1e10)
+  const folder = join(cluster.home, 'large')
+  const peaks = [
+    await peakOf(`${from} --to ${folder} --topic large`),
+    await peakOf(`--from ${folder} --to ${cluster.metadata[0]!.url} --rename large=back --finish`),
+  ]
+  t.diagnostic(`peak MiB of the backup and the restore: ${peaks.map(Math.round).join(', ')}`)
+  assert.deepEqual(await endsOf(cluster, 'back'), await endsOf(cluster, 'large'))
+  assert.ok(
+    peaks.every(peak => peak < MIB_MAX),
+    `${peaks}`,
+  )
+})
