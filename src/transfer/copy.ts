@@ -15,13 +15,14 @@ import {
 import { type LaneOptions, Lanes, type Totals } from './lanes.ts'
 import { PartitionCopy, type PartitionRules } from './partition-copy.ts'
 import { Patience } from './patience.ts'
-import { configFor, retentionLoss, tombstoneWarning } from './topic-plan.ts'
+import { checkEnds, configFor, retentionLoss, tombstoneWarning } from './topic-plan.ts'
 
 export type CopyOptions = LaneOptions &
   PartitionRules & {
     /** Names, or prefixes with `*`. Empty: all. */
     readonly topics: readonly string[]
-    readonly groups: readonly string[]
+    /** The same; null: none. */
+    readonly groups: readonly string[] | null
     /** Names at the target, by those at the source. */
     readonly renamed: ReadonlyMap<string, string>
     /** For new topics, in place of what the source has. */
@@ -62,6 +63,8 @@ export class Copy {
   readonly #planned = new Map<string, PlannedTopic>()
   readonly #refused = new Map<string, string>()
   readonly #told = new Set<string>()
+  /** Whether the target had topics at the first look. */
+  #hadTopics: boolean | null = null
   #missing: readonly string[] = []
   #groups: readonly SourceGroup[] = []
   #leftAlone: readonly string[] = []
@@ -90,8 +93,19 @@ export class Copy {
     return [
       ...this.#missing,
       ...this.#refused.values(),
+      ...this.#groupsNotFound,
       ...this.partitions.flatMap(({ fault }) => fault ?? []),
     ]
+  }
+
+  /** Its consumers would read everything again, or skip it, and nothing can be added to a topic that is open. */
+  get #groupsNotFound(): string[] {
+    return (this.#options.groups ?? [])
+      .filter(pattern => !this.groups.some(({ groupId }) => matcher([pattern])(groupId)))
+      .map(
+        pattern =>
+          `--group ${pattern}: the source shows no such group with offsets in these topics. Give each group its own --group`,
+      )
   }
 
   /** The groups that have offsets in copied topics. */
@@ -111,7 +125,7 @@ export class Copy {
   /** Looks at both ends, and changes nothing. Groups are read first, so that no offset lies beyond the records. */
   async plan(withGroups = true): Promise<void> {
     const { topics: patterns, groups } = this.#options
-    if (withGroups)
+    if (withGroups && groups !== null)
       this.#groups = (await this.#insist(() => this.#source.groups())).filter(({ groupId }) =>
         matcher(groups)(groupId),
       )
@@ -120,6 +134,8 @@ export class Copy {
       names.includes(name) || (!name.startsWith('__') && matcher(patterns)(name))
     const { topics, refused } = await this.#insist(() => this.#source.topics(isWanted, names))
     const there = await this.#insist(() => this.#target.topics())
+    if (this.#hadTopics === null) checkEnds(topics, there, this.#options.renamed, this.#target.isCluster)
+    this.#hadTopics ??= there.size > 0
     this.#missing = refused
 
     const present = new Set(topics.map(({ name }) => name))
@@ -130,6 +146,10 @@ export class Copy {
       TOPICS_AT_ONCE,
       topic => this.#planTopic(topic, there),
     )
+    if (withGroups && groups?.length === 0 && this.groups.length === 0 && this.#planned.size > 0)
+      this.#tell(
+        "no group is copied: none has offsets in these topics, or the source's user may not describe it",
+      )
   }
 
   #refuse(name: string, why: string): void {
@@ -146,7 +166,7 @@ export class Copy {
     if (before?.origin === null)
       return this.#refuse(
         name,
-        `the target has a topic ${into} that is no copy, or has been promoted. --rename gives it another name`,
+        `the target has a topic ${into} that is no copy, or has been promoted. --rename gives it another name. After a --finish that was cut off, dmq topic promote opens the rest`,
       )
     if (before !== undefined && before.origin !== origin)
       return this.#refuse(
@@ -166,7 +186,13 @@ export class Copy {
     })
     for (const [partition, offsets] of source.partitions.entries()) {
       const place = { topic: name, partition, into, origin }
-      const copy = this.#partitions.get(nameOf(place)) ?? new PartitionCopy(place, this.#options)
+      const copy =
+        this.#partitions.get(nameOf(place)) ??
+        new PartitionCopy(
+          place,
+          this.#options,
+          before?.copiedAt !== undefined && partition < before.partitions,
+        )
       this.#partitions.set(nameOf(place), copy)
       copy.follow(offsets)
     }
@@ -179,7 +205,11 @@ export class Copy {
     if (typeof facts === 'string') return this.#refuse(source.name, facts) ?? null
     const given = { ...facts.config, ...this.#options.config }
     const { config, notes } = this.#target.isCluster ? configFor(given) : { config: given, notes: [] }
-    for (const note of [...notes, tombstoneWarning(facts.config, before?.copiedAt, now())])
+    for (const note of [
+      ...notes,
+      facts.warning ?? null,
+      tombstoneWarning(facts.config, before?.copiedAt, now()),
+    ])
       if (note !== null) this.#tell(`${source.name}: ${note}`)
     const loss = this.#target.isCluster && before === undefined ? retentionLoss(config, facts, now()) : null
     if (loss === null || acceptsRetention) return config
@@ -217,10 +247,12 @@ export class Copy {
       this.partitions.filter(({ isDone, fault }) => !isDone || fault !== null).map(({ into }) => into),
     )
     const whole = this.topics.map(({ topic }) => topic.name).filter(name => !behind.has(name))
+    // A source without any topic may be a new cluster, whose settings must not replace those of the backup.
+    const isOfAnother = this.#hadTopics && this.#planned.size === 0
     const more = withGroups
       ? {
           groups: this.#copiedGroups(),
-          ...(this.#target.isCluster ? {} : { settings: await this.settings() }),
+          ...(this.#target.isCluster || isOfAnother ? {} : { settings: await this.settings() }),
         }
       : {}
     const leftAlone = await this.#insist(() => this.#target.commit({ ...more, whole }))

@@ -24,7 +24,12 @@ export type SourceTopic = {
 }
 
 /** `oldest`: the time of its oldest record; null: there is none. `bytes`: of its largest partition, as far as that is known. */
-export type TopicFacts = { readonly config: Config; readonly oldest: number | null; readonly bytes: number }
+export type TopicFacts = {
+  readonly config: Config
+  readonly oldest: number | null
+  readonly bytes: number
+  readonly warning?: string
+}
 
 export type SourceGroup = CopiedGroup & { readonly hasMembers: boolean }
 
@@ -66,7 +71,7 @@ export interface Source {
 export type TargetTopic = {
   readonly origin: string | null
   readonly partitions: number
-  readonly copiedAt?: number
+  readonly copiedAt?: number | undefined
 }
 export type NewTopic = Pick<SourceTopic, 'name' | 'origin' | 'replicationFactor'> & {
   readonly config: Config

@@ -42,10 +42,17 @@ export class PartitionCopy implements Place {
   #untilOffset = Number.POSITIVE_INFINITY
   /** A record that the source has to show again, before anything is added. */
   #toCheck: LastRecord | null = null
+  /** The copy was up to date once. Before that, a log may begin anywhere. */
+  #wasWhole: boolean
   #epoch = -1
   #pending = { end: -1, epoch: -1 }
 
-  constructor(place: Place & { readonly into: string; readonly origin: string }, rules: PartitionRules) {
+  constructor(
+    place: Place & { readonly into: string; readonly origin: string },
+    rules: PartitionRules,
+    wasWhole = false,
+  ) {
+    this.#wasWhole = wasWhole
     this.topic = place.topic
     this.partition = place.partition
     this.into = place.into
@@ -76,12 +83,13 @@ export class PartitionCopy implements Place {
 
   /** Notes what the source has now. */
   follow(source: SourcePartition): void {
+    this.#wasWhole ||= this.end === 0 && this.source.end === 0
     this.source = source
     if (this.#toCheck !== null && (this.#toCheck.offset < source.start || this.#toCheck.offset >= source.end))
       this.#toCheck = null
     const end = this.end ?? 0
     if (end > source.written) this.diverged(source.written)
-    else if (end > 0 && end < source.start && !this.#rules.skipsLost)
+    else if ((end > 0 || (this.end === 0 && this.#wasWhole)) && end < source.start && !this.#rules.skipsLost)
       this.stop(
         `the source has deleted the offsets ${end} to ${source.start - 1} before they were copied. --skip-lost goes on without them`,
       )
@@ -159,6 +167,10 @@ export class PartitionCopy implements Place {
     this.#toCheck = null
     const found = await recordDigest(first, check.offset)
     if (found !== null && found.digest !== check.digest) this.diverged(check.offset)
+    if (found !== null && timeOf(first) > (this.#rules.until ?? Number.POSITIVE_INFINITY))
+      this.stop(
+        'the copy has later records than --until allows. Copy it anew, under another name with --rename',
+      )
     return this.fault === null
   }
 }

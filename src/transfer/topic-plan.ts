@@ -1,8 +1,9 @@
 import { durationText } from '../base/duration.ts'
+import { FatalError } from '../base/errors.ts'
 import { sizeText } from '../base/size-text.ts'
 import { timeText } from '../base/time-text.ts'
 import { checkTopicConfig, configList, configNumber } from '../metadata/topic-config.ts'
-import type { Config, TopicFacts } from './ends.ts'
+import type { Config, SourceTopic, TargetTopic, TopicFacts } from './ends.ts'
 
 /** They name brokers of the source. */
 const OF_BROKERS = /throttled\.replicas$/
@@ -34,4 +35,27 @@ export function tombstoneWarning(config: Config, copiedAt: number | undefined, n
   return isLate && configList(config, 'cleanup.policy').includes('compact')
     ? `it was last copied at ${timeText(copiedAt)}, longer ago than its delete.retention.ms: keys that were deleted since may live on in the copy`
     : null
+}
+
+/** Throws {@link FatalError} if the names or the two ends do not fit together. */
+export function checkEnds(
+  topics: readonly SourceTopic[],
+  there: ReadonlyMap<string, TargetTopic>,
+  renamed: ReadonlyMap<string, string>,
+  isCluster: boolean,
+): void {
+  const names = new Set(topics.map(({ name }) => name))
+  for (const [name, into] of renamed) {
+    if (!names.has(name)) throw new FatalError(`--rename ${name}=${into}: no topic ${name} is copied`)
+    if (names.has(into) && !renamed.has(into))
+      throw new FatalError(
+        `--rename ${name}=${into}: the topic ${into} is copied too, and both would have one name`,
+      )
+  }
+  const clusterOf = ({ origin }: Pick<TargetTopic, 'origin'>) => origin?.split('/')[0]
+  const saved = new Set(Array.from(there.values(), clusterOf))
+  if (!isCluster && saved.size > 0 && topics.length > 0 && !topics.some(topic => saved.has(clusterOf(topic))))
+    throw new FatalError(
+      'the folder is the backup of another cluster, and stays as it is. A new or restored cluster needs a new folder',
+    )
 }

@@ -189,6 +189,24 @@ test('a log that begins at 5,000,000, inside a batch, begins there on all replic
     })
 })
 
+test('mistakes in the command line end it before anything is written', async () => {
+  await using source = await startCluster({ topics: { orders: 1 } })
+  const to = `--to ${join(home, 'never')}`
+  const mistakes = {
+    [`${to} --config cleanup.policy=compcat`]: /--config: .*compcat/,
+    [`${to} --topic odr*`]: /nothing to copy: the source has no topic odr\*/,
+    '--to kafka:/localhost:1': /expected a folder, or metadata nodes/,
+    '--to=': /expected a folder, or metadata nodes/,
+  }
+  for (const [line, message] of Object.entries(mistakes))
+    assert.match(await refusedCopy(`${from(source)} ${line}`), message)
+  assert.match(
+    (await startCopy(`${from(source)} ${to} --until 2026-02-30T00:00:00Z`).ended).err,
+    /Expected a time/,
+  )
+  assert.deepEqual(readdirSync(join(home, 'never')).filter(name => !name.startsWith('lock')), [])
+})
+
 test('a promotion is over only when every leader knows of it, however many topics there are', async () => {
   await using cluster = await startKafkaCluster()
   const config = { 'dmq.copy.of': 'a/b' }

@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { timeIn as dayIn } from '../../base/time-text.ts'
 import { amount, duration, wholeNumber } from '../arguments.ts'
 import type { CredentialFlags } from '../login/credentials.ts'
 import { tlsOptions } from '../session.ts'
@@ -21,7 +22,10 @@ export type CopyFlags = CredentialFlags & {
   readonly timeout: number
 } & Partial<
     Readonly<
-      Record<'dryRun' | 'follow' | 'finish' | 'verify' | 'skipLost' | 'acceptRetention' | 'json', boolean>
+      Record<
+        'dryRun' | 'follow' | 'finish' | 'verify' | 'withoutGroups' | 'skipLost' | 'acceptRetention' | 'json',
+        boolean
+      >
     >
   >
 
@@ -51,6 +55,7 @@ export function copy(program: Command): void {
     .addOption(
       several('--group <name>', 'only this group, or prefix; may be given several times', text => [text]),
     )
+    .addOption(new Option('--without-groups', 'copy no group').conflicts('group'))
     .addOption(several('--rename <old=new>', 'the name of a topic at the target', text => [pairIn(text)]))
     .addOption(
       several('--config <name=value>', 'a config of new topics, in place of that of the source', text => [
@@ -101,7 +106,9 @@ function pairIn(text: string): Pair {
 }
 
 function timeIn(text: string): number {
-  const time = /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:?\d\d)$/i.test(text) ? Date.parse(text) : Number.NaN
+  const isDay = dayIn(text.slice(0, 10)) !== null
+  const time =
+    isDay && /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:?\d\d)$/i.test(text) ? Date.parse(text) : Number.NaN
   return Number.isNaN(time) ? refused('a time with its zone, such as 2026-12-24T18:00:00Z') : time
 }
 

@@ -18,7 +18,8 @@ import { savedLoginFor } from '../login/login-file.ts'
 import { nodeUrl } from '../session.ts'
 
 /** Without this, a forgotten scheme would make a folder of that name. */
-const ADDRESS = /^\w+:\/\/|^[\w.-]+:\d+(,|$)/
+const ADDRESS =
+  /^\w+:\/\/|^(https?|kafka):|^([\w.-]+|\[[\da-f:.]+\]):\d+(,|$)|^(localhost|\d+(\.\d+){3}|\s*)$/i
 
 /** These functions throw {@link FatalError}. */
 export async function sourceOf({ from, fromConfig, timeout }: CopyFlags): Promise<Source> {

@@ -3,6 +3,7 @@ import { counted } from '../../base/counted.ts'
 import { FatalError } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import { sizeText } from '../../base/size-text.ts'
+import { checkTopicConfig } from '../../metadata/topic-config.ts'
 import { Copy } from '../../transfer/copy.ts'
 import type { Source } from '../../transfer/ends.ts'
 import { FolderSource } from '../../transfer/folder/folder-source.ts'
@@ -18,6 +19,10 @@ const GROUPS_MS = 10_000
 const NAMED_MAX = 20
 
 export async function runCopy(flags: CopyFlags): Promise<void> {
+  for (const [name, value] of flags.config) {
+    const checked = checkTopicConfig(name, value)
+    if ('fault' in checked) throw new FatalError(`--config: ${checked.fault}`)
+  }
   const source = await sourceOf(flags)
   try {
     await (flags.to === undefined ? verify(source, flags) : copyTo(flags.to, source, flags))
@@ -58,7 +63,7 @@ async function copyTo(to: string, source: Source, flags: CopyFlags): Promise<voi
   const copy = new Copy(source, target, {
     ...flags,
     topics: flags.topic,
-    groups: flags.group,
+    groups: flags.withoutGroups ? null : flags.group,
     renamed: new Map(flags.rename),
     config: Object.fromEntries(flags.config),
     timeoutMs: flags.timeout,
@@ -70,6 +75,11 @@ async function copyTo(to: string, source: Source, flags: CopyFlags): Promise<voi
   const line = new ProgressLine(copy)
   try {
     await copy.plan()
+    const isAskedFor = flags.topic.length > 0 || source instanceof FolderSource
+    if (isAskedFor && !flags.follow && copy.topics.length + copy.faults.length === 0)
+      throw new FatalError(
+        `there is nothing to copy: the source has no topic${flags.topic.length > 0 ? ` ${flags.topic.join(', ')}` : ''}`,
+      )
     if (flags.dryRun) await printPlan(copy, flags)
     // A backup saves what it can. A cluster gets nothing until the user has decided.
     else if (target.isCluster && !flags.follow && copy.topics.every(({ before }) => before === undefined))
@@ -87,7 +97,7 @@ async function copyTo(to: string, source: Source, flags: CopyFlags): Promise<voi
   const isClosed = target.isCluster && !flags.finish
   print(flags, { ...progressOf(copy), topics, groups, isFinished: flags.finish === true }, [
     `copied ${counted(records, 'record')} (${sizeText(bytes)}) of ${counted(topics, 'topic')}, and ${counted(groups, 'group')}`,
-    ...(target.isCluster
+    ...(target.isCluster && topics > 0
       ? [
           isClosed
             ? 'The topics take no other records until --finish, or dmq topic promote.'

@@ -26,11 +26,11 @@ function remedyOf({ remedy, because }: FindingView): string | undefined {
   return remedy ?? because.map(remedyOf).find(Boolean)
 }
 
-function Fact({ what, since }: FindingView): VNode {
+function Fact({ what, since, told }: FindingView & { readonly told?: number | undefined }): VNode {
   return (
     <>
       {printable(what)}
-      {since !== undefined && (
+      {since !== undefined && Math.abs(since - (told ?? 0)) >= 1_000 && (
         <span class="faint">
           {' '}
           since <Time at={since} />
@@ -40,14 +40,15 @@ function Fact({ what, since }: FindingView): VNode {
   )
 }
 
-function Causes({ of: { because } }: { readonly of: FindingView }): VNode | null {
+/** A time that is the same as that of the effect is told once. */
+function Causes({ of: { because, since } }: { readonly of: FindingView }): VNode | null {
   if (because.length === 0) return null
   return (
     <ul class="causes">
       {because.map(cause => (
         <li key={cause.what}>
-          <span class="faint">because</span> <Fact {...cause} />
-          <Causes of={cause} />
+          <span class="faint">because</span> <Fact {...cause} told={since} />
+          <Causes of={since === undefined ? cause : { since, ...cause }} />
         </li>
       ))}
     </ul>

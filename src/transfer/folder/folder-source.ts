@@ -23,6 +23,7 @@ import {
 import { type LogFile, logPath, MANIFEST, type Manifest, readManifest, type SavedTopic } from './manifest.ts'
 
 const SCAN_BYTES = 4 * 2 ** 20
+const PARTIAL = 'no run of the backup has got to its end, so only a part of it is there'
 
 /** A batch in a file. */
 type Position = { readonly file: LogFile; readonly position: number; readonly offset: number }
@@ -69,10 +70,11 @@ export class FolderSource implements Source {
   }
 
   async facts({ name }: SourceTopic): Promise<TopicFacts> {
-    const { config, partitions } = this.#topics.get(name)!
+    const { config, partitions, copiedAt } = this.#topics.get(name)!
     const times = partitions.flatMap(({ files }) => files.flatMap(({ oldest }) => oldest ?? []))
     const sizes = partitions.map(({ files }) => files.reduce((sum, { bytes }) => sum + bytes, 0))
     return {
+      ...(copiedAt === null ? { warning: PARTIAL } : {}),
       config,
       oldest: times.length === 0 ? null : times.reduce((a, b) => Math.min(a, b)),
       bytes: sizes.reduce((a, b) => Math.max(a, b), 0),
@@ -174,6 +176,10 @@ export class FolderSource implements Source {
     readonly faults: string[]
   }> {
     const found = { topics: this.#topics.size, records: 0, bytes: 0, faults: [] as string[] }
+    if (this.#topics.size === 0)
+      found.faults.push(`${this.#folder} has no topic: its source had none, or no run has got to its end`)
+    for (const { name, copiedAt } of this.#topics.values())
+      if (copiedAt === null) found.faults.push(`${name}: ${PARTIAL}`)
     for (const { name: topic, partitions } of this.#topics.values())
       for (const [partition, { files }] of partitions.entries())
         for (const file of files)

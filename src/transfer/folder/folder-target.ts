@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { FatalError } from '../../base/errors.ts'
 import { inParallel } from '../../base/in-parallel.ts'
 import type { AsyncDisk, AsyncFile } from '../../io/async-disk.ts'
@@ -72,7 +72,7 @@ export class FolderTarget implements Target {
     return new Map(
       Array.from(this.#topics, ([name, { origin, partitions, copiedAt }]) => [
         name,
-        { origin, partitions: partitions.length, copiedAt },
+        { origin, partitions: partitions.length, copiedAt: copiedAt ?? undefined },
       ]),
     )
   }
@@ -80,7 +80,7 @@ export class FolderTarget implements Target {
   async ensure({ partitions: count, ...topic }: NewTopic): Promise<void> {
     // Before any other file, so that the next run knows the folder for its own.
     if (this.#topics.size === 0) await this.commit({})
-    const { partitions = [], copiedAt = this.#options.now() } = this.#topics.get(topic.name) ?? {}
+    const { partitions = [], copiedAt = null } = this.#topics.get(topic.name) ?? {}
     while (partitions.length < count) partitions.push({ start: 0, end: 0, files: [], lastAt: null })
     this.#topics.set(topic.name, { ...topic, partitions, copiedAt })
   }
@@ -98,13 +98,16 @@ export class FolderTarget implements Target {
     return answers
   }
 
-  /** Removes what a killed run has left. It does not count here, but Kafka would read it. */
+  /**
+   * Moves what does not count out of the way: Kafka would read it. Mostly a killed run has left it. But with an older manifest it is the only copy of
+   * its records, so it is kept.
+   */
   async #tidy(place: Place, { files }: SavedPartition): Promise<void> {
     const folder = join(this.#folder, nameOf(place))
     const own = new Set(files.map(({ base }) => logPath(this.#folder, place, base)))
     for (const name of await this.#disk.list(folder))
       if (/^\d{20}\.log$/.test(name) && !own.has(join(folder, name)))
-        await this.#disk.remove(join(folder, name))
+        await this.#disk.rename(join(folder, name), await this.#asidePath(place, name))
     const last = files.at(-1)
     if (last === undefined) return
     const path = logPath(this.#folder, place, last.base)
@@ -112,8 +115,18 @@ export class FolderTarget implements Target {
       const size = await file.size()
       if (size < last.bytes)
         throw new FatalError(`${path} is shorter than ${MANIFEST} says. Bring it back, or begin a new backup`)
-      if (size > last.bytes) await file.truncate?.(last.bytes)
+      if (size === last.bytes) return
+      const tail = Buffer.allocUnsafe(size - last.bytes)
+      await file.read(tail, last.bytes)
+      await this.#disk.replaceFile(await this.#asidePath(place, `tail-of-${basename(path)}`), tail)
+      await file.truncate?.(last.bytes)
     })
+  }
+
+  async #asidePath(place: Place, name: string): Promise<string> {
+    const folder = join(this.#folder, 'aside', String(Math.round(this.#options.now())), nameOf(place))
+    await this.#disk.makeFolder(folder)
+    return join(folder, name)
   }
 
   async #write(place: Place, saved: SavedPartition, { at, start, batches }: Piece): Promise<void> {

@@ -31,7 +31,8 @@ export type SavedTopic = {
   readonly replicationFactor: number
   readonly config: Config
   readonly partitions: SavedPartition[]
-  copiedAt: number
+  /** When it was last copied to its end; null: never. */
+  copiedAt: number | null
 }
 
 /** What a backup has. Only this counts, so the one before stays whole until it is replaced. */

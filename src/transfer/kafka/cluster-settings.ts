@@ -1,5 +1,6 @@
 import { shellWord } from '../../base/shell-word.ts'
 import { checkClusterConfig } from '../../metadata/cluster-config.ts'
+import { MIN_INSYNC } from '../../metadata/topic-config.ts'
 import { describeAcls } from '../../protocol/kafka/apis/acls.ts'
 import { describeClientQuotas } from '../../protocol/kafka/apis/client-quotas.ts'
 import { describeConfigs, RESOURCE, SOURCE } from '../../protocol/kafka/apis/describe-configs.ts'
@@ -57,6 +58,9 @@ export async function clusterSettings(client: KafkaClient): Promise<string[]> {
   )
   return [
     ...unread('ACLs', acls.errorCode),
+    ...(acls.errorCode === KAFKA_ERRORS.SECURITY_DISABLED
+      ? ['# ACLs are left out: the source judges no rights, and tells of none']
+      : []),
     ...rules
       .filter(
         rule =>
@@ -66,6 +70,9 @@ export async function clusterSettings(client: KafkaClient): Promise<string[]> {
     ...unread('quotas', quotas.errorCode),
     ...limits,
     ...unread('configs', defaults?.errorCode),
-    ...configs.map(({ name, value }) => `dmq config set ${shellWord(`${name}=${value}`)}`),
+    // Kafka 4 sets this by itself. Here it would take the second replica from new topics.
+    ...configs
+      .filter(({ name, value }) => !(name === MIN_INSYNC && value === '1'))
+      .map(({ name, value }) => `dmq config set ${shellWord(`${name}=${value}`)}`),
   ]
 }

@@ -39,8 +39,7 @@ export function readLoginSettings(file: string, password?: string): LoginSetting
   if (!MECHANISMS.includes(mechanism))
     throw fault(`sasl.mechanism is ${mechanism}; expected one of ${MECHANISMS.join(', ')}`)
   const part = (name: string): string | undefined =>
-    first(`sasl.${name}`) ??
-    new RegExp(`\\b${name}\\s*=\\s*(["'])(.*?)\\1`).exec(first('sasl.jaas.config') ?? '')?.[2]
+    first(`sasl.${name}`) ?? jaasOption(first('sasl.jaas.config') ?? '', name)
   const [username, secret] = [part('username'), password || part('password')]
   if (!username || !secret)
     throw fault(
@@ -49,8 +48,32 @@ export function readLoginSettings(file: string, password?: string): LoginSetting
   return { ...settings, sasl: { mechanism, username, password: secret } }
 }
 
+/** Java's own names. In librdkafka's files a backslash is a character like others. */
+const OF_JAVA = /^(sasl\.jaas\.config|ssl\.\w+store\.location)$/
+const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' }
+
 function propertiesIn(text: string): Map<string, string> {
-  const lines = text.replaceAll(/\\[ \t]*\r?\n\s*/g, ' ').split(/\r\n?|\n/)
-  const pairs = lines.map(line => /^\s*([\w.]+)\s*[=:]\s*(.*?)\s*$/.exec(line)).filter(pair => pair !== null)
-  return new Map(pairs.map(([, name, value]) => [name!, value!]))
+  const found = new Map<string, string>()
+  const lines = text.split(/\r\n?|\n/)
+  for (let i = 0; i < lines.length; i++) {
+    let [, name, value = ''] = /^\s*([\w.]+)(?:\s*[=:]|\s)\s*(.*?)\s*$/.exec(lines[i]!) ?? []
+    if (name === undefined) continue
+    if (OF_JAVA.test(name)) {
+      while (/(?<!\\)(\\\\)*\\$/.test(value)) value = value.slice(0, -1) + (lines[++i]?.trim() ?? '')
+      value = value.replaceAll(/\\(?:u([\da-f]{4})|(.))/gi, (_, code?: string, one = '') =>
+        code === undefined ? (ESCAPES[one] ?? one) : String.fromCharCode(Number.parseInt(code, 16)),
+      )
+    }
+    found.set(name, value)
+  }
+  return found
+}
+
+/** Returns an option of a JAAS line, in quotes or without. */
+function jaasOption(line: string, name: string): string | undefined {
+  for (const [, key, , quoted, plain] of line.matchAll(
+    /(\w+)\s*=\s*(?:(["'])((?:\\.|(?!\2)[^\\])*)\2|([^\s;]+))/g,
+  ))
+    if (key === name) return plain ?? quoted!.replaceAll(/\\(.)/g, '$1')
+  return undefined
 }

@@ -3,7 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { wholeBatches } from '../../../src/protocol/kafka/fetched-batches.ts'
 import { headerOf, isTransactional } from '../../../src/protocol/kafka/record-batch.ts'
+import { recordsIn } from '../../../src/protocol/kafka/records.ts'
 import { FolderSource } from '../../../src/transfer/folder/folder-source.ts'
 import { readLoginSettings } from '../../../src/transfer/kafka/login-settings.ts'
 import { configFor, retentionLoss } from '../../../src/transfer/topic-plan.ts'
@@ -193,7 +195,7 @@ test('a compacted topic that was not backed up for longer than its tombstones la
     new MemoryDisk(),
   ]
   const notesAt = async (days: number) =>
-    (await backUp(source, disk, { now: () => days * DAY_MS })).notes.join()
+    (await backUp(source, disk, { now: () => days * DAY_MS, groups: null })).notes.join()
   assert.deepEqual([await notesAt(0), await notesAt(1)], ['', ''])
   assert.match(await notesAt(3), /keys that were deleted since may live on/)
 })
@@ -239,8 +241,110 @@ test("the login at a source is read from a client's properties, as Java or librd
     read('security.protocol=SASL_SSL\nsasl.mechanisms=plain\nsasl.username=a\n#sasl.password=old', 'b=c'),
     expected,
   )
+  const saved = [
+    '# C:\\',
+    'security.protocol SASL_SSL',
+    'sasl.mechanism=PLAIN',
+    'sasl.jaas.config=x required username\\=a password\\="b\\=\\\\"\\u00e9";',
+  ]
+  assert.deepEqual(read(saved.join('\n')).sasl, { ...expected.sasl, password: 'b="é' })
+  assert.equal(
+    read('security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.password=a\\n\\\nsasl.username=a').sasl!
+      .password,
+    'a\\n\\',
+  )
   assert.throws(
     () => read('security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI'),
     /GSSAPI; expected one of PLAIN/,
   )
+})
+
+test('records that an older manifest does not know are set aside, and not destroyed', async () => {
+  const [source, disk] = [new OneTopic().add(['a']), new MemoryDisk()]
+  const files = asyncDisk(disk)
+  await backUp(source, disk)
+  const older = (await files.readFile(`${FOLDER}/copy.json`))!
+  for (const value of 'bcdef') source.add([value])
+  await backUp(source, disk)
+  await files.replaceFile(`${FOLDER}/copy.json`, older)
+  assert.match(
+    (await backUp(Object.assign(source, { start: 6 }), disk)).faults.join(),
+    /deleted the offsets 1 to 5/,
+  )
+  const aside = `${FOLDER}/aside/0/t-0`
+  const kept = await Promise.all((await files.list(aside)).map(name => files.readFile(`${aside}/${name}`)))
+  assert.deepEqual(
+    kept
+      .flatMap(bytes => [...wholeBatches(bytes!)].flatMap(recordsIn))
+      .map(({ value }) => `${value}`)
+      .sort(),
+    [...'bcdef'],
+  )
+})
+
+test('another cluster changes nothing of a backup, with topics or without', async () => {
+  const disk = new MemoryDisk()
+  await backUp(Object.assign(new OneTopic().add(['a']), { settings: async () => ['dmq acl add'] }), disk)
+  await assert.rejects(
+    backUp(Object.assign(new OneTopic(), { origin: 'other/one' }), disk),
+    /backup of another cluster/,
+  )
+  await backUp(Object.assign(new OneTopic(), { topics: async () => ({ topics: [], refused: [] }) }), disk)
+  assert.equal(`${await asyncDisk(disk).readFile(`${FOLDER}/settings.sh`)}`, 'dmq acl add\n')
+})
+
+test('a name that is wrong or taken, a group that is not found, and a copy that is beyond its time are refused', async () => {
+  const source = new OneTopic().add(['a']).add(['b'], { timestamp: 9 })
+  const [topic] = (await source.topics()).topics
+  const two = Object.assign(new OneTopic(), {
+    topics: async () => ({ topics: [topic!, { ...topic!, name: 'u' }], refused: [] }),
+  })
+  await assert.rejects(
+    backUp(two, new MemoryDisk(), { renamed: new Map([['t', 'u']]) }),
+    /both would have one name/,
+  )
+  await assert.rejects(
+    backUp(source, new MemoryDisk(), { renamed: new Map([['x', 'u']]) }),
+    /no topic x is copied/,
+  )
+
+  const disk = new MemoryDisk()
+  assert.match((await backUp(source, disk)).notes.join(), /no group is copied/)
+  assert.deepEqual((await backUp(source, disk, { groups: null })).notes, [])
+  await assert.rejects(
+    (await backUp(source, disk, { groups: ['biling'] })).copy.finish(),
+    /no topic is opened: --group biling/,
+  )
+  assert.match((await backUp(source, disk, { until: 5 })).faults.join(), /later records than --until allows/)
+  assert.deepEqual((await backUp(source, disk, { until: 9 })).faults, [])
+})
+
+test('records that came and went while the copy of their partition was empty are missed', async () => {
+  const [source, disk] = [new OneTopic(), new MemoryDisk()]
+  const { copy: following } = await backUp(source, new MemoryDisk())
+  await backUp(source, disk)
+  Object.assign(source.add(['a']).add(['b']), { start: 1 })
+  await following.plan()
+  for (const { faults } of [following, await backUp(source, disk)])
+    assert.match(faults.join(), /deleted the offsets 0 to 0/)
+})
+
+test('a first backup that has not got to its end is not called whole', async () => {
+  const [source, disk] = [new OneTopic().add(['a']).add(['b']), new MemoryDisk()]
+  const verified = async () =>
+    (await (await FolderSource.open(asyncDisk(disk), FOLDER)).verify()).faults.join()
+  await assert.rejects(
+    backUp(
+      Object.assign(new OneTopic().add(['a']), { read: () => Promise.reject(new Error('killed')) }),
+      disk,
+    ),
+  )
+  assert.match(await verified(), /has no topic/)
+  await backUp(
+    Object.assign(new OneTopic().add(['a']), { read: async () => [{ kind: 'failed', why: 'no right' }] }),
+    disk,
+  )
+  assert.match(await verified(), /t: no run of the backup has got to its end/)
+  await backUp(source, disk)
+  assert.equal(await verified(), '')
 })
