@@ -216,6 +216,16 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
     }
   })
 
+  test('a group that is stuck on its first record is not called caught up', async () => {
+    const consumer = (await patientClient(cluster)).consumer({ groupId: 'stuck', maxWaitTimeInMs: 100 })
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true })
+    await consumer.run({ autoCommit: false, eachMessage: async () => {} })
+    await using visit = await open('topics/orders/groups')
+    await visit
+      .rows('Groups', ([row]) => row!.slice(4, 7).join() === '?,?,has committed nothing')
+      .finally(() => consumer.disconnect())
+  })
+
   test('10,000 topics are sorted by size over all pages', async () => {
     const controller = await cluster.controller()
     const names = Array.from({ length: 10_000 }, (_, i) => `many-${String(i).padStart(4, '0')}`)

@@ -225,6 +225,16 @@ describe('the console reads and writes records', unlessInstalled(CHROMIUM), () =
     }
   })
 
+  test('following takes up a partition that is added', async () => {
+    await topicWith('growing', [{ value: 'old' }])
+    await using visit = await open('topics/growing?live=true')
+    await visit.rows('Records')
+    await cluster.write('POST', '/topics/growing/partitions', { numPartitions: 2, assignments: [[101]] })
+    await createTopic(cluster, 'grown')
+    await produce(cluster, 'growing', [{ value: 'new', partition: 1 }])
+    await visit.rows('Records', rows => rows[0]![VALUE] === 'new')
+  })
+
   test('counts of compacted and transactional topics equal what a consumer reads', async () => {
     const config = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '100' }
     await topicWith(
@@ -313,7 +323,7 @@ describe('the console reads and writes records', unlessInstalled(CHROMIUM), () =
     await visit.fill({ 'Time (local)': '2026-03-02T00:00' })
     await visit.press('Search')
     await visit.rows('Records', rows => rows.length === 1 && rows[0]![VALUE] === times[1])
-    assert.ok(visit.page.url().endsWith(`from=${encodeURIComponent(times[1]!)}`))
+    assert.ok(visit.page.url().endsWith(`from=${times[1]}`))
     await visit.press('Time zone: local')
     await visit.rows('Records', ([row]) => row![0] === '2026-03-01 18:30:00.000')
     assert.equal(await visit.page.getByLabel('Time (UTC)').inputValue(), '2026-03-01T18:30')

@@ -173,10 +173,15 @@ describe('the console of a secure cluster', unlessInstalled(CHROMIUM), () => {
     await visit.sees(/Log in to DMQ/)
   })
 
-  test('without a quorum, an administrator still gets in', async () => {
+  test('without a quorum, an administrator still gets in, and another gets out', async () => {
+    await using earlier = await open('')
+    await earlier.logIn(cluster.admin)
     await cluster.nodes.metadata.find(node => !url.endsWith(`:${node.entry.port}`))!.end('SIGKILL')
     await using visit = await open('')
     await visit.logIn(cluster.admin)
     await visit.sees(/^Nothing can be changed/, 'h1')
+    await earlier.press(/Log out/)
+    await earlier.sees(/Log in to DMQ/)
+    assert.deepEqual(await earlier.page.context().cookies(), [])
   })
 })

@@ -42,6 +42,7 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     await createTopic(cluster, 'orders', { numPartitions: 3, replicationFactor: 3 })
     await createTopic(cluster, 'alone', { assignments: [[103], [103], [101]] })
     await produce(cluster, 'orders', [{ key: 'o-1', value: 'hello', partition: 0 }])
+    await produce(cluster, 'alone', [{ value: 'still here', partition: 2 }])
     await commit(cluster, 'billing', 'orders', [1, 0, 0])
     const controller = await cluster.controller()
     follower = cluster.metadata.find(node => node !== controller)!
@@ -221,7 +222,9 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
       '?',
     ])
     await visit.go('topics/alone')
-    await visit.sees(/LEADER_NOT_AVAILABLE alone: partition 0, 1 cannot be read now/)
+    await visit.sees(/leaves out 2 partitions without a leader[\s\S]*still here/)
+    await visit.go('topics/alone?partition=0')
+    await visit.sees(/LEADER_NOT_AVAILABLE alone: partition 0 cannot be read now/)
 
     await visit.go('timeline')
     await visit.fill({ 'From version': `${from}`, 'to version': `${to}` })

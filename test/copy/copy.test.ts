@@ -204,7 +204,10 @@ test('mistakes in the command line end it before anything is written', async () 
     (await startCopy(`${from(source)} ${to} --until 2026-02-30T00:00:00Z`).ended).err,
     /Expected a time/,
   )
-  assert.deepEqual(readdirSync(join(home, 'never')).filter(name => !name.startsWith('lock')), [])
+  assert.deepEqual(
+    readdirSync(join(home, 'never')).filter(name => !name.startsWith('lock')),
+    [],
+  )
 })
 
 test('a promotion is over only when every leader knows of it, however many topics there are', async () => {

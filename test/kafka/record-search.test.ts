@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { after, before, test } from 'node:test'
-import { ask, until } from '../cluster/processes.ts'
+import { ask, Cluster, until } from '../cluster/processes.ts'
 import { createTopic, InnerCluster, kafkaPort } from './kafka-cluster.ts'
 
 /** Tests how records are searched over REST: filters, budgets, and how a search goes on. */
@@ -186,4 +186,50 @@ test('a metadata node passes records and errors on, to more readers than it has 
     assert.equal((await cluster.read('/topics/relayed/logs')).body.partitions.length, 2)
     left.abort()
   }
+})
+
+test('when streams are at their limit, a metadata node reads at another broker, and answers a write with its outcome', async () => {
+  await write('crowded', 1, numbers(1))
+  const relayed = `${cluster.url}/api/v1/metadata/records/crowded`
+  const left = new AbortController()
+  const readers: Response[] = []
+  for (let i = 0; i < 32; i++)
+    readers.push(
+      await until('a reader is served', () =>
+        fetch(`${relayed}?live=true`, left).then(answer => answer.ok && answer),
+      ),
+    )
+  assert.equal((await ask('GET', relayed)).body.error.code, 'OVERLOADED')
+  const written = await fetch(relayed, {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-ndjson' },
+    body: '{"value":"a"}',
+  })
+  assert.deepEqual(await written.json(), { partition: 0, offset: 1 })
+  left.abort()
+})
+
+test('a stream through a metadata node ends when its broker hangs and is fenced', async () => {
+  await using own = await Cluster.start({ metadata: 1, storage: 1, args: ['--session-timeout-ms', '3000'] })
+  await createTopic(own, 'followed')
+  const following = await until('it is read', () =>
+    fetch(`${own.metadata[0]!.url}/api/v1/metadata/records/followed?live=true`).then(
+      answer => answer.ok && answer,
+    ),
+  )
+  own.storage[0]!.pause()
+  await assert.rejects(following.text())
+  assert.equal((await own.read('/brokers/101')).body.status, 'OFFLINE')
+})
+
+test('the place to go on from may name 5,000 partitions', async () => {
+  await write('wide', 1, numbers(2))
+  const from = Array.from(
+    { length: 5_000 },
+    (_, partition) => `${partition}:${partition === 0 ? 1 : 12_345_678}`,
+  ).join()
+  assert.match(
+    await (await fetch(`${cluster.url}/api/v1/metadata/records/wide?from=${from}`)).text(),
+    /"value":"1"/,
+  )
 })

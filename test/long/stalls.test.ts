@@ -445,6 +445,7 @@ test('users and rights', async () => {
     await isTried(`POST ${S}/login`, { body: () => ({}), status: 201 })
     login = { authorization: `Bearer ${JSON.parse((await ask('POST', `${S}/login`, {})).text).token}` }
   }
+  await isTried(`DELETE ${S}/cookie`, { status: 204 })
   await withToken()
   await isTried(`DELETE ${S}/login`, { again: withToken, status: 204 })
   login = {}

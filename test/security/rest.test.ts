@@ -118,6 +118,7 @@ describe('logins and rights over REST', () => {
       'POST /metadata/changes',
       'POST /metadata/security/login',
       'DELETE /metadata/security/login',
+      'DELETE /metadata/security/cookie',
     ]
     assert.deepEqual(
       await servedTo(() => ({ user: nobody! }), [403]),

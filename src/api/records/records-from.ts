@@ -29,7 +29,7 @@ export function fromOf(given: string, partitions: readonly number[]): From {
   if (time !== null) return { kind: 'time', at: time }
 
   const refusal = (why: string): DmqError =>
-    new DmqError('INVALID_REQUEST', `from is ${JSON.stringify(given)}${why}`)
+    new DmqError('INVALID_REQUEST', `from is ${JSON.stringify(given.slice(0, 200))}${why}`)
   if (!/^\d{1,7}:\d{1,15}(,\d{1,7}:\d{1,15})*$/.test(text)) throw refusal(`; expected ${EXPECTED}`)
   const by = offsetsIn(text)
   if (isTimeOfDay(text, partitions))
@@ -126,5 +126,8 @@ export async function offsetsOf(
   const offsets = new Map(good.map(({ partitionIndex, offset }) => [partitionIndex, offset]))
   const missing = partitions.filter(partition => !offsets.has(partition))
   if (missing.length === 0) return offsets
-  throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}: partition ${missing.join(', ')} cannot be read now`)
+  throw new DmqError(
+    'LEADER_NOT_AVAILABLE',
+    `${topic}: partition ${missing.slice(0, 20).join(', ')}${missing.length > 20 ? ` and ${missing.length - 20} more` : ''} cannot be read now`,
+  )
 }

@@ -74,7 +74,7 @@ import { vote } from './raft/vote.ts'
 import { identifyCallers } from './rights/callers.ts'
 import { cookieNameOf } from './rights/login-cookie.ts'
 import { addAcls, explainAccessOf, listAcls, removeAcls, suggestAcls } from './security/acls.ts'
-import { describeCaller, logIn, logOut } from './security/logins.ts'
+import { clearCookie, describeCaller, logIn, logOut } from './security/logins.ts'
 import { changeSecurity, describeSecurity } from './security/mode.ts'
 import { describeRights } from './security/own-rights.ts'
 import { securityReport } from './security/reports.ts'
@@ -165,6 +165,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   describeRights,
   logIn,
   logOut,
+  clearCookie,
   listUsers,
   describeUser,
   createUser,

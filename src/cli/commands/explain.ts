@@ -22,7 +22,12 @@ export function explain(program: Command): void {
   clusterOptions(group.command('cluster', { isDefault: true }))
     .description('whether everything is served; dmq explain alone does the same')
     .addHelpText('after', '\nExamples:\n  dmq explain\n  dmq explain cluster --json')
+    .allowExcessArguments()
     .action(async (_options: object, command: Command) => {
+      if (command.args.length > 0)
+        command.error(
+          `error: ${JSON.stringify(command.args[0])} is not expected here. dmq explain takes nothing, or partition, broker, group or access; options come after that`,
+        )
       await inSession(command, async session => {
         const view = await session.client.send<ClusterFindings>({ method: 'GET', path: EXPLAIN })
         session.print(view, () => [`${view.verdict}.`, findingsText(view.findings)].join('\n\n').trim())

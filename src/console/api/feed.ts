@@ -25,14 +25,18 @@ let dueAt = 0
 let aheadMs = 0
 
 export function startFeed(): void {
-  tabs.onmessage = ({ data }: MessageEvent<{ readonly id: number; readonly event: Pulse }>) => {
+  tabs.onmessage = ({ data }: MessageEvent<{ readonly id: number; readonly event: Pulse } | 'caller'>) => {
+    if (data === 'caller') return void checkSession()
     if (data.id < id) stream?.abort()
     if (stream === null) took(data.event)
   }
   let caller: string | null = null
   session.listen(() => {
     const next = typeof session.value === 'object' ? (session.value?.principal ?? null) : ''
-    if (caller !== null && next !== caller) begin()
+    if (caller !== null && next !== caller) {
+      tabs.postMessage('caller')
+      begin()
+    }
     caller = next
   })
   setInterval(tick, TICK_MS)

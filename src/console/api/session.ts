@@ -1,6 +1,7 @@
 import type { RightsView } from '../../protocol/rest/overview-schemas.ts'
+import { queryText } from '../state/route.ts'
 import { Store, useStore } from '../state/store.ts'
-import { API, apiErrorOf, authorizeWith, read, write } from './client.ts'
+import { API, apiErrorOf, authorizeWith, read, request, write } from './client.ts'
 
 /** Errors of a login whose password was right: only a controller can make a token. */
 const NO_TOKEN = ['NO_CONTROLLER', 'NOT_CONTROLLER', 'COMMIT_TIMEOUT']
@@ -35,9 +36,15 @@ export async function logIn(user: string, password: string): Promise<void> {
 
 export async function logOut(): Promise<void> {
   authorizeWith(null)
-  await write('DELETE', '/security/login').catch(error => {
-    if (apiErrorOf(error).code !== 'UNAUTHENTICATED') throw error
-  })
+  try {
+    await write('DELETE', '/security/login?timeoutMs=3000')
+  } catch (error) {
+    const { code } = apiErrorOf(error)
+    // Without a controller the token stays good, but this browser has it no more.
+    if (NO_TOKEN.includes(code))
+      await request(`/security/cookie${queryText({ path: API.pathname })}`, { method: 'DELETE' })
+    else if (code !== 'UNAUTHENTICATED') throw error
+  }
   await checkSession()
 }
 

@@ -1,6 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { RightsView } from '../../protocol/rest/overview-schemas.ts'
-import { queryText } from '../state/route.ts'
 import { isHeld } from '../state/settings.ts'
 import { type ApiError, apiErrorOf, read } from './client.ts'
 import { pulse } from './feed.ts'
@@ -49,5 +48,5 @@ export function useRead<T>(path: string | null, again: Again = 'pulse'): Read<T>
 }
 
 export function useRights(of: { readonly topic: string } | { readonly group: string }): RightsView | null {
-  return useRead<RightsView>(`/security/rights${queryText(of)}`, 'version').data
+  return useRead<RightsView>(`/security/rights?${new URLSearchParams(of)}`, 'version').data
 }

@@ -60,7 +60,7 @@ export function Title({
     <div class="title">
       <h1>
         {above && <span class="above">{above} / </span>}
-        {printable(name)}
+        {printable(name) || '""'}
       </h1>
       <div class="tools">{children}</div>
     </div>

@@ -85,8 +85,7 @@ function Page({
         )}
       </>
     )
-  if (place === 'brokers')
-    return name === undefined ? <BrokersPage /> : <BrokerPage brokerId={Number(name)} />
+  if (place === 'brokers') return name === undefined ? <BrokersPage /> : <BrokerPage id={name} />
   if (place === 'quorum') return <QuorumPage />
   if (place === 'timeline') return name === 'replay' ? <ReplayPage /> : <TimelinePage />
   return place === 'access' ? <AccessPage /> : <NowPage />

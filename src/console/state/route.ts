@@ -4,8 +4,16 @@ export type Query = Readonly<Record<string, string | number | boolean | null | u
 /** All that a page shows follows from its address. It lies behind the `#`, so that the node needs to know no page. */
 export type Route = { readonly path: readonly string[]; readonly query: Readonly<Record<string, string>> }
 
+/** A group may have the empty name. No other name is spelled so. */
+const EMPTY = '+'
+
 export const route = new Store(routeOf(location.hash))
-addEventListener('hashchange', () => route.set(routeOf(location.hash)))
+/** The address from which a link has led here. */
+let cameFrom = ''
+addEventListener('hashchange', ({ oldURL }) => {
+  cameFrom = new URL(oldURL).hash
+  route.set(routeOf(location.hash))
+})
 
 function routeOf(hash: string): Route {
   const [, path = '', query = ''] = /^#?([^?]*)\??(.*)$/s.exec(hash)!
@@ -16,6 +24,7 @@ function routeOf(hash: string): Route {
 }
 
 function decoded(segment: string): string {
+  if (segment === EMPTY) return ''
   try {
     return decodeURIComponent(segment)
   } catch {
@@ -26,13 +35,13 @@ function decoded(segment: string): string {
 /** Leaves out what is empty. */
 export function queryText(query: Query): string {
   const given = Object.entries(query).filter(([, value]) => value != null && value !== '' && value !== false)
-  return given.length === 0
-    ? ''
-    : `?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`
+  const text = `${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`
+  // Times stay readable, and a list of offsets stays short.
+  return text === '' ? '' : `?${text.replaceAll('%3A', ':').replaceAll('%2C', ',')}`
 }
 
 export function href(path: readonly (string | number)[], query: Query = {}): string {
-  return `#/${path.map(part => encodeURIComponent(String(part).toWellFormed())).join('/')}${queryText(query)}`
+  return `#/${path.map((part, i) => (i > 0 && part === '' ? EMPTY : encodeURIComponent(String(part).toWellFormed()))).join('/')}${queryText(query)}`
 }
 
 /** Returns the address of this page with other values. */
@@ -49,6 +58,12 @@ export function go(address: string): void {
 export function adjust(changes: Query): void {
   history.replaceState(null, '', hrefWith(changes))
   route.set(routeOf(location.hash))
+}
+
+/** Closes what a link has opened. It goes back if that link was here, so that the history has no page twice. */
+export function leave(changes: Query): void {
+  if (cameFrom === hrefWith(changes)) history.back()
+  else adjust(changes)
 }
 
 export function useQuery(): Route['query'] {

@@ -59,7 +59,8 @@ export function explainCluster(facts: ClusterFacts): Verdict {
   const [worst] = findings
   if (worst === undefined) return { state: 'SERVED', verdict: 'Everything is served', since: null, findings }
   const { state, what, since = null } = worst
-  const fact = what.split(': ')[0]!
+  const lagging = findings.filter(({ code }) => code === 'LAGS').length
+  const fact = worst.code === 'LAGS' && lagging > 1 ? `${lagging} groups lag` : what.split(': ')[0]!
   const verdict =
     state === 'BROKEN'
       ? `${fact[0]!.toUpperCase()}${fact.slice(1)}`
@@ -188,9 +189,8 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
         (lagMs ?? 0) > LAG_MS && (members > 0 || now - (committedAt ?? 0) < MISSED_MS),
     )
     .sort((a, b) => b.lagMs! - a.lagMs!)
-    .slice(0, FINDINGS_MAX)
     .map(({ name, lag, lagMs, members, committedAt }) => {
-      const what = `a group lags by ${durationText(lagMs!)}: ${name} has ${counted(lag!, 'record')} to read`
+      const what = `a group lags by ${durationText(lagMs!)}: ${name || '""'} has ${counted(lag!, 'record')} to read`
       const last = committedAt === null ? {} : { since: committedAt }
       const why =
         members === 0

@@ -68,13 +68,13 @@ export class GroupLags {
   }
 }
 
-/** Returns the partitions in which a group lags, the worst first. Null: the end of one is not known. */
+/** Returns the partitions in which a group lags, the worst first. Null: it has committed nothing, or the end of one is not known. */
 function behindOf({ offsets }: Group, ends: ReadonlyMap<string, number>): Behind[] | null {
   const lags = offsets.map(one => ({
     ...one,
     lag: (ends.get(`${one.topic} ${one.partition}`) ?? NaN) - one.offset,
   }))
-  if (lags.some(({ lag }) => Number.isNaN(lag))) return null
+  if (lags.length === 0 || lags.some(({ lag }) => Number.isNaN(lag))) return null
   return lags.filter(({ lag }) => lag > 0).sort((a, b) => b.lag - a.lag)
 }
 

@@ -1,6 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { closed, Id, Nullable, Text, Time, Version } from './fields.ts'
 import { FindingsSchema, PartitionState } from './history-schemas.ts'
+import { NameQuery } from './named-path.ts'
 import { BrokerSchema, ClusterSummarySchema } from './schemas.ts'
 
 /** The whole cluster at a glance, and how it came to be so. */
@@ -128,7 +129,7 @@ export const VersionTimes = Type.Object({
 export type VersionTimes = Static<typeof VersionTimes>
 
 export const RightsQuery = Type.Object(
-  { topic: Type.Optional(Text(249)), group: Type.Optional(Text(1_000)) },
+  { topic: Type.Optional(Text(249)), group: NameQuery.properties.name },
   closed,
 )
 const Operations = Type.Array(Type.String())

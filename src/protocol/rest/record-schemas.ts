@@ -12,7 +12,7 @@ export const RecordsQuery = Type.Object(
     partition: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000_000 })),
     from: Type.Optional(
       Type.String({
-        maxLength: 16_000,
+        maxLength: 100_000,
         description:
           'earliest, latest, an offset, -10 for the ten newest that match, a time as 2026-12-24T18:00:00Z, or offsets by partition as 0:17,1:5, as `next` has them',
       }),
@@ -39,6 +39,9 @@ export const RecordsQuery = Type.Object(
     ),
     newestFirst: Type.Optional(
       Type.Boolean({ description: 'reads backwards: the records before `from`, which is latest by default' }),
+    ),
+    skipLeaderless: Type.Optional(
+      Type.Boolean({ description: 'leaves out partitions without a leader, where it would fail' }),
     ),
     contentMax: Type.Optional(
       Type.Integer({

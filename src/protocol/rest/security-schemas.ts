@@ -129,12 +129,15 @@ export const ScramBody = Type.Object(
 )
 
 export const TOKEN_MS = { usual: 12 * 3_600_000, max: 400 * 24 * 3_600_000 } as const
+const COOKIE_PATH = { pattern: '^/[!-:<-~]{0,500}$' }
+export const CookieQuery = Type.Object({ path: Type.Optional(Type.String(COOKIE_PATH)) }, closed)
+
 export const LoginBody = Type.Object(
   {
     lifetimeMs: Type.Optional(Type.Integer({ minimum: 1, maximum: TOKEN_MS.max })),
     cookiePath: Type.Optional(
       Type.String({
-        pattern: '^/[!-:<-~]{0,500}$',
+        ...COOKIE_PATH,
         description: 'for browsers: the token comes as a cookie for this path, and the answer has no body',
       }),
     ),

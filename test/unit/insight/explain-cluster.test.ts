@@ -112,6 +112,22 @@ test('a group that lags is a finding, unless it was given up long ago', () => {
   )
 })
 
+test('the verdict counts the groups that lag', () => {
+  const groups = ['a', 'b'].map(name => ({
+    name,
+    state: '',
+    topics: [],
+    lag: 5,
+    members: 1,
+    lagMs: 61_000,
+    committedAt: 0,
+  }))
+  assert.equal(
+    explained(cluster(), { round: { ...NO_ROUND, groups } }).verdict,
+    'Everything is served, but 2 groups lag',
+  )
+})
+
 test('an election has its pause from the last sign of life; a controller that is heard again makes none', () => {
   const elections = new Elections()
   const see = (time: number, role: string, term: number, leader: number | null, heardAt: number | null) =>

@@ -42,7 +42,7 @@ async function* pulses(
 ): AsyncGenerator<Buffer> {
   while (!left.aborted) {
     const changed = Promise.withResolvers<void>()
-    const forget = lookout.whenChanged(changed.resolve)
+    const forget = lookout.onChange(changed.resolve)
     try {
       yield access.sees(onCluster('DESCRIBE'))
         ? eventWith(await lookout.overview())

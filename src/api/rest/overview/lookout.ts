@@ -27,7 +27,7 @@ export class Lookout {
   readonly survey: Survey
   readonly elections = new Elections()
   readonly #context: Context
-  readonly #waiting = new Set<() => void>()
+  readonly #listeners = new Set<() => void>()
   #shared: { readonly at: number; readonly overview: Promise<Overview> } | null = null
 
   constructor(context: Context, onBug: (error: unknown) => void) {
@@ -47,10 +47,10 @@ export class Lookout {
     this.#changed()
   }
 
-  /** Calls back at the next change of the metadata or the controller. Returns a function that cancels this. */
-  whenChanged(wake: () => void): () => void {
-    this.#waiting.add(wake)
-    return () => void this.#waiting.delete(wake)
+  /** Calls back at each change of the metadata or the controller. Returns a function that cancels this. */
+  onChange(wake: () => void): () => void {
+    this.#listeners.add(wake)
+    return () => void this.#listeners.delete(wake)
   }
 
   overview(): Promise<Overview> {
@@ -62,8 +62,7 @@ export class Lookout {
 
   #changed(): void {
     this.#shared = null
-    for (const wake of this.#waiting) wake()
-    this.#waiting.clear()
+    for (const wake of this.#listeners) wake()
   }
 
   async #look(): Promise<Overview> {

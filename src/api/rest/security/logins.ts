@@ -1,7 +1,13 @@
 import Type from 'typebox'
 import { closed } from '../../../protocol/rest/fields.ts'
 import { WriteQuery } from '../../../protocol/rest/schemas.ts'
-import { CallerView, LoginBody, TOKEN_MS, TokenView } from '../../../protocol/rest/security-schemas.ts'
+import {
+  CallerView,
+  CookieQuery,
+  LoginBody,
+  TOKEN_MS,
+  TokenView,
+} from '../../../protocol/rest/security-schemas.ts'
 import { userNameOf } from '../../../security/caller.ts'
 import { newToken, tokenText } from '../../../security/tokens.ts'
 import { Answer } from '../../http/answer.ts'
@@ -84,6 +90,25 @@ export const logOut = metadataEndpoint({
       name: user.name,
       remove,
     }))
+    return new Answer(204)
+  },
+})
+
+export const clearCookie = metadataEndpoint({
+  name: 'clearCookie',
+  method: 'DELETE',
+  path: '/security/cookie',
+  needs: 'login',
+  schema: {
+    summary: 'Takes the cookie of this path from a browser. It needs no controller, and ends no token.',
+    querystring: CookieQuery,
+    response: { 204: { type: 'null', description: 'done' } },
+  },
+  handle({ consensus }, { query: { path = '/' }, caller: { isEncrypted }, setHeader }) {
+    setHeader(
+      'set-cookie',
+      setCookieText(cookieNameOf(consensus.status().clusterId), '', { path, lifetimeMs: 0, isEncrypted }),
+    )
     return new Answer(204)
   },
 })

@@ -58,7 +58,11 @@ export const readRecords = storageEndpoint({
         'live goes on to newer records, and newestFirst to older ones; give one of them',
       )
     const { limit = isLive ? ALL : LIMIT, maxBytes = ALL, maxMs = ALL } = query
-    const partitions = partitionsOf(context, topic, query.partition)
+    const asked = partitionsOf(context, topic, query.partition)
+    const led = query.skipLeaderless
+      ? asked.filter(partition => client.leaderOf(topic, partition) !== null)
+      : []
+    const partitions = led.length > 0 ? led : asked
     const search = {
       client,
       topic,

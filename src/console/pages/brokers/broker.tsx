@@ -17,13 +17,14 @@ import { type Broker, BrokerMark, diskText } from './broker-table.tsx'
 import { Moves } from './brokers.tsx'
 import { BrokerPlan } from './plans.tsx'
 
-export function BrokerPage({ brokerId }: { readonly brokerId: number }): VNode | null {
+export function BrokerPage({ id }: { readonly id: string }): VNode | null {
+  const brokerId = Number(id)
   const overview = useOverview()
   if (overview === null) return null
   const broker = overview.brokers.find(one => one.brokerId === brokerId)
   return (
     <>
-      <Title name={`Broker ${brokerId}`} above={<a href="#/brokers">Brokers</a>}>
+      <Title name={`Broker ${id}`} above={<a href="#/brokers">Brokers</a>}>
         {broker && <Actions broker={broker} />}
       </Title>
       {broker === undefined ? (

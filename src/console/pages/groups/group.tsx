@@ -28,7 +28,7 @@ export function GroupPage({ group }: { readonly group: string }): VNode {
   return (
     <>
       <Title name={group} above={<a href="#/groups">Groups</a>}>
-        {data && rights.includes('READ') && (
+        {data && data.offsets.length > 0 && rights.includes('READ') && (
           <Opener label="Reset offsets">{close => <ResetOffsets group={data} close={close} />}</Opener>
         )}
         {data && rights.includes('DELETE') && (
@@ -56,9 +56,14 @@ export function GroupPage({ group }: { readonly group: string }): VNode {
 
 function Group({ group }: { readonly group: GroupView }): VNode {
   const { groupId, state, members, offsets, coordinator } = group
-  const isKnown = offsets.every(({ lag }) => lag !== null)
+  const isKnown = offsets.length > 0 && offsets.every(({ lag }) => lag !== null)
   const lagMs = isKnown ? offsets.reduce((most, one) => Math.max(most, one.lagMs!), 0) : null
   const skip = useSkip()
+  const committed = new Set(offsets.map(({ topic, partition }) => `${topic}-${partition}`))
+  const uncommitted = members
+    .flatMap(({ assignment }) => assignment)
+    .flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
+    .filter(name => !committed.has(name))
   const sorted = offsets.toSorted((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition)
   const readerOf = ({ topic, partition }: Offset): string =>
     printable(
@@ -78,12 +83,15 @@ function Group({ group }: { readonly group: GroupView }): VNode {
             Coordinator: `broker ${coordinator}`,
           }}
         />
-        <Charts of={{ group: groupId }} titles={{ lag: 'Lag', lagMs: 'Behind' }} />
+        {groupId !== '' && <Charts of={{ group: groupId }} titles={{ lag: 'Lag', lagMs: 'Behind' }} />}
       </div>
       <Explanation path={namedPath('/explain/group', groupId)} />
       <h2>Offsets</h2>
       {offsets.length === 0 ? (
-        <p class="faint">It has committed nothing yet.</p>
+        <p class="notice">
+          It has committed nothing, so its lag is not known. Its consumers may wait for new records only, be
+          stuck on their first, or never commit.
+        </p>
       ) : (
         <Table
           label="Offsets"
@@ -114,6 +122,12 @@ function Group({ group }: { readonly group: GroupView }): VNode {
         />
       )}
       <Pager total={offsets.length} />
+      {offsets.length > 0 && uncommitted.length > 0 && (
+        <p class="faint">
+          Nothing is committed for {printable(uncommitted.slice(0, 20).join(', '))}
+          {uncommitted.length > 20 ? ' and more' : ''}. The lag leaves that out.
+        </p>
+      )}
       {members.length > 0 && (
         <>
           <h2>Members</h2>

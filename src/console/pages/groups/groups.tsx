@@ -21,7 +21,8 @@ export function GroupMark({
   return (lagMs ?? 0) > LAGS_MS ? <Mark look="AT_RISK">lags</Mark> : <Mark look="SERVED">reads</Mark>
 }
 
-function trendOf({ lag, lagRate }: GroupFigures): string {
+function trendOf({ lag, lagRate, committedAt }: GroupFigures): string {
+  if (committedAt === null) return 'has committed nothing'
   if (lag === 0) return 'caught up'
   if (lag === null || lagRate === null) return UNKNOWN
   if (Math.abs(lagRate) < 0.05) return 'steady'
@@ -35,7 +36,7 @@ const COLUMNS: readonly Column<GroupFigures>[] = [
     is: 'long',
     cell: ({ name }) => (
       <a data-row href={href(['groups', name])}>
-        {printable(name)}
+        {printable(name) || '""'}
       </a>
     ),
   },

@@ -40,6 +40,7 @@ export function ResetOffsets({
     kind === 'shift'
       ? { shift: numberIn(shift) }
       : { to: kind === 'time' ? time : kind === 'offset' ? numberIn(offset) : kind }
+  const isMistyped = (kind === 'shift' || kind === 'offset') && typeof numberIn(fields[kind]) === 'string'
   const asked = JSON.stringify({ ...place, ...(topic === '' ? {} : { topics: [topic] }), dryRun: true })
   // Groups need no controller, so this goes to no other node.
   const send = (body: string) =>
@@ -101,7 +102,11 @@ export function ResetOffsets({
           {kind === 'offset' && <Field label="Offset" kind="number" {...bind('offset')} />}
           {kind === 'shift' && <Field label="Records; negative: back" {...bind('shift')} />}
         </div>
-        <Problem error={last?.error ?? null} />
+        {isMistyped ? (
+          <p class="problem">A whole number is expected.</p>
+        ) : (
+          <Problem error={last?.error ?? null} />
+        )}
         {moves.length > 0 && (
           <>
             <p>

@@ -6,7 +6,7 @@ import { Copy, Empty, Facts, Problem, Tabs, Time, Title } from '../../parts/basi
 import { Dialog } from '../../parts/dialog.tsx'
 import { PartitionChanges } from '../../parts/partition-changes.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
-import { adjust, hrefWith, queryText, useQuery } from '../../state/route.ts'
+import { hrefWith, leave, queryText, useQuery } from '../../state/route.ts'
 import { count } from '../../text/numbers.ts'
 import { Band } from './band.tsx'
 import { Diff, DiffForm } from './diff.tsx'
@@ -143,7 +143,7 @@ function EntryDialog({
   )
   const entry = data?.entries[0]
   return (
-    <Dialog title={`Version ${version}`} close={() => adjust({ open: null })} isWide>
+    <Dialog title={`Version ${version}`} close={() => leave({ open: null })} isWide>
       <Problem error={error} />
       {data !== null && <p>{printable(entry?.text ?? 'No change has this version.')}</p>}
       {entry && (

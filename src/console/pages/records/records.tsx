@@ -6,7 +6,7 @@ import { Command, Empty, Mark, Problem, Time } from '../../parts/basics.tsx'
 import { useWork } from '../../parts/dialog.tsx'
 import { Choice } from '../../parts/fields.tsx'
 import { type Column, Table } from '../../parts/table.tsx'
-import { adjust, hrefWith, useQuery } from '../../state/route.ts'
+import { hrefWith, leave, useQuery } from '../../state/route.ts'
 import { isHeld, setting } from '../../state/settings.ts'
 import { useStore } from '../../state/store.ts'
 import { dmq } from '../../text/commands.ts'
@@ -30,7 +30,7 @@ export function Records({
   const wanted = { from, partition, filter, where, isLive: live !== undefined }
   const [round, setRound] = useState(0)
   const again = (): void => setRound(round + 1)
-  const found = useSearch(topic, wanted, round)
+  const found = useSearch(topic, wanted, `${round} ${figures.partitions} ${figures.leaderless}`)
   const choice = useMemo(() => setting(`reading.${topic}`, READINGS), [topic])
   const reading = useStore(choice)
 
@@ -63,6 +63,9 @@ export function Records({
     <>
       <SearchForm key={JSON.stringify({ ...wanted, isLive: 0 })} wanted={wanted} onSearch={again} />
       <Problem error={found.error} />
+      {figures.leaderless > 0 && found.error === null && (
+        <p class="notice">This leaves out {some(figures.leaderless, 'partition')} without a leader.</p>
+      )}
       <div class="title">
         <p class="progress">
           <Progress found={found} wanted={wanted} isStill={isStill} />
@@ -108,12 +111,12 @@ export function Records({
           <Command line={commandOf(topic, wanted)} />
         </div>
       )}
-      {record !== undefined && (
+      {record !== undefined && /^\d+:\d+$/.test(record) && (
         <RecordDialog
           key={record}
           {...{ topic, reading, mayWrite }}
           place={record}
-          close={() => adjust({ record: null })}
+          close={() => leave({ record: null })}
         />
       )}
     </>

@@ -4,9 +4,10 @@ import { ApiError, apiErrorOf } from '../../api/client.ts'
 import type { Query } from '../../state/route.ts'
 import { readLines } from './record-api.ts'
 
-const PAGE = { limit: 50, maxMs: 3_000, contentMax: 1_024 }
+const LIST = { contentMax: 1_024, skipLeaderless: true }
+const PAGE = { ...LIST, limit: 50, maxMs: 3_000 }
 /** An eye follows no more than this, and the page stays quick at any rate. */
-const SAMPLE = { live: true, perSecond: 50, contentMax: 1_024 }
+const SAMPLE = { ...LIST, live: true, perSecond: 50 }
 const FOLLOWED_MAX = 100
 const DRAW_MS = 200
 const RETRY_MS = 2_000
@@ -31,8 +32,8 @@ export type Found = {
 
 const NOTHING: Found = { records: [], read: 0, progress: null, isBusy: true, error: null }
 
-/** Reads records while the component is there. `round`: another number begins anew. */
-export function useSearch(topic: string, wanted: Wanted, round: number): Found & { goOn(): void } {
+/** Reads records while the component is there. `round`: another value begins anew. */
+export function useSearch(topic: string, wanted: Wanted, round: string): Found & { goOn(): void } {
   const [found, setFound] = useState(NOTHING)
   const goOn = useRef(() => {})
   const isPaused = useIsHidden() && wanted.isLive

@@ -33,6 +33,7 @@ export function CreateTopic({ close }: Closable): VNode {
   })
 
   const planning = useWork()
+  const [asked, setAsked] = useState('')
   const [placed, setPlaced] = useState<{ readonly command: string; readonly plan: PlanView } | null>(null)
   const place = async (): Promise<void> =>
     setPlaced({ command, plan: await write('POST', '/plan', { action: 'create-topic', topic }) })
@@ -56,12 +57,19 @@ export function CreateTopic({ close }: Closable): VNode {
         />
         {useSession().cluster.includes('DESCRIBE') && (
           <div class="tools">
-            <button type="button" disabled={topic.topicName === ''} onClick={() => planning.start(place)}>
+            <button
+              type="button"
+              disabled={topic.topicName === ''}
+              onClick={() => {
+                setAsked(command)
+                planning.start(place)
+              }}
+            >
               Show placement
             </button>
           </div>
         )}
-        <Problem error={planning.error} />
+        <Problem error={asked === command ? planning.error : null} />
         {placed?.command === command && (
           <PartitionChanges label="Placement" changes={placed.plan.changed.first} />
         )}

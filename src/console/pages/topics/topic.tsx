@@ -18,12 +18,13 @@ const TABS = ['Records', 'Partitions', 'Groups', 'Settings', 'History']
 
 export function TopicPage({
   topic,
-  tab = 'records',
+  tab: given,
 }: {
   readonly topic: string
   readonly tab: string | undefined
 }): VNode {
   const { data, error } = useRead<TopicFiguresList>(`/figures/topics${queryText({ name: topic })}`)
+  const tab = TABS.some(name => name.toLowerCase() === given) ? given : 'records'
   const rights = useRights({ topic })
   const figures = data?.topics[0]
   const may = (operation: string): boolean => rights?.topic.includes(operation) === true
