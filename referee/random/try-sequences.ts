@@ -35,13 +35,16 @@ export async function trySequences(
   const isAnsweredAlike = async (sequence: Sequence): Promise<boolean> => {
     // The same names, since a group's name decides on the partition of its offsets.
     const prefix = newPrefix()
-    const [kafka, dmq] = await Promise.all([
+    const [kafka, answered] = await Promise.all([
       playCase(systems.kafka, sequence, prefix),
       playCase(systems.dmq, sequence, prefix),
     ])
-    const differencesFrom = (steps: Step[]) => compare({ [name]: steps }, { [name]: dmq }).unknown
+    const differences = (theirs: Step[], ours: Step[]) =>
+      compare({ [name]: theirs }, { [name]: ours }).unknown
+    const dmq = isOnlyShorter(differences(kafka, answered)) ? await playCase(systems.dmq, sequence) : answered
+    const differencesFrom = (steps: Step[]) => differences(steps, dmq)
     const first = differencesFrom(kafka)
-    // Kafka acts on some changes after it has answered, so it gets a second try. DMQ gets none.
+    // Kafka acts on some changes after it has answered, so it gets a second try.
     const isChance = first.length > 0 && differencesFrom(await playCase(systems.kafka, sequence)).length === 0
     const unknown = isChance ? [] : first
     // Shrinking goes on from each sequence that fails, so the last of them is the shortest.
@@ -51,4 +54,15 @@ export async function trySequences(
   const { errorInstance, failed } = await fc.check(fc.asyncProperty(sequences, isAnsweredAlike), runs)
   if (failed && shortest === null) throw errorInstance
   return shortest
+}
+
+/**
+ * A fetch ends with a segment, as in Kafka. Whether later batches have moved there from the journal depends on time. This is the one difference for
+ * which DMQ gets a second try.
+ */
+function isOnlyShorter(found: readonly Difference[]): boolean {
+  return (
+    found.length > 0 &&
+    found.every(({ path, dmq }) => dmq === undefined && /\.records\[[1-9]\d*\]/.test(path))
+  )
 }

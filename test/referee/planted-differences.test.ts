@@ -61,7 +61,11 @@ test('random sequences find a difference that only shows after a deletion, and a
 
   const found = await trySequences(RECORD_SEQUENCES[0]!, { kafka, dmq }, { seed: 1, numRuns: 200 })
   const moves = found!.moves as { do: string }[]
-  assert.deepEqual([...new Set(moves.map(one => one.do))], ['produce', 'delete', 'fetch'])
+  assert.deepEqual(
+    [...new Set(moves.map(one => one.do))],
+    ['produce', 'delete', 'fetch'],
+    JSON.stringify(found),
+  )
   assert.ok(moves.length <= 5, JSON.stringify(moves))
   assert.match(found!.differences[0]!.path, /logStartOffset$/)
 })

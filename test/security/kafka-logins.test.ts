@@ -416,10 +416,11 @@ describe("logins and rights of Kafka's clients", () => {
       subscribedTopicRegex: '.*',
       topicPartitions: [],
     }
-    const { topicPartitions } = await until(
-      'an assignment',
-      async () => (await client.ask(apis.consumerGroupHeartbeat, 1, joining as never)).assignment,
-    )
+    const { topicPartitions } = await until('an assignment', async () => {
+      // On a busy machine, the names are not all looked at for the first answer.
+      const { assignment } = await client.ask(apis.consumerGroupHeartbeat, 1, joining as never)
+      return assignment?.topicPartitions.length ? assignment : null
+    })
     assert.deepEqual(
       topicPartitions.map(({ topicId }) => topicId),
       [(await cluster.change('GET', '/topics/own')).topicId],
