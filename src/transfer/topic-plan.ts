@@ -37,6 +37,14 @@ export function tombstoneWarning(config: Config, copiedAt: number | undefined, n
     : null
 }
 
+/** Throws {@link FatalError}: a config that the user has typed is never left out. */
+export function checkGivenConfig(config: Config): void {
+  for (const [name, value] of Object.entries(config)) {
+    const checked = checkTopicConfig(name, value)
+    if ('fault' in checked) throw new FatalError(`--config: ${checked.fault}`)
+  }
+}
+
 /** Throws {@link FatalError} if the names or the two ends do not fit together. */
 export function checkEnds(
   topics: readonly SourceTopic[],

@@ -23,10 +23,14 @@ type Line = {
 
 const urlOf = (topic: string, node = 0) => `${cluster.storage[node]!.url}/api/v1/storage/records/${topic}`
 
+/** The streams of the test before may still be closing. */
+const served = (url: string) =>
+  until('a reader is served', () => fetch(url).then(answer => answer.status !== 503 && answer))
+
 async function search(topic: string, query: Readonly<Record<string, string | number>> = {}): Promise<Line[]> {
   const parameters = new URLSearchParams()
   for (const [name, value] of Object.entries(query)) parameters.set(name, `${value}`)
-  const response = await fetch(`${urlOf(topic)}?${parameters}`)
+  const response = await served(`${urlOf(topic)}?${parameters}`)
   const text = await response.text()
   assert.equal(response.status, 200, text)
   return text
@@ -166,7 +170,7 @@ test('a cut record keeps whole characters, says its size, and cannot be written'
 test('a metadata node passes records and errors on, to more readers than it has pooled connections, and lets go of them', async () => {
   await write('relayed', 2, numbers(3))
   const relayed = `${cluster.url}/api/v1/metadata/records/relayed`
-  assert.equal(await (await fetch(relayed)).text(), await (await fetch(urlOf('relayed'))).text())
+  assert.equal(await (await served(relayed)).text(), await (await served(urlOf('relayed'))).text())
   assert.match((await ask('GET', `${relayed}?partition=9`)).body.error.message, /has no partition 9/)
   assert.equal((await ask('GET', `${relayed}-not`)).body.error.code, 'UNKNOWN_TOPIC')
   const ticket = await fetch(`${relayed}?ticket=new`, {
@@ -229,7 +233,7 @@ test('the place to go on from may name 5,000 partitions', async () => {
     (_, partition) => `${partition}:${partition === 0 ? 1 : 12_345_678}`,
   ).join()
   assert.match(
-    await (await fetch(`${cluster.url}/api/v1/metadata/records/wide?from=${from}`)).text(),
+    await (await served(`${cluster.url}/api/v1/metadata/records/wide?from=${from}`)).text(),
     /"value":"1"/,
   )
 })

@@ -3,11 +3,11 @@ import { counted } from '../../base/counted.ts'
 import { FatalError } from '../../base/errors.ts'
 import { printable } from '../../base/printable.ts'
 import { sizeText } from '../../base/size-text.ts'
-import { checkTopicConfig } from '../../metadata/topic-config.ts'
 import { Copy } from '../../transfer/copy.ts'
 import type { Source } from '../../transfer/ends.ts'
 import { FolderSource } from '../../transfer/folder/folder-source.ts'
 import { GaveUp } from '../../transfer/patience.ts'
+import { checkGivenConfig } from '../../transfer/topic-plan.ts'
 import type { CopyFlags } from '../commands/copy.ts'
 import { printJson, printText } from '../output.ts'
 import { table } from '../table.ts'
@@ -19,10 +19,7 @@ const GROUPS_MS = 10_000
 const NAMED_MAX = 20
 
 export async function runCopy(flags: CopyFlags): Promise<void> {
-  for (const [name, value] of flags.config) {
-    const checked = checkTopicConfig(name, value)
-    if ('fault' in checked) throw new FatalError(`--config: ${checked.fault}`)
-  }
+  checkGivenConfig(Object.fromEntries(flags.config))
   const source = await sourceOf(flags)
   try {
     await (flags.to === undefined ? verify(source, flags) : copyTo(flags.to, source, flags))

@@ -16,6 +16,7 @@ export function readLoginSettings(file: string, password?: string): LoginSetting
   const given = propertiesIn(readPem(withHome(file)).text)
   const first = (...names: string[]): string | undefined => names.map(name => given.get(name)).find(Boolean)
   const fault = (text: string): FatalError => new FatalError(`${file}: ${text}`)
+  if (given.size === 0) throw fault('it has no setting; expected lines such as security.protocol=SASL_SSL')
   const protocol = first('security.protocol')?.toUpperCase() ?? 'PLAINTEXT'
   if (!/^(SASL_)?(SSL|PLAINTEXT)$/.test(protocol))
     throw fault(`security.protocol is ${protocol}; expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL`)

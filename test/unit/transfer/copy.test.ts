@@ -241,6 +241,7 @@ test("the login at a source is read from a client's properties, as Java or librd
     read('security.protocol=SASL_SSL\nsasl.mechanisms=plain\nsasl.username=a\n#sasl.password=old', 'b=c'),
     expected,
   )
+  assert.throws(() => read(''), /it has no setting/)
   const saved = [
     '# C:\\',
     'security.protocol SASL_SSL',
