@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import type { Browser } from 'playwright-core'
+import type { Browser, Route } from 'playwright-core'
 import { until } from '../cluster/processes.ts'
 import { unlessInstalled } from '../compat/installed.ts'
 import { METADATA, SecureCluster } from '../security/secure-cluster.ts'
@@ -178,7 +178,16 @@ describe('the console of a secure cluster', unlessInstalled(CHROMIUM), () => {
     await earlier.logIn(cluster.admin)
     await cluster.nodes.metadata.find(node => !url.endsWith(`:${node.entry.port}`))!.end('SIGKILL')
     await using visit = await open('')
+    // The refusal of a check from before the login comes after it.
+    await visit.sees(/Log in to DMQ/)
+    const { promise: held, resolve } = Promise.withResolvers<Route>()
+    await visit.page.route('**/security/rights', resolve, { times: 1 })
+    await held
     await visit.logIn(cluster.admin)
+    await (await held).fulfill({ status: 401, json: { error: { code: 'UNAUTHENTICATED', message: 'late' } } })
+    await visit.go('quorum')
+    await visit.sees(/own view/)
+    await visit.go('')
     await visit.sees(/^Nothing can be changed/, 'h1')
     await earlier.press(/Log out/)
     await earlier.sees(/Log in to DMQ/)

@@ -10,15 +10,24 @@ export const ANONYMOUS = 'User:ANONYMOUS'
 /** The caller and its rights on the cluster. `needed`: the node serves nobody without a login. Null: not known yet. */
 export const session = new Store<RightsView | 'needed' | null>(null)
 
+let checks = 0
+/** Answers may overtake each other. Those to checks before this one say nothing any more. */
+let firstValid = 0
+
 export async function checkSession(): Promise<void> {
-  try {
-    const rights = await read<RightsView>('/security/rights')
-    if (JSON.stringify(rights) !== JSON.stringify(session.value)) session.set(rights)
-  } catch (error) {
-    if (apiErrorOf(error).code !== 'UNAUTHENTICATED') return
-    authorizeWith(null)
-    session.set('needed')
-  }
+  const check = ++checks
+  const found = await read<RightsView>('/security/rights').catch(error =>
+    apiErrorOf(error).code === 'UNAUTHENTICATED' ? 'needed' : null,
+  )
+  if (found === null || check < firstValid) return
+  firstValid = check
+  if (found === 'needed') authorizeWith(null)
+  if (JSON.stringify(found) !== JSON.stringify(session.value)) session.set(found)
+}
+
+function callerChanged(): Promise<void> {
+  firstValid = checks + 1
+  return checkSession()
 }
 
 export async function logIn(user: string, password: string): Promise<void> {
@@ -31,7 +40,7 @@ export async function logIn(user: string, password: string): Promise<void> {
     // The console is needed most when the quorum is lost. The password then stays in the memory of this tab.
     authorizeWith(authorization)
   }
-  await checkSession()
+  await callerChanged()
 }
 
 export async function logOut(): Promise<void> {
@@ -45,7 +54,7 @@ export async function logOut(): Promise<void> {
       await request(`/security/cookie${queryText({ path: API.pathname })}`, { method: 'DELETE' })
     else if (code !== 'UNAUTHENTICATED') throw error
   }
-  await checkSession()
+  await callerChanged()
 }
 
 /** For pages, which are shown only when the caller is known. */

@@ -107,9 +107,13 @@ async def join(topic, config):
         enable_auto_commit=False,
     )
 
+    # aiokafka repeats a commit with the generation of that moment, also if the partition has another owner by then.
+    committing = asyncio.Lock()
+
     class Owned(ConsumerRebalanceListener):
-        def on_partitions_revoked(self, revoked):
-            print_event(owned=[])
+        async def on_partitions_revoked(self, revoked):
+            async with committing:
+                print_event(owned=[])
 
         def on_partitions_assigned(self, assigned):
             print_event(owned=[one.partition for one in assigned])
@@ -119,7 +123,8 @@ async def join(topic, config):
             value = record.value.decode()
             print_event(read=value)
             try:
-                await consumer.commit({TopicPartition(topic, record.partition): record.offset + 1})
+                async with committing:
+                    await consumer.commit({TopicPartition(topic, record.partition): record.offset + 1})
                 print_event(committed=value)
             except KafkaError as error:
                 print_event(refused=repr(error))
