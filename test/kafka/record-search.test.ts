@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { after, before, test } from 'node:test'
+import { covers } from '../../src/protocol/kafka/copied-batches.ts'
 import { ask, Cluster, until } from '../cluster/processes.ts'
+import { batchOfValues, clientOf, topicOfBatches } from '../copy/copying.ts'
 import { createTopic, InnerCluster, kafkaPort } from './kafka-cluster.ts'
 
 /** Tests how records are searched over REST: filters, budgets, and how a search goes on. */
@@ -193,24 +195,48 @@ test('a metadata node passes records and errors on, to more readers than it has 
 })
 
 test('when streams are at their limit, a metadata node reads at another broker, and answers a write with its outcome', async () => {
-  await write('crowded', 1, numbers(1))
-  const relayed = `${cluster.url}/api/v1/metadata/records/crowded`
+  await using own = await InnerCluster.start(5)
+  for (const node of own.storage) await kafkaPort(own, node)
   const left = new AbortController()
   const readers: Response[] = []
-  for (let i = 0; i < 32; i++)
-    readers.push(
-      await until('a reader is served', () =>
-        fetch(`${relayed}?live=true`, left).then(answer => answer.ok && answer),
-      ),
+  const relayed = (topic: string) => `${own.url}/api/v1/metadata/records/${topic}`
+  for (const [i, { entry }] of own.storage.entries())
+    await createTopic(own, `at-${i + 1}`, { assignments: [[entry.id]] })
+  // One broker serves 16, so half of the first 32 are read elsewhere.
+  for (const [topic, count] of [
+    ['at-1', 32],
+    ['at-4', 16],
+    ['at-5', 16],
+  ] as const)
+    for (let i = 0; i < count; i++) readers.push(await fetch(`${relayed(topic)}?live=true`, left))
+  try {
+    assert.deepEqual(
+      readers.map(({ status }) => status),
+      Array(64).fill(200),
     )
-  assert.equal((await ask('GET', relayed)).body.error.code, 'OVERLOADED')
-  const written = await fetch(relayed, {
-    method: 'POST',
-    headers: { 'content-type': 'application/x-ndjson' },
-    body: '{"value":"a"}',
-  })
-  assert.deepEqual(await written.json(), { partition: 0, offset: 1 })
-  left.abort()
+    assert.match((await ask('GET', relayed('at-3'))).body.error.message, /^64 streams of records/)
+    const headers = { 'content-type': 'application/x-ndjson' }
+    const written = await fetch(relayed('at-3'), { method: 'POST', headers, body: '{"value":"a"}' })
+    assert.deepEqual(await written.json(), { partition: 0, offset: 0 })
+  } finally {
+    left.abort()
+  }
+})
+
+test('newest first passes holes, markers and aborted records, and ends at the start of the log', async () => {
+  const batches = [batchOfValues('gone', 'a'), ...covers(0, 2 ** 32), batchOfValues('b')]
+  await topicOfBatches(cluster.url, 'holes', batches)
+  await cluster.dmq('topic', 'delete-records', 'holes', '-p', '0', '--before', '1')
+  const producer = clientOf([`localhost:${await kafkaPort(cluster)}`]).producer({ transactionalId: 'holes' })
+  await producer.connect()
+  for (const end of ['abort', 'commit', 'abort'] as const) {
+    const transaction = await producer.transaction()
+    await transaction.send({ topic: 'holes', messages: [{ value: end }] })
+    await transaction[end]()
+  }
+  await producer.disconnect()
+  const lines = await search('holes', { newestFirst: 'true' })
+  assert.deepEqual([valuesOf(lines), lines.at(-1)!.state], [['commit', 'b', 'a'], 'end'])
 })
 
 test('a stream through a metadata node ends when its broker hangs and is fenced', async () => {
