@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { after, before, describe, test } from 'node:test'
+import { after, before, beforeEach, describe, test } from 'node:test'
 import type { Browser } from 'playwright-core'
 import { type Cluster, type NodeProcess, until } from '../cluster/processes.ts'
 import { unlessInstalled } from '../compat/installed.ts'
@@ -46,6 +46,10 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     await commit(cluster, 'billing', 'orders', [1, 0, 0])
     const controller = await cluster.controller()
     follower = cluster.metadata.find(node => node !== controller)!
+  })
+  beforeEach(() => {
+    for (const node of cluster.all) if (!node.running) node.start()
+    return cluster.ready()
   })
   after(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]))
 
@@ -154,7 +158,7 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     )
     await visit.sees(new RegExp(`but metadata node ${old.entry.id} does not answer`), 'h1')
     await createTopic(cluster, 'afterwards')
-    const { version } = (await cluster.read('/cluster/summary')).body
+    const { version } = (await cluster.read('/cluster/summary?consistency=linearizable')).body
 
     await visit.page.getByRole('link', { name: line }).click()
     const rows = await visit.rows(
@@ -182,15 +186,13 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     await colleague.sees(
       new RegExp(`${steps.length} of ${steps.length}[\\s\\S]*Controller\\s+node ${next.entry.id}`),
     )
-    old.start()
-    await cluster.ready()
   })
 
   test('when a broker is killed, the findings name its partitions, since when and why, as dmq explain does; the difference equals the history', async () => {
     await using visit = await Visit.open(browser, follower.url)
     await visit.sees(/^Everything is served\s*$/, 'h1')
     const from = (await cluster.read('/cluster/summary?consistency=linearizable')).body.version
-    const was = (await cluster.read('/cluster')).body.topics
+    const was = (await cluster.read('/cluster?consistency=linearizable')).body.topics
     await cluster.storage[2]!.end('SIGKILL')
     await visit.sees(/^2 partitions cannot be read or written since \d\d:\d\d:\d\d$/, 'h1')
     await visit.sees(
@@ -214,13 +216,10 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
       for (const word of await visit.page.locator('.mark').allInnerTexts()) assert.match(word, /[a-z]{2}/)
     }
     await visit.go('topics')
-    assert.deepEqual((await visit.rows('Topics')).find(([name]) => name === 'alone')!.slice(1, 6), [
-      '2 without a leader',
-      '3',
-      '1',
-      '?',
-      '?',
-    ])
+    // Count and size follow with the next round of figures.
+    await visit.rows('Topics', rows =>
+      rows.some(row => row.slice(0, 6).join() === 'alone,2 without a leader,3,1,?,?'),
+    )
     await visit.go('topics/alone')
     await visit.sees(/leaves out 2 partitions without a leader[\s\S]*still here/)
     await visit.go('topics/alone?partition=0')
@@ -230,7 +229,7 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     await visit.fill({ 'From version': `${from}`, 'to version': `${to}` })
     await visit.press('Compare')
     const differing = await visit.rows('Partitions that differ')
-    const now = (await cluster.read('/cluster')).body.topics
+    const now = (await cluster.read('/cluster?consistency=linearizable')).body.topics
     const text = (a: string, b: string) => (a === b ? a : `${a} → ${b}`)
     const expected = now.flatMap(({ topicName, partitions }: any, i: number) =>
       partitions.flatMap((one: any) => {
@@ -253,8 +252,6 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     )
     assert.deepEqual(await colleague.rows('Partitions that differ'), differing)
     await colleague.sees(/broker 103: ONLINE → OFFLINE/)
-    cluster.storage[2]!.start()
-    await cluster.ready()
   })
 
   test('when its node is killed, the page keeps the last state with its age, links to the others, and goes on by itself', async () => {
@@ -275,7 +272,6 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
   })
 
   test('without a majority, a survivor serves the page and the records, and says that nothing can be changed', async () => {
-    await cluster.ready()
     for (const node of cluster.metadata) if (node !== follower) await node.end('SIGKILL')
     await using visit = await Visit.open(browser, follower.url)
     await visit.sees(/^Nothing can be changed, because there is no controller since/, 'h1')
