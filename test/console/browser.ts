@@ -65,23 +65,22 @@ export class Visit {
     await this.page.goto(`${this.root}/console/#/${place}`)
   }
 
-  /** The dialog that is on top, or else the page. */
-  async #scope(): Promise<Locator> {
-    const dialogs = this.page.locator('dialog[open]')
-    return (await dialogs.count()) > 0 ? dialogs.last() : this.page.locator('body')
+  /** The dialog that is on top, or else the page. It is found anew at each try, since a dialog closes only when its answer has come. */
+  get #scope(): Locator {
+    return this.page.locator('body, dialog[open]').last()
   }
 
   async press(name: string | RegExp): Promise<void> {
-    await (await this.#scope()).getByRole('button', { name, exact: true }).click()
+    await this.#scope.getByRole('button', { name, exact: true }).click()
   }
 
   async fill(fields: Record<string, string>): Promise<void> {
     for (const [label, value] of Object.entries(fields))
-      await (await this.#scope()).getByLabel(label, { exact: !label.startsWith('Type ') }).fill(value)
+      await this.#scope.getByLabel(label, { exact: !label.startsWith('Type ') }).fill(value)
   }
 
   async choose(label: string, value: string): Promise<void> {
-    await (await this.#scope()).getByRole('combobox', { name: label }).selectOption(value)
+    await this.#scope.getByRole('combobox', { name: label }).selectOption(value)
   }
 
   /** Resolves with the match when the page shows the text. */
