@@ -263,3 +263,22 @@ test('the place to go on from may name 5,000 partitions', async () => {
     /"value":"1"/,
   )
 })
+
+test('records that come over REST get the codec of their topic', async () => {
+  await createTopic(cluster, 'packed', { config: { 'compression.type': 'zstd' } })
+  const value = 'x'.repeat(500_000)
+  const headers = { 'content-type': 'application/x-ndjson' }
+  await fetch(urlOf('packed', 1), { method: 'POST', headers, body: JSON.stringify({ value }) })
+  assert.deepEqual(valuesOf(await search('packed', { from: 'earliest' })), [value])
+  const bytes = await until(
+    'its size is known',
+    async () => (await cluster.read('/figures/topics?name=packed')).body.topics[0].bytes || null,
+  )
+  assert.ok(bytes < 1_000, `${bytes}`)
+})
+
+test('an error repeats only the start of a long place to go on from', async () => {
+  await write('mistyped', 1, numbers(1))
+  const { error } = (await (await served(`${urlOf('mistyped')}?from=${'x'.repeat(5_000)}`)).json()) as any
+  assert.match(error.message, /^from is "x{200}"; expected /)
+})
