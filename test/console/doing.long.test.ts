@@ -226,6 +226,24 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
       .finally(() => consumer.disconnect())
   })
 
+  test('the group with the empty name has a page, and a mistyped number says what is expected', async () => {
+    await createTopic(cluster, 'nameless')
+    await produce(cluster, 'nameless', [{ value: 'a' }, { value: 'b' }])
+    await commit(cluster, '', 'nameless', [1])
+    await using visit = await open('topics/nameless/groups')
+    await visit.page.getByRole('link', { name: '""', exact: true }).click()
+    await visit.sees(/Groups \/ ""/, 'h1')
+    await visit.rows('Offsets', ([row]) => row!.slice(2, 5).join() === '1,2,1')
+    await visit.press('Reset offsets')
+    await visit.choose('Go on from', 'shift')
+    await visit.fill({ 'Records; negative: back': 'one' })
+    await visit.sees(/A whole number is expected/)
+    await visit.fill({ 'Records; negative: back': '-1' })
+    await visit.rows('Preview', rows => rows.join() === 'nameless-0,1,0')
+    await visit.press('Reset')
+    await visit.rows('Offsets', ([row]) => row!.slice(2, 5).join() === '0,2,2')
+  })
+
   test('10,000 topics are sorted by size over all pages', async () => {
     const controller = await cluster.controller()
     const names = Array.from({ length: 10_000 }, (_, i) => `many-${String(i).padStart(4, '0')}`)

@@ -96,6 +96,22 @@ describe('the console reads and writes records', unlessInstalled(CHROMIUM), () =
     await visit.sees(/^Quorum$/, 'h1')
   })
 
+  test('a mistyped address shows what it can, and a closed record leaves no page twice in the history', async () => {
+    await using visit = await open('brokers/one')
+    await visit.sees(/Broker one/, 'h1')
+    await visit.go('topics/orders/nothing?record=x')
+    await visit.rows('Records')
+    assert.equal(await visit.page.locator('dialog').count(), 0)
+
+    await visit.go('topics')
+    await visit.page.getByRole('link', { name: 'orders' }).click()
+    await openRow(visit)
+    await visit.press('Close')
+    await visit.page.waitForURL(/#\/topics\/orders$/)
+    await visit.page.goBack()
+    await visit.sees(/^Topics$/, 'h1')
+  })
+
   test('a number of 64 bits is shown, copied and exported digit by digit', async () => {
     const value = '{"id":9007199254740993,"price":1.10}'
     await topicWith('digits', [{ value }])

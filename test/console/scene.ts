@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
-import type { Cluster } from '../cluster/processes.ts'
-import { patientClient } from '../kafka/kafka-cluster.ts'
+import { findCoordinator } from '../../src/protocol/kafka/apis/find-coordinator.ts'
+import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
+import { type Cluster, until } from '../cluster/processes.ts'
+import { kafkaPort } from '../kafka/kafka-cluster.ts'
+import { RawClient } from '../kafka/raw-client.ts'
 
 /** Writes records through a metadata node. Returns their places. */
 export async function produce(cluster: Cluster, topic: string, records: readonly object[]): Promise<any[]> {
@@ -35,12 +38,27 @@ export async function commit(
   topic: string,
   offsets: readonly number[],
 ): Promise<void> {
-  const admin = (await patientClient(cluster)).admin()
-  await admin.connect()
-  await admin.setOffsets({
-    groupId,
-    topic,
-    partitions: offsets.map((offset, partition) => ({ partition, offset: `${offset}` })),
+  const partitions = offsets.map((committedOffset, partitionIndex) => ({
+    partitionIndex,
+    committedOffset,
+    committedLeaderEpoch: -1,
+    committedMetadata: '',
+  }))
+  const nobody = { generationId: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1 }
+  await until(`${groupId} has committed`, async () => {
+    const key = { key: groupId, keyType: 0, coordinatorKeys: [] }
+    const { errorCode, port } = await askAt(await kafkaPort(cluster), findCoordinator, 3, key)
+    if (errorCode !== 0) return false
+    const { topics } = await askAt(port, offsetCommit, 8, {
+      groupId,
+      ...nobody,
+      topics: [{ name: topic, partitions }],
+    })
+    return topics[0].partitions.every((one: any) => one.errorCode === 0)
   })
-  await admin.disconnect()
+}
+
+async function askAt(port: number, ...request: Parameters<RawClient['ask']>): Promise<any> {
+  const client = await RawClient.connect(port)
+  return client.ask(...request).finally(() => client.close())
 }
