@@ -1,7 +1,8 @@
 // How long until the console shows something, and what does it cost a node? npm run bench -- console [--topics N,...]
 //
 // A browser with an empty cache opens a metadata node that is not the controller. Every topic has a record. Then ten browsers keep the first
-// page and the list of topics open, while the node's processor time and its longest turn of the event loop are measured. Needs chromium.
+// page and the list of topics open, while the node's processor time and its longest turn of the event loop are measured. At last, one
+// browser shows how soon an open page follows what happens. Needs chromium.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,10 +10,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser } from 'playwright-core'
 import { bundleProgram, writeConsole } from '../scripts/bundle.ts'
 import { table } from '../src/cli/table.ts'
-import { ask, Cluster, type NodeProcess } from '../test/cluster/processes.ts'
+import { ask, type Cluster, type NodeProcess } from '../test/cluster/processes.ts'
 import { launch, Visit } from '../test/console/browser.ts'
 import { produce } from '../test/console/scene.ts'
-import { createTopic } from '../test/kafka/kafka-cluster.ts'
+import { createTopic, startKafkaCluster } from '../test/kafka/kafka-cluster.ts'
+import { liveTimes } from './lib/console-live.ts'
 import { cpuSeconds, machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { cellOf } from './lib/rows.ts'
@@ -59,7 +61,7 @@ async function loadOf(nodes: readonly NodeProcess[]): Promise<number[]> {
 }
 
 async function measure(browser: Browser, count: number): Promise<Record<string, number | null>> {
-  await using cluster = await Cluster.start({ metadata: 3, storage: 3 })
+  await using cluster = await startKafkaCluster(3, [], 3)
   await fill(cluster, count)
   const controller = await cluster.controller()
   const node = cluster.metadata.find(one => one !== controller)!
@@ -105,7 +107,8 @@ async function measure(browser: Browser, count: number): Promise<Record<string, 
     'the controller: with ten consoles': cellOf([busyController!]),
     'a storage node: idle': cellOf([idleStorage!]),
     'a storage node: with ten consoles': cellOf([busyStorage!]),
-    'longest turn of the node, ms': cellOf([longest]),
+    'longest turn of the node, ms (0: under 5)': cellOf([longest]),
+    ...(await liveTimes(browser, cluster, node, rounds)),
   }
 }
 
