@@ -255,8 +255,11 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
   })
 
   test('when its node is killed, the page keeps the last state with its age, links to the others, and goes on by itself', async () => {
-    await using visit = await Visit.open(browser, follower.url, 'topics')
-    await visit.sees(/orders/)
+    await using visit = await Visit.open(browser, follower.url)
+    // The age and the other nodes are known from the same answer as the verdict.
+    await visit.sees(/is served/, 'h1')
+    await visit.go('topics')
+    await visit.rows('Topics')
     await follower.end('SIGKILL')
     await visit.sees(/No answer for \d+ s[\s\S]*orders/)
     const links = await visit.page.locator('.silence a').evaluateAll(all => all.map((link: any) => link.href))
