@@ -279,6 +279,6 @@ test('records that come over REST get the codec of their topic', async () => {
 
 test('an error repeats only the start of a long place to go on from', async () => {
   await write('mistyped', 1, numbers(1))
-  const { error } = (await (await served(`${urlOf('mistyped')}?from=${'x'.repeat(5_000)}`)).json()) as any
-  assert.match(error.message, /^from is "x{200}"; expected /)
+  const answer = await served(`${urlOf('mistyped')}?from=${'x'.repeat(5_000)}`)
+  assert.match(JSON.parse(await answer.text()).error.message, /^from is "x{200}"; expected /)
 })
