@@ -267,6 +267,7 @@ export class Broker {
     })
     this.#followers.add(session)
 
+    if (this.#isStopping) session.end('this storage node is stopping')
     const number = ++this.#sessions
     return {
       respond: (name, body) =>

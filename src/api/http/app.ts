@@ -11,6 +11,7 @@ import { OpenApi } from './open-api.ts'
 import type { OwnHosts } from './own-hosts.ts'
 import { bodyOf, type Problem, problemOf } from './problem.ts'
 import type { RequestMeasures } from './request-measures.ts'
+import { endUpgradedOnClose } from './upgraded-connections.ts'
 import { validatorFor } from './validation.ts'
 
 export const BODY_BYTES_MAX = 1024 * 1024
@@ -85,6 +86,7 @@ export async function createApp(options: AppOptions): Promise<FastifyInstance> {
   malformed.watch(app)
   options.requests.watch(app)
   new ConnectionBound(options.onCrowd).watch(app)
+  endUpgradedOnClose(app)
   answerInTurn(app)
   // An expectation that we do not know is ignored, as RFC 9110 allows.
   app.server.on('checkExpectation', (request, response) => app.server.emit('request', request, response))

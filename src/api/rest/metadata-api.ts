@@ -223,8 +223,6 @@ export async function metadataApi(
     onProblem: (problem: Problem, reply: FastifyReply): Problem =>
       pointToController(context, problem, (name, value) => void reply.header(name, value)),
   })
-  // Nothing else listens for errors of an upgraded socket: one without a listener would end the process.
-  app.server.on('upgrade', (_, socket) => socket.on('error', () => {}))
 
   identifyCallers(app, {
     ...context,

@@ -251,7 +251,6 @@ export async function startStorageServer(
       // Other brokers lead before this one stops serving.
       await node.stop()
 
-      // REST waits for the connections of followers, and so closes after the broker has ended them.
       coordinators.stop()
       await kafka.stop()
       space.stop()
@@ -368,8 +367,6 @@ function acceptReplicas(
   security: Security,
 ): void {
   app.server.on('upgrade', (request, socket, head) => {
-    // The HTTP server does not handle errors of an upgraded socket. Without a listener, an error would end the process.
-    socket.on('error', () => {})
     if (!admitsStream(security, request, 'storage')) return
     replication.accept(request, socket as Socket, head, {
       refusal: () => null,
