@@ -4,14 +4,17 @@
 import { after } from 'node:test'
 import { isMainThread } from 'node:worker_threads'
 import { pool } from '../src/base/memory-pool.ts'
+import { makeExitSafe } from '../src/server/safe-exit.ts'
 
 /** Time for the hooks of the test files, which stop whole clusters: they run after the hook below. */
 const HOOKS_MS = 60_000
 
-if (isMainThread && process.env.NODE_TEST_CONTEXT !== undefined)
+if (isMainThread && process.env.NODE_TEST_CONTEXT !== undefined) {
+  makeExitSafe()
   after(() => {
     setTimeout(() => process.exit(), HOOKS_MS).unref()
   })
+}
 
 // Tests fail if anybody reads memory that was given back. Their batches are small, so small pieces are used again too.
 pool.limits = { ...pool.limits, pieceBytesMin: 64, spoils: true }

@@ -7,10 +7,12 @@ import { RequestFailed } from './cli/rest-client.ts'
 import { createProgram } from './program.ts'
 import { NODE_COMMANDS } from './server/commands.ts'
 import { die, EXIT, endWithReader } from './server/process.ts'
+import { makeExitSafe } from './server/safe-exit.ts'
 
 /** Read before the command line is parsed, so that a mistake in it is told in the same way as everything else. */
 const asJson = process.argv.includes('--json')
 
+makeExitSafe()
 const program = createProgram({ asJson })
 // Files of a node (data, keys, sockets) are for its own user alone.
 process.umask(0o077)
