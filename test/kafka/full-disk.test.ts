@@ -126,6 +126,8 @@ test(
 
     const filler = join(full.folder, 'something-else')
     writeFileSync(filler, Buffer.alloc(180 * MIB))
+    // On its way the disk is nearly full. Then the broker leads no more, but still copies.
+    await until('the broker copies nothing', async () => full.logged('disk.full').length > 0)
     await isLedBy(102, 2)
     await write(other, ORDER)
     await isLedBy(102, 1)
