@@ -72,6 +72,8 @@ export class NodeProcess {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
     endWithUs(this.#child)
+    runningNodes.add(this)
+    this.#child.once('exit', () => runningNodes.delete(this))
 
     const keep = (chunk: Buffer): void => {
       this.output = (this.output + chunk.toString()).slice(-100_000)
@@ -89,15 +91,16 @@ export class NodeProcess {
   /** Sends a signal and waits until the process has ended. Returns the exit code, null after a signal. */
   async end(signal: 'SIGKILL' | 'SIGTERM'): Promise<number | null> {
     if (!this.running) return this.#child?.exitCode ?? null
-    const over = once(this.#child!, 'close')
     this.#child!.kill(signal)
-    await over
-    return this.#child!.exitCode
+    return this.ended()
   }
 
-  /** Waits until the process ends by itself; returns its exit code. */
+  /** Waits until the process has ended; returns its exit code. Fails with its log if it does not end. */
   async ended(): Promise<number | null> {
-    if (this.running) await once(this.#child!, 'close')
+    if (!this.running) return this.#child!.exitCode
+    await once(this.#child!, 'close', { signal: AbortSignal.timeout(WAIT_MS) }).catch(cause => {
+      throw new Error(`${this.kind} ${this.entry.id} does not end${lastLogs([this])}`, { cause })
+    })
     return this.#child!.exitCode
   }
 
@@ -118,6 +121,16 @@ export class NodeProcess {
   wake(): void {
     this.#child!.kill('SIGCONT')
   }
+}
+
+const runningNodes = new Set<NodeProcess>()
+
+/** Returns the ends of the logs of nodes. A rare failure must explain itself: it may not be seen again. */
+function lastLogs(nodes: Iterable<NodeProcess>): string {
+  return Array.from(nodes, ({ kind, entry, output }) => {
+    const lines = output.trimEnd().split('\n').slice(-5)
+    return `\n${kind} ${entry.id}:\n${lines.map(line => line.slice(0, 300)).join('\n')}`
+  }).join('')
 }
 
 const children = new Set<ChildProcess>()
@@ -183,10 +196,10 @@ export async function until<T>(
       if (!(error instanceof TypeError)) throw error
       fault = error
     }
-    if (performance.now() > end)
-      throw new Error(`waited ${timeoutMs} ms for: ${typeof what === 'string' ? what : what()}`, {
-        cause: fault,
-      })
+    if (performance.now() > end) {
+      const awaited = typeof what === 'string' ? what : what()
+      throw new Error(`waited ${timeoutMs} ms for: ${awaited}${lastLogs(runningNodes)}`, { cause: fault })
+    }
     await pause(pauseMs)
   }
 }
