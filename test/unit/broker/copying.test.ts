@@ -267,3 +267,13 @@ test('storage nodes ask each other so much at a time as a session takes, and the
   assert.deepEqual(answers.map(String), numbers)
   assert.ok(most > 1 && most < 64, `${most} at a time`)
 })
+
+test('a broker that is stopping ends a session that begins: its records are being closed', async () => {
+  await using brokers = new Brokers()
+  await brokers.start(1)
+  await brokers.start(2)
+  brokers.broker(2).peers.serve('echo', async body => [body])
+  const stopped = brokers.broker(2).stop()
+  assert.equal(await brokers.broker(1).peers.ask(2, 'echo', Buffer.from('anybody?')), null)
+  await stopped
+})
