@@ -1,5 +1,7 @@
 // Installs Apache Kafka with its tools into .dmq/, for tests and benchmarks that use it. Needs Java 17 and Maven.
 import { installConnect, installKafka } from './kafka.ts'
+import { installOldKafka } from './old-kafka.ts'
 
 installKafka()
 installConnect()
+installOldKafka()

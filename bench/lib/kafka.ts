@@ -21,7 +21,7 @@ const CONNECT_LIBRARY = join('.dmq', `connect-${CONNECT_VERSION}`)
 const WITHOUT_LIBRARIES =
   '<exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>'
 
-function dependency(name: string, version: string, more = ''): string {
+export function dependency(name: string, version: string, more = ''): string {
   return `<dependency><groupId>org.apache.kafka</groupId><artifactId>${name}</artifactId><version>${version}</version>${more}</dependency>`
 }
 
@@ -40,7 +40,7 @@ export function installConnect(): void {
   )
 }
 
-function install(library: string, dependencies: readonly string[]): void {
+export function install(library: string, dependencies: readonly string[]): void {
   const done = join(library, 'done')
   const list = dependencies.join('')
   if (existsSync(done) && readFileSync(done, 'utf8') === list) return
@@ -132,7 +132,7 @@ async function startBroker(
   return new Member(port, () => spawn('java', command, { stdio: ['ignore', log, log] }))
 }
 
-function listens(port: number): Promise<true | null> {
+export function listens(port: number): Promise<true | null> {
   return new Promise(resolve => {
     const socket = connect(port, HOST, () => resolve(true))
     socket.on('error', () => resolve(null))

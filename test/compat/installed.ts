@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { KAFKA_LIBRARY } from '../../bench/lib/kafka.ts'
+import { OLD_KAFKA_LIBRARY } from '../../bench/lib/old-kafka.ts'
 
 /** A program that tests need, and that is no package of npm: `.ci/clients` installs it. */
 export type Program = { readonly name: string; readonly isInstalled: () => boolean }
@@ -8,6 +9,11 @@ export type Program = { readonly name: string; readonly isInstalled: () => boole
 export const APACHE_KAFKA: Program = {
   name: 'Apache Kafka',
   isInstalled: () => existsSync(join(KAFKA_LIBRARY, 'done')),
+}
+
+export const OLD_KAFKA: Program = {
+  name: 'Apache Kafka 2.8',
+  isInstalled: () => existsSync(join(OLD_KAFKA_LIBRARY, 'done')),
 }
 
 /** The folder of kaskade, a console, with its Python. */

@@ -123,6 +123,8 @@ export class KafkaSource implements Source {
       ).topics)
         for (const { partitionIndex, errorCode, ...at } of partitions) {
           const key = nameOf({ topic: name, partition: partitionIndex })
+          // Records from before Kafka 0.10 have no times. Their partition stops when it is read, and no other.
+          if (timestamp >= 0 && errorCode === KAFKA_ERRORS.UNSUPPORTED_FOR_MESSAGE_FORMAT) continue
           if (errorCode !== KAFKA_ERRORS.NONE)
             throw new Later(`${key}: the source says ${errorNameOf(errorCode)}`)
           found.set(key, at)
