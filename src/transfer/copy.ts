@@ -61,6 +61,7 @@ export class Copy {
   readonly #partitions = new Map<string, PartitionCopy>()
   /** By their names at the source. */
   readonly #planned = new Map<string, PlannedTopic>()
+  readonly #sourceConfigs = new Map<string, Config>()
   readonly #refused = new Map<string, string>()
   readonly #told = new Set<string>()
   /** Whether the target had topics at the first look. */
@@ -203,6 +204,7 @@ export class Copy {
     const { now, acceptsRetention } = this.#options
     const facts = await this.#insist(() => this.#source.facts(source))
     if (typeof facts === 'string') return this.#refuse(source.name, facts) ?? null
+    this.#sourceConfigs.set(source.name, facts.config)
     const given = { ...facts.config, ...this.#options.config }
     const { config, notes } = this.#target.isCluster ? configFor(given) : { config: given, notes: [] }
     for (const note of [
@@ -227,6 +229,7 @@ export class Copy {
     for (let before = -1; ; ) {
       const due = nodeClock.monotonic() + COMMIT_MS
       await this.#lanes.run(this.partitions, () => signal?.aborted === true || nodeClock.monotonic() > due)
+      if (this.#source.isCluster && this.#target.isCluster) this.#warnOfMissedTombstones()
       if (signal?.aborted || this.partitions.every(({ isDone }) => isDone)) break
       await this.#target.commit({})
       if (this.totals.bytes > before) patience.moved()
@@ -261,6 +264,17 @@ export class Copy {
       this.#tell(`group ${groupId} has members at the target, and is left alone`)
     for (const copy of this.partitions.filter(({ source }) => source.end < source.written))
       this.#tell(`${nameOf(copy)}: a transaction is open at the source. The copy waits before it`)
+  }
+
+  /** Unlike a folder, a cluster does not know when it was last up to date. The time of its last record stands for that. */
+  #warnOfMissedTombstones(): void {
+    const compacted = this.partitions.filter(({ compactedAfter }) => compactedAfter !== null)
+    for (const [topic, copies] of Map.groupBy(compacted, copy => copy.topic)) {
+      const oldest = copies.map(copy => copy.compactedAfter!).reduce((a, b) => Math.min(a, b))
+      const warning = tombstoneWarning(this.#sourceConfigs.get(topic)!, oldest, this.#options.now())
+      if (warning !== null) this.#tell(`${topic}: ${warning}`)
+    }
+    for (const copy of compacted) copy.compactedAfter = null
   }
 
   settings(): Promise<readonly string[]> {

@@ -52,6 +52,8 @@ export type Read =
 
 /** Where records come from. Methods throw {@link FatalError} for what trying again cannot mend, and other errors for what it may. */
 export interface Source {
+  /** True: it may compact between two runs. */
+  readonly isCluster: boolean
   /** `names`: topics that have to be there. `refused`: a line for each one that is not. */
   topics(
     isWanted: (name: string) => boolean,

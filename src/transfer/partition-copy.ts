@@ -39,6 +39,10 @@ export class PartitionCopy implements Place {
   fault: string | null = null
   /** The time of the newest record that this run has copied. */
   newest: number | null = null
+  /** The time of the last record of an earlier run, if the source has removed some of those that came before this run. */
+  compactedAfter: number | null = null
+  /** That time, and the end of the source when this run began. */
+  #resumed: { readonly time: number; readonly end: number } | null = null
   #untilOffset = Number.POSITIVE_INFINITY
   /** A record that the source has to show again, before anything is added. */
   #toCheck: LastRecord | null = null
@@ -107,6 +111,7 @@ export class PartitionCopy implements Place {
     this.#epoch = isOwn ? this.#pending.epoch : -1
     this.#pending = { end: -1, epoch: -1 }
     this.#toCheck = last ?? null
+    if (last !== undefined) this.#resumed = { time: last.time, end: this.source.end }
     this.end = end
     // Otherwise another command may have gone beyond what this one knows of the source.
     if (end <= this.source.written) this.follow(this.source)
@@ -146,6 +151,9 @@ export class PartitionCopy implements Place {
         this.#untilOffset = read
         break
       }
+      const hasHoles = recordCountOf(batch) <= lastOffsetOf(batch) - Math.min(read, baseOffsetOf(batch))
+      if (hasHoles && this.#resumed !== null && read < this.#resumed.end)
+        this.compactedAfter = this.#resumed.time
       epoch = leaderEpochOf(batch)
       read = lastOffsetOf(batch) + 1
       if (!hasRecords) continue

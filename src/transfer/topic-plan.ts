@@ -33,7 +33,7 @@ export function retentionLoss(config: Config, { oldest, bytes }: TopicFacts, now
 export function tombstoneWarning(config: Config, copiedAt: number | undefined, now: number): string | null {
   const isLate = copiedAt !== undefined && now - copiedAt > configNumber(config, 'delete.retention.ms')
   return isLate && configList(config, 'cleanup.policy').includes('compact')
-    ? `it was last copied at ${timeText(copiedAt)}, longer ago than its delete.retention.ms: keys that were deleted since may live on in the copy`
+    ? `its copy had stood at ${timeText(copiedAt)}, longer ago than its delete.retention.ms: keys that were deleted since may live on in the copy`
     : null
 }
 

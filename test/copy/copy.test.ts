@@ -19,9 +19,11 @@ import { batch } from '../../referee/cases/requests.ts'
 import { covers } from '../../src/protocol/kafka/copied-batches.ts'
 import { PIECES, piecesBytes } from '../../src/protocol/rest/copy-schemas.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
+import { ClusterTarget } from '../../src/transfer/cluster-target.ts'
 import { ask, dmq, freePorts, until } from '../cluster/processes.ts'
 import { createTopic, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { SecureCluster } from '../security/secure-cluster.ts'
+import { copied, OneTopic } from '../unit/transfer/scene.ts'
 import { batchOfValues, clientOf, consumed, copy, refusedCopy, startCopy, topicOfBatches } from './copying.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-copy-'))
@@ -187,6 +189,29 @@ test('a log that begins at 5,000,000, inside a batch, begins there on all replic
       const { body } = await ask('GET', `http://${host}:${port}/api/v1/storage/partitions/late/0`)
       return body.logStartOffset === 5_000_000 && body.leo === 5_000_002
     })
+})
+
+test('a standby warns if the source has compacted what came during a pause longer than its tombstones last', async () => {
+  await using target = await startCluster()
+  const notesOf = async (name: string, { days = 2, hole = 1, policy = 'compact' }) => {
+    const source = Object.assign(new OneTopic(), { config: { 'cleanup.policy': policy } })
+    const [timestamp, to] = [Date.now(), new ClusterTarget([target.restUrl], {}, 120_000)]
+    const options = {
+      groups: null,
+      renamed: new Map([['t', name]]),
+      now: () => timestamp + days * 86_400_000,
+    }
+    source.add(['a'], { timestamp }).end += 1
+    const first = await copied(source.add(['b'], { timestamp }), to, options)
+    source.end += hole
+    const second = await copied(source.add(['c'], { timestamp }), to, options).finally(() => to.close())
+    assert.deepEqual([first.notes, second.faults, second.copy.totals.records], [[], [], 1])
+    return second.notes.join()
+  }
+  assert.match(await notesOf('late', {}), /^t: .*keys that were deleted since may live on/)
+  assert.equal(await notesOf('soon', { days: 0.5 }), '')
+  assert.equal(await notesOf('whole', { hole: 0 }), '')
+  assert.equal(await notesOf('plain', { policy: 'delete' }), '')
 })
 
 test('mistakes in the command line end it before anything is written', async () => {

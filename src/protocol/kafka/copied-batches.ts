@@ -11,6 +11,7 @@ import {
   NO_PRODUCER,
   stamp,
   TRANSACTIONAL,
+  timeOf,
   writeI64,
 } from './record-batch.ts'
 import { type ReadRecord, recordBytes, recordsIn, sealedBatch } from './records.ts'
@@ -22,7 +23,7 @@ export const SPAN_MAX = 2 ** 31 - 1
 const NOBODY = { producerId: NO_PRODUCER, producerEpoch: 0 }
 
 /** The newest record of a copy, by which the next run sees that its source is still the same. */
-export type LastRecord = { readonly offset: number; readonly digest: string }
+export type LastRecord = { readonly offset: number; readonly digest: string; readonly time: number }
 
 /**
  * Takes the producer out of a committed batch, in place; its records stay as they are. Both clusters count producer ids from 0, so the first batch of a
@@ -92,5 +93,6 @@ export async function recordDigest(batch: Buffer, offset?: number): Promise<Last
   return {
     offset: record.offset,
     digest: crc32c(recordBytes(record, 0, record.timestamp)).toString(16),
+    time: timeOf(batch),
   }
 }

@@ -63,7 +63,9 @@ export const CopyAnswer = Type.Object({
         Type.Integer({ description: 'all before it is committed. Left out: ask again, at the leader' }),
       ),
       why: Type.Optional(Type.String()),
-      last: Type.Optional(Type.Object({ offset: Type.Integer(), digest: Type.String() })),
+      last: Type.Optional(
+        Type.Object({ offset: Type.Integer(), digest: Type.String(), time: Type.Number() }),
+      ),
     }),
   ),
 })

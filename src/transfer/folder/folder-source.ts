@@ -30,6 +30,7 @@ type Position = { readonly file: LogFile; readonly position: number; readonly of
 
 /** A backup, as it was when it was opened. Every batch that is read is checked. */
 export class FolderSource implements Source {
+  readonly isCluster = false
   readonly #disk: AsyncDisk
   readonly #folder: string
   readonly #manifest: Manifest

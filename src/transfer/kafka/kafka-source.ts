@@ -42,6 +42,7 @@ type Known = {
 
 /** A cluster that speaks Kafka's protocol, read as by a consumer of committed records. */
 export class KafkaSource implements Source {
+  readonly isCluster = true
   readonly #client: KafkaClient
   readonly #known = new Map<string, Known>()
 

@@ -12,6 +12,7 @@ export const FOLDER = '/backup'
 
 /** The topic `t` with one partition, of which each read gives one batch. */
 export class OneTopic implements Source {
+  isCluster = true
   batches: Buffer[] = []
   aborted: { producerId: number; firstOffset: number }[] = []
   config: Config = {}
