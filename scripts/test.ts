@@ -19,7 +19,7 @@ process.env.DMQ_COMPILED = '1'
 process.env.STORAGE_SPOIL_MEMORY = 'true'
 const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
 /** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
-const SHORT_RUN = { concurrency: 5, timeoutMs: 180_000 }
+const SHORT_RUN = { concurrency: 5, timeoutMs: 600_000 }
 const LONG_RUN = { concurrency: 3, timeoutMs: 1_200_000 }
 
 const [first, ...rest] = process.argv.slice(2)

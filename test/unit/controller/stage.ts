@@ -8,7 +8,7 @@ import type { Broker } from '../../../src/metadata/broker.ts'
 import type { RecoveryProof } from '../../../src/metadata/commands/register-broker.ts'
 import type { Image } from '../../../src/metadata/image.ts'
 import { MetadataState } from '../../../src/metadata-node/metadata-state.ts'
-import { renderTopic } from '../../../src/protocol/rest/metadata-json.ts'
+import { renderPartition } from '../../../src/protocol/rest/metadata-json.ts'
 import type { PartitionView } from '../../../src/protocol/rest/schemas.ts'
 import { FakeClock, settle } from '../consensus/fake-clock.ts'
 
@@ -158,7 +158,7 @@ export class Stage {
 
   partition(topicName: string, id = 0): PartitionView {
     const { image } = this.metadata
-    return renderTopic(image, image.topic(topicName)!).partitions[id]!
+    return renderPartition(image, image.partition(image.topic(topicName)!.rows[id]!))
   }
 
   /** Returns the proposal with which the leader of the partition makes `members` its ISR. */

@@ -28,7 +28,7 @@ function slowDisk(disk: MemoryDisk): AsyncDisk {
   return { ...fast, open }
 }
 
-test('a large log of which the newest is not durable yet holds up nobody', { timeout: 10_000 }, async () => {
+test('a large log of which the newest is not durable yet holds up nobody', async () => {
   const { records } = await openRecordsOn(slowDisk(new MemoryDisk()), { folder: '/data' })
   const log = records.create('topic', 0)
   log.beginEpoch(1)

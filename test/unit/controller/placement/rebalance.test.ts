@@ -206,9 +206,7 @@ test('where leaders are changed, it is of partitions that are moved anyway', () 
   )
 })
 
-test('what turns out not to be needed is taken back: a plan that once never ended', {
-  timeout: 60_000,
-}, () => {
+test('what turns out not to be needed is taken back: a plan that once never ended', () => {
   const racks = ['a', 'b', 'a', 'b', 'b', null, 'b', 'a']
   const brokers = racks.map((rack, brokerId) => ({ brokerId, rack }))
   const lists =

@@ -81,7 +81,8 @@ test('whichever sector of the journal is bad, the partitions that lack something
     const { disk, content } = await history(seed)
     for (const name of disk.list(JOURNAL).filter(each => each.endsWith('.journal'))) {
       const path = `${JOURNAL}/${name}`
-      for (let at = 0; at < disk.readFile(path).length; at += SECTOR_BYTES) {
+      const { length } = disk.readFile(path)
+      for (let at = 0; at < length; at += SECTOR_BYTES) {
         const where = `seed ${seed}, ${name} at ${at}`
         const { records, lost, failures } = await openRecordsOn(
           withBadSector(disk.killed(), path, at),
