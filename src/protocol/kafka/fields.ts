@@ -70,6 +70,7 @@ export class Field<T> {
     return new Field(this.make, this.initial, { ...this, tag, from })
   }
 
+  /** Compiles code, so keep the result. */
   codec(version: number, flexible: boolean): Codec<T> {
     return this.make({ version, flexible, nullable: version >= this.nullFrom })
   }
@@ -229,6 +230,19 @@ export function struct<F extends Fields>(fields: F): Field<Message<F>> {
   return new Field<Message<F>>(shape => structCodec(fields, initial, shape), initial as Message<F>).madeOf({
     fields,
   })
+}
+
+/** Returns the codec of a version. It is made when the version is first used. */
+export function byVersion<F extends Fields>(
+  fields: F,
+  flexible: number,
+): (version: number) => Codec<Message<F>> {
+  const message = struct(fields)
+  const codecs: Codec<Message<F>>[] = []
+  return version => {
+    codecs[version] ??= message.codec(version, version >= flexible)
+    return codecs[version]
+  }
 }
 
 /** A struct that may be missing. A byte before it says whether it is there (KIP-893). */

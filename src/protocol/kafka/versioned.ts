@@ -1,16 +1,14 @@
-import { type Codec, type Fields, type Message, struct } from './fields.ts'
+import { byVersion, type Codec, type Fields, type Message } from './fields.ts'
 import { WireReader } from './wire-reader.ts'
 import { WireWriter } from './wire-writer.ts'
 
 /** A key or a value in an internal topic: it begins with its version. */
 export class Versioned<F extends Fields> {
-  readonly #fields: ReturnType<typeof struct<F>>
-  readonly #flexible: number
+  readonly #codec: (version: number) => Codec<Message<F>>
 
   /** `flexible`: the first flexible version. */
   constructor(fields: F, flexible = Number.POSITIVE_INFINITY) {
-    this.#fields = struct(fields)
-    this.#flexible = flexible
+    this.#codec = byVersion(fields, flexible)
   }
 
   read(bytes: Buffer): Message<F> {
@@ -23,9 +21,5 @@ export class Versioned<F extends Fields> {
     writer.i16(version)
     this.#codec(version).write(writer, message)
     return Buffer.concat(writer.finish())
-  }
-
-  #codec(version: number): Codec<Message<F>> {
-    return this.#fields.codec(version, version >= this.#flexible)
   }
 }

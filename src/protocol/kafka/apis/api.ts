@@ -1,5 +1,4 @@
-import type { Codec } from '../fields.ts'
-import { type Fields, type Message, struct, text, uuid } from '../fields.ts'
+import { byVersion, type Codec, type Fields, type Message, struct, text, uuid } from '../fields.ts'
 
 /** One API of Kafka's protocol: its number, the versions that are served, and the messages of each. */
 export type Api<Request extends Fields = Fields, Response extends Fields = Fields> = {
@@ -45,16 +44,6 @@ export function api<Request extends Fields, Response extends Fields>(
     blank: struct(definition.response).initial,
     request: byVersion(definition.request, flexible),
     response: byVersion(definition.response, flexible),
-  }
-}
-
-/** Returns the codec of a version. It is made when the version is first used. */
-function byVersion<F extends Fields>(fields: F, flexible: number): (version: number) => Codec<Message<F>> {
-  const message = struct(fields)
-  const codecs: Codec<Message<F>>[] = []
-  return version => {
-    codecs[version] ??= message.codec(version, version >= flexible)
-    return codecs[version]
   }
 }
 
