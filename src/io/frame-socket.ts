@@ -59,6 +59,7 @@ export class FrameSocket {
   /** Lets frames arrive in memory of the {@link pool}, which their receiver may release. To be called before the first byte. */
   readIntoPool(): void {
     const frames = new PooledFrames({
+      lengthOf: head => head.readUInt32LE(),
       isTaken: length => this.#isTaken(length),
       arrived: frame => void (this.#finished || this.#socket.destroyed || this.#onFrame(frame)),
     })

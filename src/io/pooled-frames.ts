@@ -2,12 +2,14 @@ import { pool } from '../base/memory-pool.ts'
 import type { InPlaceReader } from './in-place-reads.ts'
 
 export type PooledFramesParts = {
+  /** Reads the four bytes before a frame. */
+  readonly lengthOf: (head: Buffer) => number
   /** False: a frame of this length ends the stream. */
   readonly isTaken: (length: number) => boolean
   readonly arrived: (frame: Buffer) => void
 }
 
-/** Reads the frames of a {@link FrameSocket} into memory of the pool. It takes that when the length is announced, so the other side must be trusted. */
+/** Reads frames into memory of the pool. It takes that when the length is announced, so the other side must be trusted. */
 export class PooledFrames implements InPlaceReader {
   readonly #parts: PooledFramesParts
   readonly #length = Buffer.alloc(4)
@@ -36,8 +38,9 @@ export class PooledFrames implements InPlaceReader {
     const whole = this.#target
     this.#read = 0
     this.#target = this.#length
-    if (whole !== this.#length) this.#parts.arrived(whole)
-    else if (this.#parts.isTaken(whole.readUInt32LE())) this.#target = pool.take(whole.readUInt32LE())
+    const { lengthOf, isTaken, arrived } = this.#parts
+    if (whole !== this.#length) arrived(whole)
+    else if (isTaken(lengthOf(whole))) this.#target = pool.take(lengthOf(whole))
     else return false
     return true
   }

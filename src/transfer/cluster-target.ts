@@ -1,4 +1,5 @@
 import { FatalError, messageOf } from '../base/errors.ts'
+import { pool } from '../base/memory-pool.ts'
 import { httpUrl } from '../base/node-address.ts'
 import { HttpClient, type HttpOptions, type HttpRequest, isUntrusted } from '../io/http-client.ts'
 import { COPY_OF } from '../metadata/topic-config.ts'
@@ -160,14 +161,12 @@ export class ClusterTarget implements Target {
     const answers = Array.from(byNode, async ([node, some]) => {
       if (node === undefined) return []
       const url = `${node}/api/v1/storage/copies/${topic}?of=${encodeURIComponent(origin)}`
-      return (
-        await this.#send<CopyAnswer>({
-          method: 'POST',
-          url,
-          body: piecesBytes(some),
-          headers: { 'content-type': PIECES },
-        })
-      ).partitions
+      const body = piecesBytes(some, bytes => pool.take(bytes))
+      const headers = { 'content-type': PIECES }
+      const { partitions } = await this.#send<CopyAnswer>({ method: 'POST', url, body, headers })
+      // After a failure the socket may still be sending it, so then it is left to the collector.
+      pool.release(body)
+      return partitions
     })
     return new Map((await Promise.all(answers)).flat().map(one => [one.partition, one]))
   }

@@ -1,3 +1,4 @@
+import type { Loan } from '../base/memory-pool.ts'
 import type { LastRecord } from '../protocol/kafka/copied-batches.ts'
 import type { AbortedFrom } from '../protocol/kafka/fetched-batches.ts'
 import type { CopiedGroup, Piece } from '../protocol/rest/copy-schemas.ts'
@@ -64,8 +65,8 @@ export interface Source {
   groups(): Promise<SourceGroup[]>
   /** Commands of `dmq` for the ACLs, quotas and configs of the cluster. */
   settings(): Promise<readonly string[]>
-  /** Returns something for each, in the same order: `bytesMax` in all, or one batch. */
-  read(wanted: readonly Wanted[], bytesMax: number): Promise<Read[]>
+  /** Returns something for each, in the same order: `bytesMax` in all, or one batch. Batches are good until `loan` ends. */
+  read(wanted: readonly Wanted[], bytesMax: number, loan?: Loan): Promise<Read[]>
   close(): void
 }
 
@@ -89,7 +90,7 @@ export interface Target {
   topics(): Promise<ReadonlyMap<string, TargetTopic>>
   /** Creates the topic, or gives it more partitions. */
   ensure(topic: NewTopic, isNew: boolean): Promise<void>
-  /** Returns something for each piece, in the same order. Null: the topic takes no more. */
+  /** Returns something for each piece, in the same order, and keeps no batch. Null: the topic takes no more. */
   append(topic: string, origin: string, pieces: readonly Piece[]): Promise<Appended[] | null>
   /** Makes what was appended count, with these groups. `whole`: topics that are up to date. Returns the groups that were left alone. */
   commit(state: {

@@ -1,4 +1,5 @@
 import { inParallel } from '../base/in-parallel.ts'
+import { Loan } from '../base/memory-pool.ts'
 import { sleep } from '../io/clock.ts'
 import { nodeClock } from '../io/node-clock.ts'
 import { recordCountOf } from '../protocol/kafka/record-batch.ts'
@@ -66,12 +67,14 @@ export class Lanes {
       READ_BYTES,
       Math.ceil((this.#options.bytesPerSecond ?? Number.POSITIVE_INFINITY) / LANES),
     )
+    const loan = new Loan()
     const reads =
       reading.length === 0
         ? []
         : await this.#source.read(
             reading.map(({ wanted }) => wanted!),
             bytesMax,
+            loan,
           )
     const readOf = new Map(reading.map((copy, i) => [copy, reads[i]!]))
 
@@ -90,6 +93,7 @@ export class Lanes {
       hasMoved ||= copy.isDone || copy.wanted?.offset !== before
     }
     const writing = await this.#write(pieces)
+    loan.end()
     return hasMoved || this.isStale || (pieces.length > 0 && writing === null) ? null : (writing ?? why)
   }
 

@@ -20,10 +20,16 @@ import { covers } from '../../src/protocol/kafka/copied-batches.ts'
 import { PIECES, piecesBytes } from '../../src/protocol/rest/copy-schemas.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { ClusterTarget } from '../../src/transfer/cluster-target.ts'
+import { FolderSource } from '../../src/transfer/folder/folder-source.ts'
+import { KafkaClient } from '../../src/transfer/kafka/client.ts'
+import { KafkaSource } from '../../src/transfer/kafka/kafka-source.ts'
+import { NO_LOGIN } from '../../src/transfer/kafka/login-settings.ts'
 import { ask, dmq, freePorts, until } from '../cluster/processes.ts'
 import { createTopic, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { SecureCluster } from '../security/secure-cluster.ts'
-import { copied, OneTopic } from '../unit/transfer/scene.ts'
+import { asyncDisk } from '../unit/io/async-memory-disk.ts'
+import { MemoryDisk } from '../unit/io/memory-disk.ts'
+import { backUp, copied, FOLDER, OneTopic } from '../unit/transfer/scene.ts'
 import { batchOfValues, clientOf, consumed, copy, refusedCopy, startCopy, topicOfBatches } from './copying.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-copy-'))
@@ -212,6 +218,30 @@ test('a standby warns if the source has compacted what came during a pause longe
   assert.equal(await notesOf('soon', { days: 0.5 }), '')
   assert.equal(await notesOf('whole', { hole: 0 }), '')
   assert.equal(await notesOf('plain', { policy: 'delete' }), '')
+})
+
+// In this process, memory that is given back is overwritten.
+test('records of all sizes arrive unchanged, though their memory is used again', async () => {
+  await using cluster = await startCluster({ topics: { t: 8 } })
+  for (let i = 0; i < 80; i++)
+    await cluster.produce('t', { partition: i % 8, value: `${i}.`.repeat(1 + 40 * i * i) })
+  const { hostname: host, port } = new URL(`kafka://${cluster.brokers[0]}`)
+  const source = new KafkaSource(new KafkaClient([{ host, port: Number(port) }], NO_LOGIN, 120_000))
+  const target = new ClusterTarget([cluster.restUrl], {}, 120_000)
+  const disk = new MemoryDisk()
+  const as = (name: string) => ({ topics: ['t'], renamed: new Map([['t', name]]) })
+  try {
+    await backUp(source, disk)
+    await copied(source, target, as('direct'))
+    await copied(await FolderSource.open(asyncDisk(disk), FOLDER), target, as('restored'))
+  } finally {
+    source.close()
+    await target.close()
+  }
+  const expected = (await contentOf(cluster, 't')).sort()
+  assert.equal(expected.length, 80)
+  for (const name of ['direct', 'restored'])
+    assert.deepEqual((await contentOf(cluster, name)).sort(), expected)
 })
 
 test('mistakes in the command line end it before anything is written', async () => {

@@ -18,20 +18,22 @@ export type Piece = {
 }
 
 /** Each piece is: partition (i32), at (i64), start (i64), the length of its batches (i32), and those. */
-export function piecesBytes(pieces: readonly Piece[]): Buffer {
-  return Buffer.concat(
-    pieces.flatMap(({ partition, at, start, batches }) => {
-      const head = Buffer.alloc(HEAD_BYTES)
-      head.writeInt32BE(partition, 0)
-      writeI64(head, at, 4)
-      writeI64(head, start, 12)
-      head.writeInt32BE(
-        batches.reduce((sum, { length }) => sum + length, 0),
-        20,
-      )
-      return [head, ...batches]
-    }),
-  )
+export function piecesBytes(
+  pieces: readonly Piece[],
+  memory: (bytes: number) => Buffer = Buffer.alloc,
+): Buffer {
+  const bytesOf = ({ batches }: Piece): number => batches.reduce((sum, { length }) => sum + length, 0)
+  const body = memory(pieces.reduce((sum, piece) => sum + HEAD_BYTES + bytesOf(piece), 0))
+  let at = 0
+  for (const piece of pieces) {
+    body.writeInt32BE(piece.partition, at)
+    writeI64(body, piece.at, at + 4)
+    writeI64(body, piece.start, at + 12)
+    body.writeInt32BE(bytesOf(piece), at + 20)
+    at += HEAD_BYTES
+    for (const batch of piece.batches) at += batch.copy(body, at)
+  }
+  return body
 }
 
 /** Throws INVALID_REQUEST. */

@@ -1,3 +1,4 @@
+import type { Loan } from '../../base/memory-pool.ts'
 import type { Address } from '../../io/foreign-socket.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
 import { metadata } from '../../protocol/kafka/apis/metadata.ts'
@@ -48,13 +49,14 @@ export class KafkaClient {
     api: A,
     version: number,
     request: Partial<RequestOf<A>>,
+    loan?: Loan,
   ): Promise<ResponseOf<A>> {
     const address = this.#brokers.get(brokerId)
     if (address === undefined)
       throw new Later(
         brokerId < 0 ? 'a partition of the source has no leader' : `broker ${brokerId} of the source is away`,
       )
-    return this.#askAt(address, api, version, request)
+    return this.#askAt(address, api, version, request, loan)
   }
 
   async #askAt<A extends AnyApi>(
@@ -62,6 +64,7 @@ export class KafkaClient {
     api: A,
     version: number,
     request: Partial<RequestOf<A>>,
+    loan?: Loan,
   ): Promise<ResponseOf<A>> {
     const key = `${address.host} ${address.port}`
     const idle = this.#idle.get(key) ?? []
@@ -70,7 +73,7 @@ export class KafkaClient {
     const connection = idle.pop() ?? (await KafkaConnection.open(address, this.#login, this.#timeoutMs))
     this.#all.add(connection)
     try {
-      const answer = await connection.ask(api, version, request)
+      const answer = await connection.ask(api, version, request, loan)
       idle.push(connection)
       return answer
     } catch (error) {

@@ -1,7 +1,15 @@
 import { FatalError, messageOf } from '../../base/errors.ts'
-import { type Address, connectTo, endAfterSilence, type ForeignSocket } from '../../io/foreign-socket.ts'
+import { type Loan, pool } from '../../base/memory-pool.ts'
+import {
+  type Address,
+  connectTo,
+  endAfterSilence,
+  type ForeignSocket,
+  readWith,
+} from '../../io/foreign-socket.ts'
 import { isUntrusted } from '../../io/http-client.ts'
 import { nodeClock } from '../../io/node-clock.ts'
+import { PooledFrames } from '../../io/pooled-frames.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/kafka/apis/api.ts'
 import { saslAuthenticate, saslHandshake } from '../../protocol/kafka/apis/sasl.ts'
 import { WireReader } from '../../protocol/kafka/wire-reader.ts'
@@ -18,8 +26,6 @@ export class KafkaConnection {
   readonly #socket: ForeignSocket
   readonly #name: string
   readonly #timeoutMs: number
-  #chunks: Buffer[] = []
-  #bytes = 0
   #waiting: PromiseWithResolvers<Buffer> | null = null
   #endsAt = Number.POSITIVE_INFINITY
 
@@ -48,7 +54,12 @@ export class KafkaConnection {
     this.#socket = socket
     this.#name = name
     this.#timeoutMs = timeoutMs
-    socket.on('data', chunk => this.#received(chunk))
+    const answers = new PooledFrames({
+      lengthOf: head => head.readUInt32BE(),
+      isTaken: length => this.#isAnswer(length),
+      arrived: answer => this.#waiting?.resolve(answer),
+    })
+    readWith(socket, answers)
     socket.on('error', error =>
       this.#waiting?.reject(
         isUntrusted(error)
@@ -71,11 +82,12 @@ export class KafkaConnection {
     return !this.#socket.destroyed && nodeClock.monotonic() < this.#endsAt
   }
 
-  /** Fields that are left out have their defaults. */
+  /** Fields that are left out have their defaults. With `loan`, bytes of the answer are good only until that ends. */
   async ask<A extends AnyApi>(
     api: A,
     version: number,
     request: Partial<RequestOf<A>>,
+    loan?: Loan,
   ): Promise<ResponseOf<A>> {
     if (this.#socket.destroyed) throw new Later(`${this.#name} has closed the connection`)
     const writer = new WireWriter()
@@ -95,28 +107,21 @@ export class KafkaConnection {
     this.#socket.write(frame)
     const answer = await this.#waiting.promise
     endAfterSilence(this.#socket, 0)
+    loan?.whenEnded(() => pool.release(answer))
     try {
-      // Behind the length and the correlation id; flexible versions have no tags there either.
+      // Behind the correlation id; flexible versions have no tags there either.
       return api
         .response(version)
-        .read(new WireReader(answer, version >= api.flexible ? 9 : 8)) as ResponseOf<A>
+        .read(new WireReader(answer, version >= api.flexible ? 5 : 4)) as ResponseOf<A>
     } catch (error) {
       throw new FatalError(`${this.#name} does not answer ${api.name} as Kafka does (${messageOf(error)})`)
     }
   }
 
-  #received(chunk: Buffer): void {
-    this.#chunks.push(chunk)
-    this.#bytes += chunk.length
-    if (this.#bytes < 4) return
-    if (this.#chunks[0]!.length < 4) this.#chunks = [Buffer.concat(this.#chunks)]
-    const length = this.#chunks[0]!.readUInt32BE()
-    if (length > ANSWER_BYTES_MAX)
-      this.#socket.destroy(new Error("it does not speak Kafka's protocol, or wants TLS"))
-    if (this.#bytes < 4 + length) return
-    this.#waiting?.resolve(Buffer.concat(this.#chunks))
-    this.#chunks = []
-    this.#bytes = 0
+  #isAnswer(length: number): boolean {
+    if (length <= ANSWER_BYTES_MAX) return true
+    this.#socket.destroy(new Error("it does not speak Kafka's protocol, or wants TLS"))
+    return false
   }
 
   async #logIn({ mechanism, username, password }: NonNullable<LoginSettings['sasl']>): Promise<void> {

@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/errors.ts'
 import { inParallel } from '../../base/in-parallel.ts'
+import type { Loan } from '../../base/memory-pool.ts'
 import { COPY_OF } from '../../metadata/topic-config.ts'
 import { describeConfigs, RESOURCE, SOURCE } from '../../protocol/kafka/apis/describe-configs.ts'
 import { fetch, type fetched, plainFetch, READ_COMMITTED } from '../../protocol/kafka/apis/fetch.ts'
@@ -34,6 +35,7 @@ const ALWAYS = [
   'message.timestamp.type',
 ]
 const GROUPS_AT_ONCE = 4
+const FETCH = { ...plainFetch, isolationLevel: READ_COMMITTED, maxWaitMs: 0, minBytes: 0 }
 
 type Known = {
   readonly origin: string
@@ -206,7 +208,7 @@ export class KafkaSource implements Source {
     return clusterSettings(this.#client)
   }
 
-  async read(wanted: readonly Wanted[], bytesMax: number): Promise<Read[]> {
+  async read(wanted: readonly Wanted[], bytesMax: number, loan?: Loan): Promise<Read[]> {
     const reads = new Map<string, Read>()
     const leaders = this.#byLeader(wanted)
     for (const [leader, some] of leaders) {
@@ -224,14 +226,7 @@ export class KafkaSource implements Source {
         })),
       }))
       try {
-        const answer = await this.#client.ask(leader, fetch, 12, {
-          ...plainFetch,
-          isolationLevel: READ_COMMITTED,
-          maxWaitMs: 0,
-          minBytes: 0,
-          maxBytes,
-          topics,
-        })
+        const answer = await this.#client.ask(leader, fetch, 12, { ...FETCH, maxBytes, topics }, loan)
         for (const { name, partitions } of answer.topics)
           for (const one of partitions)
             reads.set(nameOf({ topic: name, partition: one.partitionIndex }), readOf(one))

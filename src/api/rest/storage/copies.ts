@@ -97,10 +97,8 @@ async function take(
   const isNext = held.end === at && batches.length > 0
   const { writeFault } = writes()
   if (isNext && writeFault !== null) return { why: writeFault }
-  // Copies, since the log may keep a batch for long, and the whole body with it.
   for (const batch of isNext ? batches : [])
-    if (held.appendAsLeader(Buffer.from(batch)).kind !== 'appended')
-      return { why: 'too few replicas are in sync' }
+    if (held.appendAsLeader(batch).kind !== 'appended') return { why: 'too few replicas are in sync' }
 
   const { end } = held
   const isCommitted = await new Promise<boolean>(resolve => {
