@@ -239,7 +239,12 @@ export class Nodes {
    * less than producers have been told.
    */
   leaderOf(topic: string, partition: number): HeldPartition | null {
+    const { image } = this
+    const row = image.topic(topic)?.rows[partition]
+    const newest = row === undefined ? null : image.partition(row).leader
     for (const { broker } of this.running) {
+      // A former leader may not have heard of its successor yet.
+      if (newest !== null && newest !== broker.place.brokerId) continue
       const led = broker.led(broker.place.image.topic(topic), partition)
       if (!('refused' in led) && led.held.replica.knowsCommitted) return led.held
     }

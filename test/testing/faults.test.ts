@@ -61,6 +61,16 @@ describe('three brokers', () => {
     assert.deepEqual(await valuesIn(cluster), ['meanwhile', 'after'])
   })
 
+  test('a broker that has not yet heard of its successor is not named as the leader', async () => {
+    await cluster.createTopic('spread', { partitions: 3 })
+    const leaders = () => Promise.all([0, 1, 2].map(async id => (await cluster.leader('spread', id)).id))
+    assert.ok((await leaders()).includes(1))
+    const cut = await cluster.cut(1)
+    const successors = await leaders()
+    const [, healed] = await Promise.all([cut.heal(), leaders()])
+    assert.deepEqual(healed, successors)
+  })
+
   test('with too few in sync a write fails in time, and who stood still can be cut off later', async () => {
     const leader = await cluster.leader('orders')
     const others = [1, 2, 3].filter(id => id !== leader.id)
