@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { codecOf, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
 import { type Cluster, root, until } from '../cluster/processes.ts'
-import { kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
+import { kafkaPort, knownToAll, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { RawClient } from '../kafka/raw-client.ts'
 import { batchesAt } from '../kafka/read-all.ts'
 import { CLIENTS, CODECS, ForeignClient, type Write } from './foreign-client.ts'
@@ -58,7 +58,8 @@ describe('unmodified clients', () => {
         const topic = spec.name.replaceAll(/\W/g, '')
         if (spec.hasAdmin) await client.call('create', { topic, partitions: 1 })
         else await cluster.dmq('topic', 'create', topic, '--partitions', '1', '--replication-factor', '3')
-        assert.ok((await client.call('topics')).includes(topic))
+        await until('it is listed', async () => (await client.call('topics')).includes(topic))
+        await knownToAll(cluster.metadata[0]!.url)
 
         const write = (values: readonly string[], options: Omit<Write, 'topic' | 'values'>) =>
           client.call('write', { topic, values: values.map(value => value + PADDING), ...options })
@@ -84,7 +85,11 @@ describe('unmodified clients', () => {
         assert.deepEqual(await read(2, { time }), ['late', 'later'])
 
         if (!spec.hasAdmin) return
-        assert.equal(await client.call('configure', { topic, name: 'retention.ms', value: '7000' }), '7000')
+        // A client may read the value back from another broker than the one at which it has set it.
+        const configure = () => client.call('configure', { topic, name: 'retention.ms', value: '7000' })
+        await configure()
+        await knownToAll(cluster.metadata[0]!.url)
+        assert.equal(await configure(), '7000')
         await client.call('delete', { topic })
         await until('it is gone', async () => !(await client.call('topics')).includes(topic))
       },

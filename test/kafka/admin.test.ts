@@ -16,6 +16,7 @@ import { updateFeatures } from '../../src/protocol/kafka/apis/update-features.ts
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
+import { knownToAll } from './kafka-cluster.ts'
 import { RawClient } from './raw-client.ts'
 
 describe('topics and configs, by clients', () => {
@@ -36,6 +37,7 @@ describe('topics and configs, by clients', () => {
   })
 
   const configOf = async (topic: string, ...configNames: string[]) => {
+    await knownToAll(cluster.restUrl)
     const resources = [{ type: RESOURCE.topic, name: topic, configNames }]
     const { resources: found } = await admin.describeConfigs({ includeSynonyms: false, resources })
     return Object.fromEntries(
@@ -51,6 +53,7 @@ describe('topics and configs, by clients', () => {
     )
     assert.equal(await admin.createTopics({ topics: [{ topic: 'js' }] }), false, 'it is there')
     await admin.createPartitions({ topicPartitions: [{ topic: 'js', count: 4 }] })
+    await knownToAll(cluster.restUrl)
     const { topics } = await admin.fetchTopicMetadata({ topics: ['js'] })
     assert.deepEqual(
       topics[0]!.partitions.map(({ replicas }) => replicas.length),
@@ -71,6 +74,7 @@ describe('topics and configs, by clients', () => {
     })
     assert.equal((await admin.describeCluster()).brokers.length, 3)
     await admin.deleteTopics({ topics: ['js'] })
+    await knownToAll(cluster.restUrl)
     assert.ok(!(await admin.listTopics()).includes('js'))
   })
 
@@ -142,6 +146,7 @@ describe('topics and configs, by clients', () => {
       results.map(({ name, errorCode }) => `${name} ${errorCode}`),
       ['grows 0', 'stays 37', 'missing 3'],
     )
+    await knownToAll(cluster.restUrl)
     const { topics: found } = await admin.fetchTopicMetadata({ topics: ['grows', 'stays'] })
     assert.deepEqual(found.map(({ partitions }) => partitions.length).sort(), [2, 3])
   })

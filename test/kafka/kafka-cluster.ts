@@ -2,7 +2,16 @@ import assert from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
 import { Gate } from '../../src/testing/gate.ts'
 import { Nodes } from '../../src/testing/nodes.ts'
-import { type Answer, ask, Cluster, dmq, freePorts, type NodeProcess, until } from '../cluster/processes.ts'
+import {
+  type Answer,
+  ask,
+  Cluster,
+  dmq,
+  freePorts,
+  type NodeProcess,
+  readFrom,
+  until,
+} from '../cluster/processes.ts'
 
 const NO_DELAY = ['--group-initial-rebalance-delay-ms', '0', '--group-heartbeat-interval-ms', '200']
 /** No broker of an inner cluster fails. One that a test registers by hand sends no heartbeats, and must stay ONLINE all the same. */
@@ -94,6 +103,22 @@ export async function patientClient(cluster: Cluster): Promise<Kafka> {
     logLevel: logLevel.NOTHING,
     retry: { retries: 1_000, initialRetryTime: 50, maxRetryTime: 300 },
   })
+}
+
+/** A change is answered when the broker that was asked knows it. Resolves when the others do too. `url`: a metadata node. */
+export async function knownToAll(url: string): Promise<void> {
+  const { brokers } = await readFrom({ url }, '/api/v1/metadata/brokers')
+  const versionAt = ({ host, port }: any): Promise<number> =>
+    until(`the broker at port ${port} answers`, async () => {
+      const { body } = await ask('GET', `http://${host}:${port}/api/v1/storage/status?partitions=false`)
+      return body?.metadataVersion
+    })
+  const newest = Math.max(...(await Promise.all(brokers.map(versionAt))))
+  for (const broker of brokers)
+    await until(
+      `broker ${broker.brokerId} has version ${newest}`,
+      async () => (await versionAt(broker)) >= newest,
+    )
 }
 
 type TopicSpec = {
