@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
+import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
 import { batchBytes, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../src/protocol/kafka/records.ts'
+import { until } from '../cluster/processes.ts'
 import { RawClient } from './raw-client.ts'
 
 /** Returns the numbers in a partition, in the order of offsets. The node at `port` must lead it. */
@@ -30,7 +32,7 @@ export async function batchesAt(
 ): Promise<Buffer[]> {
   const epochs = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 }
   const wanted = { partition, fetchOffset, ...epochs, partitionMaxBytes: 1_000_000 }
-  const { topics } = await client.ask(fetch, 11, {
+  const request = {
     replicaId: -1,
     replicaState: { replicaId: -1, replicaEpoch: -1 },
     rackId: '',
@@ -42,9 +44,15 @@ export async function batchesAt(
     sessionEpoch: -1,
     forgottenTopics: [],
     topics: [{ name: topic, topicId: NO_UUID, partitions: [wanted] }],
-  })
+  }
 
-  const { records, errorCode } = topics[0]!.partitions[0]!
+  const { records, errorCode } = await until(
+    `the leader of ${topic}-${partition} knows that it leads`,
+    async () => {
+      const answer = (await client.ask(fetch, 11, request)).topics[0]!.partitions[0]!
+      return answer.errorCode !== KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER && answer
+    },
+  )
   assert.equal(errorCode, 0)
 
   const bytes = Buffer.concat(records as Buffer[])
