@@ -7,6 +7,7 @@ import {
   IncrementalAlterConfigOperationTypes,
   type MessagesStream,
   Producer,
+  roundRobinAssigner,
   stringDeserializers,
   stringSerializers,
 } from '@platformatic/kafka'
@@ -117,6 +118,9 @@ function takePart({ topic, config }: Join): Promise<boolean> {
       }
       return servers.retryDelay
     },
+    // Between two streams a member joins without topics. If all do, the leader assigns its own without their metadata.
+    partitionAssigner: roundRobinAssigner,
+    partitionAssignerTopicsSelector: () => [topic],
     groupId: config['group.id'],
     sessionTimeout: config['session.timeout.ms'],
     rebalanceTimeout: Math.max(config['session.timeout.ms'], 60_000),
