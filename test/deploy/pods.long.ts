@@ -122,6 +122,29 @@ test('probes hold when all are killed, when a server is gone for good, and witho
   assert.equal(await kubelet.probe(0, 'readinessProbe'), 200)
 })
 
+test('both ends of a move that runs are ready, and become ready after a restart', async () => {
+  await using kubelet = new Kubelet(3)
+  await kubelet.startAll(...ALL)
+  await succeeds(kubelet, 'topic', 'create', 't', '-a', '101')
+  for (let i = 0; i < 20; i++) await write(kubelet.client(), 't', randomBytes(400_000).toString('hex'))
+  await succeeds(kubelet, 'reassign', 'throttle', '--bytes-per-second', '1024')
+  await succeeds(kubelet, 'reassign', 'start', 't-0=102')
+  const partition = async () => (await kubelet.metadata(2, '/topics/t')).partitions[0]
+  await until('the move runs', async () => (await partition()).replicas.includes(102))
+
+  for (const pod of [1, 0]) {
+    assert.equal(await kubelet.probe(pod, 'readinessProbe'), 200)
+    assert.equal(await kubelet.pods[pod]!.stop(), 0)
+    await kubelet.startAll(pod)
+  }
+  const { replicas, isr } = await partition()
+  assert.deepEqual([replicas.toSorted(), isr.includes(102)], [[101, 102], false])
+
+  await succeeds(kubelet, 'reassign', 'throttle', '--bytes-per-second', 'none')
+  await until('the move ends', async () => `${(await partition()).replicas}` === '102')
+  assert.equal((await read(kubelet.client(), 't', 20)).length, 20)
+})
+
 test('three servers become five with three voters, and a voter with an empty volume says how it is mended', async () => {
   await using kubelet = new Kubelet(5)
   await kubelet.startAll(...ALL)
