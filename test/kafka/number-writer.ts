@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Kafka, Producer } from 'kafkajs'
+import type { Kafka, Producer, ProducerRecord } from 'kafkajs'
 import { until } from '../cluster/processes.ts'
 
 export type Numbers = {
@@ -35,9 +35,22 @@ export class NumberWriter {
     const { topic, partition, first = 0, step = 1, pauseMs = 0 } = this.#numbers
     const where = partition === undefined ? {} : { partition }
     for (let next = first; !this.#isOver; next += step) {
-      await this.#producer.send({ topic, messages: [{ key: `${next}`, value: `${next}`, ...where }] })
+      await this.#send({ topic, messages: [{ key: `${next}`, value: `${next}`, ...where }] })
       this.acknowledged.push(next)
       if (pauseMs > 0) await pause(pauseMs)
+    }
+  }
+
+  async #send(record: ProducerRecord): Promise<void> {
+    try {
+      await this.#producer.send(record)
+    } catch (error) {
+      // kafkajs takes an open socket for a connected broker, even if its handshake did not end, and does not retry.
+      if ((error as Error).message !== 'Broker not connected') throw error
+      // The producer keeps its id and sequence, so the record must still be stored once.
+      await this.#producer.disconnect()
+      await this.#producer.connect()
+      await this.#send(record)
     }
   }
 
