@@ -108,17 +108,16 @@ export async function patientClient(cluster: Cluster): Promise<Kafka> {
 /** A change is answered when the broker that was asked knows it. Resolves when the others do too. `url`: a metadata node. */
 export async function knownToAll(url: string): Promise<void> {
   const { brokers } = await readFrom({ url }, '/api/v1/metadata/brokers')
-  const versionAt = ({ host, port }: any): Promise<number> =>
-    until(`the broker at port ${port} answers`, async () => {
-      const { body } = await ask('GET', `http://${host}:${port}/api/v1/storage/status?partitions=false`)
-      return body?.metadataVersion
-    })
-  const newest = Math.max(...(await Promise.all(brokers.map(versionAt))))
-  for (const broker of brokers)
-    await until(
-      `broker ${broker.brokerId} has version ${newest}`,
-      async () => (await versionAt(broker)) >= newest,
-    )
+  const urls: string[] = brokers.map(({ host, port }: any) => `http://${host}:${port}`)
+  const newest = Math.max(...(await Promise.all(urls.map(metadataVersionAt))))
+  for (const one of urls)
+    await until(`${one} has version ${newest}`, async () => (await metadataVersionAt(one)) >= newest)
+}
+
+/** Returns the version of a storage node's metadata; -1: it does not answer. */
+export async function metadataVersionAt(url: string): Promise<number> {
+  const { body } = await ask('GET', `${url}/api/v1/storage/status?partitions=false`)
+  return body?.metadataVersion ?? -1
 }
 
 type TopicSpec = {
@@ -141,9 +140,6 @@ export async function createTopic(
 
   const version = Number(answer.headers.get('x-metadata-version'))
   for (const { url } of cluster.storage)
-    await until(`${url} knows of ${topicName}`, async () => {
-      const { body } = await ask('GET', `${url}/api/v1/storage/status?partitions=false`)
-      return body?.metadataVersion >= version
-    })
+    await until(`${url} knows of ${topicName}`, async () => (await metadataVersionAt(url)) >= version)
   return answer.body.topicId
 }

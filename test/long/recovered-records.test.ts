@@ -5,8 +5,8 @@ import { nodeDisk } from '../../src/io/node-disk.ts'
 import { produce } from '../../src/protocol/kafka/apis/produce.ts'
 import { batchWith } from '../../src/protocol/kafka/records.ts'
 import { newestCopy } from '../../src/server/offline/newest-copy.ts'
-import { ask, type Cluster, type NodeProcess, until } from '../cluster/processes.ts'
-import { createTopic, kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
+import { type Cluster, type NodeProcess, until } from '../cluster/processes.ts'
+import { createTopic, kafkaPort, metadataVersionAt, startKafkaCluster } from '../kafka/kafka-cluster.ts'
 import { RawClient } from '../kafka/raw-client.ts'
 import { readAll } from '../kafka/read-all.ts'
 
@@ -39,8 +39,7 @@ class Counted {
       const { body, headers } = await this.cluster.read('/topics/x')
       const node = this.cluster.storage.find(({ entry }) => entry.id === body.partitions[0].leader)
       if (node === undefined) return null
-      const status = await ask('GET', `${node.url}/api/v1/storage/status?partitions=false`)
-      return status.body?.metadataVersion >= Number(headers.get('x-metadata-version')) && node
+      return (await metadataVersionAt(node.url)) >= Number(headers.get('x-metadata-version')) && node
     })
   }
 
