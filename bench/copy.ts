@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST, listOffsets } from '../src/protocol/kafka/apis/list-offsets.ts'
-import { spawnKafka } from './lib/kafka.ts'
+import { installConnect, spawnKafka } from './lib/kafka.ts'
 import { type Target, withTargets } from './lib/kafka-targets.ts'
 import { writeLightly } from './lib/light-producer.ts'
 import { frameOf, Link } from './lib/link.ts'
@@ -43,10 +43,15 @@ async function measure(
   records: number,
 ): Promise<Figures> {
   const pid = copier.pid!
+  const copied = (): Promise<number> => {
+    if (copier.exitCode !== null)
+      throw new Error(`exit code ${copier.exitCode}: ${copier.spawnargs.join(' ')}`)
+    return arrived()
+  }
   try {
-    const first = await until('a first record', async () => (await arrived()) || null)
+    const first = await until('a first record', async () => (await copied()) || null)
     const [began, cpu] = [performance.now(), cpuSeconds(pid)]
-    await until('all records', async () => (await arrived()) >= records || null)
+    await until('all records', async () => (await copied()) >= records || null)
     const megabytes = ((records - first) * RECORD_BYTES) / 1e6
     return {
       'MB/s': (1_000 * megabytes) / (performance.now() - began),
@@ -93,6 +98,7 @@ function mirrorMaker(ours: Target, theirs: Target): ChildProcess {
   return spawnKafka('org.apache.kafka.connect.mirror.MirrorMaker', [file])
 }
 
+installConnect()
 console.log(machineLine())
 for (const partitions of values.partitions)
   await withTargets({ brokers: 1, partitions }, async targets => {
