@@ -45,6 +45,8 @@ export async function leaderOf(cluster: Cluster, topic: string, partition: numbe
 
 /** Waits until all replicas are in sync, those of groups and transactions too, and none moves. */
 export async function allInSync(cluster: Cluster): Promise<void> {
+  // A node that was killed stays in its ISRs until it has registered again.
+  await cluster.ready()
   let state: Readonly<Record<string, number>> = {}
   await until(
     () => `all replicas are in sync: ${JSON.stringify(state)}`,

@@ -62,7 +62,8 @@ async function verdicts(
     const own = found.filter(number => number % step === i)
     const first = own.findIndex((number, at) => number !== acknowledged[at])
     if (first < 0 && own.length === acknowledged.length) return []
-    return `${TOPIC}-${id}: ${acknowledged.length} records of producer ${i} were acknowledged, and ${own.length} are there; the first difference is at ${first}`
+    const around = (numbers: readonly number[]): number[] => numbers.slice(Math.max(0, first - 5), first + 5)
+    return `${TOPIC}-${id}: ${acknowledged.length} records of producer ${i} were acknowledged, and ${own.length} are there; the first difference is at ${first}: ${around(own)} instead of ${around(acknowledged)}`
   })
 }
 
