@@ -13,6 +13,7 @@ import type { Security } from '../../security/security.ts'
 import type { ControllerRequests } from '../../storage-node/controller-requests.ts'
 import type { Login } from './login/login.ts'
 import type { FetchSessions } from './records/fetch-sessions.ts'
+import type { RefusedBatches } from './records/refused-batches.ts'
 
 /** Everything that the handlers of Kafka's APIs work with. */
 export type KafkaContext = {
@@ -38,6 +39,7 @@ export type KafkaContext = {
   /** Memory for records that are read from logs. */
   readonly memory: Pick<RequestServer, 'reserve' | 'memoryBytesMax'>
   readonly fetchSessions: FetchSessions
+  readonly refusedBatches: RefusedBatches
 }
 
 /** Version of a request, and the client that sent it. */

@@ -208,6 +208,6 @@ function endBefore({ firstSequence }: ProducerBatch): ProducerBatch {
 }
 
 /** Adds to a sequence. The largest number is followed by 0. */
-function sequenceAfter(sequence: number, by: number): number {
+export function sequenceAfter(sequence: number, by: number): number {
   return (sequence + by) % SEQUENCE_END
 }

@@ -3,6 +3,7 @@ import { isProduce, KafkaApi, type KafkaGate } from '../../api/kafka/kafka-api.t
 import { LeaderClient } from '../../api/kafka/leader-client.ts'
 import type { LoginOptions } from '../../api/kafka/login/login.ts'
 import { FetchSessions } from '../../api/kafka/records/fetch-sessions.ts'
+import { RefusedBatches } from '../../api/kafka/records/refused-batches.ts'
 import type { RecordAccess } from '../../api/records/record-access.ts'
 import { TopicWriter } from '../../api/records/topic-writer.ts'
 import { FatalError, messageOf } from '../../base/errors.ts'
@@ -101,6 +102,7 @@ export async function startKafkaServer(
       createsTopics,
       memory: server,
       fetchSessions,
+      refusedBatches: new RefusedBatches(),
       disk,
       quorum,
       recordsFromLevel: RECORDS_ARE_HELD,

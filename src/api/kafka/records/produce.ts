@@ -66,6 +66,9 @@ export const handleProduce = handler(produce, async (context, request, { version
     client.explain?.({ reason: 'failed_without_acks', text })
     return CLOSE
   }
+  for (const [i, named] of topics.entries())
+    for (const [j, { index, records }] of named.partitions.entries())
+      context.refusedBatches.note(named, index, records, taken[i]![j]!.answer.errorCode)
   tookEffect()
   await outcomes(
     taken.flatMap(some => some.flatMap(({ appended }) => appended ?? [])),
@@ -126,7 +129,7 @@ function judge(
 
 /** Returns a promise only if a transaction begins in the partition: its coordinator is asked first. */
 function append(
-  { broker, writeCheck }: KafkaContext,
+  { broker, writeCheck, refusedBatches }: KafkaContext,
   named: NamedTopic,
   index: number,
   batch: Admitted,
@@ -134,8 +137,13 @@ function append(
 ): Taken | Promise<Taken> {
   // The leader may change during each wait.
   const leading = () => broker.led(topicIn(broker.place.image, named), index)
-  const writeAt = (led: Led | Refusal): Taken =>
-    'refused' in led ? refused({ index }, { errorCode: codeOf(led) }) : write(led, batch, request)
+  const writeAt = (led: Led | Refusal): Taken => {
+    if ('refused' in led) return refused({ index }, { errorCode: codeOf(led) })
+    const fault = refusedBatches.faultBefore(named, index, batch.header)
+    return fault !== null && mayLeaveGap(led.held, batch.header)
+      ? refused({ index }, fault)
+      : write(led, batch, request)
+  }
 
   const led = leading()
   const asking =
@@ -148,6 +156,11 @@ function append(
       ? writeAt(leading())
       : refused({ index }, { errorCode: writeFaultOf(errorCode, request.version) }),
   )
+}
+
+/** True unless the partition is known to have the producer's batch before this one. */
+function mayLeaveGap({ producers }: HeldPartition, header: BatchHeader): boolean {
+  return producers.of(header.producerId) === undefined || producers.judge(header).kind === 'outOfOrder'
 }
 
 /**

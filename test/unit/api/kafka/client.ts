@@ -3,6 +3,7 @@ import { handleFetch } from '../../../../src/api/kafka/records/fetch.ts'
 import { FetchSessions } from '../../../../src/api/kafka/records/fetch-sessions.ts'
 import { handleListOffsets } from '../../../../src/api/kafka/records/list-offsets.ts'
 import { handleProduce } from '../../../../src/api/kafka/records/produce.ts'
+import { RefusedBatches } from '../../../../src/api/kafka/records/refused-batches.ts'
 import { Loan } from '../../../../src/base/memory-pool.ts'
 import type { Broker } from '../../../../src/broker/broker.ts'
 import { KAFKA_LISTENER } from '../../../../src/broker/listener.ts'
@@ -72,7 +73,7 @@ export class Client {
 export function contextOf(broker: Broker, fetchedPartitions = 100): KafkaContext {
   const memory = { reserve: async () => () => {}, memoryBytesMax: 2 ** 30 }
   const fetchSessions = new FetchSessions(fetchedPartitions, 'seed')
-  return { broker, memory, fetchSessions } as unknown as KafkaContext
+  return { broker, memory, fetchSessions, refusedBatches: new RefusedBatches() } as unknown as KafkaContext
 }
 
 export function callOf(version: number): KafkaCall {
