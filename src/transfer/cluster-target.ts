@@ -52,6 +52,9 @@ export class ClusterTarget implements Target {
     const { status, body } = await this.#http
       .send({ ...request, timeoutMs: this.#timeoutMs })
       .catch(error => {
+        // Another node may speak it, while the cluster is being secured.
+        if (error.code === 'EPROTO')
+          throw new Later(`${origin} speaks no TLS. For an open cluster, give --to with http://`)
         throw isUntrusted(error)
           ? new FatalError(
               `the certificate of ${origin} is not trusted (${messageOf(error)}). Give the ca.crt of the target with --ca-file`,

@@ -296,6 +296,26 @@ test('a promotion is over only when every leader knows of it, however many topic
   assert.match(await late.text(), /NO_COPY/)
 })
 
+test('--follow prints its lag without a terminal too, and https:// at an open cluster says what to give', async t => {
+  await using source = await startCluster({ topics: { orders: 1 } })
+  await using target = await startCluster()
+  await source.produce('orders', ...values('a', 'b'))
+  const following = startCopy(`${from(source)} --to ${target.restUrl} --follow`)
+  t.after(() => following.child.kill('SIGKILL'))
+  let told = ''
+  following.child.stderr!.on('data', text => (told += text))
+  await until(
+    () => `the lag in: ${told}`,
+    async () => /^dmq: 2 records \(\d+ \w+\) so far, 0 records behind$/m.test(told),
+  )
+  following.child.kill('SIGTERM')
+  assert.equal((await following.ended).code, 0)
+
+  const withTls = new ClusterTarget([target.restUrl.replace('http:', 'https:')], {}, 120_000)
+  t.after(() => withTls.close())
+  await assert.rejects(withTls.topics(), /speaks no TLS. For an open cluster, give --to with http:/)
+})
+
 test('no topic is opened while a group has members at either end; one at the target is left alone', async () => {
   await using source = await startCluster({ topics: { orders: 1 } })
   await using target = await startCluster()

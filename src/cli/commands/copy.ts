@@ -46,14 +46,16 @@ export function copy(program: Command): void {
     )
     .requiredOption('--from <source>', 'kafka://host:9092, or the folder of a backup')
     .option('--from-config <file>', "the properties of a Kafka client, for the source's TLS and login")
-    .option('--to <target>', 'metadata nodes of DMQ as https://host:9091, or a folder')
+    .option('--to <target>', 'metadata nodes of DMQ as https://host:9091 (http:// without TLS), or a folder')
     .addOption(
       several('--topic <names>', "only these, or with 'bills.*' all that begin so", text =>
         text.split(',').map(name => name.trim()),
-      ),
+      ).default([], 'all'),
     )
     .addOption(
-      several('--group <name>', 'only this group, or prefix; may be given several times', text => [text]),
+      several('--group <name>', 'only this group, or prefix; may be given several times', text => [
+        text,
+      ]).default([], 'all'),
     )
     .addOption(new Option('--without-groups', 'copy no group').conflicts('group'))
     .addOption(several('--rename <old=new>', 'the name of a topic at the target', text => [pairIn(text)]))

@@ -19,11 +19,14 @@ export function progressOf({ totals, partitions, faults }: Copy) {
   return { ...totals, lag: behind.reduce((sum, { lag }) => sum + lag, 0), lagMs, stopped: faults.length }
 }
 
-/** Keeps one line on a terminal up to date. */
+/** Keeps one line on a terminal up to date. Elsewhere it prints a line only when asked to. */
 export class ProgressLine {
   readonly #timer: NodeJS.Timeout | undefined
+  readonly #copy: Copy
+  #logged = ''
 
   constructor(copy: Copy) {
+    this.#copy = copy
     if (!process.stderr.isTTY) return
     let before = progressOf(copy)
     this.#timer = setInterval(() => {
@@ -38,6 +41,15 @@ export class ProgressLine {
       )
       before = now
     }, TELL_MS).unref()
+  }
+
+  /** Without a terminal, prints the progress if it has changed. */
+  log(): void {
+    if (this.#timer !== undefined) return
+    const { records, bytes, lag } = progressOf(this.#copy)
+    const line = `dmq: ${counted(records, 'record')} (${sizeText(bytes)}) so far, ${counted(lag, 'record')} behind\n`
+    if (line !== this.#logged) process.stderr.write(line)
+    this.#logged = line
   }
 
   /** Makes space for another line. */

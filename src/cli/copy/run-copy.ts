@@ -16,6 +16,7 @@ import { ProgressLine, progressOf, serveMetrics } from './progress.ts'
 
 const ROUND_MS = 1_000
 const GROUPS_MS = 10_000
+const LOG_MS = 10_000
 const NAMED_MAX = 20
 
 export async function runCopy(flags: CopyFlags): Promise<void> {
@@ -82,7 +83,7 @@ async function copyTo(to: string, source: Source, flags: CopyFlags): Promise<voi
     else if (target.isCluster && !flags.follow && copy.topics.every(({ before }) => before === undefined))
       fail(copy.faults)
     if (flags.dryRun) return fail(copy.faults)
-    await (flags.follow ? follow(copy, flags, tell) : copy.run())
+    await (flags.follow ? follow(copy, flags, tell, line) : copy.run())
     if (flags.finish) await copy.finish()
   } finally {
     line.end()
@@ -129,16 +130,28 @@ async function printPlan(copy: Copy, flags: CopyFlags): Promise<void> {
     `\ngroups: ${printable(groups.join(', ')) || 'none'}`,
     ...(settings.length === 0
       ? []
-      : ['\nThese are not applied to a cluster. Run those that you want:', ...settings.map(printable)]),
+      : [
+          '\nACLs, quotas and cluster configs are not applied at the target. As commands:',
+          ...settings.map(printable),
+        ]),
   ])
 }
 
 /** Copies until SIGINT or SIGTERM. An end that is away is waited for. */
-async function follow(copy: Copy, flags: CopyFlags, tell: (message: string) => void): Promise<void> {
+async function follow(
+  copy: Copy,
+  flags: CopyFlags,
+  tell: (message: string) => void,
+  line: ProgressLine,
+): Promise<void> {
   const ending = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => ending.abort())
   let [lookedAt, groupsAt] = [0, Number.NEGATIVE_INFINITY]
   const metrics = flags.metrics && (await serveMetrics(copy, flags.metrics, () => lookedAt))
+  // One round may take hours.
+  const reporting = setInterval(() => {
+    if (!flags.json && copy.totals.records > 0) line.log()
+  }, LOG_MS)
   const told = new Set<string>()
   try {
     while (!ending.signal.aborted) {
@@ -146,6 +159,7 @@ async function follow(copy: Copy, flags: CopyFlags, tell: (message: string) => v
       try {
         await copy.plan(withGroups)
         await copy.run(ending.signal, withGroups)
+        if (lookedAt === 0 && !flags.json) line.log()
         lookedAt = Date.now()
         if (withGroups) groupsAt = began
         if (withGroups && flags.json) printJson(JSON.stringify(progressOf(copy)))
@@ -162,6 +176,7 @@ async function follow(copy: Copy, flags: CopyFlags, tell: (message: string) => v
       )
     }
   } finally {
+    clearInterval(reporting)
     metrics?.close().closeAllConnections()
   }
 }

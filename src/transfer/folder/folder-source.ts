@@ -159,7 +159,7 @@ export class FolderSource implements Source {
         const fault =
           copiedBatchFault(batch, next.offset) ??
           (leaderEpochOf(batch) === 0 ? null : 'it has a leader epoch')
-        if (fault !== null) throw damaged(`of its batch, ${fault}`)
+        if (fault !== null) throw damaged(`the batch there is bad (${fault})`)
         next.position += batch.length
         next.offset = lastOffsetOf(batch) + 1
       }

@@ -59,7 +59,7 @@ export async function clusterSettings(client: KafkaClient): Promise<string[]> {
   return [
     ...unread('ACLs', acls.errorCode),
     ...(acls.errorCode === KAFKA_ERRORS.SECURITY_DISABLED
-      ? ['# ACLs are left out: the source judges no rights, and tells of none']
+      ? ['# ACLs are left out: the source has no authorizer']
       : []),
     ...rules
       .filter(
