@@ -55,10 +55,11 @@ const values = benchOptions('growth', 'What does a broker cost when it holds ten
 
 const ioOf = ({ servers }: Target, name: string): number => numberIn(servers[0]!.pid, 'io', name)
 
-/** Resolves when the broker has written next to nothing for a while. */
+/** Resolves when the broker has read and written next to nothing for a while. A compaction only reads while it learns keys. */
 async function quiet(target: Target): Promise<void> {
-  for (let before = Number.NEGATIVE_INFINITY; ioOf(target, 'wchar') - before > 500_000; await pause(QUIET_MS))
-    before = ioOf(target, 'wchar')
+  const moved = (): number => ioOf(target, 'rchar') + ioOf(target, 'wchar')
+  for (let before = Number.NEGATIVE_INFINITY; moved() - before > 500_000; await pause(QUIET_MS))
+    before = moved()
 }
 
 /** DMQ counts them. Kafka writes a record once, so all else is compaction. */
