@@ -15,7 +15,7 @@ import { cpuSeconds, machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { numberIn } from './lib/proc.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
-import { until } from './lib/servers.ts'
+import { LAST_SIGNAL, PROFILE_FLAGS, until } from './lib/servers.ts'
 
 const values = benchOptions('copy', 'How fast is a topic copied, beside MirrorMaker 2?', {
   partitions: [[10, 1_000], 'of the topic'],
@@ -59,7 +59,7 @@ async function measure(
       'peak MiB': numberIn(pid, 'status', 'VmHWM') / 1024,
     }
   } finally {
-    copier.kill('SIGKILL')
+    copier.kill(copier.spawnfile === process.execPath ? LAST_SIGNAL : 'SIGKILL')
   }
 }
 
@@ -68,7 +68,17 @@ function dmqCopy(ours: Target, theirs: Target): ChildProcess {
   const ends = ['--from', `kafka://127.0.0.1:${theirs.port}`, '--to', `127.0.0.1:${port}`]
   return spawn(
     process.execPath,
-    ['bin/dmq.mjs', 'copy', ...ends, '--topic', 'bench', '--rename', 'bench=copied', '--follow'],
+    [
+      ...PROFILE_FLAGS,
+      'bin/dmq.mjs',
+      'copy',
+      ...ends,
+      '--topic',
+      'bench',
+      '--rename',
+      'bench=copied',
+      '--follow',
+    ],
     { stdio: 'inherit' },
   )
 }

@@ -11,6 +11,8 @@ import { request, until } from './servers.ts'
 
 export const SECURE_TITLE = 'TLS, SCRAM and 10,000 ACLs'
 const ACLS = 10_000
+/** All nodes apply a change at once, on the same cores. A larger one can outlast the election timeout. */
+const ACLS_AT_ONCE = 1_000
 const USER = { mechanism: 'SCRAM-SHA-256', username: 'bench', password: randomBytes(16).toString('hex') }
 const HOST = '127.0.0.1'
 
@@ -73,7 +75,8 @@ export class Securing {
       resourceType: 'TOPIC',
       patternType: isPrefix ? 'PREFIXED' : 'LITERAL',
     }))
-    await send('POST', '/acls', { acls })
+    for (let i = 0; i < ACLS; i += ACLS_AT_ONCE)
+      await send('POST', '/acls', { acls: acls.slice(i, i + ACLS_AT_ONCE) })
     await send('POST', '/users', { name: USER.username, password: USER.password, scram: true })
     await send('POST', '/users', { name: 'admin', password: USER.password, roles: ['admin'] })
     await send('PATCH', '', { rights: 'enforced', force: true }, `admin:${USER.password}`)
@@ -89,8 +92,8 @@ export class Securing {
       resourceType: RESOURCE_TYPES.TOPIC,
       patternType: PATTERN_TYPES[isPrefix ? 'PREFIXED' : 'LITERAL'],
     }))
-    for (let i = 0; i < ACLS; i += 1_000)
-      await client.ask(createAcls, 3, { creations: creations.slice(i, i + 1_000) })
+    for (let i = 0; i < ACLS; i += ACLS_AT_ONCE)
+      await client.ask(createAcls, 3, { creations: creations.slice(i, i + ACLS_AT_ONCE) })
     const salt = randomBytes(16)
     const saltedPassword = pbkdf2Sync(USER.password, salt, 4_096, 32, 'sha256')
     const upsertions = [{ name: USER.username, mechanism: 1, iterations: 4_096, salt, saltedPassword }]

@@ -127,7 +127,7 @@ export class Group {
 }
 
 const PROFILE = process.env.DMQ_BENCH_PROFILE
-const PROFILE_FLAGS = PROFILE === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${PROFILE}`]
+export const PROFILE_FLAGS = PROFILE === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${PROFILE}`]
 /** Ends a server after its measurement. With a profile to write it is asked to end by itself: a killed process writes none. */
 export const LAST_SIGNAL = PROFILE === undefined ? 'SIGKILL' : 'SIGTERM'
 
