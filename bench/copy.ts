@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { LATEST, listOffsets } from '../src/protocol/kafka/apis/list-offsets.ts'
 import { installConnect, spawnKafka } from './lib/kafka.ts'
 import { type Target, withTargets } from './lib/kafka-targets.ts'
-import { writeLightly } from './lib/light-producer.ts'
+import { fillEvenly } from './lib/light-producer.ts'
 import { frameOf, Link } from './lib/link.ts'
 import { cpuSeconds, machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
@@ -118,9 +118,7 @@ for (const partitions of values.partitions)
       'Kafka leads all partitions',
       async () => !(await endsIn(theirLink, 'bench', partitions)).includes(-1) || null,
     )
-    let records = 0
-    while (records * RECORD_BYTES < values.megabytes * 1e6)
-      records += (await writeLightly(theirs, { recordBytes: RECORD_BYTES }, AbortSignal.timeout(200))).records
+    const records = await fillEvenly(theirs, RECORD_BYTES, values.megabytes * 1e6)
     using link = await Link.to(ours.port)
     const runs = [
       [await measure(dmqCopy(ours, theirs), () => recordsIn(link, 'copied', partitions), records)],

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
+import { inParallel } from '../../src/base/in-parallel.ts'
 import { initProducerId } from '../../src/protocol/kafka/apis/init-producer-id.ts'
 import { produce } from '../../src/protocol/kafka/apis/produce.ts'
 import { errorNameOf, KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
@@ -136,6 +137,34 @@ export async function writeLightly(
         ),
   )
   return written
+}
+
+/** Writes at least so many bytes, the same amount to every partition. Returns the number of records. */
+export async function fillEvenly(
+  { port, topic }: Pick<Target, 'port' | 'topic'>,
+  recordBytes: number,
+  bytes: number,
+): Promise<number> {
+  const batch = new Batch({ recordBytes }, null)
+  const leaders = [...(await partitionsByPort(port, topic))]
+  const recordsInRound = batch.count * leaders.flatMap(([, partitions]) => partitions).length
+  const rounds = Math.ceil(bytes / recordBytes / recordsInRound)
+  for (const [leader, all] of leaders) {
+    using link = await Link.to(leader)
+    for (let first = 0; first < all.length; first += BATCHES_MAX) {
+      const partitions = all.slice(first, first + BATCHES_MAX).map(index => ({ index, records: batch.bytes }))
+      const topics = [{ name: topic, partitions }]
+      const frame = frameOf(produce, VERSION, { transactionalId: null, acks: -1, timeoutMs: 60_000, topics })
+      await inParallel(Array.from({ length: rounds }), UNDER_WAY, () =>
+        link.ask(produce, VERSION, frame, answer => {
+          const failed = answer.topics[0]!.partitions.find(({ errorCode }) => errorCode !== KAFKA_ERRORS.NONE)
+          if (failed)
+            throw new Error(`${topic}-${failed.index} at ${leader}: ${errorNameOf(failed.errorCode)}`)
+        }),
+      )
+    }
+  }
+  return rounds * recordsInRound
 }
 
 async function newProducer(port: number): Promise<InTransaction> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { writeLightly } from '../../bench/lib/light-producer.ts'
+import { fillEvenly } from '../../bench/lib/light-producer.ts'
 import { numberIn } from '../../bench/lib/proc.ts'
 import { type Cluster, until } from '../cluster/processes.ts'
 import { createTopic, kafkaPort, startKafkaCluster } from '../kafka/kafka-cluster.ts'
@@ -42,18 +42,7 @@ test('10 GB in 1,000 partitions go to a folder and back in bounded memory, and n
   const port = await kafkaPort(cluster)
   const fill = async (topic: string, bytes: number): Promise<number> => {
     await createTopic(cluster, topic, { numPartitions: PARTITIONS })
-    let written = 0
-    while (written < bytes)
-      written +=
-        RECORD_BYTES *
-        (
-          await writeLightly(
-            { port, topic } as any,
-            { recordBytes: RECORD_BYTES },
-            AbortSignal.timeout(bytes / 1e7),
-          )
-        ).records
-    return written
+    return RECORD_BYTES * (await fillEvenly({ port, topic }, RECORD_BYTES, bytes))
   }
   const from = `--from kafka://localhost:${port}`
 
@@ -69,7 +58,7 @@ test('10 GB in 1,000 partitions go to a folder and back in bounded memory, and n
     await peakOf(`--from ${folder} --to ${cluster.metadata[0]!.url} --rename large=back --finish`),
   ]
   t.diagnostic(`peak MiB of the backup and the restore: ${peaks.map(Math.round).join(', ')}`)
-  assert.deepEqual(await endsOf(cluster, 'back'), await endsOf(cluster, 'large'))
+  assert.deepEqual(await endsOf(cluster, 'back'), Array(PARTITIONS).fill(10_000))
   assert.ok(
     peaks.every(peak => peak < MIB_MAX),
     `${peaks}`,
