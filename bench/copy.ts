@@ -6,6 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { LATEST, listOffsets } from '../src/protocol/kafka/apis/list-offsets.ts'
 import { installConnect, spawnKafka } from './lib/kafka.ts'
 import { type Target, withTargets } from './lib/kafka-targets.ts'
@@ -22,6 +23,7 @@ const values = benchOptions('copy', 'How fast is a topic copied, beside MirrorMa
   megabytes: [1_000, 'in the topic, at least'],
 })
 const RECORD_BYTES = 1_000
+const LOOK_MS = 100
 
 /** Returns the end of each partition; -1: it is not served. */
 async function endsIn(link: Link, name: string, count: number): Promise<number[]> {
@@ -51,7 +53,13 @@ async function measure(
   try {
     const first = await until('a first record', async () => (await copied()) || null)
     const [began, cpu] = [performance.now(), cpuSeconds(pid)]
-    await until('all records', async () => (await copied()) >= records || null)
+    for (let count = first; count < records; ) {
+      // Each look costs the target time.
+      await pause(LOOK_MS)
+      count = await until(`more than ${count} of ${records} records`, () =>
+        copied().then(now => (now > count ? now : null)),
+      )
+    }
     const megabytes = ((records - first) * RECORD_BYTES) / 1e6
     return {
       'MB/s': (1_000 * megabytes) / (performance.now() - began),
