@@ -113,7 +113,8 @@ function mirrorMaker(ours: Target, theirs: Target): ChildProcess {
     ...kinds.map(kind => `${kind}.replication.factor=1`),
   ]
   writeFileSync(file, lines.join('\n'))
-  return spawnKafka('org.apache.kafka.connect.mirror.MirrorMaker', [file])
+  // The heap of its start script. With 512 MiB and 1,000 partitions it runs full collections.
+  return spawnKafka('org.apache.kafka.connect.mirror.MirrorMaker', [file], ['-Xms256M', '-Xmx2G'])
 }
 
 installConnect()

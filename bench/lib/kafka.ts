@@ -59,9 +59,13 @@ export function install(library: string, dependencies: readonly string[]): void 
 }
 
 /** Starts a class of Kafka that goes on until it is killed. */
-export function spawnKafka(className: string, args: readonly string[]): ChildProcess {
+export function spawnKafka(
+  className: string,
+  args: readonly string[],
+  heap: readonly string[] = [MEMORY],
+): ChildProcess {
   const library = className.startsWith('org.apache.kafka.connect.') ? CONNECT_LIBRARY : KAFKA_LIBRARY
-  return spawn('java', [MEMORY, '-cp', `${library}/*`, className, ...args], { stdio: 'ignore' })
+  return spawn('java', [...heap, '-cp', `${library}/*`, className, ...args], { stdio: 'ignore' })
 }
 
 /** Runs a class of Kafka with `input` on its standard input. Resolves with its output. */
