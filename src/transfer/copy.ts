@@ -167,7 +167,7 @@ export class Copy {
     if (before?.origin === null)
       return this.#refuse(
         name,
-        `the target has a topic ${into} that is no copy, or that an earlier --finish has opened. --rename gives it another name. After a --finish that was cut off, dmq topic promote opens the rest`,
+        `the target has a topic ${into} that is no copy, or has been promoted, as by an earlier --finish. --rename gives it another name. After a --finish that was cut off, dmq topic promote opens the rest`,
       )
     if (before !== undefined && before.origin !== origin)
       return this.#refuse(
