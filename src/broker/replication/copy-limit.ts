@@ -40,9 +40,28 @@ export class CopyLimit {
     this.#usedUntil = from + (bytes / this.#bytesPerSecond) * 1_000
   }
 
+  /**
+   * Counts a copy before it is read, so that copies which begin meanwhile do not use the same allowance.
+   * Call the returned function with its real size.
+   */
+  reserve(bytes: number): (copied: number) => void {
+    const rate = this.#bytesPerSecond
+    this.count(bytes)
+    return copied => {
+      if (rate === null || rate !== this.#bytesPerSecond) return
+      this.#usedUntil += ((copied - bytes) / rate) * 1_000
+      this.stop()
+      if (this.#waiting.size > 0) this.#wakeWhenFree()
+    }
+  }
+
   /** Calls back once when the limit may be free again. A callback that is added twice is called once. */
   awaitFree(wake: () => void): void {
     this.#waiting.add(wake)
+    this.#wakeWhenFree()
+  }
+
+  #wakeWhenFree(): void {
     const waitMs = Math.min(this.#usedUntil - this.#clock.monotonic(), WAIT_MS_MAX)
     this.#timer ??= this.#clock.timer(Math.max(waitMs, 0), () => this.#wake())
   }

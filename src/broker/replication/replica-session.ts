@@ -154,7 +154,10 @@ export class ReplicaSession {
       if (this.#isHeldUp(position)) continue
 
       const { end } = position.held!
-      const one = await read(position, left, loan)
+      const allowed = Math.min(left, position.wanted.partitionMaxBytes)
+      const one = await (this.#isMoved(position)
+        ? this.#readWithinLimit(position, allowed, loan)
+        : read(position, allowed, loan))
       if (one === null) continue
 
       found.push({ topicId: position.topicId, partition: one })
@@ -164,11 +167,20 @@ export class ReplicaSession {
       if (isEmptyAnswer(one) && position.held!.end > end) this.#isReady(position)
       else if (isEmptyAnswer(one)) position.held!.awaitMore(position)
 
-      const bytes = one.records.reduce((sum, { length }) => sum + length, 0)
-      if (this.#isMoved(position)) this.#parts.limit.count(bytes)
-      left -= bytes
+      left -= bytesOf(one)
     }
     return found
+  }
+
+  async #readWithinLimit(position: Position, bytesMax: number, loan: Loan): Promise<typeof fetched | null> {
+    const settle = this.#parts.limit.reserve(bytesMax)
+    let one: typeof fetched | null = null
+    try {
+      one = await read(position, bytesMax, loan)
+      return one
+    } finally {
+      settle(one === null ? 0 : bytesOf(one))
+    }
   }
 
   #isMoved({ held, wanted }: Position): boolean {
@@ -208,7 +220,7 @@ async function read(
   bytesMax: number,
   loan: Loan,
 ): Promise<typeof fetched | null> {
-  const { partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes } = wanted
+  const { partition, currentLeaderEpoch, fetchOffset } = wanted
   const isOver = (): boolean => !held!.replica.isLeader || held!.replica.epoch !== currentLeaderEpoch
   if (isOver()) return null
 
@@ -222,10 +234,9 @@ async function read(
   const divergingEpoch = divergence(held!, wanted)
   if (divergingEpoch !== null) return { ...answer, divergingEpoch }
 
-  const allowed = Math.min(bytesMax, partitionMaxBytes)
   const found = await held!.read({
     offset: fetchOffset,
-    bytesMax: allowed,
+    bytesMax,
     upTo: 'logEnd',
     passesGaps: true,
     lending: { loan },
@@ -237,6 +248,10 @@ async function read(
   const records = found.batches
   const hasGap = records[0] !== undefined && baseOffsetOf(records[0]) > fetchOffset
   return { ...answer, records, gapFrom: hasGap ? fetchOffset : -1 }
+}
+
+function bytesOf({ records }: typeof fetched): number {
+  return records.reduce((sum, { length }) => sum + length, 0)
 }
 
 function outOfRange(answer: typeof fetched, logStartOffset: number): typeof fetched {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import { CopyLimit } from '../../../src/broker/replication/copy-limit.ts'
 import { FEATURES } from '../../../src/metadata/features.ts'
 import { FakeClock } from '../consensus/fake-clock.ts'
@@ -104,4 +104,75 @@ test('what is copied for moves is within the limit over time, and a second of it
   limit.awaitFree(wake)
   await clock.pass(200_000)
   assert.equal(woken.at(-1), 5_000 - 1_000 + 200_000)
+})
+
+test('fetches that a leader reads for at the same time share its limit', async () => {
+  const machine = new Machine().withBrokers(1, 2, 3)
+  machine.accept({
+    type: 'UpdateFeaturesCommand',
+    levels: { 'metadata.version': FEATURES['metadata.version'].max },
+  })
+  await using brokers = new Brokers(machine)
+  brokers.createTopic('t', 1, {}, [1])
+  brokers.createTopic('followed', 1, {}, [1, 2, 3])
+  for (const brokerId of [1, 2, 3]) await brokers.start(brokerId)
+  const moved = brokers.held(1)
+  for (let i = 0; i < PIECES; i++) appendTo(moved, Buffer.from(PIECE))
+  await until(
+    () => 'it is committed',
+    () => moved.highWatermark === PIECES,
+  )
+
+  // The disk answers only when both followers have asked.
+  const read = moved.read.bind(moved)
+  const heard = mock.method(moved, 'heard')
+  mock.method(moved, 'read', async (wanted: Parameters<typeof read>[0]) => {
+    await until(
+      () => 'both have asked',
+      () => new Set(heard.mock.calls.map(call => call.arguments[0].brokerId)).size === 2,
+    )
+    return read(wanted)
+  })
+  machine.accept({ type: 'ThrottleMovesCommand', moveBytesPerSecond: 1 })
+  const changes = [{ topic: 't', partition: 0, replicas: [1, 2, 3] }]
+  machine.accept({ type: 'AlterReplicasCommand', cause: 'MANUAL', changes })
+  brokers.changed()
+
+  const copied = (): number => brokers.held(2).end + brokers.held(3).end
+  await until(
+    () => 'a piece is copied',
+    () => copied() > 0,
+  )
+  const followed = brokers.held(1, 'followed')
+  for (let i = 0; i < PIECES; i++) {
+    appendTo(followed, batchOf())
+    await until(
+      () => 'both have copied another batch',
+      () => followed.highWatermark === followed.end,
+    )
+  }
+  assert.equal(copied(), 1)
+})
+
+test('a copy that is smaller than what was reserved for it lets the next one begin earlier', async () => {
+  const clock = new FakeClock()
+  const limit = new CopyLimit(clock)
+  const woken: number[] = []
+  limit.set(1_000)
+  const settle = limit.reserve(1_000_000)
+  assert.equal(limit.isReached, true)
+  limit.awaitFree(() => woken.push(clock.now))
+  settle(1_500)
+  await clock.pass(5_000)
+  assert.deepEqual([limit.isReached, woken], [false, [500]])
+})
+
+test('what was reserved under one limit is not given back under the next', () => {
+  const limit = new CopyLimit(new FakeClock())
+  limit.set(1_000)
+  const settle = limit.reserve(1_000_000)
+  limit.set(2_000)
+  limit.count(3_000)
+  settle(0)
+  assert.equal(limit.isReached, true)
 })
