@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { exec } from 'node:child_process'
-import { after, before, describe, test } from 'node:test'
+import { after, afterEach, before, describe, test } from 'node:test'
 import { promisify } from 'node:util'
 import type { Browser } from 'playwright-core'
 import { ask, type Cluster, main, until } from '../cluster/processes.ts'
@@ -24,6 +24,11 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
     const controller = await cluster.controller()
     url = cluster.metadata.find(node => node !== controller)!.url
     await createTopic(cluster, 'orders', { numPartitions: 6, replicationFactor: 2 })
+  })
+  // A test that fails in the middle of a move must not fail the others.
+  afterEach(async () => {
+    await cluster.write('PATCH', '/reassignments/throttle', { moveBytesPerSecond: null })
+    for (const { entry } of cluster.storage) await cluster.write('DELETE', `/brokers/${entry.id}/drain`)
   })
   after(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]))
 
@@ -128,17 +133,21 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
   })
 
   test('a decommission shows its moves until it is done, and a rebalance brings replicas back', async () => {
-    await produce(
-      cluster,
-      'orders',
-      Array.from({ length: 60 }, (_, i) => ({ partition: i % 6, value: 'x'.repeat(50_000) })),
-    )
+    // Any limit lets the first fetch from a leader pass. Each partition needs more than its two replicas can give so.
+    for (let batch = 0; batch < 3; batch++)
+      await produce(
+        cluster,
+        'orders',
+        Array.from({ length: 6 }, (_, partition) => ({ partition, value: 'x'.repeat(600_000) })),
+      )
     await cluster.write('PATCH', '/reassignments/throttle', { moveBytesPerSecond: 1 })
     await using visit = await open('brokers/103')
     await visit.press('Decommission')
     await visit.sees(/\d+ replicas would move/)
     await visit.press('Decommission')
-    await visit.rows('Moves', rows => rows.some(row => row[2] === 'decommission' && /KB left/.test(row[3]!)))
+    await visit.rows('Moves', rows =>
+      rows.some(row => row[2] === 'decommission' && /^[1-9].* [KM]B left/.test(row[3]!)),
+    )
     await visit.isAccessible()
     await cluster.write('PATCH', '/reassignments/throttle', { moveBytesPerSecond: null })
     await visit.sees(/replicas moved. Done/)
@@ -245,15 +254,12 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
   })
 
   test('10,000 topics are sorted by size over all pages', async () => {
-    const controller = await cluster.controller()
     const names = Array.from({ length: 10_000 }, (_, i) => `many-${String(i).padStart(4, '0')}`)
     for (let i = 0; i < names.length; i += 100)
       await Promise.all(
         names
           .slice(i, i + 100)
-          .map(topicName =>
-            ask('POST', `${controller.url}/api/v1/metadata/topics`, { topicName, assignments: [[101]] }),
-          ),
+          .map(topicName => cluster.write('POST', '/topics', { topicName, assignments: [[101]] })),
       )
     await createTopic(cluster, 'last')
     const sized = names.filter((_, i) => i % 97 === 0)

@@ -229,8 +229,12 @@ describe('the console reads and writes records', unlessInstalled(CHROMIUM), () =
 
     // The node serves sixteen readers, and the page is one of them.
     const others = new AbortController()
-    const read = async () =>
-      (await fetch(`${cluster.storage[0]!.url}/api/v1/storage/records/flood?live=true`, others)).status
+    const read = async () => {
+      const answer = await fetch(`${cluster.storage[0]!.url}/api/v1/storage/records/flood?live=true`, others)
+      // `fetch` ends an answer that nobody reads when it is collected, and that would free its place.
+      answer.body!.pipeTo(new WritableStream()).catch(() => {})
+      return answer.status
+    }
     try {
       for (let i = 0; i < 15; i++) await until('a reader is served', async () => (await read()) === 200)
       assert.equal(await read(), ERRORS.OVERLOADED.status)
