@@ -24,7 +24,7 @@ type Parts = {
 const TOGETHER_MS = 30
 /** Time for which a loss counts together with later ones. */
 const MEMORY_MS = 1_000
-/** Wait before a new controller looks again: it does not know yet whether an address was ever reachable. */
+/** Wait before a second probe: after a silent one, or by a new controller, which does not know whether an address was ever reachable. */
 const SECOND_LOOK_MS = 1_500
 
 /**
@@ -54,7 +54,11 @@ export class LossWatch {
   }
 
   async #judge(): Promise<void> {
-    const lost = [...this.#unjudged]
+    const lost = Array.from(this.#unjudged, ([brokerId, epoch]) => ({
+      brokerId,
+      epoch,
+      at: this.#lostAt.get(brokerId)!,
+    }))
     this.#unjudged.clear()
     const now = this.#parts.clock.monotonic()
     // A broker that was heard again is there, and so is the way to it.
@@ -63,13 +67,21 @@ export class LossWatch {
     if (this.#stopped) return
     if (this.#lostAt.size > 1 && this.#lostAt.size > this.#parts.unfenced() / 2)
       return this.#parts.suspectsItself([...this.#lostAt.keys()])
-    await Promise.all(lost.map(([brokerId, epoch]) => this.#look(brokerId, epoch, now - TOGETHER_MS)))
+    await Promise.all(lost.map(({ brokerId, epoch, at }) => this.#look(brokerId, epoch, at, 2)))
   }
 
-  async #look(brokerId: number, brokerEpoch: number, since: number): Promise<void> {
+  async #look(brokerId: number, brokerEpoch: number, since: number, looksMax = 1): Promise<void> {
+    if (this.#stopped) return
     const broker = this.#parts.broker(brokerId)
     if (broker?.brokerEpoch !== brokerEpoch || this.#parts.heardSince(brokerId, since)) return
-    const reason = whyDead(broker, await liveIncarnation(this.#parts.http, broker))
+    const found = await liveIncarnation(this.#parts.http, broker)
+    // A process that is still ending resets the probe, and refuses only the next one.
+    if (found === 'silent' && looksMax > 1 && !this.#stopped)
+      this.#parts.clock.timer(
+        SECOND_LOOK_MS,
+        () => void this.#look(brokerId, brokerEpoch, since, looksMax - 1),
+      )
+    const reason = whyDead(broker, found)
     const isStill = this.#parts.broker(brokerId)?.brokerEpoch === brokerEpoch
     if (reason !== null && isStill && !this.#stopped) this.#parts.dead(broker, reason)
   }

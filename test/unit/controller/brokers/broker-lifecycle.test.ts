@@ -170,6 +170,28 @@ describe('a broker dies', () => {
       assert.equal(stage.status(1), 'ONLINE')
     })
 
+  test('at the second look, when the first met a process that was still ending', async () => {
+    const stage = await new Stage().withBrokers(1, 2, 3)
+    stage.found.set(1, 'silent')
+    stage.brokers.connectionLost(1, stage.epoch(1))
+    await stage.clock.pass(100)
+    stage.found.set(1, 'refused')
+    await stage.clock.pass(2_000)
+    assert.match(stage.metadata.image.broker(1)!.statusReason, /its process is gone/)
+  })
+
+  test('right after its last heartbeat, and just after another one: both are fenced at once', async () => {
+    const stage = await new Stage().withBrokers(1, 2, 3, 4)
+    for (const brokerId of [1, 2]) {
+      await stage.beat(brokerId)
+      stage.found.set(brokerId, 'refused')
+      stage.brokers.connectionLost(brokerId, stage.epoch(brokerId))
+      await stage.clock.pass(10)
+    }
+    await stage.clock.pass(100)
+    assert.deepEqual([stage.status(1), stage.status(2)], ['OFFLINE', 'OFFLINE'])
+  })
+
   test('not at all, when the lost connection was of an earlier incarnation', async () => {
     const stage = await new Stage().withBrokers(1, 2, 3)
     stage.found.set(1, 'refused')
