@@ -112,6 +112,7 @@ export class ClusterTarget implements Target {
     isNew: boolean,
   ): Promise<void> {
     this.#leaders.delete(name)
+    if (this.#brokers.size === 0) await this.#lookAtBrokers()
     if (this.#brokers.size === 0) throw new Later('the target has no broker')
     const replicationFactor = Math.min(wanted, this.#brokers.size)
     // With fewer replicas than at the source, its minimum could never be met.
@@ -128,6 +129,8 @@ export class ClusterTarget implements Target {
       else await this.#metadata('POST', `/topics/${name}/partitions`, { numPartitions })
     } catch (error) {
       if (!(error instanceof Refused)) throw error
+      // A broker that was counted may be restarting.
+      if (error.code === 'NOT_ENOUGH_BROKERS') throw new Later(error.message)
       // Another command, or an attempt whose answer was lost, may have done it.
       const there = (await this.topics()).get(name)
       if (there?.origin !== origin || there.partitions < numPartitions) throw error

@@ -136,11 +136,21 @@ export class KafkaSource implements Source {
     return found
   }
 
-  async facts({ name, partitions }: SourceTopic): Promise<TopicFacts | string> {
+  async facts(topic: SourceTopic): Promise<TopicFacts | string> {
+    try {
+      return await this.#facts(topic)
+    } catch (error) {
+      // The next attempt may need other leaders.
+      if (error instanceof Later) await this.#look([topic.name])
+      throw error
+    }
+  }
+
+  async #facts({ name, partitions }: SourceTopic): Promise<TopicFacts | string> {
     const resources = [{ resourceType: RESOURCE.topic, resourceName: name, configurationKeys: null }]
-    const { errorCode, configs } = (
-      await this.#client.ask(partitions[0]!.lane, describeConfigs, 2, { resources })
-    ).results[0]!
+    const { leaderId } = this.#leaderOf({ topic: name, partition: 0 })
+    const { errorCode, configs } = (await this.#client.ask(leaderId, describeConfigs, 2, { resources }))
+      .results[0]!
     if (errorCode === KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)
       return "the source's user lacks the right DESCRIBE_CONFIGS on it"
     if (errorCode !== KAFKA_ERRORS.NONE)

@@ -1,6 +1,7 @@
 import Type from 'typebox'
 import { DmqError } from '../../../base/errors.ts'
 import type { HeldPartition } from '../../../broker/held-partition.ts'
+import { within } from '../../../io/clock.ts'
 import { COPY_OF } from '../../../metadata/topic-config.ts'
 import { copiedBatchFault, type LastRecord, recordDigest } from '../../../protocol/kafka/copied-batches.ts'
 import { wholeBatches } from '../../../protocol/kafka/fetched-batches.ts'
@@ -101,16 +102,15 @@ async function take(
     if (held.appendAsLeader(batch).kind !== 'appended') return { why: 'too few replicas are in sync' }
 
   const { end } = held
-  const isCommitted = await new Promise<boolean>(resolve => {
-    const timer = clock.timer(COMMIT_MS, () => resolve(false))
-    held.whenCommitted(end, isReached => {
-      timer.cancel()
-      resolve(isReached)
-    })
-  })
-  if (!isCommitted) return { why: 'its records are not committed yet' }
-  if (isNext && at === 0 && start > 0) await held.deleteBefore(start)
-  return { end }
+  // This goes on after the answer: a piece that is sent again is not the next one, and moves no start.
+  const committing = new Promise<boolean>(resolve => held.whenCommitted(end, resolve)).then(
+    async isReached => {
+      if (isReached && isNext && at === 0 && start > 0) await held.deleteBefore(start)
+      return isReached
+    },
+  )
+  const isCommitted = await within(committing, COMMIT_MS, clock, false)
+  return isCommitted ? { end } : { why: 'its records are not committed yet' }
 }
 
 async function lastRecordOf(held: HeldPartition, end: number): Promise<LastRecord | null> {
