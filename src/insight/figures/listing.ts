@@ -2,7 +2,8 @@ export type Value = string | number | null
 export type Paging = { readonly descending?: boolean; readonly skip?: number; readonly limit?: number }
 
 const LIMIT = 100
-const ITEMS_PER_STEP = 5_000
+/** Open consoles ask at the same moment, and one turn of the event loop has a step of each. */
+const ITEMS_PER_STEP = 1_000
 
 /**
  * Returns a page of the items that have a value, sorted by it; undefined leaves an item out. Unknown values come last, and equal ones keep
