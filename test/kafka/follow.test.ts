@@ -10,7 +10,7 @@ import { NumberWriter } from './number-writer.ts'
 const MANY = 100
 
 test('who follows a topic gets each record once, though the node that it reads from is killed', async () => {
-  await using cluster = await startKafkaCluster(3, ['--session-timeout-ms', '6000'])
+  await using cluster = await startKafkaCluster(3)
   await createTopic(cluster, 'orders', { numPartitions: 6, replicationFactor: 3 })
   const writer = new NumberWriter(await patientClient(cluster), { topic: 'orders', pauseMs: 5 })
   await writer.start()

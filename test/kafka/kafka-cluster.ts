@@ -66,7 +66,7 @@ export class InnerCluster implements Reachable {
 
 /**
  * Starts metadata nodes, and storage nodes that serve Kafka's protocol. Each keeps its port when it restarts. `preloaded`: modules that the nodes
- * of each kind load first.
+ * of each kind load first. `args` are for all nodes: sessions and elections are timed by the metadata nodes.
  */
 export async function startKafkaCluster(
   storage = 1,
@@ -80,7 +80,10 @@ export async function startKafkaCluster(
     node.ownArgs = ['--kafka-port', String(ports[i]), ...NO_DELAY, ...args]
     node.preloaded = preloaded.storage
   }
-  for (const node of cluster.metadata) node.preloaded = preloaded.metadata
+  for (const node of cluster.metadata) {
+    node.ownArgs = args
+    node.preloaded = preloaded.metadata
+  }
   return cluster.startAll()
 }
 
