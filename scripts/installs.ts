@@ -8,7 +8,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { freePorts, until } from '../bench/lib/servers.ts'
+import { until } from '../bench/lib/servers.ts'
+import { freePorts } from '../test/cluster/ports.ts'
 
 const root = dirname(import.meta.dirname)
 const home = mkdtempSync(join(tmpdir(), 'dmq-installs-'))

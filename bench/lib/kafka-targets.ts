@@ -1,9 +1,10 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { freePorts } from '../../test/cluster/ports.ts'
 import { installKafka, runKafka, startKafka } from './kafka.ts'
 import { cpuSeconds } from './machine.ts'
 import { Securing } from './secure-targets.ts'
-import { freePorts, LAST_SIGNAL, type Member, request, startDmq, startStorage, until } from './servers.ts'
+import { LAST_SIGNAL, type Member, request, startDmq, startStorage, until } from './servers.ts'
 
 /** A topic of a cluster that speaks Kafka's protocol. */
 export type Target = {

@@ -3,7 +3,8 @@ import { existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } 
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { freePorts, Member, until } from './servers.ts'
+import { freePorts } from '../../test/cluster/ports.ts'
+import { Member, until } from './servers.ts'
 
 const VERSION = '4.4.0'
 export const KAFKA_LIBRARY = join('.dmq', `kafka-${VERSION}`)

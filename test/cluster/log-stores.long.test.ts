@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster } from './processes.ts'
+import { Cluster, readFrom } from './processes.ts'
 
 const POSTGRES = process.env.DMQ_TEST_POSTGRES
 const STORES: readonly [string, string, { skip?: string }][] = [
@@ -33,7 +33,7 @@ for (const [name, store, skip] of STORES) {
       await cluster.ready()
       await create('after')
       for (const node of cluster.metadata) {
-        const { body } = await cluster.readAt(node, '/topics?consistency=linearizable')
+        const body = await readFrom(node, '/api/v1/metadata/topics?consistency=linearizable')
         assert.equal(body.topics.length, 62)
       }
     },

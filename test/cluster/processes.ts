@@ -1,14 +1,14 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { randomInt } from 'node:crypto'
-import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { HEAP_FLAGS } from '../../src/server/heap-flags.ts'
+import { freePorts } from './ports.ts'
+
+export { freePorts, freePortsInRow } from './ports.ts'
 
 export const root = dirname(dirname(import.meta.dirname))
 export const main = join(root, 'bin', 'dmq.mjs')
@@ -403,49 +403,4 @@ export async function dmq(urls: readonly string[], ...args: string[]): Promise<s
   const options = { env, maxBuffer: 2 ** 28 }
   const { stdout } = await promisify(execFile)(process.execPath, [main, ...args], options)
   return stdout
-}
-
-/** Returns ports that were free a moment ago. No other test gets them while this process lives. */
-export async function freePorts(count: number): Promise<number[]> {
-  const ports: number[] = []
-  while (ports.length < count) ports.push(...(await freePortsInRow(1)))
-  return ports
-}
-
-/** The same, with numbers that follow each other. */
-export async function freePortsInRow(count: number): Promise<number[]> {
-  for (;;) {
-    // The system hands out ports above this range to any process that asks, so one could be taken before we use it. `fetch` refuses to
-    // call some lower ports: the highest of those is 10080.
-    const first = randomInt(10_081, 32_000)
-    const ports = Array.from({ length: count }, (_, i) => first + i)
-    if ((await Promise.all(ports.map(isOurs))).every(Boolean)) return ports
-  }
-}
-
-async function isOurs(port: number): Promise<boolean> {
-  if (!(await claim(port))) return false
-  const server = createServer().listen(port, 'localhost')
-  const isFree = await once(server, 'listening').then(
-    () => true,
-    () => false,
-  )
-  if (isFree) await new Promise(resolve => server.close(resolve))
-  return isFree
-}
-
-/**
- * Claims a port among the tests that run at the same time; false: another test has it. The claim is the UDP port of the same number. It also holds
- * while a node is not started yet, or is down, and the system ends it with this process.
- */
-async function claim(port: number): Promise<boolean> {
-  const socket = createSocket('udp4').bind(port, '127.0.0.1').unref()
-  try {
-    await once(socket, 'listening')
-    return true
-  } catch (error) {
-    socket.close()
-    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false
-    throw error
-  }
 }

@@ -3,7 +3,7 @@ import { rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { unpack } from './old-release.ts'
-import { Cluster, root, until } from './processes.ts'
+import { Cluster, readFrom, root, until } from './processes.ts'
 
 /** The last commit that speaks Raft protocol 1 and writes logs of format 1. */
 const OLD_RELEASE = 'd741f3d'
@@ -43,7 +43,7 @@ test('a quorum is upgraded node by node from the release before, while it serves
     })
   }
   for (const node of cluster.metadata) {
-    const { body } = await cluster.readAt(node, '/topics?consistency=linearizable')
+    const body = await readFrom(node, '/api/v1/metadata/topics?consistency=linearizable')
     assert.equal(body.topics.length, count)
   }
 })

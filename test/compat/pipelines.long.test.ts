@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
 import { runKafka, spawnKafka } from '../../bench/lib/kafka.ts'
-import { freePorts } from '../../bench/lib/servers.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
+import { freePorts } from '../cluster/ports.ts'
 import { until } from '../cluster/processes.ts'
 import { APACHE_KAFKA, unlessInstalled } from './installed.ts'
 
@@ -76,7 +76,8 @@ describe('pipelines of Apache Kafka, as they are', unlessInstalled(APACHE_KAFKA)
     const counted = () =>
       until(
         `${written} lines are counted`,
-        async () => (counts.get('all') ?? 0) >= written && counts.get('one') === written,
+        // The words are counted in different partitions, and each line has three.
+        async () => counts.values().reduce((sum, count) => sum + count, 0) >= 3 * written,
       )
 
     await write(300)

@@ -50,18 +50,20 @@ export async function consumed(
   groupId = `reader-${Math.random()}`,
 ) {
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100 })
-  const records: (EachMessagePayload['message'] & { partition: number })[] = []
+  // When a leader changes, kafkajs joins again and reads the same offsets once more.
+  const records = new Map<string, EachMessagePayload['message'] & { partition: number }>()
   await consumer.subscribe({ topic, fromBeginning: true })
   await consumer.run({
     autoCommit: false,
-    eachMessage: async ({ partition, message }) => void records.push({ ...message, partition }),
+    eachMessage: async ({ partition, message }) =>
+      void records.set(`${partition}:${message.offset}`, { ...message, partition }),
   })
   await until(
-    () => `${count} records of ${topic}, and not ${records.length}`,
-    async () => records.length >= count,
+    () => `${count} records of ${topic}, and not ${records.size}`,
+    async () => records.size >= count,
   )
   await consumer.disconnect()
-  return records
+  return [...records.values()]
     .map(({ partition, offset, timestamp, key, value, headers }) => ({
       partition,
       offset: Number(offset),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { randomBytes, randomInt } from 'node:crypto'
-import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { CompressionTypes, type Kafka } from 'kafkajs'
+import { type Admin, CompressionTypes, type ITopicConfig, type Kafka } from 'kafkajs'
 import { runKafka, startKafka } from '../../bench/lib/kafka.ts'
 import type { Member } from '../../bench/lib/servers.ts'
 import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
@@ -51,25 +51,23 @@ describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
     rmSync(home, { recursive: true })
   })
 
-  async function asAdmin<T>(
-    kafka: Kafka,
-    work: (admin: ReturnType<Kafka['admin']>) => Promise<T>,
-  ): Promise<T> {
+  async function asAdmin<T>(kafka: Kafka, work: (admin: Admin) => Promise<T>): Promise<T> {
     const admin = kafka.admin()
     await admin.connect()
     return work(admin).finally(() => admin.disconnect())
   }
+  // kafkajs answers false if the topic exists, as it does after an attempt that timed out.
+  const created = (admin: Admin, topic: ITopicConfig) =>
+    until('it is created', () =>
+      admin.createTopics({ topics: [topic], waitForLeaders: false }).then(
+        () => true,
+        () => false,
+      ),
+    )
   const create = (topic: string, numPartitions: number, config: Record<string, string> = {}) =>
     asAdmin(theirs!, async admin => {
       const configEntries = Object.entries(config).map(([name, value]) => ({ name, value }))
-      await until('it is created', () =>
-        admin
-          .createTopics({
-            topics: [{ topic, numPartitions, replicationFactor: 3, configEntries }],
-            waitForLeaders: false,
-          })
-          .catch(() => null),
-      )
+      await created(admin, { topic, numPartitions, replicationFactor: 3, configEntries })
       await until('it is served', () => admin.fetchTopicOffsets(topic).catch(() => null))
     })
   const isrsAreFull = (kafka: Kafka, topic: string) =>
@@ -228,11 +226,7 @@ describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
       { name: 'min.insync.replicas', value: '1' },
     ]
     const topic = { topic: 'unclean', replicaAssignment: [{ partition: 0, replicas: [1, 2] }], configEntries }
-    await asAdmin(theirs!, admin =>
-      until('it is created', () =>
-        admin.createTopics({ topics: [topic], waitForLeaders: false }).catch(() => null),
-      ),
-    )
+    await asAdmin(theirs!, admin => created(admin, topic))
     const isLedBy = (leader: number, inSync: number) =>
       asAdmin(clientOf([theirBrokers![2]!]), admin =>
         until(`${leader} leads`, async () => {
@@ -374,7 +368,12 @@ describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
     await copy(`--from kafka://${ourBrokers} --to ${folder} --topic out`)
 
     await create('out', 2)
-    await isrsAreFull(theirs!, 'out')
+    // A new partition has a full ISR before its followers have made their folders.
+    for (const id of [1, 2, 3])
+      for (const name of ['out-0', 'out-1'])
+        await until(`broker ${id} has ${name}`, async () =>
+          existsSync(join(home, 'kafka', `${id}`, 'data', name, 'partition.metadata')),
+        )
     await Promise.all(members.map(member => member.end('SIGKILL')))
     for (const id of [1, 2, 3]) {
       const data = join(home, 'kafka', `${id}`, 'data')

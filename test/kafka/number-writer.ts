@@ -35,22 +35,12 @@ export class NumberWriter {
     const { topic, partition, first = 0, step = 1, pauseMs = 0 } = this.#numbers
     const where = partition === undefined ? {} : { partition }
     for (let next = first; !this.#isOver; next += step) {
-      await this.#send({ topic, messages: [{ key: `${next}`, value: `${next}`, ...where }] })
+      await sendThroughRestarts(this.#producer, {
+        topic,
+        messages: [{ key: `${next}`, value: `${next}`, ...where }],
+      })
       this.acknowledged.push(next)
       if (pauseMs > 0) await pause(pauseMs)
-    }
-  }
-
-  async #send(record: ProducerRecord): Promise<void> {
-    try {
-      await this.#producer.send(record)
-    } catch (error) {
-      // kafkajs takes an open socket for a connected broker, even if its handshake did not end, and does not retry.
-      if ((error as Error).message !== 'Broker not connected') throw error
-      // The producer keeps its id and sequence, so the record must still be stored once.
-      await this.#producer.disconnect()
-      await this.#producer.connect()
-      await this.#send(record)
     }
   }
 
@@ -68,5 +58,19 @@ export class NumberWriter {
     this.#isOver = true
     await this.#writing
     await this.#producer.disconnect()
+  }
+}
+
+/** Sends a record while brokers restart. */
+export async function sendThroughRestarts(producer: Producer, record: ProducerRecord): Promise<void> {
+  try {
+    await producer.send(record)
+  } catch (error) {
+    // kafkajs takes an open socket for a connected broker, even if its handshake did not end, and does not retry.
+    if ((error as Error).message !== 'Broker not connected') throw error
+    // The producer keeps its id and sequence, so the record must still be stored once.
+    await producer.disconnect()
+    await producer.connect()
+    await sendThroughRestarts(producer, record)
   }
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
+import { metadata } from '../../src/protocol/kafka/apis/metadata.ts'
 import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
 import { batchBytes, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
@@ -7,13 +8,19 @@ import { recordsIn } from '../../src/protocol/kafka/records.ts'
 import { until } from '../cluster/processes.ts'
 import { RawClient } from './raw-client.ts'
 
-/** Returns the numbers in a partition, in the order of offsets. The node at `port` must lead it. */
+type Place = { readonly topic: string; readonly partition: number; readonly fetchOffset: number }
+
+/** Returns the numbers in a partition, in the order of offsets. It begins at the node at `port`, and follows the leadership. */
 export async function readAll(port: number, topic: string, partition = 0): Promise<number[]> {
-  const client = await RawClient.connect(port)
+  let client = await RawClient.connect(port)
   const values: number[] = []
 
   for (let fetchOffset = 0; ; ) {
-    const batches = await batchesAt(client, { topic, partition, fetchOffset })
+    const batches = await until(`the leader of ${topic}-${partition} answers`, async () => {
+      const found = await fetched(client, { topic, partition, fetchOffset })
+      if (found === null) client = await leaderNamedBy(client, topic, partition)
+      return found
+    })
     if (batches.length === 0) break
     for (const batch of batches) {
       values.push(...recordsIn(batch).map(({ value }) => Number(value)))
@@ -25,11 +32,28 @@ export async function readAll(port: number, topic: string, partition = 0): Promi
   return values
 }
 
+/** Returns a connection to the leader; the same one, if its node knows none that can be reached. */
+async function leaderNamedBy(client: RawClient, topic: string, partition: number): Promise<RawClient> {
+  const { brokers, topics } = await client.ask(metadata, 1, { topics: [{ name: topic }] } as never)
+  const leaderId = topics[0]!.partitions.find(one => one.partitionIndex === partition)?.leaderId
+  const leader = brokers.find(({ nodeId }) => nodeId === leaderId)
+  const next = leader && (await RawClient.connect(leader.port).catch(() => undefined))
+  if (next !== undefined) client.close()
+  return next ?? client
+}
+
 /** Returns the batches that one fetch gives, from an offset on. */
-export async function batchesAt(
+export function batchesAt(client: RawClient, place: Place): Promise<Buffer[]> {
+  return until(`the leader of ${place.topic}-${place.partition} knows that it leads`, () =>
+    fetched(client, place),
+  )
+}
+
+/** Null: the node does not lead. */
+async function fetched(
   client: RawClient,
-  { topic, partition, fetchOffset }: { topic: string; partition: number; fetchOffset: number },
-): Promise<Buffer[]> {
+  { topic, partition, fetchOffset }: Place,
+): Promise<Buffer[] | null> {
   const epochs = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, logStartOffset: -1 }
   const wanted = { partition, fetchOffset, ...epochs, partitionMaxBytes: 1_000_000 }
   const request = {
@@ -46,13 +70,8 @@ export async function batchesAt(
     topics: [{ name: topic, topicId: NO_UUID, partitions: [wanted] }],
   }
 
-  const { records, errorCode } = await until(
-    `the leader of ${topic}-${partition} knows that it leads`,
-    async () => {
-      const answer = (await client.ask(fetch, 11, request)).topics[0]!.partitions[0]!
-      return answer.errorCode !== KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER && answer
-    },
-  )
+  const { records, errorCode } = (await client.ask(fetch, 11, request)).topics[0]!.partitions[0]!
+  if (errorCode === KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER) return null
   assert.equal(errorCode, 0)
 
   const bytes = Buffer.concat(records as Buffer[])

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RAFT, raftStatus, sendProved } from '../api/contract.ts'
-import { ask, Cluster, type NodeProcess, until } from '../cluster/processes.ts'
+import { ask, Cluster, type NodeProcess, readFrom, until } from '../cluster/processes.ts'
 
 /** Session timeout for broker 7: it has no process, registers once, and never sends a heartbeat. */
 const PATIENT = ['--session-timeout-ms', '600000']
@@ -44,7 +44,7 @@ async function assertSameTopics(
   nodes: readonly NodeProcess[],
   count: number,
 ): Promise<void> {
-  const { body } = await cluster.readAt(nodes[0]!, '/sync?consistency=linearizable')
+  const body = await readFrom(nodes[0]!, '/api/v1/metadata/sync?consistency=linearizable')
   assert.equal(body.topics.length, count)
   for (const node of nodes) {
     const answer = await cluster.readAt(node, `/sync?minVersion=${body.version}`)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ask, Cluster, until } from '../cluster/processes.ts'
+import { ask, Cluster, readFrom, until } from '../cluster/processes.ts'
 
 test('two of three voters are lost for good: the third is made a cluster of its own, and the others join it anew', async () => {
   await using cluster = await Cluster.start({
@@ -65,7 +65,7 @@ test('two of three voters are lost for good: the third is made a cluster of its 
     [quorum.voters.map(({ id }: { id: number }) => id), quorum.recoveryEpoch],
     [[1, 2, 3], done.recoveryEpoch],
   )
-  const { body } = await cluster.readAt(three!, '/topics?consistency=linearizable')
+  const body = await readFrom(three!, '/api/v1/metadata/topics?consistency=linearizable')
   assert.deepEqual(
     body.topics.map(({ topicName }: { topicName: string }) => topicName),
     ['after', 'kept'],

@@ -9,6 +9,7 @@ import type { Kafka } from 'kafkajs'
 import { installed } from '../cluster/old-release.ts'
 import { Cluster, freePorts, readFrom, until } from '../cluster/processes.ts'
 import { createTopic, kafkaPort, patientClient, startKafkaCluster } from '../kafka/kafka-cluster.ts'
+import { sendThroughRestarts } from '../kafka/number-writer.ts'
 import { readAll } from '../kafka/read-all.ts'
 import { RELEASES } from './releases.ts'
 
@@ -180,7 +181,7 @@ describe('86b3d80 beside this release', { concurrency: true }, () => {
     const writing = (async () => {
       for (; !isOver; written++) {
         const headers = { padding: 'x'.repeat(written % 50 === 0 ? 300_000 : 100) }
-        await producer.send({ topic: 'plain', messages: [{ value: `${written}`, headers }] })
+        await sendThroughRestarts(producer, { topic: 'plain', messages: [{ value: `${written}`, headers }] })
       }
     })()
     const isWhole = async (): Promise<void> => {

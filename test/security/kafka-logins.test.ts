@@ -225,9 +225,15 @@ describe("logins and rights of Kafka's clients", () => {
     const fresh = await cluster.user('fresh')
     const clients = await Promise.all(Array.from({ length: 101 }, () => cluster.connect()))
     const order: number[] = []
-    const logins = clients.map((client, i) =>
-      logIn(client, { ...(i < 100 ? { ...app, password: `wrong ${i}` } : fresh), mechanism: 'PLAIN' }),
-    )
+    await Promise.all(clients.map(client => client.ask(apis.saslHandshake, 1, { mechanism: 'PLAIN' })))
+    // The node gets all passwords together, however slowly this process sends them.
+    const node = cluster.nodes.storage[0]!
+    node.pause()
+    const logins = clients.map((client, i) => {
+      const { username, password } = i < 100 ? { ...app, password: `wrong ${i}` } : fresh
+      return client.ask(apis.saslAuthenticate, 1, { authBytes: Buffer.from(`\0${username}\0${password}`) })
+    })
+    node.wake()
     await Promise.all(logins.map(async login => order.push((await login).errorCode)))
     assert.ok(order.indexOf(0) >= 0 && order.indexOf(0) < 10, `${order}`)
   })

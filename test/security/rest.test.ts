@@ -19,6 +19,9 @@ import { type Asker, METADATA, pemIn, SecureCluster } from './secure-cluster.ts'
 
 const STORAGE = '/api/v1/storage'
 
+/** The tests tell the controller from a follower, so a slow machine must not cause an election. */
+const SAME_CONTROLLER = ['--election-timeout-ms', '60000']
+
 describe('logins and rights over REST', () => {
   let cluster: SecureCluster
   let [controller, follower, storage]: NodeProcess[] = []
@@ -29,7 +32,13 @@ describe('logins and rights over REST', () => {
       3,
       2,
       [],
-      ['--mirror', 'sqlite:' + join(tmpdir(), `dmq-mirror-${process.pid}.db`), '--log-level', 'debug'],
+      [
+        '--mirror',
+        'sqlite:' + join(tmpdir(), `dmq-mirror-${process.pid}.db`),
+        '--log-level',
+        'debug',
+        ...SAME_CONTROLLER,
+      ],
     )
     const { controllerId } = await cluster.change('GET', '/controller')
     controller = cluster.nodes.metadata[controllerId - 1]!
@@ -217,7 +226,10 @@ describe('logins and rights over REST', () => {
         headers: { prefer: 'forward' },
       })
     assert.deepEqual([await forwarded('made-1'), await forwarded('other')], [201, 403])
-    assert.equal((await cluster.change('GET', '/history?topic=made-1')).entries[0].who, 'User:maker')
+    assert.equal(
+      (await cluster.change('GET', '/history?topic=made-1&consistency=linearizable')).entries[0].who,
+      'User:maker',
+    )
 
     const changes = ['made-2', 'other'].map(name => ({ method: 'POST', path: '/topics', body: topic(name) }))
     const caller = {
@@ -555,7 +567,7 @@ describe('logins and rights over REST', () => {
       1,
       false,
     )
-    const node = await cluster.nodes.addMetadataNode(4, ['--secure', '--tls-dir', folder])
+    const node = await cluster.nodes.addMetadataNode(4, ['--secure', '--tls-dir', folder, ...SAME_CONTROLLER])
     for (const args of [
       ['add', '4', '--url', node.url.replace('http:', 'https:')],
       ['remove', '4'],

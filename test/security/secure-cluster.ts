@@ -176,9 +176,12 @@ export class SecureCluster {
 
   /** Makes a change as the administrator. Resolves when every node knows it. */
   async change(method: string, path: string, body?: unknown): Promise<any> {
-    const answer = await this.ask(this.nodes.metadata[0]!, method, METADATA + path, body, {
-      user: this.admin,
-      headers: { prefer: 'forward' },
+    const answer = await until(`${method} ${path} reaches a controller`, async () => {
+      const one = await this.ask(this.nodes.metadata[0]!, method, METADATA + path, body, {
+        user: this.admin,
+        headers: { prefer: 'forward' },
+      })
+      return one.status !== 503 && one
     })
     assert.ok(answer.status < 300, answer.text)
     await this.known()
