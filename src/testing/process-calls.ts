@@ -178,11 +178,27 @@ export class ProcessCalls {
     })
   }
 
-  async #read(topic: string, query: string): Promise<StoredRecord[]> {
-    const { status, text } = await answer('GET', this.#records(topic, `?limit=1000000000${query}`))
-    if (status !== 200) throw new Error(status === 0 ? text : JSON.parse(text).error.message)
-    const lines = linesIn<ReadLine>(text).filter(line => 'offset' in line)
-    return lines.map(recordIn).sort(byPlace)
+  /** Waits for partitions that have no leader now. Real processes need a while for that, however short `withinMs` is. */
+  #read(topic: string, query: string, withinMs = WITHIN_MS): Promise<StoredRecord[]> {
+    let why = ''
+    return until(
+      async () => {
+        const { status, text } = await answer('GET', this.#records(topic, `?limit=1000000000${query}`))
+        if (status !== 200) throw new Error(status === 0 ? text : JSON.parse(text).error.message)
+        const lines = linesIn<ReadLine>(text)
+        const error = lines.find(line => 'error' in line)?.error
+        if (error === undefined)
+          return lines
+            .filter(line => 'offset' in line)
+            .map(recordIn)
+            .sort(byPlace)
+        if (error.code !== 'LEADER_NOT_AVAILABLE') throw new Error(error.message)
+        why = error.message
+        return null
+      },
+      Math.max(withinMs, WITHIN_MS),
+      () => `${why}\n${this.#nodes.lastLogLines}`,
+    )
   }
 
   records(
@@ -192,7 +208,7 @@ export class ProcessCalls {
     let found: StoredRecord[] = []
     return until(
       async () => {
-        found = await this.#read(topic, '')
+        found = await this.#read(topic, '', withinMs)
         return found.length < atLeast ? null : found
       },
       withinMs,
@@ -208,7 +224,7 @@ export class ProcessCalls {
     await until(
       async () => {
         const view = await this.#group(group)
-        if (view) left = await this.#left(view)
+        if (view) left = await this.#left(view, withinMs)
         return left?.length === 0 || null
       },
       withinMs,
@@ -252,7 +268,7 @@ export class ProcessCalls {
   }
 
   /** Returns what the group has not committed, in each partition that it has, or had. Null: it never had one. */
-  async #left({ members, offsets }: GroupView): Promise<string[] | null> {
+  async #left({ members, offsets }: GroupView, withinMs: number): Promise<string[] | null> {
     const assigned = members.flatMap(partitionsOf)
     const all = new Map([...assigned, ...offsets].map(one => [`${one.topic}-${one.partition}`, one]))
     if (all.size === 0) return null
@@ -260,7 +276,7 @@ export class ProcessCalls {
     const left = Array.from(all, async ([name, { topic, partition }]) => {
       const committed = offsets.find(one => one.topic === topic && one.partition === partition)
       const from = committed === undefined ? 'earliest' : committed.offset
-      const records = await this.#read(topic, `&partition=${partition}&from=${from}`)
+      const records = await this.#read(topic, `&partition=${partition}&from=${from}`, withinMs)
       return records.length === 0 ? [] : `${records.length} records of ${name}${listed(records)}`
     })
     const lines = (await Promise.all(left)).flat()

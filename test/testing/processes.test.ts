@@ -73,6 +73,20 @@ test('the same interface, with processes that are really killed', async () => {
   assert.deepEqual(await cluster.records('orders'), [])
 })
 
+test('a partition without a leader is not taken for an empty one', async () => {
+  await cluster.createTopic('alone', { replicas: 1 })
+  await cluster.produce('alone', { value: 'kept' })
+  const leader = await cluster.leader('alone', 0)
+  await leader.kill()
+  await assert.rejects(cluster.records('alone'), /alone: partition 0 cannot be read now/)
+  await leader.start()
+  const records = await cluster.records('alone', { withinMs: 120_000 })
+  assert.deepEqual(
+    records.map(({ value }) => value),
+    ['kept'],
+  )
+})
+
 test('what is done inside nodes is refused, and that is said', async () => {
   await assert.rejects(cluster.advance(1_000), /advance is done inside nodes: not with DMQ_TEST_PROCESSES=1/)
   await assert.rejects(cluster.records('nothing'), /topic nothing does not exist/)
