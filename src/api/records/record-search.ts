@@ -80,7 +80,7 @@ export class RecordSearch {
     const found: TopicRecord[] = []
     if (chunk.length > 0) this.#began ??= this.#clock.monotonic()
     for (const [i, record] of chunk.entries()) {
-      if (this.#spent !== null) return { found, rest: chunk.slice(i) }
+      if (this.#read > 0 && this.#spent !== null) return { found, rest: chunk.slice(i) }
       this.#read += 1
       this.#bytes += contentBytes(record)
       if (!this.#search.isWanted(record)) continue

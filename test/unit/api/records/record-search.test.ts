@@ -9,7 +9,8 @@ import { batchWith } from '../../../../src/protocol/kafka/records.ts'
 
 const MUCH = 1_000_000_000
 
-test('a search that finds nothing tells that it goes on, and ends when nobody listens any more', async () => {
+/** Searches a topic without an end, from offset 5, for `ms` milliseconds. */
+function endlessSearch(ms: number) {
   let [now, asked] = [0, 0]
   const answerFor = ({
     partition: partitionIndex,
@@ -36,8 +37,17 @@ test('a search that finds nothing tells that it goes on, and ends when nobody li
   } as unknown as LeaderClient
   const from = { kind: 'offsets', by: new Map([[0, 5]]) } as const
   const search = { client, topic: 'endless', partitions: [0], from, isLive: true, isWanted: () => false }
-  const lines = new RecordSearch(search, { records: MUCH, bytes: MUCH, ms: MUCH }).lines()
+  const lines = new RecordSearch(search, { records: MUCH, bytes: MUCH, ms }).lines()
+  return { lines, asked: () => asked }
+}
 
+test('a search gets further, however little time it has', async () => {
+  const lines = await Array.fromAsync(endlessSearch(1).lines)
+  assert.deepEqual(lines.at(-1), [{ state: 'time', read: 1, next: '0:6' }])
+})
+
+test('a search that finds nothing tells that it goes on, and ends when nobody listens any more', async () => {
+  const { lines, asked } = endlessSearch(MUCH)
   assert.deepEqual((await lines.next()).value, [{ state: 'reading', read: 0, next: '0:5' }])
   const [sign] = (await lines.next()).value as [{ state: string; read: number; next: string }]
   assert.deepEqual([sign.state, sign.next], ['reading', `0:${5 + sign.read}`])
@@ -46,7 +56,7 @@ test('a search that finds nothing tells that it goes on, and ends when nobody li
   const last = lines.next()
   await lines.return(undefined)
   await last
-  const before = asked
+  const before = asked()
   for (let i = 0; i < 10; i++) await new Promise(resolve => nodeClock.afterPending(() => resolve(null)))
-  assert.equal(asked, before)
+  assert.equal(asked(), before)
 })
