@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, before, test } from 'node:test'
-import { ask, CLUSTER_KEY, Cluster, freePorts, until } from '../cluster/processes.ts'
+import { ask, CLUSTER_KEY, Cluster, freePorts, readFrom, until } from '../cluster/processes.ts'
 
 const dmq = join(import.meta.dirname, '..', '..', 'bin', 'dmq.mjs')
 let cluster: Cluster
@@ -36,9 +36,12 @@ before(async () => {
 after(() => cluster?.[Symbol.asyncDispose]())
 
 test('a topic is created, listed, described, altered and deleted', async () => {
+  // Commands read at the first node, which may follow.
+  const caughtUp = () => readFrom(cluster.metadata[0]!, '/api/v1/metadata/topics?consistency=linearizable')
   const created = await run('topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=1000')
   assert.equal(created.code, 0, created.err)
   assert.match(created.out, /topic orders created/)
+  await caughtUp()
   assert.match((await run('topic', 'list')).out, /^orders\s+2\s+1\s+retention\.ms=1000$/m)
   const described = JSON.parse((await run('topic', 'describe', 'orders', '--json')).out)
   assert.deepEqual(
@@ -49,6 +52,7 @@ test('a topic is created, listed, described, altered and deleted', async () => {
   assert.equal(altered.code, 0, altered.err)
   assert.match(altered.out, /^\s+2\s+101\s+0\s+101\s+101/m)
   assert.match((await run('topic', 'delete', 'orders')).out, /topic orders deleted/)
+  await caughtUp()
   assert.equal((await run('topic', 'list')).out, 'none\n')
 })
 
@@ -299,7 +303,8 @@ function childOf(parent: number, kind: string): number | null {
 
 test('dmq up runs a cluster, keeps its data, names ports in use, and ends with its supervisor', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-up-'))
-  const taken = createServer().listen(0, 'localhost')
+  const [port, storagePort, kafkaPort] = await freePorts(3)
+  const taken = createServer().listen(port, 'localhost')
   const started: ChildProcess[] = []
   // If the test fails in between, nothing that it started keeps this process from ending.
   t.after(() => {
@@ -307,8 +312,6 @@ test('dmq up runs a cluster, keeps its data, names ports in use, and ends with i
     for (const child of started) child.kill('SIGKILL')
   })
   await once(taken, 'listening')
-  const { port } = taken.address() as { port: number }
-  const [storagePort, kafkaPort] = await freePorts(2)
   const args = [
     'up',
     '--metadata',
@@ -411,7 +414,7 @@ test('dmq up runs a cluster, keeps its data, names ports in use, and ends with i
   })
   assert.deepEqual(kept.isr, [101])
   second.kill('SIGKILL')
-  for (const each of [port, port + 1])
+  for (const each of [port, storagePort])
     await until(
       'no node outlives its supervisor',
       async () => (await ask('GET', `http://localhost:${each}/health/live`)).status === 0,

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { promisify } from 'node:util'
-import { ask, CLUSTER_KEY, dmq, endWithUs, freePorts, main, until } from '../cluster/processes.ts'
+import { ask, CLUSTER_KEY, dmq, endWithUs, freePorts, main, readFrom, until } from '../cluster/processes.ts'
 
 const onLinux = { skip: process.platform !== 'linux' && 'needs several loopback addresses, and /proc' }
 const home = mkdtempSync(join(tmpdir(), 'dmq-server-'))
@@ -110,6 +110,11 @@ test(
 
     servers[id - 1]!.child.kill('SIGTERM')
     assert.equal((await servers[id - 1]!.ended)[0], 0)
+    for (const name of voters.toSpliced(id - 1, 1))
+      await readFrom(
+        { url: `http://${name}:${metadata}` },
+        '/api/v1/metadata/topics?consistency=linearizable',
+      )
     const { partitions } = JSON.parse(await run('topic', 'describe', 't', '--json'))
     assert.ok(partitions.every(({ leader }: any) => leader !== null && leader !== 100 + id))
     await assert.rejects(

@@ -109,9 +109,12 @@ test('a disk that is put back from a copy proves nothing, though the copy was ma
     const { body } = await ask('GET', `${url}/api/v1/metadata/brokers/${node.entry.id}`)
     return body.resources.journalFrames
   }
-  const then = await frames()
   await writer.more(50)
-  await until('the controller hears of more', async () => (await frames()) > then)
+  // The next heartbeat may have been made before the copy. The one after it was not.
+  for (let heartbeat = 0; heartbeat < 2; heartbeat++) {
+    const then = await frames()
+    await until('the controller hears of more', async () => (await frames()) > then)
+  }
 
   await node.end('SIGKILL')
   node.wipe()

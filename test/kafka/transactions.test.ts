@@ -278,10 +278,11 @@ describe('the rules of transactions', () => {
 
   test('a producer that takes too long is fenced, and its records do not count', async () => {
     const owner = await begin('t')
-    const { errorCode, ...next } = await raw.own(owner, 300)
+    const { errorCode, ...next } = await raw.own(owner, 30_000)
     assert.equal(errorCode, KAFKA_ERRORS.NONE)
     await raw.add(next, 't')
-    await raw.write(next, 't', 0)
+    assert.equal(await raw.write(next, 't', 0), KAFKA_ERRORS.NONE)
+    await cluster.advance(31_000)
     while ((await raw.lastStableOffset('t')) < 2);
     assert.equal((await raw.end(next, true)).errorCode, KAFKA_ERRORS.PRODUCER_FENCED)
     assert.deepEqual(await valuesIn(cluster, 't'), [])

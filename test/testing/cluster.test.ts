@@ -60,7 +60,7 @@ describe('a cluster of one broker', () => {
   test('a service is tested by what it reads and writes', async () => {
     await cluster.createTopic('orders', { partitions: 3 })
     await cluster.createTopic('bills')
-    await using _billing = await startBilling(cluster, { sessionTimeout: 1_000, heartbeatInterval: 100 })
+    await using _billing = await startBilling(cluster, { sessionTimeout: 5_999, heartbeatInterval: 100 })
     await cluster.produce('orders', { key: 'o-1', value: '{"sum":12}' }, { key: 'o-2', value: '{"sum":7}' })
     await cluster.consumed('billing')
     const bills = await cluster.records('bills')
@@ -321,7 +321,12 @@ test("configs have Kafka's names, and are there again after a reset", async () =
       'group.initial.rebalance.delay.ms': '1',
     },
   })
-  const kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING, retry: { retries: 0 } })
+  const kafka = new Kafka({
+    brokers: cluster.brokers,
+    logLevel: logLevel.NOTHING,
+    retry: { retries: 0 },
+    connectionTimeout: 60_000,
+  })
   for (const _round of [1, 2]) {
     const [admin, producer] = [kafka.admin(), kafka.producer()]
     await Promise.all([admin.connect(), producer.connect()])

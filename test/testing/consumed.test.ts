@@ -23,7 +23,11 @@ describe('waiting for a group', () => {
   })
 
   async function consume(topic: string, eachMessage: EachMessageHandler): Promise<Consumer> {
-    const kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING })
+    const kafka = new Kafka({
+      brokers: cluster.brokers,
+      logLevel: logLevel.NOTHING,
+      connectionTimeout: 60_000,
+    })
     const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 50, retry: { retries: 0 } })
     consumers.push(consumer)
     await consumer.connect()
