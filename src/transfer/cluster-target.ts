@@ -37,6 +37,8 @@ export class ClusterTarget implements Target {
   readonly #timeoutMs: number
   readonly #leaders = new Map<string, readonly (number | null)[]>()
   #brokers = new Map<number, string>()
+  /** Brokers that are away count too: a restart must not cost a topic its replicas. */
+  #replicasMax = 0
   /** A version of the metadata that has all promotions. */
   #promotedAt: number | null = null
 
@@ -87,6 +89,7 @@ export class ClusterTarget implements Target {
 
   async #lookAtBrokers(): Promise<void> {
     const { brokers } = await this.#metadata<{ brokers: readonly BrokerView[] }>('GET', '/brokers')
+    this.#replicasMax = brokers.filter(({ drain }) => drain?.mode !== 'DECOMMISSION').length
     const serving = brokers.filter(({ status }) => status !== 'OFFLINE')
     this.#brokers = new Map(serving.map(({ brokerId, host, port }) => [brokerId, httpUrl(host, port)]))
   }
@@ -112,9 +115,9 @@ export class ClusterTarget implements Target {
     isNew: boolean,
   ): Promise<void> {
     this.#leaders.delete(name)
-    if (this.#brokers.size === 0) await this.#lookAtBrokers()
-    if (this.#brokers.size === 0) throw new Later('the target has no broker')
-    const replicationFactor = Math.min(wanted, this.#brokers.size)
+    if (this.#replicasMax === 0) await this.#lookAtBrokers()
+    if (this.#replicasMax === 0) throw new Later('the target has no broker')
+    const replicationFactor = Math.min(wanted, this.#replicasMax)
     // With fewer replicas than at the source, its minimum could never be met.
     const { 'min.insync.replicas': minimum, ...others } = config
     const fitting = { ...(Number(minimum) <= replicationFactor ? config : others), [COPY_OF]: origin }

@@ -56,21 +56,28 @@ describe('a copy goes on when brokers change between two of its steps', () => {
 
   test('brokers of the target are away: the topic is created when they are back, with all its replicas', async () => {
     const topic = { name: 'late', origin: 'test', config: {}, partitions: 1, replicationFactor: 2 }
-    await target.topics()
     for (const node of cluster.storage) {
       await node.end('SIGTERM')
       await until(
         'it is fenced',
         async () => (await cluster.read(`/brokers/${node.entry.id}`)).body.status === 'OFFLINE',
       )
+      await target.topics()
       await assert.rejects(target.ensure(topic, true), Later)
     }
-    await target.topics()
-    await assert.rejects(target.ensure(topic, true), /the target has no broker/)
 
     for (const node of cluster.storage) node.start()
-    for (const node of cluster.storage) await kafkaPort(cluster, node)
-    await target.ensure(topic, true)
+    await insist('it is created', () => target.ensure(topic, true).then(() => true))
     assert.equal((await cluster.read('/topics/late')).body.replicationFactor, 2)
+  })
+
+  test('a broker of the target is decommissioned: nobody waits for it', async () => {
+    await cluster.write('POST', '/brokers/102/decommission')
+    await target.topics()
+    await target.ensure(
+      { name: 'fewer', origin: 'test', config: {}, partitions: 1, replicationFactor: 2 },
+      true,
+    )
+    assert.equal((await cluster.read('/topics/fewer')).body.replicationFactor, 1)
   })
 })
