@@ -159,6 +159,7 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
     await visit.rows('Planned moves')
     await visit.press('Rebalance')
     await visit.rows('Brokers', rows => Number(rows[2]![7]) >= 4)
+    await until('the rebalance is over', async () => (await cluster.read('/rebalance')).body.state === 'NONE')
   })
 
   test('lag is shown in records and seconds; a reset gives the offsets of its preview, and waits for members to go', async () => {
@@ -171,18 +172,19 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
         timestamp: madeAt + 100 * i,
       }))
     await produce(cluster, 'jobs', jobs(20))
+    const earliest = Date.now()
     await commit(cluster, 'workers', 'jobs', [0, 7])
     await using visit = await open('topics/jobs/groups')
     const [row] = await visit.rows('Groups', ([first]) => first![4] === '13')
     assert.deepEqual(row!.slice(0, 4), ['workers', 'no members', '0', 'jobs'])
-    const earliest = Date.now()
-    const { lagMs } = (
-      await until('it is measured anew', async () => {
-        const { body } = await ask('GET', `${url}/api/v1/metadata/figures/groups`)
-        return body.measuredAt >= earliest && body
+    const lagAbove = (ms: number): Promise<number> =>
+      until(`the lag is above ${ms} ms`, async () => {
+        const lagMs = (await ask('GET', `${url}/api/v1/metadata/figures/groups`)).body.groups[0]?.lagMs
+        return lagMs > ms && lagMs
       })
-    ).groups[0]
+    const lagMs = await lagAbove(0)
     assert.ok(lagMs >= earliest - madeAt - 50 && lagMs <= Date.now() - madeAt + 50, `${lagMs}`)
+    await lagAbove(lagMs)
     await visit.go('')
     await visit.sees(/but a group lags by[\s\S]*workers has 13 records to read[\s\S]*it has no members/)
 

@@ -68,9 +68,9 @@ describe('the console of a secure cluster', unlessInstalled(CHROMIUM), () => {
     const pages = {
       'topics/salaries/partitions': /Last write/,
       'topics/salaries/settings': /retention/,
-      topics: /salaries/,
+      topics: /Show internal[\s\S]*salaries/,
       brokers: /online/,
-      'brokers/101': /Rack/,
+      'brokers/101': /Kafka clients/,
       access: /admin/,
     }
     for (const [place, text] of Object.entries(pages)) {

@@ -134,8 +134,9 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
       visit.page.on('request', asked => asked.url().startsWith(root) || outside.push(asked.url()))
       await visit.page.goto(`${root}/`)
       await visit.sees(/Everything is served/)
-      await visit.go('topics/orders?live=true')
-      await visit.sees(/hello/)
+      // No group reads this topic. One that lags would change the verdict of later tests.
+      await visit.go('topics/alone?live=true')
+      await visit.sees(/still here/)
       await visit.press('Write a record')
       await visit.fill({ Value: 'through the proxy' })
       await visit.press('Write')

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact'
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { session } from '../api/session.ts'
 import { AccessPage } from '../pages/access/access.tsx'
 import { BrokerPage } from '../pages/brokers/broker.tsx'
@@ -30,8 +30,8 @@ export function App(): VNode {
   useLayoutEffect(() => {
     document.documentElement.dataset.theme = look
   }, [look])
-  // Keys and screen readers go on at the top of a new page.
-  useEffect(() => {
+  // Keys and screen readers go on at the top of a new page. A later effect would take the focus from a field.
+  useLayoutEffect(() => {
     if (document.querySelector('dialog[open]') === null) main.current?.focus()
     scrollTo(0, 0)
   }, [page])
