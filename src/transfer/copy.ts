@@ -1,7 +1,9 @@
 import { FatalError } from '../base/errors.ts'
 import { inParallel } from '../base/in-parallel.ts'
+import { sleep } from '../io/clock.ts'
 import { nodeClock } from '../io/node-clock.ts'
 import type { CopiedGroup } from '../protocol/rest/copy-schemas.ts'
+import { Absences } from './absences.ts'
 import {
   type Config,
   type NewTopic,
@@ -14,7 +16,7 @@ import {
 } from './ends.ts'
 import { type LaneOptions, Lanes, type Totals } from './lanes.ts'
 import { PartitionCopy, type PartitionRules } from './partition-copy.ts'
-import { Patience } from './patience.ts'
+import { PAUSE_MS, Patience } from './patience.ts'
 import { checkEnds, configFor, retentionLoss, tombstoneWarning } from './topic-plan.ts'
 
 export type CopyOptions = LaneOptions &
@@ -29,6 +31,8 @@ export type CopyOptions = LaneOptions &
     readonly config: Config
     readonly replicationFactor?: number | undefined
     readonly acceptsRetention?: boolean | undefined
+    /** True: it is planned and run again and again. */
+    readonly isFollowing?: boolean | undefined
     /** Epoch milliseconds. */
     readonly now: () => number
     /** Called once for each thing that the user should know. */
@@ -58,6 +62,7 @@ export class Copy {
   readonly #target: Target
   readonly #options: CopyOptions
   readonly #lanes: Lanes
+  readonly #absences: Absences
   readonly #partitions = new Map<string, PartitionCopy>()
   /** By their names at the source. */
   readonly #planned = new Map<string, PlannedTopic>()
@@ -75,6 +80,7 @@ export class Copy {
     this.#target = target
     this.#options = options
     this.#lanes = new Lanes(source, target, options)
+    this.#absences = new Absences(options.timeoutMs, options.isFollowing === true)
   }
 
   get totals(): Totals {
@@ -94,6 +100,7 @@ export class Copy {
     return [
       ...this.#missing,
       ...this.#refused.values(),
+      ...this.#absences.faults,
       ...this.#groupsNotFound,
       ...this.partitions.flatMap(({ fault }) => fault ?? []),
     ]
@@ -125,15 +132,12 @@ export class Copy {
 
   /** Looks at both ends, and changes nothing. Groups are read first, so that no offset lies beyond the records. */
   async plan(withGroups = true): Promise<void> {
-    const { topics: patterns, groups } = this.#options
+    const { groups } = this.#options
     if (withGroups && groups !== null)
       this.#groups = (await this.#insist(() => this.#source.groups())).filter(({ groupId }) =>
         matcher(groups)(groupId),
       )
-    const names = patterns.filter(one => !one.endsWith('*'))
-    const isWanted = (name: string): boolean =>
-      names.includes(name) || (!name.startsWith('__') && matcher(patterns)(name))
-    const { topics, refused } = await this.#insist(() => this.#source.topics(isWanted, names))
+    const { topics, refused } = await this.#sourceTopics()
     const there = await this.#insist(() => this.#target.topics())
     if (this.#hadTopics === null) checkEnds(topics, there, this.#options.renamed, this.#target.isCluster)
     this.#hadTopics ??= there.size > 0
@@ -151,6 +155,19 @@ export class Copy {
       this.#tell(
         "no group is copied: none has offsets in these topics, or the source's user may not describe it",
       )
+  }
+
+  async #sourceTopics(): ReturnType<Source['topics']> {
+    const { topics: patterns } = this.#options
+    const names = patterns.filter(one => !one.endsWith('*'))
+    const isWanted = (name: string): boolean =>
+      names.includes(name) || (!name.startsWith('__') && matcher(patterns)(name))
+    for (;;) {
+      const found = await this.#insist(() => this.#source.topics(isWanted, names))
+      this.#absences.note(found.topics, nodeClock.monotonic())
+      if (!this.#absences.isAwaited) return found
+      await sleep(nodeClock, PAUSE_MS)
+    }
   }
 
   #refuse(name: string, why: string): void {
@@ -176,6 +193,9 @@ export class Copy {
       )
     if (before === undefined && this.#partitions.get(nameOf({ topic: name, partition: 0 }))?.end != null)
       return this.#refuse(name, `at the target, ${into} has been deleted`)
+    // Whether the target's retention would delete records is judged by all partitions.
+    const isWhole = source.partitions.every(({ away }) => away === undefined)
+    if (!isWhole && this.#target.isCluster && !this.#planned.has(name) && before === undefined) return
 
     const config = this.#planned.get(name)?.topic.config ?? (await this.#configOf(source, before))
     if (config === null) return
@@ -247,7 +267,9 @@ export class Copy {
     }
 
     const behind = new Set(
-      this.partitions.filter(({ isDone, fault }) => !isDone || fault !== null).map(({ into }) => into),
+      this.partitions
+        .filter(({ isDone, isAway, fault }) => !isDone || isAway || fault !== null)
+        .map(({ into }) => into),
     )
     const whole = this.topics.map(({ topic }) => topic.name).filter(name => !behind.has(name))
     // A source without any topic may be a new cluster, whose settings must not replace those of the backup.

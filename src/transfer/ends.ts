@@ -14,6 +14,8 @@ export type SourcePartition = {
   readonly end: number
   readonly written: number
   readonly lane: number
+  /** Why it cannot be read now. Its offsets are unknown then, and 0. */
+  readonly away?: string
 }
 
 export type SourceTopic = {
@@ -46,7 +48,7 @@ export type Read =
   /** The source has lost its tail, from `from` on. */
   | { readonly kind: 'diverged'; readonly from: number }
   | { readonly kind: 'outOfRange' }
-  /** The source has no such topic now, or another one of that name. */
+  /** The source has no such topic now, or another one of that name, or no leader for the partition. */
   | { readonly kind: 'gone' }
   | { readonly kind: 'later'; readonly why: string }
   | { readonly kind: 'failed'; readonly why: string }

@@ -37,6 +37,8 @@ export class PartitionCopy implements Place {
   end: number | null = null
   /** Why it is copied no further. */
   fault: string | null = null
+  /** True: the source cannot show it now, and it is passed over. */
+  isAway = false
   /** The time of the newest record that this run has copied. */
   newest: number | null = null
   /** The time of the last record of an earlier run, if the source has removed some of those that came before this run. */
@@ -75,6 +77,7 @@ export class PartitionCopy implements Place {
   get isDone(): boolean {
     return (
       this.fault !== null ||
+      this.isAway ||
       (this.end !== null &&
         this.#toCheck === null &&
         this.end >= Math.min(this.source.end, this.#untilOffset))
@@ -87,6 +90,8 @@ export class PartitionCopy implements Place {
 
   /** Notes what the source has now. */
   follow(source: SourcePartition): void {
+    this.isAway = source.away !== undefined
+    if (this.isAway) return
     this.#wasWhole ||= this.end === 0 && this.source.end === 0
     this.source = source
     if (this.#toCheck !== null && (this.#toCheck.offset < source.start || this.#toCheck.offset >= source.end))

@@ -2,7 +2,7 @@ import { FatalError, messageOf } from '../base/errors.ts'
 import { sleep } from '../io/clock.ts'
 import { nodeClock } from '../io/node-clock.ts'
 
-const PAUSE_MS = 100
+export const PAUSE_MS = 100
 
 /** Counts the time in which nothing has gone on. */
 export class Patience {

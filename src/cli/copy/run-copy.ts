@@ -65,6 +65,7 @@ async function copyTo(to: string, source: Source, flags: CopyFlags): Promise<voi
     renamed: new Map(flags.rename),
     config: Object.fromEntries(flags.config),
     timeoutMs: flags.timeout,
+    isFollowing: flags.follow,
     skipsLost: flags.skipLost,
     acceptsRetention: flags.acceptRetention,
     now: Date.now,

@@ -54,7 +54,7 @@ export class KafkaClient {
     const address = this.#brokers.get(brokerId)
     if (address === undefined)
       throw new Later(
-        brokerId < 0 ? 'a partition of the source has no leader' : `broker ${brokerId} of the source is away`,
+        brokerId < 0 ? 'it has no leader at the source' : `broker ${brokerId} of the source is away`,
       )
     return this.#askAt(address, api, version, request, loan)
   }

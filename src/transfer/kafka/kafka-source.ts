@@ -16,6 +16,7 @@ import {
   type Read,
   type Source,
   type SourceGroup,
+  type SourcePartition,
   type SourceTopic,
   type TopicFacts,
   type Wanted,
@@ -64,22 +65,20 @@ export class KafkaSource implements Source {
       partitions.map((_, partition) => ({ topic: name!, partition })),
     )
     // In this order, so that none of the three is above the next.
-    const starts = await this.#offsets(places, EARLIEST, 0)
-    const ends = await this.#offsets(places, LATEST, READ_COMMITTED)
-    const written = await this.#offsets(places, LATEST, 0)
+    const away = new Map<string, string>()
+    const starts = await this.#offsets(places, EARLIEST, 0, away)
+    const ends = await this.#offsets(places, LATEST, READ_COMMITTED, away)
+    const written = await this.#offsets(places, LATEST, 0, away)
     const topics = found.map(({ name, partitions }) => ({
       name: name!,
       origin: this.#known.get(name!)!.origin,
       replicationFactor: partitions[0]?.replicaNodes.length ?? 1,
-      partitions: partitions.map((_, partition) => {
-        const key = nameOf({ topic: name!, partition })
+      partitions: partitions.map((_, partition): SourcePartition => {
+        const place = { topic: name!, partition }
+        const [key, lane] = [nameOf(place), this.#leaderOf(place).leaderId]
+        if (away.has(key)) return { start: 0, end: 0, written: 0, lane, away: away.get(key)! }
         const [start, end] = [starts.get(key)!.offset, ends.get(key)!.offset]
-        return {
-          start,
-          end: Math.max(start, end),
-          written: written.get(key)!.offset,
-          lane: this.#leaderOf({ topic: name!, partition }).leaderId,
-        }
+        return { start, end: Math.max(start, end), written: written.get(key)!.offset, lane }
       }),
     }))
     return { topics, refused }
@@ -106,13 +105,15 @@ export class KafkaSource implements Source {
     return Array.from(all, ([leader, some]) => [leader, [...Map.groupBy(some, ({ topic }) => topic)]])
   }
 
+  /** `away`: the reasons of the partitions that give no answer. Those in it are not asked again. */
   async #offsets(
     places: readonly Place[],
     timestamp: number,
     isolationLevel: number,
+    away: Map<string, string>,
   ): Promise<Map<string, { readonly offset: number; readonly timestamp: number }>> {
     const found = new Map<string, { offset: number; timestamp: number }>()
-    for (const [leader, wanted] of this.#byLeader(places)) {
+    for (const [leader, wanted] of this.#byLeader(places.filter(place => !away.has(nameOf(place))))) {
       const topics = wanted.map(([name, some]) => ({
         name,
         partitions: some.map(({ partition }) => ({
@@ -121,16 +122,20 @@ export class KafkaSource implements Source {
           timestamp,
         })),
       }))
-      for (const { name, partitions } of (
-        await this.#client.ask(leader, listOffsets, 5, { replicaId: -1, isolationLevel, topics })
-      ).topics)
+      const answer = await this.#client
+        .ask(leader, listOffsets, 5, { replicaId: -1, isolationLevel, topics })
+        .catch(error => {
+          if (!(error instanceof Later)) throw error
+          for (const place of wanted.flatMap(([, some]) => some)) away.set(nameOf(place), error.message)
+          return null
+        })
+      for (const { name, partitions } of answer?.topics ?? [])
         for (const { partitionIndex, errorCode, ...at } of partitions) {
           const key = nameOf({ topic: name, partition: partitionIndex })
           // Records from before Kafka 0.10 have no times. Their partition stops when it is read, and no other.
           if (timestamp >= 0 && errorCode === KAFKA_ERRORS.UNSUPPORTED_FOR_MESSAGE_FORMAT) continue
-          if (errorCode !== KAFKA_ERRORS.NONE)
-            throw new Later(`${key}: the source says ${errorNameOf(errorCode)}`)
-          found.set(key, at)
+          if (errorCode === KAFKA_ERRORS.NONE) found.set(key, at)
+          else away.set(key, `the source says ${errorNameOf(errorCode)}`)
         }
     }
     return found
@@ -148,8 +153,12 @@ export class KafkaSource implements Source {
 
   async #facts({ name, partitions }: SourceTopic): Promise<TopicFacts | string> {
     const resources = [{ resourceType: RESOURCE.topic, resourceName: name, configurationKeys: null }]
-    const { leaderId } = this.#leaderOf({ topic: name, partition: 0 })
-    const { errorCode, configs } = (await this.#client.ask(leaderId, describeConfigs, 2, { resources }))
+    const places = partitions.flatMap(({ away }, partition) =>
+      away === undefined ? { topic: name, partition } : [],
+    )
+    // A leader is sure to know the topic.
+    const broker = places.length > 0 ? this.#leaderOf(places[0]!).leaderId : (this.#client.brokerIds[0] ?? -1)
+    const { errorCode, configs } = (await this.#client.ask(broker, describeConfigs, 2, { resources }))
       .results[0]!
     if (errorCode === KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)
       return "the source's user lacks the right DESCRIBE_CONFIGS on it"
@@ -161,11 +170,9 @@ export class KafkaSource implements Source {
         one.name !== COPY_OF &&
         (one.configSource === SOURCE.topic || ALWAYS.includes(one.name)),
     )
-    const firsts = await this.#offsets(
-      partitions.map((_, partition) => ({ topic: name, partition })),
-      0,
-      0,
-    )
+    const away = new Map<string, string>()
+    const firsts = await this.#offsets(places, 0, 0, away)
+    for (const [key, why] of away) throw new Later(`${key}: ${why}`)
     const oldest = firsts
       .values()
       .reduce(
@@ -249,7 +256,7 @@ export class KafkaSource implements Source {
     // Fetches go by names. Only a look afterwards shows that each name still meant the same topic.
     await this.#look([...new Set(wanted.map(({ topic }) => topic))])
     return wanted.map(place =>
-      this.#known.get(place.topic)?.origin === place.origin
+      this.#known.get(place.topic)?.origin === place.origin && this.#leaderOf(place).leaderId >= 0
         ? (reads.get(nameOf(place)) ?? { kind: 'later', why: 'the source holds it back for a quota' })
         : { kind: 'gone' },
     )

@@ -22,6 +22,8 @@ export class OneTopic implements Source {
   end = 0
   /** Set while a transaction is open. */
   stable: number | null = null
+  /** So many more looks find it without a leader. */
+  looksAway = 0
 
   add(values: readonly string[], { timestamp = 1, producerId = -1 } = {}): this {
     const inTransaction =
@@ -48,7 +50,11 @@ export class OneTopic implements Source {
   }
 
   async topics() {
-    const partitions = [{ start: this.start, end: this.stable ?? this.end, written: this.end, lane: 0 }]
+    const partitions = [
+      this.looksAway-- > 0
+        ? { start: 0, end: 0, written: 0, lane: -1, away: 'no leader' }
+        : { start: this.start, end: this.stable ?? this.end, written: this.end, lane: 0 },
+    ]
     return { topics: [{ name: 't', origin: this.origin, replicationFactor: 1, partitions }], refused: [] }
   }
 
@@ -101,7 +107,7 @@ export async function backUp(
 /** Returns what a backup has of `t`: its records as `offset:value`. */
 export async function saved(disk: MemoryDisk) {
   const source = await FolderSource.open(asyncDisk(disk), FOLDER)
-  const [topic] = (await source.topics(() => true, [])).topics
+  const [topic] = (await source.topics(name => name === 't', [])).topics
   const { start, end } = topic?.partitions[0] ?? { start: 0, end: 0 }
   const batches: Buffer[] = []
   for (let offset = start; offset < end; offset = lastOffsetOf(batches.at(-1)!) + 1) {

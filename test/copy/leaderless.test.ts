@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { startCluster } from '../../src/testing/index.ts'
+import { ClusterTarget } from '../../src/transfer/cluster-target.ts'
+import type { Target } from '../../src/transfer/ends.ts'
+import { FolderTarget } from '../../src/transfer/folder/folder-target.ts'
+import { KafkaClient } from '../../src/transfer/kafka/client.ts'
+import { KafkaSource } from '../../src/transfer/kafka/kafka-source.ts'
+import { NO_LOGIN } from '../../src/transfer/kafka/login-settings.ts'
+import { GaveUp } from '../../src/transfer/patience.ts'
+import { until } from '../cluster/processes.ts'
+import {
+  createTopic,
+  kafkaPort,
+  metadataVersionAt,
+  patientClient,
+  startKafkaCluster,
+} from '../kafka/kafka-cluster.ts'
+import { asyncDisk } from '../unit/io/async-memory-disk.ts'
+import { MemoryDisk } from '../unit/io/memory-disk.ts'
+import { copied, FOLDER, saved } from '../unit/transfer/scene.ts'
+
+test('a partition of the source loses its only broker during a copy: it is named, and the others arrive', async t => {
+  await using cluster = await startKafkaCluster(2)
+  await createTopic(cluster, 't', { assignments: [[101], [102]] })
+  await createTopic(cluster, 'dark', { assignments: [[102]] })
+  await createTopic(cluster, 'whole')
+  const producer = (await patientClient(cluster)).producer()
+  await producer.connect()
+  await producer.send({ topic: 't', messages: [0, 1].map(partition => ({ partition, value: 'a' })) })
+  await producer.disconnect()
+
+  const address = { host: 'localhost', port: await kafkaPort(cluster) }
+  const source = new KafkaSource(new KafkaClient([address], NO_LOGIN, 120_000))
+  t.after(() => source.close())
+  const read = source.read.bind(source)
+  let losing: Promise<void> | undefined
+  source.read = async (...args) => {
+    losing ??= (async () => {
+      await cluster.storage[1]!.end('SIGKILL')
+      await until('102 is fenced', async () => (await cluster.read('/brokers/102')).body.status === 'OFFLINE')
+      const { version } = (await cluster.read('/topics')).body
+      await until('101 knows', async () => (await metadataVersionAt(cluster.storage[0]!.url)) >= version)
+    })()
+    await losing
+    return read(...args)
+  }
+  // With so little patience a slow machine may need another run.
+  const copyTo = (target: Target) =>
+    until('a run gets through', () =>
+      copied(source, target, { timeoutMs: 500, groups: null }).catch(error =>
+        error instanceof GaveUp ? null : Promise.reject(error),
+      ),
+    )
+  const faults = ['dark-0', 't-1'].map(
+    name => `${name} is not copied: it has no leader at the source (tried for 500 ms)`,
+  )
+
+  const disk = new MemoryDisk()
+  const backup = await copyTo(await FolderTarget.open(asyncDisk(disk), FOLDER, { now: () => 0 }))
+  assert.deepEqual([backup.faults.sort(), (await saved(disk)).records], [faults, ['0:a']])
+
+  const first = await copyTo(await FolderTarget.open(asyncDisk(new MemoryDisk()), FOLDER, { now: () => 0 }))
+  assert.deepEqual([first.faults.sort(), first.copy.totals.records], [faults, 1])
+
+  await using standby = await startCluster()
+  const target = new ClusterTarget([standby.restUrl], {}, 120_000)
+  t.after(() => target.close())
+  assert.deepEqual((await copyTo(target)).faults.sort(), faults)
+  assert.deepEqual([...(await target.topics()).keys()], ['whole'])
+})

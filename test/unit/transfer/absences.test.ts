@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Absences } from '../../../src/transfer/absences.ts'
+import { MemoryDisk } from '../io/memory-disk.ts'
+import { backUp, OneTopic, saved } from './scene.ts'
+
+const FAULT = 't-0 is not copied: no leader (tried for 0 ms)'
+const group = (offset: number) => [
+  { groupId: 'g', hasMembers: false, offsets: [{ topic: 't', partition: 0, offset, metadata: '' }] },
+]
+
+test('an election at the source is waited for', async () => {
+  const [source, disk] = [new OneTopic().add(['a']), new MemoryDisk()]
+  source.looksAway = 2
+  assert.deepEqual((await backUp(source, disk)).faults, [])
+  assert.deepEqual((await saved(disk)).records, ['0:a'])
+})
+
+test('a partition that stays away is named, and the backup keeps its old files and its offsets', async () => {
+  const [source, disk] = [new OneTopic().add(['a'.repeat(200)]).add(['b'.repeat(200)]), new MemoryDisk()]
+  source.offsets = group(1)
+  await backUp(source, disk)
+  const before = await saved(disk)
+
+  Object.assign(source.add(['c']), { looksAway: 1, offsets: group(3) })
+  const { faults } = await backUp(source, disk, { timeoutMs: 0, keepMs: 1, now: () => 1_000 })
+  assert.deepEqual(faults, [FAULT])
+  assert.deepEqual(await saved(disk), before)
+})
+
+test('a partition that was passed over opens no topic, though it is back for the last check', async () => {
+  const source = new OneTopic().add(['a'])
+  source.looksAway = 1
+  const { copy } = await backUp(source, new MemoryDisk(), { timeoutMs: 0, until: 5 })
+  await assert.rejects(copy.finish(), {
+    message: `no topic is opened: ${FAULT}. Mend that, and run this again`,
+  })
+})
+
+test('a copy that follows takes up a partition that comes back, wherever its log begins', async () => {
+  const [source, disk] = [new OneTopic().add(['deleted']).add(['a']), new MemoryDisk()]
+  Object.assign(source, { looksAway: 1, start: 1 })
+  const { copy, faults } = await backUp(source, disk, { timeoutMs: 0, isFollowing: true })
+  assert.deepEqual(faults, [FAULT])
+  await copy.plan()
+  await copy.run()
+  assert.deepEqual([copy.faults, (await saved(disk)).records], [[], ['1:a']])
+})
+
+test('a copy that follows never waits, and counts each absence from its own beginning', async () => {
+  const absences = new Absences(100, true)
+  const faultsAt = async (now: number, looksAway: number) => {
+    absences.note((await Object.assign(new OneTopic(), { looksAway }).topics()).topics, now)
+    assert.equal(absences.isAwaited, false)
+    return absences.faults.length
+  }
+  const looks = [await faultsAt(0, 1), await faultsAt(99, 0), await faultsAt(150, 1), await faultsAt(250, 1)]
+  assert.deepEqual(looks, [0, 0, 0, 1])
+})
