@@ -7,7 +7,7 @@
 // holes, that one comes from the npm registry (pinned with its integrity by `runtime/package-lock.json`); nothing is installed
 // globally.
 
-import { spawn, spawnSync } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, lstatSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
@@ -18,7 +18,7 @@ const NODE_MAJOR_MIN = 24
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
 /** Runs `npm ci` in `folder` unless its lock file is the one that was installed there last. Returns whether it is in place now. */
-function install(folder, what) {
+async function install(folder, what) {
   if (isInstalled(folder)) return true
   return alone(() => isInstalled(folder) || installNow(folder, what))
 }
@@ -38,7 +38,7 @@ function isInstalled(folder) {
 }
 
 /** Does the work while no other command of this clone installs: `npm ci` begins by emptying the folder. */
-function alone(work) {
+async function alone(work) {
   const turn = join(root, '.installing')
   for (let waits = 0; !takeTurn(turn); waits++) {
     if (waits === 0) console.error(`Waiting for another command that installs here (${turn})...`)
@@ -47,7 +47,7 @@ function alone(work) {
   const giveBack = () => rmSync(turn, { force: true })
   process.once('exit', giveBack)
   try {
-    return work()
+    return await work()
   } finally {
     process.off('exit', giveBack)
     giveBack()
@@ -74,27 +74,42 @@ function takeTurn(turn) {
   return false
 }
 
-function installNow(folder, what) {
+async function installNow(folder, what) {
   const modules = join(folder, 'node_modules')
   if (lstatSync(modules, { throwIfNoEntry: false })?.isSymbolicLink())
     fail(
       `${modules} is a symbolic link, and installing would empty the folder behind it. Remove the link, then run this again.`,
     )
   console.error(`Installing ${what} (once)...`)
-  const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm'
   const args = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']
   // Under `npm install --global` or `npm pack --dry-run`, such settings come along in the environment.
   args.push('--global=false', '--location=project', '--dry-run=false', '--include=dev')
-  const shell = process.platform === 'win32'
-  const result = spawnSync(npm, args, { cwd: folder, shell, stdio: ['ignore', 'ignore', 'inherit'] })
+  const status = await npm(args, folder)
   // Optional packages, as those of Node are, may be missing although npm is content: the next start tries again.
   const packages = Object.keys(
     JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).dependencies ?? {},
   )
   const isThere = packages.length > 0 || existsSync(pinnedNode())
-  if (result.status !== 0 || !isThere) return false
+  if (status !== 0 || !isThere) return false
   writeFileSync(stampIn(folder), lockOf(folder))
   return true
+}
+
+/** Resolves with npm's exit code. A signal ends npm first: left behind, it would break the install of the next command. */
+async function npm(args, cwd) {
+  const shell = process.platform === 'win32'
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP']
+  let endedBy = null
+  const passOn = signal => {
+    endedBy = signal
+    child.kill(signal)
+  }
+  for (const signal of signals) process.on(signal, passOn)
+  const child = spawn(shell ? 'npm.cmd' : 'npm', args, { cwd, shell, stdio: ['ignore', 'ignore', 'inherit'] })
+  const status = await new Promise(resolve => child.on('exit', resolve).on('error', () => resolve(null)))
+  for (const signal of signals) process.off(signal, passOn)
+  if (endedBy !== null) process.exit(128 + constants.signals[endedBy])
+  return status
 }
 
 function fail(message) {
@@ -121,13 +136,13 @@ function pinnedNode() {
 }
 
 /** The path of a Node that is new enough: the one running now, or the pinned one from the registry. */
-function node() {
+async function node() {
   const folder = join(root, 'runtime')
   const { optionalDependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   const [pinned] = Object.values(optionalDependencies)
   if (isAtLeast(pinned)) return process.execPath
   const what = `Node ${pinned} for this project, since this is Node ${process.versions.node}`
-  if (`node-${platform}` in optionalDependencies && install(folder, what)) return pinnedNode()
+  if (`node-${platform}` in optionalDependencies && (await install(folder, what))) return pinnedNode()
   if (isAtLeast(`${NODE_MAJOR_MIN}`)) {
     console.error(
       `dmq: runs on Node ${process.versions.node}, which lacks fixes of known holes; ${pinned} has them.`,
@@ -142,14 +157,14 @@ function node() {
 
 const [script, ...args] = process.argv.slice(2)
 if (script === undefined) fail('usage: node scripts/bootstrap.mjs FILE [ARG ...]')
-const runtime = node()
-if (!install(root, 'dependencies')) fail(`npm ci failed in ${root}. Is the npm registry reachable?`)
+const runtime = await node()
+if (!(await install(root, 'dependencies'))) fail(`npm ci failed in ${root}. Is the npm registry reachable?`)
 
 const child = spawn(runtime, [join(root, script), ...args], {
   stdio: 'inherit',
   env: { ...process.env, PATH: `${dirname(runtime)}${delimiter}${process.env.PATH}` },
 })
-// Ctrl-C reaches the whole process group by itself; a signal sent to this process alone is passed on.
+// SIGINT is not passed on: Ctrl-C reaches the whole process group, and a second one would end a node at once.
 for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal))
 process.on('SIGINT', () => {})
 child.on('exit', (code, signal) => process.exit(code ?? 128 + constants.signals[signal]))
