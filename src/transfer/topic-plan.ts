@@ -37,12 +37,13 @@ export function tombstoneWarning(config: Config, copiedAt: number | undefined, n
     : null
 }
 
-/** Throws {@link FatalError}: a config that the user has typed is never left out. */
-export function checkGivenConfig(config: Config): void {
+/** Returns the first fault, or null. A config that the user has typed is never left out. */
+export function givenConfigFault(config: Config): string | null {
   for (const [name, value] of Object.entries(config)) {
     const checked = checkTopicConfig(name, value)
-    if ('fault' in checked) throw new FatalError(`--config: ${checked.fault}`)
+    if ('fault' in checked) return checked.fault
   }
+  return null
 }
 
 /** Throws {@link FatalError} if the names or the two ends do not fit together. */

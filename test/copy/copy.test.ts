@@ -248,16 +248,20 @@ test('mistakes in the command line end it before anything is written', async () 
   await using source = await startCluster({ topics: { orders: 1 } })
   const to = `--to ${join(home, 'never')}`
   const mistakes = {
-    [`${to} --config cleanup.policy=compcat`]: /--config: .*compcat/,
-    [`${to} --topic odr*`]: /nothing to copy: the source has no topic odr\*/,
-    '--to kafka:/localhost:1': /expected a folder, or metadata nodes/,
-    '--to=': /expected a folder, or metadata nodes/,
+    [`${from(source)} ${to} --config cleanup.policy=compcat`]: /--config: .*compcat/,
+    [`${from(source)} ${to} --until 2026-02-30T00:00:00Z`]: /Expected a time/,
+    [`${from(source)} --to kafka:/localhost:1`]: /expected a folder, or metadata nodes/,
+    [`${from(source)} --to=`]: /expected a folder, or metadata nodes/,
+    [`--from http://localhost:1 ${to}`]: /expected a folder, or the Kafka port/,
   }
-  for (const [line, message] of Object.entries(mistakes))
-    assert.match(await refusedCopy(`${from(source)} ${line}`), message)
+  for (const [line, message] of Object.entries(mistakes)) {
+    const { code, err } = await startCopy(line).ended
+    assert.match(err, message)
+    assert.equal(code, 2, line)
+  }
   assert.match(
-    (await startCopy(`${from(source)} ${to} --until 2026-02-30T00:00:00Z`).ended).err,
-    /Expected a time/,
+    await refusedCopy(`${from(source)} ${to} --topic odr*`),
+    /nothing to copy: the source has no topic odr\*/,
   )
   assert.deepEqual(
     readdirSync(join(home, 'never')).filter(name => !name.startsWith('lock')),

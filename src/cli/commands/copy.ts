@@ -89,9 +89,9 @@ export function copy(program: Command): void {
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
     .action(async (flags: CopyFlags, command: Command) => {
-      if (flags.to === undefined && !flags.verify) command.error('error: where to? Give --to, or --verify')
-      if (new Set(flags.rename.map(([, name]) => name)).size < flags.rename.length)
-        command.error('error: --rename gives two topics the same name')
+      const { mistakeIn } = await import('../copy/copy-line.ts')
+      const mistake = mistakeIn(flags)
+      if (mistake !== null) command.error(`error: ${mistake}`)
       const { runCopy } = await import('../copy/run-copy.ts')
       await runCopy(flags)
     })

@@ -1,6 +1,4 @@
 import { resolve } from 'node:path'
-import { FatalError } from '../../base/errors.ts'
-import { plainHost } from '../../base/node-address.ts'
 import { LockFile } from '../../io/lock-file.ts'
 import { nodeAsyncDisk } from '../../io/node-async-disk.ts'
 import { nodeDisk } from '../../io/node-disk.ts'
@@ -15,35 +13,17 @@ import { NO_LOGIN, readLoginSettings } from '../../transfer/kafka/login-settings
 import type { CopyFlags } from '../commands/copy.ts'
 import { credentialsFor } from '../login/credentials.ts'
 import { savedLoginFor } from '../login/login-file.ts'
-import { nodeUrl } from '../session.ts'
+import { brokersIn, isFolder, nodesIn } from './copy-line.ts'
 
-/** Without this, a forgotten scheme would make a folder of that name. */
-const ADDRESS =
-  /^\w+:\/\/|^(https?|kafka):|^([\w.-]+|\[[\da-f:.]+\]):\d+(,|$)|^(localhost|\d+(\.\d+){3}|\s*)$/i
+export function backupAt(from: string): Promise<FolderSource> {
+  return FolderSource.open(nodeAsyncDisk, resolve(withHome(from)))
+}
 
-/** These functions throw {@link FatalError}. */
 export async function sourceOf({ from, fromConfig, timeout }: CopyFlags): Promise<Source> {
-  if (!ADDRESS.test(from)) return FolderSource.open(nodeAsyncDisk, resolve(withHome(from)))
-  if (from.includes('@'))
-    throw new FatalError(
-      '--from takes no login, since others see the command line. Put it into the file of --from-config',
-    )
-  const addresses = from
-    .split(',')
-    .map(text => URL.parse(`kafka://${text.trim().replace(/^kafka:\/\//i, '')}`))
-  if (!/^kafka:/i.test(from) || addresses.some(url => url === null || url.port === ''))
-    throw new FatalError(
-      `--from is ${from}; expected a folder, or the Kafka port of a cluster as kafka://host:9092, several with commas`,
-    )
+  if (isFolder(from)) return backupAt(from)
   const login =
     fromConfig === undefined ? NO_LOGIN : readLoginSettings(fromConfig, process.env.DMQ_SOURCE_PASSWORD)
-  return new KafkaSource(
-    new KafkaClient(
-      addresses.map(url => ({ host: plainHost(url!.hostname), port: Number(url!.port) })),
-      login,
-      timeout,
-    ),
-  )
+  return new KafkaSource(new KafkaClient(brokersIn(from)!, login, timeout))
 }
 
 /** `lock`: to be released at the end. */
@@ -51,7 +31,7 @@ export async function targetOf(
   to: string,
   flags: CopyFlags,
 ): Promise<{ readonly target: Target; readonly lock: LockFile | null }> {
-  if (!ADDRESS.test(to)) {
+  if (isFolder(to)) {
     const folder = resolve(withHome(to))
     const open = () => FolderTarget.open(nodeAsyncDisk, folder, { now: Date.now, keepMs: flags.keep })
     // A folder that has something else gets no lock either.
@@ -60,16 +40,7 @@ export async function targetOf(
     const lock = LockFile.acquire(nodeDisk, folder)
     return { target: await open(), lock }
   }
-  if (to.includes('@'))
-    throw new FatalError(
-      '--to takes no login, since others see the command line. Use dmq login, or DMQ_USER and DMQ_PASSWORD',
-    )
-  const urls = to.split(',').map(text => nodeUrl(text.trim()))
-  if (urls.includes(null))
-    throw new FatalError(
-      `--to is ${to}; expected a folder, or metadata nodes of DMQ as https://host:9091, several with commas. The way to Apache Kafka leads through a folder`,
-    )
-  if (flags.keep !== undefined) throw new FatalError('--keep is for a folder. A cluster has its retention')
-  const { http } = credentialsFor(flags, urls as string[], savedLoginFor(urls as string[]))
-  return { target: new ClusterTarget(urls as string[], http, flags.timeout), lock: null }
+  const urls = nodesIn(to)!
+  const { http } = credentialsFor(flags, urls, savedLoginFor(urls))
+  return { target: new ClusterTarget(urls, http, flags.timeout), lock: null }
 }

@@ -7,11 +7,10 @@ import { Copy } from '../../transfer/copy.ts'
 import type { Source } from '../../transfer/ends.ts'
 import { FolderSource } from '../../transfer/folder/folder-source.ts'
 import { GaveUp } from '../../transfer/patience.ts'
-import { checkGivenConfig } from '../../transfer/topic-plan.ts'
 import type { CopyFlags } from '../commands/copy.ts'
 import { printJson, printText } from '../output.ts'
 import { table } from '../table.ts'
-import { sourceOf, targetOf } from './copy-ends.ts'
+import { backupAt, sourceOf, targetOf } from './copy-ends.ts'
 import { ProgressLine, progressOf, serveMetrics } from './progress.ts'
 
 const ROUND_MS = 1_000
@@ -19,11 +18,12 @@ const GROUPS_MS = 10_000
 const LOG_MS = 10_000
 const NAMED_MAX = 20
 
+/** `flags` have passed `mistakeIn`. */
 export async function runCopy(flags: CopyFlags): Promise<void> {
-  checkGivenConfig(Object.fromEntries(flags.config))
+  if (flags.to === undefined) return verify(flags)
   const source = await sourceOf(flags)
   try {
-    await (flags.to === undefined ? verify(source, flags) : copyTo(flags.to, source, flags))
+    await copyTo(flags.to, source, flags)
   } finally {
     source.close()
   }
@@ -39,10 +39,9 @@ function fail(faults: readonly string[]): void {
   if (faults.length > 0) throw new FatalError(`${faults.slice(0, NAMED_MAX).join('; ')}${more}`)
 }
 
-async function verify(source: Source, flags: CopyFlags): Promise<void> {
-  if (!(source instanceof FolderSource))
-    throw new FatalError('--verify reads a backup: --from must be a folder')
-  const found = await source.verify()
+async function verify(flags: CopyFlags): Promise<void> {
+  const backup = await backupAt(flags.from)
+  const found = await backup.verify().finally(() => backup.close())
   fail(found.faults)
   print(flags, found, [
     `the backup is whole: ${counted(found.topics, 'topic')}, ${counted(found.records, 'record')}, ${sizeText(found.bytes)}`,
@@ -50,8 +49,6 @@ async function verify(source: Source, flags: CopyFlags): Promise<void> {
 }
 
 async function copyTo(to: string, source: Source, flags: CopyFlags): Promise<void> {
-  if (flags.follow && source instanceof FolderSource)
-    throw new FatalError('--follow needs a cluster as its source')
   const { target, lock } = await targetOf(to, flags)
   const tell = (message: string): void => {
     line.hide()

@@ -1,0 +1,54 @@
+// What `--from` and `--to` name, and the mistakes that show in the command line alone.
+import { plainHost } from '../../base/node-address.ts'
+import { givenConfigFault } from '../../transfer/topic-plan.ts'
+import type { CopyFlags } from '../commands/copy.ts'
+import { nodeUrl } from '../session.ts'
+
+/** Without this, a forgotten scheme would make a folder of that name. */
+const ADDRESS =
+  /^\w+:\/\/|^(https?|kafka):|^([\w.-]+|\[[\da-f:.]+\]):\d+(,|$)|^(localhost|\d+(\.\d+){3}|\s*)$/i
+
+export function isFolder(end: string): boolean {
+  return !ADDRESS.test(end)
+}
+
+/** Null: `from` is no list of Kafka ports. */
+export function brokersIn(from: string): { readonly host: string; readonly port: number }[] | null {
+  const urls = from.split(',').map(text => URL.parse(`kafka://${text.trim().replace(/^kafka:\/\//i, '')}`))
+  if (!/^kafka:/i.test(from) || urls.some(url => url === null || url.port === '')) return null
+  return urls.map(url => ({ host: plainHost(url!.hostname), port: Number(url!.port) }))
+}
+
+/** Null: `to` is no list of metadata nodes. */
+export function nodesIn(to: string): string[] | null {
+  const urls = to.split(',').map(text => nodeUrl(text.trim()))
+  return urls.every(url => url !== null) ? urls : null
+}
+
+/** Returns the first mistake, or null. */
+export function mistakeIn(flags: CopyFlags): string | null {
+  if (new Set(flags.rename.map(([, name]) => name)).size < flags.rename.length)
+    return '--rename gives two topics the same name'
+  const configFault = givenConfigFault(Object.fromEntries(flags.config))
+  if (configFault !== null) return `--config: ${configFault}`
+  return mistakeInSource(flags) ?? mistakeInTarget(flags)
+}
+
+function mistakeInSource({ from, follow, verify }: CopyFlags): string | null {
+  if (isFolder(from)) return follow ? '--follow needs a cluster as its source' : null
+  if (from.includes('@'))
+    return '--from takes no login, since others see the command line. Put it into the file of --from-config'
+  if (brokersIn(from) === null)
+    return `--from is ${from}; expected a folder, or the Kafka port of a cluster as kafka://host:9092, several with commas`
+  return verify ? '--verify reads a backup: --from must be a folder' : null
+}
+
+function mistakeInTarget({ to, keep, verify }: CopyFlags): string | null {
+  if (to === undefined) return verify ? null : 'where to? Give --to, or --verify'
+  if (isFolder(to)) return null
+  if (to.includes('@'))
+    return '--to takes no login, since others see the command line. Use dmq login, or DMQ_USER and DMQ_PASSWORD'
+  if (nodesIn(to) === null)
+    return `--to is ${to}; expected a folder, or metadata nodes of DMQ as https://host:9091, several with commas. The way to Apache Kafka leads through a folder`
+  return keep === undefined ? null : '--keep is for a folder. A cluster has its retention'
+}
