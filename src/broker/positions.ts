@@ -6,11 +6,17 @@ import { isVisible } from './partition-reads.ts'
 
 const READ_BYTES = 64 * 1024
 
+export type NextRecord = { readonly offset: number; readonly ageMs: number }
+
 /**
- * Returns the age of the first record that a consumer at this offset would get, in milliseconds; 0: there is none. `now`: epoch
+ * Returns the first record that a consumer at this offset would get; null: there is none. `now`: epoch
  * milliseconds. Markers of transactions and aborted records do not count: consumers skip them, and need not commit anything for them.
  */
-export async function ageBehind(held: HeldPartition, offset: number, now: number): Promise<number> {
+export async function nextRecord(
+  held: HeldPartition,
+  offset: number,
+  now: number,
+): Promise<NextRecord | null> {
   for (let next = Math.max(offset, held.start); next < held.highWatermark; ) {
     const found = await held.read({
       offset: next,
@@ -20,7 +26,7 @@ export async function ageBehind(held: HeldPartition, offset: number, now: number
     })
     if (found.kind === 'damaged') throw found.damage
     // They were deleted meanwhile.
-    if (found.kind === 'outOfRange' || found.batches.length === 0) return 0
+    if (found.kind === 'outOfRange' || found.batches.length === 0) return null
     const aborted = await held.abortedBetween(next, lastOffsetOf(found.batches.at(-1)!) + 1)
     for (const batch of found.batches) {
       const counts = isVisible(batch, aborted) && headerOf(batch).count > 0
@@ -28,12 +34,12 @@ export async function ageBehind(held: HeldPartition, offset: number, now: number
         // A timestamp may be missing, or lie in the future. The record waits all the same.
         const time = await timeFrom(batch, next)
         const first = Math.max(next, headerOf(batch).baseOffset)
-        return Math.max(1, held.heldForMs(first), time < 0 ? 0 : now - time)
+        return { offset: first, ageMs: Math.max(1, held.heldForMs(first), time < 0 ? 0 : now - time) }
       }
       next = lastOffsetOf(batch) + 1
     }
   }
-  return 0
+  return null
 }
 
 /** Returns the time of the first record of a batch from an offset on. If the batch cannot be read, the time of its first record. */

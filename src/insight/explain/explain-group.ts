@@ -4,6 +4,8 @@ import { type Finding, finding } from './finding.ts'
 
 /** A partition lags when a record has waited for longer than this. Consumers take many records at a time, and commit now and then. */
 const PATIENCE_MS = 60_000
+/** An open transaction is told sooner: many end by their timeout after a minute. */
+const TRANSACTION_PATIENCE_MS = 10_000
 const PARTITIONS_TOLD = 20
 
 /** A consumer group, as its coordinator and the leaders of its partitions know it. */
@@ -13,6 +15,8 @@ export type KnownGroup = {
   readonly state: string
   readonly members: readonly KnownMember[]
   readonly offsets: readonly KnownOffset[]
+  /** Partitions of its topics for which it has no offset. Their lag is not known. */
+  readonly uncommitted: number
 }
 
 type KnownMember = {
@@ -32,6 +36,7 @@ type KnownOffset = {
   readonly lag: number | null
   /** Age of the first record after the committed offset, in milliseconds; null: no leader has told. */
   readonly lagMs: number | null
+  readonly waitsForTransaction?: boolean
 }
 
 /** Says why a group stands still or lags, or that it keeps up. `whyNoLeader` explains a partition without a leader. */
@@ -56,13 +61,15 @@ function keepsUp({ groupId, members, offsets }: KnownGroup): Finding {
   return finding('HEALTHY', `group ${groupId} keeps up: ${read} ${counted(offsets.length, 'partition')}`)
 }
 
-function nobodyReads({ groupId, offsets }: KnownGroup): Finding {
+function nobodyReads({ groupId, offsets, uncommitted }: KnownGroup): Finding {
   // The end of a transaction takes an offset too, but nobody has to read it.
   const waiting = offsets.reduce((sum, { lag, lagMs }) => sum + (lagMs === 0 ? 0 : (lag ?? 0)), 0)
   const last = Math.max(...offsets.map(({ committedAt }) => committedAt))
+  const leftOut =
+    uncommitted === 0 ? '' : `, not counting ${counted(uncommitted, 'partition')} without a commit`
   return finding(
     'NOBODY_READS',
-    `group ${groupId} has no members, and is behind by ${counted(waiting, 'record')}`,
+    `group ${groupId} has no members, and is behind by ${counted(waiting, 'record')}${leftOut}`,
     {
       ...(offsets.length === 0 ? {} : { since: last }),
       remedy: 'start its consumers; if they have ended, their logs say why',
@@ -91,7 +98,10 @@ function rebalancing({ groupId, state, members }: KnownGroup): Finding[] {
 
 function lagging({ members, offsets }: KnownGroup): Finding[] {
   const late = offsets
-    .filter(({ lag, lagMs }) => (lag ?? 0) > 0 && (lagMs ?? 0) > PATIENCE_MS)
+    .filter(
+      ({ lag, lagMs, waitsForTransaction }) =>
+        (lag ?? 0) > 0 && (lagMs ?? 0) > (waitsForTransaction ? TRANSACTION_PATIENCE_MS : PATIENCE_MS),
+    )
     .sort((a, b) => b.lagMs! - a.lagMs!)
   const told = late.slice(0, PARTITIONS_TOLD).map(each => lags(each, members))
   const left = late.length - told.length
@@ -101,23 +111,32 @@ function lagging({ members, offsets }: KnownGroup): Finding[] {
 }
 
 function lags(offset: KnownOffset, members: readonly KnownMember[]): Finding {
-  const { topic, partition, lag, lagMs, committedAt } = offset
+  const { topic, partition, lag, lagMs } = offset
+  const what = `${topic}-${partition} is behind by ${counted(lag!, 'record')}, the first of them ${durationText(lagMs!)} old`
+  return finding('LAGS', what, { because: [causeOfLag(offset, members)] })
+}
+
+function causeOfLag(offset: KnownOffset, members: readonly KnownMember[]): Finding {
+  const { topic, partition, committedAt, waitsForTransaction } = offset
   const reader = members.find(({ assignment }) =>
     assignment.some(one => one.topic === topic && one.partitions.includes(partition)),
   )
-
-  const why =
-    reader === undefined
-      ? finding('NOBODY_READS', 'no member reads it', {
-          remedy: 'check which topics its consumers subscribe to',
-        })
-      : finding('COMMITTED_LAST', `${nameOf(reader)} reads it, and has committed nothing`, {
-          since: committedAt,
-          remedy: 'look at that process: it is slow, or one record fails again and again',
-        })
-
-  const what = `${topic}-${partition} is behind by ${counted(lag!, 'record')}, the first of them ${durationText(lagMs!)} old`
-  return finding('LAGS', what, { because: [why] })
+  if (reader === undefined)
+    return finding('NOBODY_READS', 'no member reads it', {
+      remedy: 'check which topics its consumers subscribe to',
+    })
+  if (waitsForTransaction)
+    return finding(
+      'TRANSACTION_OPEN',
+      'a transaction is open there, and read_committed consumers wait for its end',
+      {
+        remedy: 'look at its producer: dmq transaction list shows it, and dmq transaction abort ends it',
+      },
+    )
+  return finding('COMMITTED_LAST', `${nameOf(reader)} reads it, and has committed nothing`, {
+    since: committedAt,
+    remedy: 'look at that process: it is slow, or one record fails again and again',
+  })
 }
 
 function nameOf({ memberId, clientId, host }: KnownMember): string {

@@ -37,6 +37,7 @@ export type FindingCode =
   | 'MEMBER_AWAITED'
   | 'LAGS'
   | 'COMMITTED_LAST'
+  | 'TRANSACTION_OPEN'
   | 'TRANSACTION_LOST'
   | 'DISK_MISSING'
   | 'CANNOT_WRITE'

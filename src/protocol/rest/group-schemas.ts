@@ -64,6 +64,10 @@ const Place = Type.Union([
 ])
 export type Place = Static<typeof Place>
 
+const WaitsForTransaction = Type.Optional(
+  Type.Boolean({ description: 'the next record belongs to an open transaction' }),
+)
+
 export const PositionsBody = Type.Object(
   {
     partitions: Type.Array(
@@ -88,6 +92,7 @@ export const PositionsAnswer = Type.Object({
       }),
       to: Nullable(Type.Integer()),
       offset: Type.Optional(Type.Integer({ description: 'as it was asked' })),
+      waitsForTransaction: WaitsForTransaction,
     }),
   ),
 })
@@ -102,6 +107,7 @@ export const GroupView = Type.Object({
       end: Nullable(Type.Integer()),
       lag: Nullable(Type.Integer({ description: 'records that are not committed' })),
       lagMs: Nullable(Type.Integer({ description: 'since the first of them was made' })),
+      waitsForTransaction: WaitsForTransaction,
     }),
   ),
 })

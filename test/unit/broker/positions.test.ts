@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HeldPartition } from '../../../src/broker/held-partition.ts'
-import { ageBehind } from '../../../src/broker/positions.ts'
+import { nextRecord } from '../../../src/broker/positions.ts'
 import { markerBatch } from '../../../src/protocol/kafka/end-marker.ts'
 import { TRANSACTIONAL } from '../../../src/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../src/protocol/kafka/records.ts'
@@ -29,6 +29,8 @@ async function leaderOf(...batches: readonly Buffer[]): Promise<HeldPartition> {
   await new Promise(resolve => held.whenCommitted(held.end, resolve))
   return held
 }
+
+const ageBehind = async (...at: Parameters<typeof nextRecord>) => (await nextRecord(...at))?.ageMs ?? 0
 
 test('a consumer is behind since the first record that it has not read, not since the latest of its batch', async () => {
   const batch = batchWith(

@@ -6,7 +6,13 @@ import { type Finding, finding } from '../../../src/insight/explain/finding.ts'
 const assignment = [{ topic: 'orders', partitions: [0, 1] }]
 const member = { memberId: 'm-1', clientId: 'billing', host: '10.0.0.7', isAwaited: false, assignment }
 const read = { topic: 'orders', partition: 0, committedAt: 5_000, lag: 0, lagMs: 0 }
-const group: KnownGroup = { groupId: 'billing', state: 'Stable', members: [member], offsets: [read] }
+const group: KnownGroup = {
+  groupId: 'billing',
+  state: 'Stable',
+  members: [member],
+  offsets: [read],
+  uncommitted: 0,
+}
 
 /** Returns each finding with its causes, as text. */
 function findingTexts(change: Partial<KnownGroup>): string[] {
@@ -30,6 +36,25 @@ test('a group without members tells how much nobody reads, and since when', () =
     'group billing has no members, and is behind by 40 records',
   ])
   assert.equal(explainGroup({ ...group, members: [], offsets }, () => [])[0]!.since, 7_000)
+})
+
+test('the lag of a group without members says which partitions it leaves out', () => {
+  assert.deepEqual(findingTexts({ members: [], offsets: [{ ...read, lag: 15, lagMs: 1 }], uncommitted: 2 }), [
+    'group billing has no members, and is behind by 15 records, not counting 2 partitions without a commit',
+  ])
+})
+
+test('a member that waits for an open transaction is not blamed, and a short transaction is no finding', () => {
+  const waiting = { ...read, lag: 60, waitsForTransaction: true }
+  assert.deepEqual(findingTexts({ offsets: [{ ...waiting, lagMs: 5_000 }] }), findingTexts({}))
+  assert.deepEqual(findingTexts({ offsets: [{ ...waiting, lagMs: 180_000 }] }), [
+    'orders-0 is behind by 60 records, the first of them 3 minutes old < ' +
+      'a transaction is open there, and read_committed consumers wait for its end',
+  ])
+  assert.equal(
+    explainGroup({ ...group, offsets: [{ ...waiting, lagMs: 11_000 }] }, () => [])[0]!.code,
+    'LAGS',
+  )
 })
 
 test('a group that is rebalancing names the members that it waits for', () => {

@@ -73,7 +73,8 @@ export async function groupWithLag(context: Context, groupId: string, caller: Ca
     offsets: group.offsets.map(each => {
       const at = found.get(nameOf(each))
       const lag = at === undefined ? null : Math.max(0, at.end - each.offset)
-      return { ...each, end: at?.end ?? null, lag, lagMs: at?.ageMs ?? null }
+      const waits = at?.waitsForTransaction ? { waitsForTransaction: true } : {}
+      return { ...each, end: at?.end ?? null, lag, lagMs: at?.ageMs ?? null, ...waits }
     }),
   }
 }

@@ -98,7 +98,13 @@ export const explainAGroup = metadataEndpoint({
     )
 
     const { image, history } = context.metadata
-    const findings = explainGroup(group, (topic, id) =>
+    const uncommitted = Map.groupBy(group.offsets, ({ topic }) => topic)
+      .entries()
+      .reduce(
+        (sum, [topic, { length }]) => sum + Math.max(0, (image.topic(topic)?.rows.length ?? 0) - length),
+        0,
+      )
+    const findings = explainGroup({ ...group, uncommitted }, (topic, id) =>
       // Offsets that were committed for a topic stay for a while when it is deleted.
       image.topic(topic) === undefined
         ? []

@@ -1,4 +1,4 @@
-import { ageBehind, offsetAt } from '../../../broker/positions.ts'
+import { nextRecord, offsetAt } from '../../../broker/positions.ts'
 import { type Place, PositionsAnswer, PositionsBody } from '../../../protocol/rest/group-schemas.ts'
 import { METADATA_NODES } from '../rights/needs.ts'
 import { ledHere, type StorageContext, storageEndpoint } from '../storage-context.ts'
@@ -35,8 +35,21 @@ async function positionOf(context: StorageContext, { topic, partition, offset, t
   const held = ledHere(context, { topic, partition })
   if (held === null) return []
   const { start, highWatermark: end } = held
-  const ageMs = offset === undefined ? 0 : await ageBehind(held, offset, context.clock.epoch())
+  const next = offset === undefined ? null : await nextRecord(held, offset, context.clock.epoch())
+  // A consumer that has passed the last stable offset does not read with read_committed.
+  const waits = next !== null && offset! <= held.lastStableOffset && held.lastStableOffset <= next.offset
   const places = { earliest: start, latest: end }
   const at = to === undefined ? null : typeof to === 'number' ? await offsetAt(held, to) : places[to]
-  return [{ topic, partition, start, end, ageMs, to: at, ...(offset === undefined ? {} : { offset }) }]
+  return [
+    {
+      topic,
+      partition,
+      start,
+      end,
+      ageMs: next?.ageMs ?? 0,
+      to: at,
+      ...(offset === undefined ? {} : { offset }),
+      ...(waits ? { waitsForTransaction: true } : {}),
+    },
+  ]
 }
