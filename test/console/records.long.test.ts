@@ -286,6 +286,36 @@ describe('the console reads and writes records', unlessInstalled(CHROMIUM), () =
     await visit.rows('Topics', rows => rows.map(row => row[4]).join() === '7,4')
   })
 
+  test('an open transaction is named where records are missing, and where a group waits for it', async () => {
+    await createTopic(cluster, 'payments', { numPartitions: 2 })
+    const kafka = await patientClient(cluster)
+    const producer = kafka.producer({
+      transactionalId: 'checkout',
+      transactionTimeout: 600_000,
+      createPartitioner: Partitioners.DefaultPartitioner,
+    })
+    await producer.connect()
+    const transaction = await producer.transaction()
+    const timestamp = `${Date.now() - 20_000}`
+    await transaction.send({ topic: 'payments', messages: [{ value: 'inside', partition: 0, timestamp }] })
+    await produce(cluster, 'payments', [{ value: 'behind', partition: 0 }])
+    await commit(cluster, 'billing', 'payments', [0])
+
+    await using records = await open('topics/payments')
+    await records.sees(/leaves out up to 2 records in or behind an open transaction/)
+    assert.doesNotMatch(await records.page.innerText('main'), /that is all|has no records/)
+
+    await using group = await open('groups/billing')
+    await group.sees(/behind by 2 records, not counting 1 partition without a commit/)
+    const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 })
+    await consumer.subscribe({ topic: 'payments' })
+    await consumer.run({ eachMessage: async () => {} })
+    await group.sees(/a transaction is open there/).finally(() => consumer.disconnect())
+    await transaction.abort()
+    await producer.disconnect()
+    await cluster.dmq('group', 'delete', 'billing')
+  })
+
   test("clients' text stays text, in pages and in spreadsheets", async () => {
     const markup = '<script>alert(1)</script><img src=x onerror=alert(1)>'
     const values = [

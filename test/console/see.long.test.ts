@@ -223,6 +223,7 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
     )
     await visit.go('topics/alone')
     await visit.sees(/leaves out 2 partitions without a leader[\s\S]*still here/)
+    assert.doesNotMatch(await visit.page.innerText('main'), /that is all/)
     await visit.go('topics/alone?partition=0')
     await visit.sees(/LEADER_NOT_AVAILABLE alone: partition 0 cannot be read now/)
 

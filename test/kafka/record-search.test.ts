@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { get } from 'node:http'
 import { after, before, test } from 'node:test'
 import { covers } from '../../src/protocol/kafka/copied-batches.ts'
+import { runDmq } from '../cli/run.ts'
 import { ask, Cluster, until } from '../cluster/processes.ts'
 import { batchOfValues, clientOf, topicOfBatches } from '../copy/copying.ts'
 import { createTopic, InnerCluster, kafkaPort } from './kafka-cluster.ts'
@@ -20,6 +21,7 @@ type Line = {
   readonly value?: string
   readonly state?: string
   readonly next?: string
+  readonly unstable?: number
   readonly error?: { readonly code: string }
 }
 
@@ -237,6 +239,30 @@ test('newest first passes holes, markers and aborted records, and ends at the st
   await producer.disconnect()
   const lines = await search('holes', { newestFirst: 'true' })
   assert.deepEqual([valuesOf(lines), lines.at(-1)!.state], [['commit', 'b', 'a'], 'end'])
+})
+
+test('what waits for an open transaction is counted in the last line, in both directions, and dmq says so', async () => {
+  await write('open', 2, ['a', 'b'])
+  const producer = clientOf([`localhost:${await kafkaPort(cluster)}`]).producer({
+    transactionalId: 'open',
+    transactionTimeout: 600_000,
+  })
+  await producer.connect()
+  const transaction = await producer.transaction()
+  await transaction.send({ topic: 'open', messages: [{ value: 'inside', partition: 1 }] })
+  await cluster.dmq('produce', 'open', '-p', '1', '--value', 'behind')
+
+  for (const query of [{}, { newestFirst: 'true' }, { newestFirst: 'true', limit: 1 }])
+    assert.equal((await search('open', query)).at(-1)!.unstable, 2)
+  assert.equal((await search('open', { partition: 0 })).at(-1)!.unstable, undefined)
+  const { out, err } = await runDmq(cluster.url, '', ['consume', 'open', '--values'])
+  assert.equal(out.trim(), 'a\nb')
+  assert.match(err, /leaves out up to 2 records in or behind an open transaction/)
+
+  await transaction.commit()
+  await producer.disconnect()
+  await until('all are read', async () => valuesOf(await search('open')).length === 4)
+  assert.equal((await search('open')).at(-1)!.unstable, undefined)
 })
 
 test('a stream through a metadata node ends when its broker hangs and is fenced', async () => {

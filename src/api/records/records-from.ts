@@ -104,6 +104,7 @@ export async function offsetsOf(
   topic: string,
   partitions: readonly number[],
   timestamp: number,
+  isolationLevel: number = READ_COMMITTED,
 ): Promise<Map<number, number>> {
   const leaderOf = (partition: number) => client.leaderOf(topic, partition)
   const groups = Map.groupBy(partitions, one => `${leaderOf(one)} ${Math.floor(one / TOGETHER)}`)
@@ -113,7 +114,7 @@ export async function offsetsOf(
       const wanted = some.map(partitionIndex => ({ partitionIndex, currentLeaderEpoch: -1, timestamp }))
       const request = {
         replicaId: -1,
-        isolationLevel: READ_COMMITTED,
+        isolationLevel,
         timeoutMs: 0,
         topics: [{ name: topic, partitions: wanted }],
       }

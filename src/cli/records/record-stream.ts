@@ -1,3 +1,4 @@
+import { counted } from '../../base/counted.ts'
 import { ERRORS, messageOf } from '../../base/errors.ts'
 import { HttpClient } from '../../io/http-client.ts'
 import type { ReadLine, RecordLine } from '../../protocol/rest/record-schemas.ts'
@@ -66,13 +67,23 @@ export class RecordStream {
 
         this.#heardAt = performance.now()
         if ('offset' in line) yield this.#passed(line)
-        else if (line.state !== 'reading') return null
-        else this.#goOnFrom(line.next)
+        else if (line.state === 'reading') this.#goOnFrom(line.next)
+        else {
+          if (line.unstable !== undefined) this.#noteUnstable(line.unstable)
+          return null
+        }
       }
       return new RequestFailed('UNREACHABLE', `${url} ended in the middle`)
     } catch (error) {
       return new RequestFailed((error as { code?: string }).code ?? 'UNREACHABLE', messageOf(error))
     }
+  }
+
+  #noteUnstable(count: number): void {
+    this.#session.note(
+      'TRANSACTION_OPEN',
+      `this leaves out up to ${counted(count, 'record')} in or behind an open transaction; dmq transaction list shows it`,
+    )
   }
 
   #passed(record: RecordLine): RecordLine {

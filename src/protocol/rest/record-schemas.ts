@@ -106,6 +106,8 @@ export type ReadingLine = {
   readonly backTo?: number
   /** Records that a sample has left out so far. */
   readonly leftOut?: number
+  /** In the last line: offsets from the last stable one on. They are not read until a transaction ends. */
+  readonly unstable?: number
 }
 export type ReadLine = RecordLine | ReadingLine | { readonly error: { code: string; message: string } }
 

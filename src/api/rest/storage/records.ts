@@ -21,6 +21,7 @@ import { RecordSearch } from '../../records/record-search.ts'
 import { fromOf } from '../../records/records-from.ts'
 import { sampled } from '../../records/sampling.ts'
 import type { TopicWriter } from '../../records/topic-writer.ts'
+import { withUnstable } from '../../records/unstable.ts'
 import { matcherOf } from '../../records/where.ts'
 import type { Ticket } from '../../records/write-ticket.ts'
 import { ticketOf, ticketText } from '../../records/write-ticket.ts'
@@ -40,7 +41,7 @@ export const readRecords = storageEndpoint({
   schema: {
     summary: 'Records of a topic, of all partitions, as lines of JSON.',
     description:
-      'The oldest first, as consumers of what is committed see them. The last line says why reading ended: `end`, `limit` (1000 records, unless another limit is given), `bytes` or `time`. Its `next` is the place `from` which another request can go on.',
+      'The oldest first, as consumers of what is committed see them. The last line says why reading ended: `end`, `limit` (1000 records, unless another limit is given), `bytes` or `time`. Its `next` is the place `from` which another request can go on. `unstable` counts the offsets that wait for an open transaction, if there is one.',
     params: RecordsParams,
     querystring: RecordsQuery,
     response: { 200: linesOf('a record in each line') },
@@ -74,7 +75,8 @@ export const readRecords = storageEndpoint({
     }
     const budget = { records: limit, bytes: maxBytes, ms: maxMs }
     const make = (left: AbortSignal): AsyncGenerator<Buffer> => {
-      const all = newestFirst ? backwardLines(search, budget) : new RecordSearch(search, budget).lines(left)
+      const found = newestFirst ? backwardLines(search, budget) : new RecordSearch(search, budget).lines(left)
+      const all = isLive ? found : withUnstable(found, search)
       return bytesOf(query.perSecond === undefined ? all : sampled(all, query.perSecond, context.clock))
     }
     return new ByteParts(LINES, make, 'streams of records')

@@ -46,6 +46,8 @@ export function Records({
     from === '' &&
     (figures.lastRecordAt ?? 0) > Math.max(lastAt ?? 0, found.records[0]?.timestamp ?? 0)
   const isAll = filter + where + from + partition === ''
+  const unstable = found.progress?.unstable ?? 0
+  const isWhole = found.progress?.state === 'end' && figures.leaderless + unstable === 0
   useEffect(() => void (hasNewer && isAll && found.records.length === 0 && again()), [hasNewer])
 
   const table = useMemo(
@@ -66,9 +68,15 @@ export function Records({
       {figures.leaderless > 0 && found.error === null && (
         <p class="notice">This leaves out {some(figures.leaderless, 'partition')} without a leader.</p>
       )}
+      {unstable > 0 && (
+        <p class="notice">
+          This leaves out up to {some(unstable, 'record')} in or behind an open transaction.{' '}
+          <code>dmq transaction list</code> shows it.
+        </p>
+      )}
       <div class="title">
         <p class="progress">
-          <Progress found={found} wanted={wanted} isStill={isStill} />
+          <Progress found={found} wanted={wanted} isStill={isStill} isWhole={isWhole} />
           {hasNewer && (
             <button type="button" onClick={again}>
               Show newer records
@@ -96,7 +104,7 @@ export function Records({
           {table}
         </div>
       )}
-      {isAll && found.progress?.state === 'end' && found.records.length === 0 ? (
+      {isAll && isWhole && found.records.length === 0 ? (
         <Empty>
           <p>This topic has no records.</p>
           {mayWrite && <Command line={dmq('produce', [topic], { '--value': 'hello' })} />}
@@ -156,10 +164,12 @@ function Progress({
   found,
   wanted,
   isStill,
+  isWhole,
 }: {
   readonly found: Found
   readonly wanted: Wanted
   readonly isStill: boolean
+  readonly isWhole: boolean
 }): VNode {
   const { records, read, progress, isBusy, error } = found
   if (error !== null) return <span />
@@ -181,7 +191,7 @@ function Progress({
           , back to <Time at={progress.backTo} />
         </>
       )}
-      {progress?.state === 'end' && !isBusy && ', and that is all'}
+      {isWhole && !isBusy && ', and that is all'}
     </span>
   )
 }

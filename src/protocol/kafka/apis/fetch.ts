@@ -74,6 +74,7 @@ export const fetch = api({
 
 /** Isolation level of a consumer that wants only committed records, and none that may still be aborted (`read_committed`). */
 export const READ_COMMITTED = 1
+export const READ_UNCOMMITTED = 0
 
 /** Lists aborted transactions. Clients leave out the records of their producers, each from its first offset up to its next marker. */
 export function abortedList(aborted: readonly { readonly producerId: number; readonly first: number }[]) {
