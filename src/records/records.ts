@@ -132,6 +132,7 @@ export class Records {
     const journal = new Journal(journalParts, start)
     this.#journal = journal
     this.#bypass = new Bypass({
+      clock,
       failed,
       runBytesMin: limits.placedBytesMin,
       journal: entry => journal.add(entry),
@@ -317,7 +318,7 @@ export class Records {
     this.#status.close()
     this.#patience.end()
     await this.rewrites.interrupt()
-    await this.#bypass.idle()
+    await this.#bypass.end()
     await this.#journal.close()
     await this.#flusher.flushAll()
     if (!this.#status.hasFailed) await this.#checkpointer.save(this.#journal.next.sequence)

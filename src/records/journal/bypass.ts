@@ -1,5 +1,6 @@
 import { pool } from '../../base/memory-pool.ts'
 import { Semaphore } from '../../base/semaphore.ts'
+import type { Clock } from '../../io/clock.ts'
 import { BATCH_HEADER_BYTES, isControl } from '../../protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { isPassing } from '../patience.ts'
@@ -14,10 +15,13 @@ const RUN_OFFSETS_MAX = 2 ** 31
 const RUN_BATCHES_MAX = 64
 /** Logs that are placed at a time. Each takes a thread of Node's pool, which the journal needs too. */
 const PLACINGS_MAX = 8
+/** A log waits for its next run no longer than this, and no longer than it has been going past the journal. */
+const LINGER_MS_MAX = 10
 
 export type BypassParts = {
   /** A log that brings so many bytes to one round goes past the journal. */
   readonly runBytesMin: number
+  readonly clock: Pick<Clock, 'monotonic' | 'timer'>
   readonly journal: (entry: JournalEntry) => void
   /** Asks the journal for a round, before which it calls {@link Bypass.release}. */
   readonly askForRound: () => void
@@ -26,20 +30,28 @@ export type BypassParts = {
   readonly failed: (error: unknown) => void
 }
 
+/** The entries of a log that is placing batches. */
+type Queue = { readonly entries: JournalEntry[]; run: number; linger: Linger | null }
+type Linger = { missingBytes: number; readonly end: () => void }
+
 /**
  * Passes the entries of logs on to the journal, except the batches of a log that brings much to one round. These are
  * synced in their segment, and then the journal is told where they lie. So they are written once and not twice, for the
  * price of a second sync. Later entries of the same log wait meanwhile: the journal must have them in their order.
+ *
+ * What a steady load brings to one round swings widely, and is less on a faster disk. So after a run a log *lingers*: it
+ * waits a moment for the next one to fill. Shorter runs would do too, but their syncs cost more than writing twice.
  */
 export class Bypass {
   readonly #parts: BypassParts
   /** Logs that are placing batches, with their entries that wait. */
-  readonly #queues = new Map<PartitionLog, { readonly entries: JournalEntry[]; run: number }>()
+  readonly #queues = new Map<PartitionLog, Queue>()
   /** Entries that wait for the next round, by their logs. Only then is it known how much each log brings. */
   #held = new Map<PartitionLog, JournalEntry[]>()
   readonly #placings = new Semaphore(PLACINGS_MAX)
   readonly #working = new Set<Promise<void>>()
   #runs = 0
+  #isEnding = false
 
   constructor(parts: BypassParts) {
     this.#parts = parts
@@ -51,14 +63,22 @@ export class Bypass {
   }
 
   add(log: PartitionLog, entry: JournalEntry): void {
-    const waiting = this.#queues.get(log)?.entries ?? this.#held.get(log)
+    const queue = this.#queues.get(log)
+    if (queue?.linger) this.#countTowardsRun(queue.linger, entry)
+    const waiting = queue?.entries ?? this.#held.get(log)
     if (waiting !== undefined) return void waiting.push(entry)
     const { runBytesMin, journal, askForRound } = this.#parts
-    const bytes = canBePlaced(entry) ? entry.batch.length : 0
-    if (bytes * RUN_BATCHES_MAX < runBytesMin) return journal(entry)
+    const bytes = this.#bytesWorthHolding(entry)
+    if (bytes === 0) return journal(entry)
     if (bytes >= runBytesMin) return this.#beginPlacing(log, [entry])
     this.#held.set(log, [entry])
     askForRound()
+  }
+
+  /** 0: the entry is not to wait for others. */
+  #bytesWorthHolding(entry: JournalEntry): number {
+    const bytes = canBePlaced(entry) ? entry.batch.length : 0
+    return bytes * RUN_BATCHES_MAX < this.#parts.runBytesMin ? 0 : bytes
   }
 
   /** Sends the entries that were held back on their way, through the journal or past it. */
@@ -70,7 +90,7 @@ export class Bypass {
   }
 
   #beginPlacing(log: PartitionLog, entries: JournalEntry[]): void {
-    this.#queues.set(log, { entries, run: 0 })
+    this.#queues.set(log, { entries, run: 0, linger: null })
     // After a failure the queue stays, so nothing more of the log becomes durable.
     const working: Promise<void> = this.#drain(log)
       .catch(this.#parts.failed)
@@ -78,8 +98,10 @@ export class Bypass {
     this.#working.add(working)
   }
 
-  /** Resolves when all entries have reached the journal, or never will. */
-  async idle(): Promise<void> {
+  /** Resolves when all entries have reached the journal, or never will. No log lingers from now on. */
+  async end(): Promise<void> {
+    this.#isEnding = true
+    for (const { linger } of this.#queues.values()) linger?.end()
     this.release()
     while (this.#working.size > 0) await Promise.all(this.#working)
   }
@@ -99,12 +121,33 @@ export class Bypass {
 
   async #drain(log: PartitionLog): Promise<void> {
     const queue = this.#queues.get(log)!
+    const { clock } = this.#parts
+    const began = clock.monotonic()
     do {
       queue.run = ++this.#runs
       // The run grows while it waits for its turn.
       await this.#placings.run(() => this.#place(log, takeRun(queue.entries)))
+      await this.#linger(queue, Math.min(LINGER_MS_MAX, clock.monotonic() - began))
     } while (this.#passOn(queue.entries))
     this.#queues.delete(log)
+  }
+
+  /** Resolves when the queue has a run, or an entry that is not to wait, or the time is over. */
+  async #linger(queue: Queue, ms: number): Promise<void> {
+    if (this.#isEnding || ms < 1) return
+    const { promise, resolve: end } = Promise.withResolvers<void>()
+    const timer = this.#parts.clock.timer(ms, end)
+    queue.linger = { missingBytes: this.#parts.runBytesMin, end }
+    for (const entry of queue.entries) this.#countTowardsRun(queue.linger, entry)
+    await promise
+    timer.cancel()
+    queue.linger = null
+  }
+
+  #countTowardsRun(linger: Linger, entry: JournalEntry): void {
+    const bytes = this.#bytesWorthHolding(entry)
+    linger.missingBytes -= bytes
+    if (bytes === 0 || linger.missingBytes <= 0) linger.end()
   }
 
   async #place(log: PartitionLog, run: readonly BatchEntry[]): Promise<void> {

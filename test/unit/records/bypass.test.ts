@@ -5,6 +5,7 @@ import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
+import { FakeClock } from '../consensus/fake-clock.ts'
 import { batchOf } from './batches.ts'
 import { append } from './compacted.ts'
 import { contentOf, filesIn, logOf, openRecords, openRecordsOn, SMALL } from './store.ts'
@@ -21,6 +22,45 @@ const batches = (text: string, count: number, bytes: number) =>
   Array.from({ length: count }, () => batchOf({ payload: text.padEnd(bytes, '.') }))
 const isInJournal = (disk: MemoryDisk, text: string) =>
   filesIn(disk).some(path => path.includes('/journal/') && disk.readFile(path).includes(text))
+
+/** Returns a disk that calls `before` at each sync of a segment, and waits for it. */
+function watched(memory: MemoryDisk, before: () => unknown): AsyncDisk {
+  const real = asyncDisk(memory)
+  return {
+    ...real,
+    async open(path, mode) {
+      const file = await real.open(path, mode)
+      const sync = async () => {
+        await before()
+        return file.sync()
+      }
+      return path.endsWith('.log') ? { ...file, sync } : file
+    },
+  }
+}
+
+async function turns(): Promise<void> {
+  for (let i = 0; i < 20; i++) await nextTurn()
+}
+
+/** Returns a log that has just placed a run, on a disk where that takes so long. Time passes in no other way by itself. */
+async function afterRun(syncMs: number) {
+  const [disk, clock, syncs] = [new MemoryDisk(), new FakeClock(), { count: 0 }]
+  const sync = () => {
+    syncs.count += 1
+    clock.now += syncMs
+  }
+  const { records } = await openRecordsOn(watched(disk, sync), OPTIONS, clock)
+  const log = records.create('t', 0)
+  await append(log, ...batches('FIRST', 10, 2_000))
+  /** Appends, and leaves the journal time for several rounds. Returns whether all is durable then. */
+  const isDurableAfter = async (more: readonly Buffer[]): Promise<boolean> => {
+    for (const batch of more) log.append(batch, 1)
+    await turns()
+    return log.durableEnd === log.end
+  }
+  return { disk, clock, syncs, records, log, isDurableAfter }
+}
 
 async function assertDurable(disk: MemoryDisk, logs: readonly PartitionLog[]): Promise<void> {
   const { records, damage } = await openRecords(
@@ -49,6 +89,48 @@ test('a log goes past the journal by what it brings to a round, and the others i
   await append(busy!, ...batches('LATER', 1, 2_000))
   assert.ok(isInJournal(disk, 'LATER'))
   await assertDurable(disk, [busy!, quiet!, tiny!])
+})
+
+test('a steady load stays past the journal, in full runs, though no round brings one', async () => {
+  const { disk, clock, syncs, log, isDurableAfter } = await afterRun(2)
+  for (let run = 0; run < 3; run++) {
+    assert.equal(await isDurableAfter(batches('STEADY', 4, 2_000)), false)
+    await clock.pass(1)
+    assert.equal(await isDurableAfter(batches('STEADY', 4, 2_000)), false)
+    assert.equal(await isDurableAfter(batches('STEADY', 2, 2_000)), true)
+  }
+  assert.deepEqual([syncs.count, isInJournal(disk, 'STEADY')], [4, false])
+  await assertDurable(disk, [log])
+})
+
+for (const [syncMs, waitMs] of [
+  [3, 3],
+  [50, 10],
+] as const)
+  test(`after a run of ${syncMs} ms, less than a run waits ${waitMs} ms, once, and pays no second sync`, async () => {
+    const { disk, clock, syncs, log, isDurableAfter } = await afterRun(syncMs)
+    log.append(batches('REST', 1, 2_000)[0]!, 1)
+    await clock.pass(waitMs - 1)
+    assert.equal(await isDurableAfter([]), false)
+    await clock.pass(1)
+    assert.equal(await isDurableAfter([]), true)
+    assert.equal(await isDurableAfter(batches('LATER', 9, 2_000)), true)
+    assert.deepEqual([syncs.count, isInJournal(disk, 'REST'), isInJournal(disk, 'LATER')], [1, true, true])
+    await assertDurable(disk, [log])
+  })
+
+test('a tiny batch, another entry and the closing do not wait for a run to fill', async () => {
+  type Busy = Awaited<ReturnType<typeof afterRun>>
+  for (const hurry of [
+    ({ isDurableAfter }: Busy) => isDurableAfter(batches('TINY', 1, 10)),
+    ({ records, log }: Busy) => records.deleteBefore(log, 1),
+    ({ records }: Busy) => records.close(),
+  ]) {
+    const busy = await afterRun(5)
+    assert.equal(await busy.isDurableAfter(batches('REST', 1, 2_000)), false)
+    await hurry(busy)
+    assert.deepEqual([busy.log.durableEnd, busy.clock.timers], [busy.log.end, 0])
+  }
 })
 
 test('entries between the batches of a round keep their order', async () => {
@@ -89,21 +171,12 @@ test('batches that wait for their round are durable when the records are closed'
 
 test('however many logs are busy, eight segments are synced at a time, so that the journal finds a thread', async () => {
   const memory = new MemoryDisk()
-  const real = asyncDisk(memory)
   let [syncing, most] = [0, 0]
-  const disk: AsyncDisk = {
-    ...real,
-    async open(path, mode) {
-      const file = await real.open(path, mode)
-      const sync = async () => {
-        most = Math.max(most, ++syncing)
-        for (let i = 0; i < 20; i++) await nextTurn()
-        syncing -= 1
-        return file.sync()
-      }
-      return path.endsWith('.log') ? { ...file, sync } : file
-    },
-  }
+  const disk = watched(memory, async () => {
+    most = Math.max(most, ++syncing)
+    await turns()
+    syncing -= 1
+  })
   const { records } = await openRecordsOn(disk, OPTIONS)
   const logs = Array.from({ length: 20 }, (_, i) => records.create(`t${i}`, 0))
   await Promise.all(logs.map(log => append(log, ...batches('BUSY', 10, 2_000))))

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
 import type { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
 import type { AsyncDisk } from '../../../src/io/async-disk.ts'
+import type { Clock } from '../../../src/io/clock.ts'
 import { lastOffsetOf } from '../../../src/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../src/records/partition-log.ts'
 import { Records } from '../../../src/records/records.ts'
@@ -33,7 +34,21 @@ export function openRecords(disk: MemoryDisk, options: RecordsOptions = SMALL): 
   return openRecordsOn(asyncDisk(disk), options)
 }
 
-export async function openRecordsOn(disk: AsyncDisk, options: RecordsOptions): Promise<Opened> {
+/** Time stands still, and each timer fires in the next turn. */
+const HASTY: Timing = {
+  monotonic: () => 0,
+  timer: (_, callback) => {
+    const turn = setImmediate(callback)
+    return { cancel: () => clearImmediate(turn) }
+  },
+}
+type Timing = Pick<Clock, 'monotonic' | 'timer'>
+
+export async function openRecordsOn(
+  disk: AsyncDisk,
+  options: RecordsOptions,
+  timing = HASTY,
+): Promise<Opened> {
   const damage: string[] = []
   const failures: unknown[] = []
   const waits: unknown[] = []
@@ -47,11 +62,8 @@ export async function openRecordsOn(disk: AsyncDisk, options: RecordsOptions): P
     clock: {
       afterPending: callback => void setImmediate(callback),
       epoch: () => time.now,
-      monotonic: () => 0,
-      timer: (_, callback) => {
-        const turn = setImmediate(callback)
-        return { cancel: () => clearImmediate(turn) }
-      },
+      monotonic: () => timing.monotonic(),
+      timer: (delayMs, callback) => timing.timer(delayMs, callback),
     },
     events: {
       damaged: text => damage.push(text),
