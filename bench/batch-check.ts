@@ -26,9 +26,12 @@ const values = benchOptions('batch-check', 'What does the check of produced batc
   bytes: [1_000, 'of a record'],
   seconds: [2, 'of each measurement'],
   rounds: [3, 'measurements of each; the median counts'],
+  only: ['', 'titles of the tables to print, with commas between them'],
   beside: BESIDE,
 })
 const SCANS = 5_000
+
+const isWanted = (title: string): boolean => values.only === '' || values.only.split(',').includes(title)
 
 /** Microseconds of processor time for each record. */
 async function scanUs(load: Load): Promise<number> {
@@ -70,14 +73,15 @@ await withTargets(values, async all => {
   await createTopic(unchecked, values, { 'dmq.validate.compressed.batches': 'false' })
   const loadOf = (codec: number): Load => ({ recordBytes: values.bytes, codec })
   for (const name of ['lz4', 'zstd'] as const)
-    await compare(name, [ours, unchecked, ...peers], loadOf(CODECS[name]))
+    if (isWanted(name)) await compare(name, [ours, unchecked, ...peers], loadOf(CODECS[name]))
   // Compaction would take its share of the processor from some rounds only.
   const compacted = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '86400000' }
-  await withNewTopics(
-    [ours, ...peers],
-    values,
-    fresh => compare('zstd, compacted', fresh, loadOf(CODECS.zstd)),
-    compacted,
-  )
-  await compare('uncompressed', [ours, ...peers], loadOf(CODECS.uncompressed))
+  if (isWanted('compacted'))
+    await withNewTopics(
+      [ours, ...peers],
+      values,
+      fresh => compare('compacted, with zstd', fresh, loadOf(CODECS.zstd)),
+      compacted,
+    )
+  if (isWanted('uncompressed')) await compare('uncompressed', [ours, ...peers], loadOf(CODECS.uncompressed))
 })

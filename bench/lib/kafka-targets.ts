@@ -1,5 +1,5 @@
-import { rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, rmSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
 import { installKafka, startKafka } from '../../harness/apache-kafka/kafka.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { installIn, unpack } from '../../harness/old-release.ts'
@@ -36,7 +36,10 @@ export type Shape = {
 }
 
 /** The option that names the peers. */
-export const BESIDE = ['kafka', 'peers, with commas between them: kafka, and commits of DMQ'] as const
+export const BESIDE = [
+  'kafka',
+  'peers, with commas between them: kafka, and commits of DMQ or folders with one',
+] as const
 export const KAFKA = 'Kafka'
 export const SYNCED_KAFKA = 'Kafka, synced'
 
@@ -49,7 +52,7 @@ const idsOf = (brokers: number): number[] => Array.from({ length: brokers }, (_,
 type Stop = () => Promise<unknown>
 
 /**
- * Starts DMQ, the commits of `beside`, Apache Kafka with its defaults, and Apache Kafka that syncs each record as DMQ does; in this order. Removes them
+ * Starts DMQ, the other versions of `beside`, Apache Kafka with its defaults, and Apache Kafka that syncs each record as DMQ does; in this order. Removes them
  * and their data when `work` is done. Kafka needs Java 17 and Maven.
  */
 export async function withTargets(
@@ -65,9 +68,9 @@ export async function withTargets(
       ? await Securing.prepare(join(folder, 'certs'), idsOf(shape.brokers))
       : null
     const targets = [await startOurs(join(folder, 'dmq'), shape, stops, securing)]
-    for (const commit of peers.filter(peer => peer !== 'kafka')) {
-      const older = await startOurs(join(folder, commit), shape, stops, securing, releaseOf(commit))
-      targets.push({ ...older, name: `DMQ at ${commit}` })
+    for (const [i, version] of peers.filter(peer => peer !== 'kafka').entries()) {
+      const other = await startOurs(join(folder, `other-${i}`), shape, stops, securing, releaseOf(version))
+      targets.push({ ...other, name: `DMQ at ${basename(version)}` })
     }
     if (peers.includes('kafka'))
       targets.push(...(await startTheirs(join(folder, 'kafka'), shape, stops, securing)))
@@ -78,10 +81,13 @@ export async function withTargets(
   }
 }
 
-/** Installs a commit until this process ends. Returns the path of its `dmq`. */
-function releaseOf(commit: string): string {
-  const folder = unpack(commit)
-  if (folder === null) throw new Error(`--beside names ${commit}; expected kafka, or a commit of this clone`)
+/** Returns the path of the `dmq` of a folder or of a commit. A commit is installed until this process ends. */
+function releaseOf(version: string): string {
+  const installed = resolve(version, 'bin', 'dmq.mjs')
+  if (existsSync(installed)) return installed
+  const folder = unpack(version)
+  if (folder === null)
+    throw new Error(`--beside names ${version}; expected kafka, a commit of this clone, or a folder with DMQ`)
   process.once('exit', () => rmSync(folder, { recursive: true }))
   installIn(folder)
   return join(folder, 'bin', 'dmq.mjs')

@@ -6,8 +6,8 @@ import { median } from './stats.ts'
 export type Figures = Readonly<Record<string, number>>
 
 /**
- * Prints the medians of each target's runs. The last column compares the first figure with that of the first target, round by round. `limits`: further
- * rows, by name.
+ * Prints the medians of each target's runs. The last columns compare the first figure with that of the first target, round by round: the
+ * median, and the range. `limits`: further rows, by name.
  */
 export function printRuns(
   title: string,
@@ -18,11 +18,14 @@ export function printRuns(
   const ours = runs[0]!
   const headings = Object.keys(ours[0]!)
   const first = headings[0]!
-  const rowOf = (name: string, rounds: readonly Figures[]) => [
-    name,
-    ...headings.map(heading => cellOf(rounds.map(run => run[heading]!))),
-    cellOf(rounds.map((run, round) => run[first]! / ours[round]![first]!)),
-  ]
+  const rowOf = (name: string, rounds: readonly Figures[]) => {
+    const ratios = rounds.map((run, round) => run[first]! / ours[round]![first]!)
+    return [
+      name,
+      ...headings.map(heading => cellOf(rounds.map(run => run[heading]!))),
+      ...[ratios, [Math.min(...ratios)], [Math.max(...ratios)]].map(cellOf),
+    ]
+  }
 
   const rows = [
     ...targets.map(({ name }, i) => rowOf(name, runs[i]!)),
@@ -33,7 +36,7 @@ export function printRuns(
       ),
     ),
   ]
-  console.log(`\n${table([title, ...headings, 'ratio to DMQ'], rows)}`)
+  console.log(`\n${table([title, ...headings, 'ratio to DMQ', 'from', 'to'], rows)}`)
 }
 
 /** Returns the median, rounded. */
