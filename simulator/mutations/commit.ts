@@ -57,8 +57,8 @@ export const COMMIT_BUGS: readonly Mutation[] = [
     'a leader counts what it has not synced',
     'T28',
     REPLICATION,
-    'id === core.options.id ? core.durability.durable :',
-    'id === core.options.id ? core.log.lastIndex :',
+    'core.isSelf(id, uuid) ? core.durability.durable :',
+    'core.isSelf(id, uuid) ? core.log.lastIndex :',
   ),
   mutation(
     'entries are applied before they are durable here',

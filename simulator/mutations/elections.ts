@@ -15,9 +15,9 @@ export const ELECTIONS_BUGS: readonly Mutation[] = [
     'T2',
     ELECTION,
     `core.whenDurable(() => {
-    if (core.role === role && core.term === term) countVote(core, options.id, true)
+    if (core.role === role && core.term === term) countVote(core, options.uuid, true)
   })`,
-    'if (core.role === role && core.term === term) countVote(core, options.id, true)',
+    'if (core.role === role && core.term === term) countVote(core, options.uuid, true)',
   ),
   mutation(
     'stepping down within a term clears the vote',

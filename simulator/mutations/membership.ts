@@ -79,12 +79,12 @@ export const MEMBERSHIP_BUGS: readonly Mutation[] = [
     'a leader that leaves goes on counting itself',
     'T14',
     REPLICATION,
-    'const index = quorumIndex(core.configuration!, id =>',
+    'const index = quorumIndex(core.configuration!, (id, uuid) =>',
     `const { configuration, options } = core
   const own = { id: options.id, uuid: options.uuid }
   const stays = configuration!.voters.some(({ id }) => id === own.id)
   const counted = stays ? configuration! : { ...configuration!, voters: [...configuration!.voters, own] }
-  const index = quorumIndex(counted, id =>`,
+  const index = quorumIndex(counted, (id, uuid) =>`,
   ),
   mutation('a leader that has left leads on', 'T14', MEMBERSHIP, 'if (isLeaving(core)) stepAside(core)', ''),
   mutation(
@@ -107,8 +107,8 @@ export const MEMBERSHIP_BUGS: readonly Mutation[] = [
     edits: [
       {
         file: MEMBERSHIP,
-        find: 'new Progress(core.term + entry.index, entry.index, core.now)',
-        replace: 'new Progress(core.term, entry.index, core.now)',
+        find: 'new Progress(peer, core.term + entry.index, entry.index, core.now)',
+        replace: 'new Progress(peer, core.term, entry.index, core.now)',
       },
       {
         file: ADMISSION,

@@ -46,9 +46,9 @@ export const REPLICATION_BUGS: readonly Mutation[] = [
         replace: '      return receiveFromFollower',
       },
       {
-        file: REPLICATION,
-        find: 'if (progress === undefined || progress.session !== session) return undefined',
-        replace: 'if (progress === undefined) return undefined',
+        file: 'src/raft/followers.ts',
+        find: 'one.id === id && one.session === session',
+        replace: 'one.id === id && session >= 0',
       },
     ],
   },

@@ -3,7 +3,7 @@ import { atLeastAsUpToDate, type NodeId } from './entry.ts'
 import { refuseWiped } from './founding.ts'
 import type { Append, Envelope, Heartbeat, InstallSnapshot, Message } from './message.ts'
 import type { Refusal } from './output.ts'
-import { uuidOf } from './voters.ts'
+import { includes, uuidOf } from './voters.ts'
 
 /**
  * Checks every message before any rule sees it: it must be of the same cluster, from a recorded sender on its recorded disk,
@@ -54,6 +54,7 @@ function admitSender(core: Core, envelope: Envelope): boolean {
   const { from, fromUuid } = envelope
   const recorded = uuidOf(core.configuration, from) ?? uuidOfLeaver(core, from)
   if (recorded === fromUuid || mayKnowMore(core, envelope)) return true
+  if (includes(core.peers(), { id: from, uuid: fromUuid })) return true
   if (recorded === null) {
     return refuse(core, envelope, 'unknownVoter', `node ${from} is not a member of this cluster`)
   }

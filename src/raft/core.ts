@@ -13,6 +13,7 @@ import {
   type Term,
 } from './entry.ts'
 import { FollowerLag } from './follower-lag.ts'
+import { Followers } from './followers.ts'
 import { LogView } from './log-view.ts'
 import type { Asker, Message } from './message.ts'
 import type { RaftOptions, Restored } from './options.ts'
@@ -28,6 +29,7 @@ import {
   Configurations,
   configurationOf,
   electorsOf,
+  includes,
   membersOf,
   uuidOf,
   type Voter,
@@ -51,6 +53,8 @@ export class Core {
   now: Milliseconds
   term: Term
   votedFor: NodeId | null
+  /** Data directory of that candidate. It is not saved: null after a restart. */
+  votedForUuid: string | null = null
   clusterId: string | null
   commit: Index
   applied: Index
@@ -132,8 +136,11 @@ export class Core {
     assert(this.role.kind === 'candidate' && !this.role.preVote, 'leaders come from elections')
     assert(this.votedFor === this.options.id, 'a leader voted for itself')
 
-    const progress = new Map<NodeId, Progress>()
-    for (const id of this.peers()) progress.set(id, new Progress(this.term, this.log.lastIndex + 1, this.now))
+    const progress = new Followers()
+    for (const peer of this.peers()) {
+      const session = this.term + (progress.has(peer.id) ? this.configuration!.index : 0)
+      progress.add(new Progress(peer, session, this.log.lastIndex + 1, this.now))
+    }
     this.role = {
       kind: 'leader',
       firstIndex: this.log.lastIndex + 1,
@@ -172,11 +179,12 @@ export class Core {
   }
 
   /** Raft's durable promise of section 5.2: at most one vote in a term. */
-  grantVote(candidate: NodeId): void {
+  grantVote(candidate: NodeId, uuid: string): void {
     assert(this.votedFor === null || this.votedFor === candidate, 'one vote per term')
     assert(this.role.kind === 'follower', 'only followers grant votes')
     if (this.votedFor === null) this.#hardStateDirty = true
     this.votedFor = candidate
+    this.votedForUuid = uuid
     this.role.campaignAt = this.campaignTimer.campaignAt(this.now, 'real')
   }
 
@@ -301,25 +309,29 @@ export class Core {
     return this.snapshots.at(-1)
   }
 
-  /** All other nodes that get the log, in ascending order; empty before the founding entry is here. */
-  peers(): NodeId[] {
+  /** All disks of other nodes that get the log, in ascending order; empty before the founding entry is here. */
+  peers(): Voter[] {
     return this.#others(membersOf(this.configuration))
   }
 
-  /** All other nodes whose vote counts. */
-  electors(): NodeId[] {
+  /** All disks of other nodes whose vote counts. */
+  electors(): Voter[] {
     return this.#others(electorsOf(this.configuration))
   }
 
-  #others(members: readonly { id: NodeId }[]): NodeId[] {
-    return members.map(({ id }) => id).filter(id => id !== this.options.id)
+  #others(members: readonly Voter[]): Voter[] {
+    return members.filter(({ id }) => id !== this.options.id)
+  }
+
+  isSelf(id: NodeId, uuid: string): boolean {
+    return id === this.options.id && uuid === this.options.uuid
   }
 
   /** True when `members` name this node on this very disk, and the entry of the configuration is durable. */
   isRecorded(members: readonly Voter[]): boolean {
     const { configuration, options, durability } = this
     if (configuration === null || configuration.index > durability.durable) return false
-    return members.some(({ id, uuid }) => id === options.id && uuid === options.uuid)
+    return includes(members, options)
   }
 
   /** The configuration before the one in force; null once the one in force is known to be committed. */
@@ -365,9 +377,14 @@ export class Core {
     })
   }
 
+  /** A message for a node that has left names no disk: an empty one may be in its place already, and must not take it for its own. */
+  sendToFollower({ id, uuid }: Progress, message: Message): void {
+    this.send(id, message, undefined, uuidOf(this.configuration, id) === null ? null : uuid)
+  }
+
   /** Sends once everything that this node has decided so far is on disk. */
-  sendDurably(to: NodeId, message: Message): void {
-    this.whenDurable(() => this.send(to, message))
+  sendDurably({ id, uuid }: Voter, message: Message): void {
+    this.whenDurable(() => this.send(id, message, undefined, uuid))
   }
 
   answerDurably({ from, fromUuid, via }: Asker, message: Message): void {
@@ -411,7 +428,7 @@ export class Core {
   /** Snapshots that are being sent to followers. */
   pinned(): SnapshotId[] {
     if (this.role.kind !== 'leader') return NONE
-    const transfers = [...this.role.progress.values()].flatMap(({ transfer }) => transfer ?? [])
+    const transfers = [...this.role.progress].flatMap(({ transfer }) => transfer ?? [])
     return transfers.length === 0 ? NONE : transfers.map(({ id }) => id)
   }
 

@@ -55,10 +55,16 @@ function requestVotes(core: Core): void {
   const { term, options } = core
   const { preVote, transfer } = role
   if (preVote) {
-    countVote(core, options.id, true)
-    for (const peer of core.role === role ? core.electors() : []) {
-      core.send(peer, { type: 'voteRequest', term: term + 1, preVote, last: core.log.last, transfer })
+    countVote(core, options.uuid, true)
+    const request: VoteRequest = {
+      type: 'voteRequest',
+      term: term + 1,
+      preVote,
+      last: core.log.last,
+      transfer,
     }
+    for (const { id, uuid } of core.role === role ? core.electors() : [])
+      core.send(id, request, undefined, uuid)
     return
   }
 
@@ -67,12 +73,12 @@ function requestVotes(core: Core): void {
     core.sendDurably(peer, { type: 'voteRequest', term, preVote, last: core.log.last, transfer })
   }
   core.whenDurable(() => {
-    if (core.role === role && core.term === term) countVote(core, options.id, true)
+    if (core.role === role && core.term === term) countVote(core, options.uuid, true)
   })
 }
 
 export function receiveVoteRequest(core: Core, envelope: Envelope, request: VoteRequest): void {
-  const granted = request.preVote ? wouldVote(core, request) : vote(core, envelope.from, request)
+  const granted = request.preVote ? wouldVote(core, request) : vote(core, envelope, request)
   if (request.preVote && granted) makeWay(core, envelope.from, request)
   if (!granted) noteCall(core, request)
   // A granted pre-vote names the term that the sender would campaign in; every other answer names our own.
@@ -106,16 +112,18 @@ function noteCall(core: Core, { last }: VoteRequest): void {
   if (!atLeastAsUpToDate(last, core.log.last)) core.role.calledUpon = true
 }
 
-function vote(core: Core, candidate: number, request: VoteRequest): boolean {
+function vote(core: Core, { from, fromUuid }: Envelope, request: VoteRequest): boolean {
   const disturbs = request.term > core.term && leaderIsLive(core) && !request.transfer
   if (request.term < core.term || disturbs) return false
   if (request.term > core.term) core.becomeFollower(request.term, null)
-  const free = core.votedFor === candidate || (core.votedFor === null && core.leaderId() === null)
+  // The old and the new disk of one node may both run, and only one of them may get this vote.
+  const repeats = core.votedFor === from && core.votedForUuid === fromUuid
+  const free = repeats || (core.votedFor === null && core.leaderId() === null)
   if (!free || !atLeastAsUpToDate(request.last, core.log.last)) return false
   // A pre-vote commits this node to nothing: a real candidate goes first.
   if (core.role.kind === 'candidate' && core.role.preVote) core.becomeFollower(core.term, null)
   if (core.role.kind !== 'follower') return false
-  core.grantVote(candidate)
+  core.grantVote(from, fromUuid)
   return true
 }
 
@@ -130,7 +138,7 @@ function leaderIsLive(core: Core): boolean {
   )
 }
 
-export function receiveVoteReply(core: Core, { from }: Envelope, reply: VoteReply): void {
+export function receiveVoteReply(core: Core, { from, fromUuid }: Envelope, reply: VoteReply): void {
   // The leader that was given up answers again, so campaigns wait for its vote again. Otherwise each would end before the vote arrives.
   if (from === core.givenUp) core.givenUp = null
   if (!reply.granted && reply.term > core.term) {
@@ -144,21 +152,21 @@ export function receiveVoteReply(core: Core, { from }: Envelope, reply: VoteRepl
   if (reply.granted && reply.term !== asked) return
   if (!reply.granted && reply.term < core.term) return
 
-  countVote(core, from, reply.granted)
+  countVote(core, fromUuid, reply.granted)
 }
 
-function countVote(core: Core, voter: number, granted: boolean): void {
+function countVote(core: Core, voterUuid: string, granted: boolean): void {
   const role = core.role
   assert(role.kind === 'candidate', 'votes are for candidates')
-  role.votes.set(voter, granted)
+  role.votes.set(voterUuid, granted)
   const configuration = core.configuration!
-  if (hasQuorum(configuration, id => role.votes.get(id) === true)) won(core, role.preVote)
+  if (hasQuorum(configuration, (_, uuid) => role.votes.get(uuid) === true)) won(core, role.preVote)
   else if (!granted && !mayStillWin(core, role)) lost(core, role.preVote)
 }
 
 /** True if the missing votes can still win. A real vote does not wait for the leader that was given up: its vote would come too late. */
 function mayStillWin({ configuration, givenUp }: Core, { preVote, votes }: Candidate): boolean {
-  return hasQuorum(configuration!, id => votes.get(id) ?? (preVote || id !== givenUp))
+  return hasQuorum(configuration!, (id, uuid) => votes.get(uuid) ?? (preVote || id !== givenUp))
 }
 
 /** Ends a lost campaign. After a real vote, the next campaign starts soon: if another node has won, this node has heard of it by then. */

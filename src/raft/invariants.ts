@@ -11,7 +11,7 @@ export function checkInvariants(core: Core): void {
 
   if (core.role.kind !== 'leader') return
   assert(core.votedFor === core.options.id, 'a leader voted for itself')
-  for (const progress of core.role.progress.values()) {
+  for (const progress of core.role.progress) {
     assert(
       progress.match < progress.next && progress.next <= core.log.lastIndex + 1,
       'match < next <= last + 1',

@@ -27,6 +27,8 @@ export type RaftOptions = {
   readonly uncommittedBytesMax: number
   /** Newest entries kept in memory for followers that lag. */
   readonly tailBytesMax: number
+  /** Returns whether all members run a release in which a node may have two disks. Left out: they do not. */
+  readonly mayReplaceDisks?: () => boolean
   /** A number in [0, 1): the one source of chance. */
   readonly random: () => number
 }

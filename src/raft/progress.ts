@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts'
-import type { Index, Milliseconds } from './entry.ts'
+import type { Index, Milliseconds, NodeId } from './entry.ts'
 import type { SnapshotId } from './snapshot.ts'
+import type { Voter } from './voters.ts'
 
 /** Appends under way to one follower: how many, how many bytes, and the last index of each. Oldest first. */
 export class Inflight {
@@ -63,6 +64,8 @@ type Transfer = {
  * Invariants: 0 <= match < next; only replicate has something in flight; only snapshot has a transfer.
  */
 export class Progress {
+  readonly id: NodeId
+  readonly uuid: string
   state: 'probe' | 'replicate' | 'snapshot' = 'probe'
   /** Number that every reply must echo to count. */
   readonly session: number
@@ -77,6 +80,8 @@ export class Progress {
   heard = false
   /** Time of its last answer; before the first one, the start of the session. */
   contactAt: Milliseconds
+  /** Time of its last message of any kind, such as a request for votes. */
+  seenAt: Milliseconds
   /** Time at which `match` last moved or replication (re)started. */
   advancedAt: Milliseconds
   /** The latest round of heartbeats that the follower answered. */
@@ -84,10 +89,13 @@ export class Progress {
   transfer: Transfer | null = null
   readonly inflight = new Inflight()
 
-  constructor(session: number, next: Index, now: Milliseconds) {
+  constructor({ id, uuid }: Voter, session: number, next: Index, now: Milliseconds) {
+    this.id = id
+    this.uuid = uuid
     this.session = session
     this.next = next
     this.contactAt = now
+    this.seenAt = now
     this.advancedAt = now
   }
 

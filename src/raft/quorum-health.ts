@@ -25,8 +25,8 @@ const NOWHERE: QuorumHealth = {
 export function quorumHealthOf(core: Core, now: Milliseconds): QuorumHealth {
   const { role } = core
   if (role.kind === 'leader') {
-    const answeredAt = quorumIndex(core.configuration!, id =>
-      id === core.options.id ? now : (role.progress.get(id)?.contactAt ?? 0),
+    const answeredAt = quorumIndex(core.configuration!, (id, uuid) =>
+      core.isSelf(id, uuid) ? now : (role.progress.of(id, uuid)?.contactAt ?? 0),
     )
     const stalledMs = core.log.lastIndex > core.commit ? now - role.commitMovedAt : 0
     return { ...NOWHERE, quorumHeardAgeMs: now - answeredAt, stalledMs }

@@ -11,17 +11,20 @@ export function majority(voters: number): number {
 }
 
 /** True when the nodes that `has` names are a quorum: a majority of the voters, and of the voters that they replace. */
-export function hasQuorum(configuration: Configuration, has: (id: NodeId) => boolean): boolean {
+export function hasQuorum(configuration: Configuration, has: (id: NodeId, uuid: string) => boolean): boolean {
   return electorates(configuration).every(voters => {
-    const count = voters.reduce((sum, { id }) => sum + Number(has(id)), 0)
+    const count = voters.reduce((sum, { id, uuid }) => sum + Number(has(id, uuid)), 0)
     return count >= majority(voters.length)
   })
 }
 
 /** The highest value that a quorum reaches, given the value of each voter. */
-export function quorumIndex(configuration: Configuration, reachedBy: (id: NodeId) => Index): Index {
+export function quorumIndex(
+  configuration: Configuration,
+  reachedBy: (id: NodeId, uuid: string) => Index,
+): Index {
   const reached = electorates(configuration).map(voters => {
-    const descending = voters.map(({ id }) => reachedBy(id)).sort((a, b) => b - a)
+    const descending = voters.map(({ id, uuid }) => reachedBy(id, uuid)).sort((a, b) => b - a)
     return descending[majority(voters.length) - 1]!
   })
   return Math.min(...reached)

@@ -12,7 +12,8 @@ export function requestReadIndex(core: Core, token: number): void {
   else core.sendInTerm(leader, { type: 'readIndexRequest', term: core.term, token })
 }
 
-export function receiveReadIndexRequest(core: Core, { from }: Envelope, { token }: ReadIndexRequest): void {
+export function receiveReadIndexRequest(core: Core, envelope: Envelope, { token }: ReadIndexRequest): void {
+  const from = { from: envelope.from, fromUuid: envelope.fromUuid }
   if (core.role.kind === 'leader') addRead(core, { from, token })
   else refuseRead(core, { from, token })
 }
@@ -42,19 +43,20 @@ export function confirmReads(core: Core): void {
   if (core.role.kind !== 'leader') return
   const { progress, reads } = core.role
   if (reads.count === 0) return
-  const round = quorumIndex(core.configuration!, id =>
-    id === core.options.id ? reads.round : (progress.get(id)?.round ?? 0),
+  const round = quorumIndex(core.configuration!, (id, uuid) =>
+    core.isSelf(id, uuid) ? reads.round : (progress.of(id, uuid)?.round ?? 0),
   )
   for (const read of reads.confirmed(round)) answerRead(core, read)
 }
 
 function answerRead(core: Core, { from, token, index }: ConfirmedRead): void {
   if (from === null) core.out.readIndexes.push({ token, index })
-  else core.send(from, { type: 'readIndexReply', term: core.term, token, index })
+  else
+    core.send(from.from, { type: 'readIndexReply', term: core.term, token, index }, undefined, from.fromUuid)
 }
 
 /** Refuses a read; the reader may ask again, at the node that leads by then. */
 export function refuseRead(core: Core, { from, token }: Reader): void {
   if (from === null) core.out.readIndexes.push({ token, index: null })
-  else core.sendInTerm(from, { type: 'readIndexReply', term: core.term, token, index: null })
+  else core.answerInTerm(from, { type: 'readIndexReply', term: core.term, token, index: null })
 }

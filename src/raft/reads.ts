@@ -1,7 +1,8 @@
-import type { Index, NodeId } from './entry.ts'
+import type { Index } from './entry.ts'
+import type { Asker } from './message.ts'
 
 /** A reader: a caller of this node (`from` null), or a follower that asks for one of its own. */
-export type Reader = { readonly from: NodeId | null; readonly token: number }
+export type Reader = { readonly from: Asker | null; readonly token: number }
 export type ConfirmedRead = Reader & { readonly index: Index }
 
 type PendingRead = ConfirmedRead & { readonly round: number }

@@ -9,35 +9,36 @@ import { confirmReads } from './read-index.ts'
 import type { Leader } from './role.ts'
 import { sendSnapshot, startSnapshot } from './snapshotting.ts'
 import { handOverIfReady } from './transfer.ts'
+import { uuidOf } from './voters.ts'
 
 /** Replication: Raft section 5.3 and 5.4.2. The first half is the leader's, the second the follower's. */
 
 /** Sends each follower what it lacks, as far as its window allows. Called once per output, so proposals share appends. */
 export function replicate(core: Core): void {
   if (core.role.kind !== 'leader') return
-  for (const [peer, progress] of core.role.progress) while (sendAppend(core, peer, progress)) {}
+  for (const progress of core.role.progress) while (sendAppend(core, progress)) {}
   scheduleNotices(core, core.role)
 }
 
 /** Sends the next append, if one may go out now. Returns whether another may follow at once. */
-function sendAppend(core: Core, peer: NodeId, progress: Progress): boolean {
-  if (progress.state === 'snapshot') return sendSnapshot(core, peer, progress)
+function sendAppend(core: Core, progress: Progress): boolean {
+  if (progress.state === 'snapshot') return sendSnapshot(core, progress)
   if (!mayAppend(core, progress)) return false
   if (progress.next <= core.log.base.index) return startSnapshot(core, progress)
   if (progress.next < core.log.tailFirst) {
-    readFromDisk(core, peer, progress)
+    readFromDisk(core, progress)
     return false
   }
 
   const { lastIndex } = core.log
   const entries =
     progress.next > lastIndex ? [] : core.log.slice(progress.next, lastIndex, core.options.appendBytesMax)
-  emitAppend(core, peer, progress, entries)
+  emitAppend(core, progress, entries)
   return progress.state === 'replicate'
 }
 
-function readFromDisk(core: Core, peer: NodeId, progress: Progress): void {
-  const { session, next: from } = progress
+function readFromDisk(core: Core, progress: Progress): void {
+  const { id: peer, session, next: from } = progress
   progress.reading = true
   const to = core.log.tailFirst - 1
   core.out.reads.push({ peer, session, from, to, bytesMax: core.options.appendBytesMax })
@@ -51,10 +52,10 @@ function mayAppend(core: Core, progress: Progress): boolean {
   return hasSpace && progress.next <= core.log.lastIndex
 }
 
-function emitAppend(core: Core, peer: NodeId, progress: Progress, entries: readonly Entry[]): void {
+function emitAppend(core: Core, progress: Progress, entries: readonly Entry[]): void {
   const prevIndex = progress.next - 1
   const prev: EntryId = { index: prevIndex, term: core.log.termAt(prevIndex)! }
-  core.send(peer, {
+  core.sendToFollower(progress, {
     type: 'append',
     term: core.term,
     session: progress.session,
@@ -90,30 +91,34 @@ function scheduleNotices(core: Core, leader: Leader): void {
 
 export function sendNotices(core: Core, leader: Leader): void {
   leader.noticeAt = Number.POSITIVE_INFINITY
-  for (const [peer, progress] of untold(core, leader)) {
+  for (const progress of untold(core, leader)) {
     const commit = Math.min(core.commit, progress.match)
     progress.commitTold = commit
-    core.send(peer, { type: 'commitNotice', term: core.term, session: progress.session, commit })
+    core.sendToFollower(progress, {
+      type: 'commitNotice',
+      term: core.term,
+      session: progress.session,
+      commit,
+    })
   }
 }
 
 /** Followers that hold more committed entries than they were told of. */
-function* untold(core: Core, leader: Leader): Generator<[NodeId, Progress]> {
-  for (const [peer, progress] of leader.progress) {
+function* untold(core: Core, leader: Leader): Generator<Progress> {
+  for (const progress of leader.progress) {
     const behind = progress.commitTold < Math.min(core.commit, progress.match)
-    if (progress.state === 'replicate' && behind) yield [peer, progress]
+    if (progress.state === 'replicate' && behind) yield progress
   }
 }
 
 export function receiveEntriesRead(core: Core, request: ReadRequest, entries: readonly Entry[]): void {
   if (core.role.kind !== 'leader') return
-  const progress = core.role.progress.get(request.peer)
-  if (progress === undefined || progress.session !== request.session || !progress.reading) return
+  const progress = core.role.progress.inSession(request.peer, request.session)
+  if (progress === undefined || !progress.reading) return
   progress.reading = false
   // The log may have been compacted meanwhile: then only a snapshot will do.
   const there = progress.state !== 'snapshot' && progress.next > core.log.base.index
-  if (there && progress.next === request.from && entries.length > 0)
-    emitAppend(core, request.peer, progress, entries)
+  if (there && progress.next === request.from && entries.length > 0) emitAppend(core, progress, entries)
 }
 
 export function receiveAppendReply(core: Core, { from }: Envelope, reply: AppendReply): void {
@@ -143,8 +148,8 @@ export function receiveHeartbeatReply(core: Core, { from }: Envelope, reply: Hea
 
 export function progressFor(core: Core, peer: NodeId, session: number): Progress | undefined {
   if (core.role.kind !== 'leader') return undefined
-  const progress = core.role.progress.get(peer)
-  if (progress === undefined || progress.session !== session) return undefined
+  const progress = core.role.progress.inSession(peer, session)
+  if (progress === undefined) return undefined
   progress.contactAt = core.now
   progress.heard = true
   return progress
@@ -152,17 +157,19 @@ export function progressFor(core: Core, peer: NodeId, session: number): Progress
 
 export function receiveSendFailed(core: Core, peer: NodeId): void {
   if (core.role.kind !== 'leader') return
-  const progress = core.role.progress.get(peer)
-  if (progress?.state === 'replicate') progress.becomeProbe(core.now)
-  if (progress?.transfer != null) progress.transfer.sentAt = Number.NEGATIVE_INFINITY
+  for (const progress of core.role.progress) {
+    if (progress.id !== peer) continue
+    if (progress.state === 'replicate') progress.becomeProbe(core.now)
+    if (progress.transfer !== null) progress.transfer.sentAt = Number.NEGATIVE_INFINITY
+  }
 }
 
 /** An entry commits when a quorum holds it durably and it is of the leader's own term (section 5.4.2, figure 8). */
 export function advanceCommit(core: Core): void {
   if (core.role.kind !== 'leader') return
   const { progress, reads, firstIndex } = core.role
-  const index = quorumIndex(core.configuration!, id =>
-    id === core.options.id ? core.durability.durable : (progress.get(id)?.match ?? 0),
+  const index = quorumIndex(core.configuration!, (id, uuid) =>
+    core.isSelf(id, uuid) ? core.durability.durable : (progress.of(id, uuid)?.match ?? 0),
   )
   if (index <= core.commit || core.log.termAt(index) !== core.term) return
   const began = core.commit < firstIndex
@@ -175,19 +182,30 @@ export function sendHeartbeats(core: Core, leader: Leader): void {
   releaseLeavers(core)
   core.savedCommit.heartbeat(core.commit)
   const successors = successorsOf(core, leader)
-  for (const [peer, progress] of leader.progress) {
+  for (const progress of leader.progress) {
     const commit = Math.min(core.commit, progress.match)
     const { term } = core
     const { session } = progress
-    core.send(peer, { type: 'heartbeat', term, session, commit, round: leader.reads.round, successors })
+    core.sendToFollower(progress, {
+      type: 'heartbeat',
+      term,
+      session,
+      commit,
+      round: leader.reads.round,
+      successors,
+    })
   }
   leader.heartbeatAt = core.now + core.options.heartbeatIntervalMs
 }
 
 /** Voters that answer, longest log first: so the one that campaigns first has the log it needs to win. */
 export function successorsOf(core: Core, { progress }: Leader): NodeId[] {
-  const live = core.electors().filter(id => isLive(core, progress.get(id)))
-  return live.sort((a, b) => progress.get(b)!.match - progress.get(a)!.match || a - b)
+  const live = core
+    .electors()
+    .filter(({ id, uuid }) => uuid === uuidOf(core.configuration, id))
+    .flatMap(({ id, uuid }) => progress.of(id, uuid) ?? [])
+    .filter(one => isLive(core, one))
+  return live.sort((a, b) => b.match - a.match || a.id - b.id).map(({ id }) => id)
 }
 
 export function isLive(core: Core, progress: Progress | undefined): boolean {
@@ -199,7 +217,7 @@ export function checkQuorum(core: Core, leader: Leader): void {
   leader.quorumCheckAt = core.now + core.options.heartbeatIntervalMs
   const live = hasQuorum(
     core.configuration!,
-    id => id === core.options.id || isLive(core, leader.progress.get(id)),
+    (id, uuid) => core.isSelf(id, uuid) || isLive(core, leader.progress.of(id, uuid)),
   )
   if (!live) core.becomeFollower(core.term, null)
 }

@@ -1,5 +1,5 @@
 import type { Milliseconds, NodeId } from './entry.ts'
-import type { Progress } from './progress.ts'
+import type { Followers } from './followers.ts'
 import type { PendingReads } from './reads.ts'
 
 /**
@@ -45,7 +45,8 @@ export type Candidate = {
   preVote: boolean
   /** The leader itself asked for this election. */
   transfer: boolean
-  votes: Map<NodeId, boolean>
+  /** By the data directories of the voters. */
+  votes: Map<string, boolean>
   campaignAt: Milliseconds
 }
 
@@ -53,7 +54,7 @@ export type Leader = {
   kind: 'leader'
   /** Index of this leader's no-op: once it is applied, so is everything that earlier leaders committed. */
   firstIndex: number
-  progress: Map<NodeId, Progress>
+  readonly progress: Followers
   heartbeatAt: Milliseconds
   /** Time at which followers are told of commits that no append has told them; infinite while there are none. */
   noticeAt: Milliseconds

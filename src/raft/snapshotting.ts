@@ -1,5 +1,4 @@
 import type { Core } from './core.ts'
-import type { NodeId } from './entry.ts'
 import type { Envelope, InstallSnapshot, SnapshotReply } from './message.ts'
 import type { SnapshotPart, SnapshotRead } from './output.ts'
 import type { Progress } from './progress.ts'
@@ -41,8 +40,8 @@ export function startSnapshot(core: Core, progress: Progress): false {
 }
 
 /** Asks for the next part, if one may go out now. A part that nobody answered goes out again after a while. */
-export function sendSnapshot(core: Core, peer: NodeId, progress: Progress): false {
-  const { transfer, session, reading } = progress
+export function sendSnapshot(core: Core, progress: Progress): false {
+  const { id: peer, transfer, session, reading } = progress
   if (transfer === null || reading || core.now - transfer.sentAt < core.options.electionTimeoutMs)
     return false
   progress.reading = true
@@ -54,8 +53,8 @@ export function sendSnapshot(core: Core, peer: NodeId, progress: Progress): fals
 
 export function receiveSnapshotRead(core: Core, request: SnapshotRead, data: Uint8Array | null): void {
   if (core.role.kind !== 'leader') return
-  const progress = core.role.progress.get(request.peer)
-  if (progress?.session !== request.session || progress.transfer === null || !progress.reading) return
+  const progress = core.role.progress.inSession(request.peer, request.session)
+  if (progress === undefined || progress.transfer === null || !progress.reading) return
   progress.reading = false
   const { transfer, session } = progress
   if (!sameSnapshot(transfer.id, request.snapshot) || transfer.offset !== request.offset) return
@@ -63,7 +62,7 @@ export function receiveSnapshotRead(core: Core, request: SnapshotRead, data: Uin
   transfer.sentAt = core.now
   transfer.suspect = false
   const { snapshot, offset } = request
-  core.send(request.peer, { type: 'installSnapshot', term: core.term, session, snapshot, offset, data })
+  core.sendToFollower(progress, { type: 'installSnapshot', term: core.term, session, snapshot, offset, data })
 }
 
 /** The follower names the next offset: the end of this part, or the point where an earlier transfer of the file broke off. */

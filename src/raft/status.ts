@@ -105,11 +105,7 @@ function memberStatus(core: Core, { id, uuid, host, port }: Voter, now: Millisec
     ...(host === undefined ? {} : { host }),
     ...(port === undefined ? {} : { port }),
   }
-  if (core.role.kind !== 'leader')
-    return { ...member, match: null, next: null, known: false, contactAgeMs: null }
-
-  const progress = core.role.progress.get(id)
-  if (progress === undefined) {
+  if (core.role.kind === 'leader' && core.isSelf(id, uuid)) {
     return {
       ...member,
       match: core.durability.durable,
@@ -118,6 +114,10 @@ function memberStatus(core: Core, { id, uuid, host, port }: Voter, now: Millisec
       contactAgeMs: 0,
     }
   }
+
+  // Nor does a leader know anything of the other disk of its own node.
+  const progress = core.role.kind === 'leader' ? core.role.progress.of(id, uuid) : undefined
+  if (progress === undefined) return { ...member, match: null, next: null, known: false, contactAgeMs: null }
 
   const { match, next, heard, state, contactAt } = progress
   const known = heard && (match > 0 || state !== 'probe')

@@ -3,6 +3,7 @@ import { campaignForTransfer } from './election.ts'
 import type { NodeId } from './entry.ts'
 import type { Envelope } from './message.ts'
 import { successorsOf } from './replication.ts'
+import { uuidOf } from './voters.ts'
 
 /**
  * Leadership transfer (thesis 3.10): the leader takes no more proposals, brings its successor up to date and tells it to
@@ -11,7 +12,7 @@ import { successorsOf } from './replication.ts'
 export function transfer(core: Core, wanted: NodeId | null): void {
   if (core.role.kind !== 'leader') return
   const target = wanted ?? successorsOf(core, core.role)[0]
-  if (target === undefined || !core.electors().includes(target)) return
+  if (target === undefined || !core.electors().some(({ id }) => id === target)) return
   core.role.transfer = { target, deadline: core.now + core.options.electionTimeoutMs }
   handOverIfReady(core)
 }
@@ -20,7 +21,7 @@ export function transfer(core: Core, wanted: NodeId | null): void {
 export function handOverIfReady(core: Core): void {
   if (core.role.kind !== 'leader' || core.role.transfer === null) return
   const { target } = core.role.transfer
-  if (core.role.progress.get(target)?.match !== core.log.lastIndex) return
+  if (core.role.progress.of(target, uuidOf(core.configuration, target))?.match !== core.log.lastIndex) return
   core.send(target, { type: 'timeoutNow', term: core.term })
 }
 

@@ -22,8 +22,10 @@ export type Configuration = {
   readonly voters: readonly Voter[]
   /** Previous voters, while voters are exchanged: decisions need a majority of them as well. */
   readonly outgoing: readonly Voter[] | null
-  /** Nodes that get the log and do not vote. */
+  /** Nodes that get the log and do not vote. One with the id of a voter is the disk that is to replace that voter's. */
   readonly learners: readonly Voter[]
+  /** Nodes that an operator has removed. They do not join by themselves. */
+  readonly removed?: readonly NodeId[]
 }
 
 /** The body of entry 1. */
@@ -43,14 +45,15 @@ export function configurationOf({ index, type, data }: Entry): Configuration | n
 
 export function decodeConfiguration(data: Uint8Array): Omit<Configuration, 'index'> {
   const body = JSON.parse(new TextDecoder().decode(data)) as Partial<Configuration>
-  const { clusterId, recoveryEpoch = 0, voters, outgoing = null, learners = [] } = body
+  const { clusterId, recoveryEpoch = 0, voters, outgoing = null, learners = [], removed } = body
   assert(
     typeof clusterId === 'string' && isVoterList(voters),
     'a configuration names its cluster and its voters',
   )
   assert(voters.length > 0 && outgoing?.length !== 0, 'somebody votes')
   assert((outgoing === null || isVoterList(outgoing)) && isVoterList(learners), 'a voter is an id and a uuid')
-  return { clusterId, recoveryEpoch, voters, outgoing, learners }
+  assert(removed === undefined || removed.every(Number.isSafeInteger), 'removed nodes are named by their ids')
+  return { clusterId, recoveryEpoch, voters, outgoing, learners, ...(removed && { removed }) }
 }
 
 function isVoterList(list: unknown): list is readonly Voter[] {
@@ -62,12 +65,17 @@ function isVoter(value: unknown): value is Voter {
   return Number.isSafeInteger(id) && typeof uuid === 'string'
 }
 
-/** All nodes that get the log, each once, by ascending id. */
+/** All disks that get the log, each once, by ascending id. */
 export function membersOf(configuration: Configuration | null): Voter[] {
   if (configuration === null) return []
   const { voters, outgoing, learners } = configuration
-  const byId = new Map([...(outgoing ?? []), ...learners, ...voters].map(member => [member.id, member]))
-  return [...byId.values()].sort((a, b) => a.id - b.id)
+  const all = [...voters, ...(outgoing ?? []), ...learners]
+  return all.filter((one, i) => !includes(all.slice(0, i), one)).sort((a, b) => a.id - b.id)
+}
+
+/** True if the list has this node on this very disk. */
+export function includes(members: readonly Voter[], { id, uuid }: Voter): boolean {
+  return members.some(member => member.id === id && member.uuid === uuid)
 }
 
 /** Voters, each once, by ascending id; while voters are exchanged, the previous ones too. */
@@ -75,7 +83,7 @@ export function electorsOf(configuration: Configuration | null): Voter[] {
   return configuration === null ? [] : membersOf({ ...configuration, learners: [] })
 }
 
-/** The data directory recorded for a node; null if it is no member. */
+/** The data directory recorded for a node, and of two the one that votes; null if it is no member. */
 export function uuidOf(configuration: Configuration | null, id: NodeId): string | null {
   if (configuration === null) return null
   const { voters, outgoing, learners } = configuration

@@ -4,6 +4,7 @@ import { quorumView } from '../../insight/overview/quorum-view.ts'
 import type { MembersBody } from '../../protocol/rest/raft-schemas.ts'
 import * as routes from '../../protocol/rest/routes.ts'
 import type { MemberChange } from '../../raft/input.ts'
+import type { Voter } from '../../raft/voters.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 
 /** Changes which nodes get the log and which vote: for an operator, at the controller. */
@@ -14,10 +15,12 @@ export const handleAddMember = metadataEndpoint(routes.addMember, (context, { bo
 export const handleRemoveMember = metadataEndpoint(
   routes.removeMember,
   (context, { params: { id }, query }) => {
-    const learner = context.consensus.configuration?.learners.some(member => member.id === id) === true
-    const wanted: MemberChange = learner
-      ? { kind: 'removeLearner', id }
-      : { kind: 'voters', add: [], remove: [id] }
+    const { voters = [], learners = [] } = context.consensus.configuration ?? {}
+    const isIt = (member: Voter): boolean => member.id === id
+    const wanted: MemberChange =
+      learners.some(isIt) && !voters.some(isIt)
+        ? { kind: 'removeLearner', id }
+        : { kind: 'voters', add: [], remove: [id] }
     return change(context, wanted, query.timeoutMs)
   },
 )

@@ -149,7 +149,10 @@ function healthMetrics(exposition: Exposition, status: ReadStatus): void {
 function peerMetrics(exposition: Exposition, { isConnected }: Quorum, status: ReadStatus): void {
   const peers = (): VoterStatus[] => {
     const { id, voters, learners } = status()
-    return [...voters, ...learners].filter(member => member.id !== id)
+    // Of a node with two disks, the one that votes is shown.
+    return [...voters, ...learners].filter(
+      (member, i, all) => member.id !== id && all.findIndex(other => other.id === member.id) === i,
+    )
   }
 
   exposition.gauge(

@@ -199,7 +199,9 @@ describe('votes (sections 5.2 and 5.4.1)', () => {
       node.crash(writesDone)
       node.start()
       assert.equal(voteOf(node, 2, voteRequest(2)), writesDone === 0)
-      assert.equal(voteOf(node, 1, voteRequest(2)), writesDone === 1)
+      // The disk does not say which data directory of node 1 got the vote.
+      assert.equal(voteOf(node, 1, voteRequest(2)), false)
+      assert.equal(node.disk.hardState.votedFor, writesDone === 0 ? 2 : 1)
     })
   }
 
