@@ -8,7 +8,7 @@ import { violated } from './violation.ts'
  * time it leaves (I17).
  */
 export function checkPromise(process: MetadataProcess, { to, message }: Envelope): void {
-  if (message.type === 'foundingProbe' || message.type === 'foundingAnswer') return
+  if (!('term' in message)) return
   if (process.membership === 'foreign')
     violated(
       'T17',

@@ -183,7 +183,7 @@ export const LOG_EVENTS = {
   'founding.waits': event(
     'warn',
     'metadata',
-    'A new cluster waits for metadata nodes that have not started yet.',
+    'A new cluster waits for metadata nodes that have not started yet, or this node waits to join the quorum.',
   ),
   'kafka.open': event(
     'warn',
@@ -239,6 +239,11 @@ export const LOG_EVENTS = {
     'server',
     'A storage node of this server has ended, or its directory is missing. The others go on, and it is started again.',
   ),
+  'node.replaced': event(
+    'warn',
+    'server',
+    'The cluster has gone on without the data directory of this metadata node. It is kept under another name, and the node joins with an empty one.',
+  ),
   'node.saturated': event(
     'info',
     'storage',
@@ -256,6 +261,7 @@ export const LOG_EVENTS = {
     'storage',
     'Dead letters cannot be written. Their jobs are kept until they can. Said once a minute at most.',
   ),
+  'quorum.changed': event('info', 'metadata', 'The voters or learners of the quorum have changed.'),
   'quorum.removed': event('warn', 'metadata', 'This node is no member of the quorum any more.'),
   'quota.changed': event('info', 'metadata', 'A quota of clients has changed.'),
   'records.damaged': event(

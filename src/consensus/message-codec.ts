@@ -15,11 +15,12 @@ import { decodeEntry, encodeEntry } from './entry-codec.ts'
  * |---|---|
  * | 1 | elections, replication, founding |
  * | 2 | recovery epochs, transfers, rounds of heartbeats, reads, snapshots, changes of members |
+ * | 3 | nodes that join by themselves |
  *
  * Two nodes speak the newest version that both know. Messages that this version lacks are not sent: a node of an older
  * release follows and votes, and the new features depend on the nodes that know them.
  */
-export const PROTOCOL = { oldest: 1, newest: 2 } as const
+export const PROTOCOL = { oldest: 1, newest: 3 } as const
 const TYPES: readonly Message['type'][] = [
   'voteRequest',
   'voteReply',
@@ -35,9 +36,11 @@ const TYPES: readonly Message['type'][] = [
   'readIndexReply',
   'installSnapshot',
   'snapshotReply',
+  'joinRequest',
+  'joinReply',
 ]
 /** Number of types that each version knows, by version. */
-const TYPES_OF_VERSION: readonly number[] = [0, 9, TYPES.length]
+const TYPES_OF_VERSION: readonly number[] = [0, 9, 14, TYPES.length]
 
 /** Returns null if the version lacks this message. Fields that a later version adds to a message come after the others. */
 export function encodeEnvelope(envelope: Envelope, version: number = PROTOCOL.newest): Buffer | null {
@@ -144,6 +147,15 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u8(Number(message.empty))
       writer.text(message.recordedUuid ?? '')
       return writeIds(writer, message.voters)
+    case 'joinRequest':
+      writer.text(message.host)
+      writer.u32(message.port)
+      return writer.u64(message.ticket)
+    case 'joinReply':
+      writer.u64(message.ticket)
+      writeId(writer, message.committed)
+      writer.u8(Number(message.isReplaced))
+      return writer.text(message.why)
     default:
       return unreachable(message)
   }
@@ -210,6 +222,10 @@ function readMessage(reader: ByteReader, type: Message['type'], version: number)
       const recordedUuid = reader.text() || null
       return { type, empty, recordedUuid, voters: readIds(reader) }
     }
+    case 'joinRequest':
+      return { type, host: reader.text(), port: reader.u32(), ticket: reader.u64() }
+    case 'joinReply':
+      return { type, ticket: reader.u64(), committed: readId(reader), isReplaced: reader.u8() === 1, why: reader.text() }
     default:
       return unreachable(type)
   }

@@ -68,6 +68,8 @@ export class Peers {
   send(envelope: Envelope): boolean {
     const { to, message } = envelope
     const link = this.#links.get(to)
+    // A ticket proves the address only if it goes there.
+    if (link !== undefined && message.type === 'joinReply' && message.ticket !== 0) return link.send(envelope)
     if (link === undefined || (!link.open && this.#accepted.has(to))) return this.#answer(envelope)
     if (message.type !== 'installSnapshot') return link.send(envelope)
     return this.#bulkBeside(link).send(envelope)

@@ -85,6 +85,7 @@ import { handleInstallSnapshot } from './raft/snapshot.ts'
 import { handleDescribeQuorum } from './raft/status.ts'
 import { handleTimeoutNow } from './raft/timeout-now.ts'
 import { handleTransferLeadership } from './raft/transfer.ts'
+import { handleVoter, type VoterContext } from './raft/voter.ts'
 import { handleVote } from './raft/vote.ts'
 import {
   handleAddAcls,
@@ -268,14 +269,14 @@ export type MetadataApiOptions = Pick<
   AppOptions,
   'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onClosing' | 'onBug'
 > &
-  Pick<Operations, 'readiness' | 'scrape'> & { readonly consoleFiles: PageFiles }
+  Pick<Operations, 'readiness' | 'scrape'> & Pick<VoterContext, 'whyNoVoter'> & { readonly consoleFiles: PageFiles }
 
 /** The REST API of a metadata node: one file per endpoint, all of them listed here. */
 export async function metadataApi(
   context: LookoutContext,
   options: MetadataApiOptions,
 ): Promise<FastifyInstance> {
-  const { readiness, scrape, consoleFiles, ...common } = options
+  const { readiness, whyNoVoter, scrape, consoleFiles, ...common } = options
   const app = await createApp({
     ...common,
     title: 'DMQ metadata node',
@@ -307,6 +308,7 @@ export async function metadataApi(
   })
   await mountRegistry(app, REGISTRY, context, answers)
   mount(app, OPERATIONS, { ...context, readiness, scrape }, answers)
+  mount(app, [handleVoter], { ...context, whyNoVoter }, answers)
   serveConsole(app, consoleFiles)
   return app
 }

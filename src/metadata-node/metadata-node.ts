@@ -10,6 +10,7 @@ import type { Disk } from '../io/disk.ts'
 import { FreeSpaceWatch } from '../io/free-space-watch.ts'
 import type { Network, Target } from '../io/network.ts'
 import type { CommandType } from '../metadata/command.ts'
+import { VOTERS_JOIN_BY_THEMSELVES } from '../metadata/features.ts'
 import type { RaftOptions, Restored } from '../raft/options.ts'
 import { type Configuration, membersOf } from '../raft/voters.ts'
 import type { Log } from '../raft-log/raft-log.ts'
@@ -113,7 +114,9 @@ export class MetadataNode {
       this.#peers.setTargets(targetsOf(members, options))
       events.members?.(members)
     }
-    this.consensus = new Consensus(options.raft, restored, {
+    const mayReplaceDisks = (): boolean =>
+      metadata.image.cluster.features['metadata.version']! >= VOTERS_JOIN_BY_THEMSELVES
+    this.consensus = new Consensus({ ...options.raft, mayReplaceDisks }, restored, {
       log,
       store,
       clock,

@@ -21,7 +21,7 @@
  * | 14 | after `dmq recover`, partitions have no leader until all their replicas have told how far their logs go; consumer groups have a largest size |
  * | 15 | an operator cannot cancel or replace a move if that takes the ISR below its minimum |
  * | 16 | nor can the controller, or the removal of a broker; a missing disk is remembered, and known when it returns; a late registration is refused; topics take every config value that Kafka takes; compaction keeps the last batches of live producers; groups and single brokers have configs, and `min.insync.replicas` has a default for the cluster; a broker that cannot write gives its leaderships away; there are users, ACLs and a security mode |
- * | 17 | deleted and disabled users and revoked certificates are shut out; a user has two secrets during a rotation; single sign-on makes tokens; there is an audit log; there is a schema registry, and topics can validate schema ids; there are share groups and schedules; a topic can leave its compressed batches unchecked; `min.insync.replicas` of 2 is a default, and no config that new topics store; configs keep the order of their lists and the spelling of their ratios; brokers can share a host |
+ * | 17 | deleted and disabled users and revoked certificates are shut out; a user has two secrets during a rotation; single sign-on makes tokens; there is an audit log; there is a schema registry, and topics can validate schema ids; there are share groups and schedules; a topic can leave its compressed batches unchecked; `min.insync.replicas` of 2 is a default, and no config that new topics store; configs keep the order of their lists and the spelling of their ratios; brokers can share a host; voters join, and replace a lost disk, by themselves |
  */
 export const FEATURES = {
   'metadata.version': { min: 1, max: 17 },
@@ -70,6 +70,7 @@ export const EVENTS_ARE_AUDITED = 17
 export const SCHEMAS_ARE_REGISTERED = 17
 export const TOPICS_ARE_QUEUES = 17
 export const BROKERS_SHARE_HOSTS = 17
+export const VOTERS_JOIN_BY_THEMSELVES = 17
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

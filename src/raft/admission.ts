@@ -1,6 +1,6 @@
 import type { Core } from './core.ts'
 import { atLeastAsUpToDate, type NodeId } from './entry.ts'
-import { refuseWiped } from './founding.ts'
+import { heardOfCluster, refuseWiped } from './founding.ts'
 import type { Append, Envelope, Heartbeat, InstallSnapshot, Message } from './message.ts'
 import type { Refusal } from './output.ts'
 import { includes, uuidOf } from './voters.ts'
@@ -10,7 +10,7 @@ import { includes, uuidOf } from './voters.ts'
  * and addressed to this very disk. Returns false for a message that is refused; the core has noted why.
  */
 export function admit(core: Core, envelope: Envelope): boolean {
-  const { message, from, clusterId, toUuid } = envelope
+  const { message, from, clusterId } = envelope
   if (from === core.options.id || envelope.to !== core.options.id) {
     return refuse(
       core,
@@ -20,9 +20,16 @@ export function admit(core: Core, envelope: Envelope): boolean {
     )
   }
 
+  if (clusterId !== null) heardOfCluster(core)
   if (message.type === 'foundingProbe' || message.type === 'foundingAnswer') return true
+  if (message.type === 'joinRequest') return admitJoinRequest(core, envelope)
   if (clusterId === null) return refuse(core, envelope, 'foreignCluster', 'it belongs to no cluster yet')
   if (core.clusterId === null) return admitToEmpty(core, envelope, clusterId)
+  return isOfThisCluster(core, envelope) && admitMember(core, envelope)
+}
+
+function isOfThisCluster(core: Core, envelope: Envelope): boolean {
+  const { clusterId } = envelope
   if (clusterId !== core.clusterId) {
     const text = `it belongs to cluster ${clusterId}, this node to ${core.clusterId}`
     return refuse(core, envelope, 'foreignCluster', text)
@@ -31,13 +38,34 @@ export function admit(core: Core, envelope: Envelope): boolean {
   const { recoveryEpoch } = envelope
   if (recoveryEpoch !== null && core.recoveryEpoch !== null && recoveryEpoch !== core.recoveryEpoch)
     return refuseEpoch(core, envelope, recoveryEpoch)
+  return true
+}
+
+function admitMember(core: Core, envelope: Envelope): boolean {
+  const { toUuid, message } = envelope
+  if (message.type === 'joinReply') return toUuid === core.options.uuid
   if (toUuid !== null && toUuid !== core.options.uuid) return refuseOtherDisk(core, envelope, toUuid)
   return core.configuration === null || admitSender(core, envelope)
 }
 
+/**
+ * Any node may ask, but only a leader listens. A request fences nobody: it goes to all nodes that its sender was configured
+ * with, and that may be a copy of a disk on which somebody has tried a recovery.
+ */
+function admitJoinRequest(core: Core, envelope: Envelope): boolean {
+  if (core.role.kind !== 'leader' || (envelope.recoveryEpoch ?? 0) > core.recoveryEpoch!) return false
+  return envelope.clusterId === null || isOfThisCluster(core, envelope)
+}
+
 /** An empty node joins only the cluster that recorded its very disk. */
 function admitToEmpty(core: Core, envelope: Envelope, clusterId: string): boolean {
-  const { toUuid } = envelope
+  const { toUuid, message } = envelope
+  const { heldClusterId = clusterId } = core.options
+  if (heldClusterId !== clusterId) {
+    const text = `it belongs to cluster ${clusterId}, and this machine holds records of cluster ${heldClusterId}`
+    return refuse(core, envelope, 'foreignCluster', text)
+  }
+  if (message.type === 'joinReply') return toUuid === core.options.uuid
   if (toUuid === core.options.uuid) {
     core.adoptCluster(clusterId)
     return true

@@ -14,6 +14,7 @@ import {
 } from './entry.ts'
 import { FollowerLag } from './follower-lag.ts'
 import { Followers } from './followers.ts'
+import type { Joining } from './joining.ts'
 import { LogView } from './log-view.ts'
 import type { Asker, Message } from './message.ts'
 import type { RaftOptions, Restored } from './options.ts'
@@ -65,6 +66,7 @@ export class Core {
   readonly lag = new FollowerLag()
   readonly campaignTimer: CampaignTimer
   readonly savedCommit: SavedCommit
+  readonly joining: Joining
   /** Snapshots on disk, oldest first, at most two. The log has all entries after the older one. */
   snapshots: readonly Snapshot[]
   /** The leader that this node gave up last: its vote is not expected. */
@@ -95,6 +97,9 @@ export class Core {
     this.configurations = new Configurations(restored.configurations)
     this.#issuedLast = restored.last
     this.savedCommit = new SavedCommit(this.commit)
+    // A voter that has just started hears its leader by then, and need not ask.
+    const askAt = this.clusterId === null ? now : now + options.electionTimeoutMs
+    this.joining = { askAt: options.autoJoin === undefined ? Number.POSITIVE_INFINITY : askAt, ticket: 0, why: null }
     assert(
       this.commit <= this.log.lastIndex,
       `the log ends at ${this.log.lastIndex}, before its commit index ${this.commit}`,
@@ -102,7 +107,7 @@ export class Core {
 
     this.role =
       this.clusterId === null
-        ? { kind: 'founding', answers: new Map(), objections: new Map(), probeAt: now }
+        ? { kind: 'founding', answers: new Map(), objections: new Map(), probeAt: now, quietSince: now }
         : this.#follower(null)
   }
 
@@ -153,6 +158,7 @@ export class Core {
       transfer: null,
       reads: new PendingReads(),
       leaversUntil: Number.POSITIVE_INFINITY,
+      newcomers: [],
     }
 
     this.campaignTimer.calm()

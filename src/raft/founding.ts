@@ -16,14 +16,29 @@ import { encodeFounding, uuidOf } from './voters.ts'
  * 4. An empty node takes part only when a message is addressed to its very UUID: then a founder has heard from this
  *    disk. A node that is not empty says so, and names the disk that its log records for the asker. A wiped node learns from
  *    this that another disk is meant.
+ * 5. A node whose machine holds the records of a cluster does not count as empty.
+ *
+ * With `autoJoin` a wiped node does not end, and may wait for long while others are wiped and replaced in turn. So it forgets
+ * old answers. It also founds nothing while members of a cluster call it: its list of voters may be from before they joined.
  */
 export function probe(core: Core): void {
   const role = core.role
   assert(role.kind === 'founding', 'only empty nodes ask')
   role.probeAt = core.now + core.options.heartbeatIntervalMs
+  if (core.options.autoJoin !== undefined)
+    for (const [id, { at }] of role.answers) if (core.now - at > quietMs(core)) role.answers.delete(id)
   for (const peer of awaited(core))
     core.send(peer, { type: 'foundingProbe', voters: core.options.configuredVoters })
   foundIfAllAreEmpty(core)
+}
+
+/** Each member calls within two election timeouts, as the leader or for votes. */
+function quietMs({ options }: Core): number {
+  return options.autoJoin === undefined ? 0 : 3 * options.electionTimeoutMs
+}
+
+export function heardOfCluster({ role, now }: Core): void {
+  if (role.kind === 'founding') role.quietSince = now
 }
 
 /** Configured voters that have not said that they are empty. */
@@ -36,7 +51,7 @@ export function awaited(core: Core): number[] {
 export function receiveProbe(core: Core, envelope: Envelope, probe: FoundingProbe): void {
   const { from, fromUuid } = envelope
   forgetReplaced(core, from, fromUuid)
-  const empty = core.clusterId === null
+  const empty = core.clusterId === null && core.options.heldClusterId === undefined
   if (empty && !sameVoters(core, probe.voters)) reportDisagreement(core, from, probe.voters)
   const voters = core.options.configuredVoters
   const recordedUuid = uuidOf(core.configuration, from)
@@ -45,7 +60,7 @@ export function receiveProbe(core: Core, envelope: Envelope, probe: FoundingProb
 
 /** Forgets the answer of a disk that was replaced since: the new cluster must not record it, so the new disk is asked. */
 function forgetReplaced({ role }: Core, from: number, fromUuid: string): void {
-  if (role.kind !== 'founding' || !role.answers.has(from) || role.answers.get(from) === fromUuid) return
+  if (role.kind !== 'founding' || !role.answers.has(from) || role.answers.get(from)!.uuid === fromUuid) return
   role.answers.delete(from)
   role.objections.set(
     from,
@@ -58,11 +73,12 @@ export function receiveAnswer(core: Core, envelope: Envelope, answer: FoundingAn
   const role = core.role
   if (role.kind !== 'founding' || !core.options.configuredVoters.includes(from)) return
   if (toUuid !== core.options.uuid) return
+  role.answers.delete(from)
   if (answer.recordedUuid !== null && answer.recordedUuid !== core.options.uuid) {
+    role.objections.set(from, `it belongs to cluster ${envelope.clusterId}, which has another data directory for this node`)
     refuseWiped(core, envelope, answer.recordedUuid)
     return
   }
-  role.answers.delete(from)
   const objection = objectionTo(core, envelope, answer)
   if (objection !== null) {
     role.objections.set(from, objection)
@@ -70,15 +86,19 @@ export function receiveAnswer(core: Core, envelope: Envelope, answer: FoundingAn
   }
 
   role.objections.delete(from)
-  role.answers.set(from, fromUuid)
+  role.answers.set(from, { uuid: fromUuid, at: core.now })
   foundIfAllAreEmpty(core)
 }
 
 /** Returns why an answer does not count, and what to do. Null: it counts. */
 function objectionTo(core: Core, { from, clusterId }: Envelope, answer: FoundingAnswer): string | null {
   const { id } = core.options
+  if (!answer.empty && clusterId === null)
+    return 'it is empty, but its machine holds the records of a cluster, so no new one is founded'
   if (!answer.empty && answer.recordedUuid !== null)
     return `it belongs to cluster ${clusterId}, and so does this node: the controller has not called yet`
+  if (!answer.empty && core.options.autoJoin !== undefined)
+    return `it belongs to cluster ${clusterId} already, whose controller is asked to add this node`
   if (!answer.empty)
     return (
       `it belongs to cluster ${clusterId} already. To bring this node into that cluster: dmq quorum add ${id}. ` +
@@ -91,12 +111,13 @@ function foundIfAllAreEmpty(core: Core): void {
   const { id, uuid, configuredVoters, newClusterId } = core.options
   const role = core.role
   if (role.kind !== 'founding' || awaited(core).length > 0 || id !== Math.min(...configuredVoters)) return
+  if (core.options.heldClusterId !== undefined || core.now - role.quietSince < quietMs(core)) return
 
   const voters = configuredVoters
     .toSorted((a, b) => a - b)
     .map(voter => ({
       id: voter,
-      uuid: voter === id ? uuid : role.answers.get(voter)!,
+      uuid: voter === id ? uuid : role.answers.get(voter)!.uuid,
     }))
 
   core.adoptCluster(newClusterId)

@@ -22,6 +22,8 @@ export type Message =
   | SnapshotReply
   | FoundingProbe
   | FoundingAnswer
+  | JoinRequest
+  | JoinReply
 
 /**
  * Section 5.2. A pre-vote (thesis 9.6) asks with the term the sender would campaign in and changes nothing. `transfer`:
@@ -105,6 +107,20 @@ export type FoundingAnswer = {
   empty: boolean
   voters: readonly NodeId[]
   recordedUuid: string | null
+}
+
+/** A node asks for a vote in the quorum. `host` and `port`: where it serves. `ticket`: from the last reply; 0: it has none. */
+export type JoinRequest = { type: 'joinRequest'; host: string; port: number; ticket: number }
+/**
+ * The leader says `why` the node does not vote, as of the entry `committed`. `isReplaced`: another disk has its place. A reply
+ * with a ticket goes only to the address that the leader has for the node; 0: it has none.
+ */
+export type JoinReply = {
+  type: 'joinReply'
+  ticket: number
+  committed: EntryId
+  isReplaced: boolean
+  why: string
 }
 
 /**

@@ -8,10 +8,14 @@ export type RaftOptions = {
   readonly id: NodeId
   /** UUID of this data directory. */
   readonly uuid: string
-  /** Voters that the configuration file names; used only while the cluster is being founded. */
+  /** Voters that the configuration file names. They found the cluster, and a node that joins asks them. */
   readonly configuredVoters: readonly NodeId[]
   /** Id of the new cluster, if this node founds one. */
   readonly newClusterId: string
+  /** The cluster whose records this node's machine holds. An empty node then founds none, and joins no other. */
+  readonly heldClusterId?: string
+  /** Left out: members change only when an operator asks. */
+  readonly autoJoin?: AutoJoin
   readonly electionTimeoutMs: Milliseconds
   /** Upper bound of the random time that is added to each election timeout. */
   readonly electionJitterMs: Milliseconds
@@ -31,6 +35,15 @@ export type RaftOptions = {
   readonly mayReplaceDisks?: () => boolean
   /** A number in [0, 1): the one source of chance. */
   readonly random: () => number
+}
+
+/** A node asks for a vote by itself, and as the leader it admits others that ask. */
+export type AutoJoin = {
+  /** The address of this node. */
+  readonly host: string
+  readonly port: number
+  /** Time for which the disk of a member must be silent before an empty one takes its place. */
+  readonly replaceDelayMs: Milliseconds
 }
 
 /**

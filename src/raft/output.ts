@@ -46,7 +46,7 @@ export type ProposalResult =
 /** A null index: the read cannot be served now; the caller may ask again, here or at another node. */
 export type ReadIndexResult = { readonly token: number; readonly index: Index | null }
 
-/** A message that was refused, and why. The driver reports it; `wipedReceiver`, `fenced` and both `rewound...` end the process. */
+/** A message that was refused, and why. The driver reports it; `fenced`, `rewoundQuorum` and the reasons about the receiver end the process; with `autoJoin`, a wiped one waits. */
 export type Refusal = {
   readonly from: NodeId
   readonly via?: number
@@ -56,6 +56,8 @@ export type Refusal = {
     | 'unknownVoter'
     | 'wipedSender'
     | 'wipedReceiver'
+    /** Another disk has taken the place of this one. */
+    | 'replacedReceiver'
     | 'votersDisagree'
     | 'contradiction'
     /** This disk lacks entries that it has acknowledged to the leader of this very term: it was restored to an earlier state. */

@@ -15,6 +15,7 @@ import {
 import { probe, receiveAnswer, receiveProbe } from './founding.ts'
 import type { Input } from './input.ts'
 import { checkInvariants } from './invariants.ts'
+import { askToJoin, receiveJoinReply } from './joining.ts'
 import { changeMembers, isLeaving } from './membership.ts'
 import type {
   Append,
@@ -29,6 +30,7 @@ import type {
   SnapshotReply,
   TimeoutNow,
 } from './message.ts'
+import { admitNewcomers, noteSender, receiveJoinRequest } from './newcomers.ts'
 import type { RaftOptions, Restored } from './options.ts'
 import type { Output } from './output.ts'
 import {
@@ -102,7 +104,7 @@ export class Raft {
   takeOutput(): Output {
     sendReadRound(this.#core)
     replicate(this.#core)
-    return this.#core.takeOutput(deadline(this.#core))
+    return this.#core.takeOutput(Math.min(deadline(this.#core), this.#core.joining.askAt))
   }
 
   /** Entries `[from, to]` if they are still in memory. */
@@ -195,6 +197,7 @@ function dispatch(core: Core, input: Input): void {
 }
 
 function tick(core: Core): void {
+  askToJoin(core)
   const role = core.role
   switch (role.kind) {
     case 'founding':
@@ -207,6 +210,7 @@ function tick(core: Core): void {
     case 'leader':
       if (core.now >= role.quorumCheckAt) checkQuorum(core, role)
       if (core.role === role) giveUpTransfer(core)
+      if (core.role === role) admitNewcomers(core)
       if (core.role === role && core.now >= role.heartbeatAt) sendHeartbeats(core, role)
       if (core.role === role && core.now >= role.noticeAt) sendNotices(core, role)
       return
@@ -218,7 +222,12 @@ function tick(core: Core): void {
 /** Compares terms (section 5.1): a stale leader or candidate is told the newer term; a newer term ends our own. */
 function receive(core: Core, envelope: Envelope): void {
   const { message, from } = envelope
+  noteSender(core, envelope)
   switch (message.type) {
+    case 'joinRequest':
+      return receiveJoinRequest(core, envelope, message)
+    case 'joinReply':
+      return receiveJoinReply(core, envelope, message)
     case 'foundingProbe':
       return receiveProbe(core, envelope, message)
     case 'foundingAnswer':

@@ -1,5 +1,6 @@
 import type { Milliseconds, NodeId } from './entry.ts'
 import type { Followers } from './followers.ts'
+import type { Newcomer } from './newcomers.ts'
 import type { PendingReads } from './reads.ts'
 
 /**
@@ -16,11 +17,13 @@ export type Role = Founding | Follower | Candidate | Leader
 /** An empty node: it neither votes nor campaigns before every configured voter said that it is empty as well. */
 export type Founding = {
   kind: 'founding'
-  /** Data directories of the voters that said so. */
-  answers: Map<NodeId, string>
+  /** Data directories of the voters that said so, and when. */
+  answers: Map<NodeId, { readonly uuid: string; readonly at: Milliseconds }>
   /** Reason why the last answer of a voter does not count, and what to do. */
   objections: Map<NodeId, string>
   probeAt: Milliseconds
+  /** Time of the last message from a member of a cluster; before the first one, that of the start. */
+  quietSince: Milliseconds
 }
 
 export type Follower = {
@@ -68,4 +71,6 @@ export type Leader = {
   readonly reads: PendingReads
   /** Time until which removed members stay in `progress`, so that they hear of their removal. */
   leaversUntil: Milliseconds
+  /** Nodes that ask for a vote. */
+  newcomers: readonly Newcomer[]
 }

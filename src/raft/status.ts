@@ -2,6 +2,7 @@ import type { Core } from './core.ts'
 import type { Counters } from './counters.ts'
 import type { EntryId, Index, Milliseconds, NodeId, Term } from './entry.ts'
 import { awaited } from './founding.ts'
+import { waitText } from './newcomers.ts'
 import { type QuorumHealth, quorumHealthOf } from './quorum-health.ts'
 import type { SnapshotId } from './snapshot.ts'
 import { type Configuration, electorsOf, type Voter } from './voters.ts'
@@ -35,6 +36,10 @@ export type Status = {
   readonly awaited: readonly NodeId[]
   /** While founding: voters that answered, and why their answer does not count. */
   readonly objections: ReadonlyMap<NodeId, string>
+  /** Why this node does not vote, as a leader has told it; null: it was told nothing, or votes. */
+  readonly joining: string | null
+  /** On a leader: nodes that ask for a vote, and what each waits for. */
+  readonly newcomers: readonly { readonly id: NodeId; readonly waitsFor: string }[]
   readonly health: QuorumHealth
   readonly counters: Readonly<Counters>
 }
@@ -78,6 +83,8 @@ export function statusOf(core: Core, now: Milliseconds): Status {
     transferTo: core.role.kind === 'leader' ? (core.role.transfer?.target ?? null) : null,
     awaited: awaited(core),
     objections: core.role.kind === 'founding' ? core.role.objections : new Map(),
+    joining: core.joining.why,
+    newcomers: core.role.kind === 'leader' ? core.role.newcomers.map(one => ({ id: one.id, waitsFor: waitText(core, one) })) : [],
     health: quorumHealthOf(core, now),
     counters: { ...core.counters },
   }

@@ -1,4 +1,4 @@
-import { isExplained, messageOf } from '../base/errors.ts'
+import { FatalError, isExplained, messageOf } from '../base/errors.ts'
 import { printableLines } from '../base/printable.ts'
 import { stopThenGiveUp } from '../io/repeated-signals.ts'
 
@@ -7,6 +7,10 @@ export const EXIT = { ok: 0, failed: 1, usage: 2 } as const
 
 /** What a node tells its supervisor when it has started. */
 export const SERVES = 'serves'
+
+/** Exit code by which a metadata node tells its supervisor that it needs an empty data directory. */
+export const LEFT_BEHIND = 3
+export class LeftBehind extends FatalError {}
 
 /** A running server that can be stopped once. */
 export type Server = {
@@ -22,6 +26,8 @@ export function printFatal(error: unknown): void {
 }
 
 export function die(error: unknown): never {
+  // The supervisor mends that, and logs it.
+  if (error instanceof LeftBehind && process.env.DMQ_SETS_ASIDE === '1') process.exit(LEFT_BEHIND)
   printFatal(error)
   process.exit(EXIT.failed)
 }

@@ -38,6 +38,8 @@ export type StorageContext = {
   readonly registry: Registry
   /** May fail without a word. The caller asks again. */
   readonly createAuditTopic: () => Promise<void>
+  /** Returns why the metadata node of this server does not vote. Left out: the server has none. */
+  readonly whyNoVoter?: () => Promise<string | null>
   readonly recordsBytes: () => number
   readonly figures: LedFigures
   readonly recentVersions: RecentVersions

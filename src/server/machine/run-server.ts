@@ -2,6 +2,7 @@ import type { ChildProcess } from 'node:child_process'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import { FatalError } from '../../base/errors.ts'
+import { hostPort, isEveryAddress } from '../../base/node-address.ts'
 import { everyAddressFor, isLoopback } from '../../io/ip-address.ts'
 import { withHome } from '../../io/text-file.ts'
 import { type Child, spawnNode } from '../children.ts'
@@ -10,6 +11,7 @@ import { requireClusterKey } from '../options/cluster-key.ts'
 import { OPTIONS, type OptionSpec, type Options } from '../options/options.ts'
 import { type OptionSources, readOptions, variablesOf } from '../options/read-options.ts'
 import { memoryShare } from './memory-share.ts'
+import { clusterOfRecords } from './metadata-folder.ts'
 import { refuseUnnamedNodes } from './node-certificates.ts'
 import { listenerArguments, listenersOf, refuseSharedPorts } from './node-ports.ts'
 import { placeOf } from './place.ts'
@@ -81,24 +83,45 @@ export async function runServer(flags: ServerFlags, sources: OptionSources): Pro
       ...(isSecure ? ['--secure', 'true'] : []),
       ...more,
     ]
-    return spawnNode(args, asVariables(sources))
+    return spawnNode(args, { ...asVariables(sources), DMQ_SETS_ASIDE: '1' })
   }
   // The metadata node of a lone server is known as localhost, so it must listen there.
   const metadataHost = place.voters.length === 0 && !isPublic ? 'localhost' : host
   const isVoter = place.id <= Math.max(1, place.voters.length)
+  const voterAddress = { host: reachable(metadataHost), port: flags.metadataPort }
   if (flags.healthPort !== undefined) {
-    const probed = slots.map(({ id, portShift }) => ({ id, port: flags.storagePort + portShift }))
-    await serveHealth({ host, port: flags.healthPort }, probed)
+    const storage = slots.map(({ id, portShift }) => ({
+      name: `storage node ${id}`,
+      host: reachable(host),
+      port: flags.storagePort + portShift,
+    }))
+    const metadata = isVoter ? { name: `metadata node ${place.id}`, ...voterAddress } : null
+    await serveHealth({ host, port: flags.healthPort }, { storage, metadata })
   }
+
+  const metadataFolder = join(folder, 'metadata')
+  const spawnMetadata = (): ChildProcess => {
+    const held = clusterOfRecords(slots)
+    return start('metadata', place.id, metadataFolder, flags.metadataPort, [
+      ...['--host', metadataHost, '--auto-join', options.autoJoin ?? `${place.voters.length > 0}`],
+      ...(held === null ? [] : ['--held-cluster-id', held]),
+    ])
+  }
+  const paired = isVoter ? ['--paired-voter', hostPort(voterAddress.host, voterAddress.port)] : []
   supervise(slots, {
     log: createLogger({ node: `server-${place.id}`, level: options.logLevel!, format: options.logFormat! }),
-    spawnMetadata: isVoter
-      ? () =>
-          start('metadata', place.id, join(folder, 'metadata'), flags.metadataPort, ['--host', metadataHost])
-      : null,
+    metadata: isVoter ? { folder: metadataFolder, spawn: spawnMetadata } : null,
     spawnStorage: slot =>
-      start('storage', slot.id, slot.folder, flags.storagePort + slot.portShift, storageArguments.get(slot)!),
+      start('storage', slot.id, slot.folder, flags.storagePort + slot.portShift, [
+        ...storageArguments.get(slot)!,
+        ...paired,
+      ]),
   })
+}
+
+/** Returns the address at which this machine reaches a node that listens at `host`. */
+function reachable(host: string): string {
+  return isEveryAddress(host) ? 'localhost' : host
 }
 
 /** Nodes get the flags of the server by their environment, where no other user sees a secret. */

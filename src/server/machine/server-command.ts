@@ -18,7 +18,7 @@ export type ServerFlags = {
 }
 
 /** Options of single nodes that a server derives. */
-const DERIVED = ['services', 'node-id', 'port', 'cluster-size', 'host-id']
+const DERIVED = ['services', 'node-id', 'port', 'cluster-size', 'host-id', 'held-cluster-id', 'paired-voter']
 
 /** Adds `dmq server`: the nodes of one machine, with their ids and addresses derived from a few names. */
 export function server(program: Command): void {
@@ -71,7 +71,7 @@ export function server(program: Command): void {
     .addOption(
       option(
         '--health-port <port>',
-        'answer /health/live, ready and in-sync for all storage nodes together',
+        'answer /health/live, ready and in-sync for all nodes of this server together',
       ).argParser(portNumber),
     )
     .option(

@@ -1,31 +1,46 @@
 import type { ChildProcess } from 'node:child_process'
 import { access } from 'node:fs/promises'
+import { messageOf } from '../../base/errors.ts'
 import { printText } from '../../cli/output.ts'
 import { nodeClock } from '../../io/node-clock.ts'
 import { type Child, stopTogether } from '../children.ts'
 import type { Log } from '../log/logger.ts'
-import { SERVES } from '../process.ts'
+import { LEFT_BEHIND, SERVES } from '../process.ts'
+import { setAside } from './metadata-folder.ts'
 import { Restarts } from './restarts.ts'
 import type { StorageSlot } from './storage-slots.ts'
 
 type Parts = {
   readonly log: Log
   /** Null: this server is no voter. */
-  readonly spawnMetadata: (() => ChildProcess) | null
+  readonly metadata: { readonly folder: string; readonly spawn: () => ChildProcess } | null
   readonly spawnStorage: (slot: StorageSlot) => ChildProcess
 }
 
 type Node = Child & { readonly slot?: StorageSlot }
 
 /** Runs the nodes of a server. It ends with its metadata node, or with the last of its storage nodes: its own supervisor starts all again. */
-export function supervise(slots: readonly StorageSlot[], { log, spawnMetadata, spawnStorage }: Parts): void {
+export function supervise(slots: readonly StorageSlot[], { log, metadata, spawnStorage }: Parts): void {
   const end = (what: string, how: string): void => {
     printText(`dmq: ${what} has ended (${how}), so this server ends`, process.stderr)
     children.fail()
   }
-  const children = stopTogether<Node>([], ({ slot }, how) => {
-    if (slot === undefined) end('the metadata node', how)
-    else restarts.ended(slot, how)
+  const startMetadata = (): void => children.add(() => ({ kind: 'metadata', process: metadata!.spawn() }))
+  // The storage nodes go on: this disk may have the last copies of partitions.
+  const startEmpty = (): void => {
+    try {
+      const folder = setAside(metadata!.folder, new Date())
+      const text = `the cluster has gone on without the data directory of this metadata node. It is kept as ${folder}, and the node joins with an empty one`
+      log('warn', 'node.replaced', text, { folder })
+      startMetadata()
+    } catch (error) {
+      end('the metadata node', `its data directory was replaced, and cannot be moved aside: ${messageOf(error)}`)
+    }
+  }
+  const children = stopTogether<Node>([], ({ slot, process: { exitCode } }, how) => {
+    if (slot !== undefined) restarts.ended(slot, how)
+    else if (exitCode === LEFT_BEHIND) startEmpty()
+    else end('the metadata node', how)
     return false
   })
   const restarts = new Restarts(slots, {
@@ -43,7 +58,7 @@ export function supervise(slots: readonly StorageSlot[], { log, spawnMetadata, s
     },
   })
 
-  if (spawnMetadata !== null) children.add(() => ({ kind: 'metadata', process: spawnMetadata() }))
+  if (metadata !== null) startMetadata()
   for (const slot of slots) restarts.start(slot)
   for (const signal of ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const)
     process.on(signal, () => {

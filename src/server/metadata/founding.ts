@@ -7,11 +7,11 @@ const LOOK_MS = 5_000
 type Parts = {
   readonly clock: Clock
   readonly log: Log
-  /** Returns which nodes the founding of the cluster waits for, and why. Null: it is founded. */
+  /** Returns what this node waits for before it is in a cluster. Null: it is in one. */
   readonly fault: () => string | null
 }
 
-/** Tells what keeps a cluster from founding itself: each reason once, until it is founded. */
+/** Tells what keeps a cluster from founding itself, or a node from joining one: each reason once. */
 export class FoundingWatch {
   readonly #parts: Parts
   #timer: Timer

@@ -103,16 +103,21 @@ export function peerLogger(log: Log): Omit<MetadataNodeEvents, 'changed' | 'refu
   }
 }
 
-/** Logs once that a node has left the quorum, when it finds so in its own log. */
-export function removalLogger(
+/** Logs each change of the members that this node finds in its log, and once that it has left the quorum itself. */
+export function membersLogger(
   log: Log,
   self: Pick<Voter, 'id' | 'uuid'>,
 ): NonNullable<MetadataNodeEvents['members']> {
   let wasMember = false
   return configuration => {
+    const { index, voters, outgoing, learners } = configuration
     const isIn = isMember(configuration, self)
-    if (wasMember && !isIn)
-      log('warn', 'quorum.removed', removedText(configuration), { index: configuration.index })
+    if (wasMember && !isIn) log('warn', 'quorum.removed', removedText(configuration), { index })
+    if (wasMember && isIn && outgoing === null) {
+      const named = (members: readonly Voter[]): string => members.map(({ id, uuid }) => `${id} (${uuid})`).join(', ')
+      const text = `the voters are ${named(voters)}${learners.length === 0 ? '' : `; learners: ${named(learners)}`}`
+      log('info', 'quorum.changed', text, { index })
+    }
     wasMember = isIn
   }
 }

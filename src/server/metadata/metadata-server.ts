@@ -54,15 +54,16 @@ import {
   leadershipLogger,
   peerLogger,
   refusalLogger,
-  removalLogger,
+  membersLogger,
 } from './metadata-events.ts'
 import { type MirrorDuty, prepareMirror } from './mirror.ts'
 import { modeDuty } from './mode-duty.ts'
 import { OwnAddressWatch } from './own-address.ts'
 import { raftOptions } from './raft-options.ts'
 import { RaftStreams } from './raft-streams.ts'
-import { foundingFault, readiness } from './readiness.ts'
+import { outsideFault, type ReadinessFacts, readiness } from './readiness.ts'
 import { unfitDisk } from './unfit-disk.ts'
+import { VoterSinceStart } from './voter-since-start.ts'
 
 const NO_IMAGE = new Image()
 const WRITE_TIMEOUT_MS = 10_000
@@ -169,7 +170,19 @@ export async function startMetadataServer(
   )
   listeners.push(now => lookout.leadershipChanged(now))
 
+  const facts: ReadinessFacts = {
+    consensus,
+    freeSpace: node.freeSpace,
+    electionTimeoutMs: node.electionTimeoutMs,
+    heldClusterId: options.heldClusterId,
+    faultOf: id => node.faultOf(id),
+  }
+  const waitsFor = (): string | null => outsideFault(facts)
+  const voter = new VoterSinceStart({ consensus, clock, waitsFor })
+
   const { app, onClosing } = await apiOf({ ...context, lookout }, common, {
+    facts,
+    voter,
     node,
     nodeSecurity,
     leaderships,
@@ -199,8 +212,7 @@ export async function startMetadataServer(
   const recovered = new RecoveredPartitions(context)
   const heartbeats = new MetadataHeartbeats({ ...context, leadership: () => consensus.leadership })
   heartbeats.start()
-  const fault = (): string | null => foundingFault(consensus.status(), id => node.faultOf(id))
-  const founding = new FoundingWatch({ clock, log, fault })
+  const founding = new FoundingWatch({ clock, log, fault: waitsFor })
   const ownAddress = new OwnAddressWatch({ clock, log, url: self.url, oneWay: () => node.oneWay() })
 
   return {
@@ -216,6 +228,7 @@ export async function startMetadataServer(
       nodeSecurity.watch.stop()
       lookout.survey.stop()
       founding.stop()
+      voter.stop()
       ownAddress.stop()
       heartbeats.stop()
       recovered.stop()
@@ -269,13 +282,13 @@ function openNode(
     world,
     {
       ...peerLogger(log),
-      members: removalLogger(log, { id: self.id, uuid: identity.directoryUuid }),
+      members: membersLogger(log, { id: self.id, uuid: identity.directoryUuid }),
       changed: leadership => {
         for (const listener of listeners) listener(leadership)
       },
       refused: refusal => {
         tellRefusal(refusal)
-        const unfit = unfitDisk(folder, refusal)
+        const unfit = unfitDisk(folder, refusal, options.autoJoin === 'true')
         if (unfit !== null) fatal(unfit)
       },
       fatal,
@@ -296,6 +309,8 @@ function controllerOptions(options: Options, { id, url }: Service): ControllerOp
 }
 
 type ApiParts = {
+  readonly facts: ReadinessFacts
+  readonly voter: VoterSinceStart
   readonly node: MetadataNode
   readonly nodeSecurity: NodeSecurity
   readonly leaderships: LeadershipWatch
@@ -308,12 +323,10 @@ type ApiParts = {
 async function apiOf(
   context: LookoutContext,
   common: ReturnType<typeof front>,
-  { node, nodeSecurity, leaderships, mirror, log, clock }: ApiParts,
+  { facts, voter, node, nodeSecurity, leaderships, mirror, log, clock }: ApiParts,
 ): Promise<{ app: FastifyInstance; onClosing: OnClosing }> {
   const { nodeId: id, controller, links } = context
   const requests = new RequestMeasures()
-  const { consensus, freeSpace, electionTimeoutMs } = node
-  const facts = { consensus, freeSpace, electionTimeoutMs, faultOf: (peer: number) => node.faultOf(peer) }
   const isReady = (): Readiness => readiness(facts)
   const scrape = metadataMetrics({ id, node, controller, leaderships, requests, readiness: isReady })
   sessionLinkMetrics(scrape, links)
@@ -326,6 +339,7 @@ async function apiOf(
       ...common,
       requests,
       readiness: isReady,
+      whyNoVoter: () => voter.fault(),
       scrape,
       onClosing,
       consoleFiles: consoleFiles(),

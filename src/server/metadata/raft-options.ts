@@ -18,6 +18,10 @@ export function raftOptions(
     uuid: identity.directoryUuid,
     configuredVoters: services.metadata.map(service => service.id),
     newClusterId: random.uuid(),
+    ...(options.heldClusterId !== null && { heldClusterId: options.heldClusterId }),
+    ...(options.autoJoin === 'true' && {
+      autoJoin: { host: self.host, port: self.port, replaceDelayMs: options.voterReplaceDelayMs! },
+    }),
     electionTimeoutMs: services.electionTimeoutMs ?? options.electionTimeoutMs!,
     electionJitterMs: options.electionJitterMs!,
     heartbeatIntervalMs: options.raftHeartbeatMs!,

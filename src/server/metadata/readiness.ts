@@ -9,6 +9,7 @@ export type ReadinessFacts = {
   readonly consensus: Pick<Consensus, 'status' | 'leadership' | 'configuration' | 'diskIsSlow'>
   readonly freeSpace: Pick<FreeSpaceWatch, 'isLow' | 'freeBytes'>
   readonly electionTimeoutMs: number
+  readonly heldClusterId?: string | null
   /** Returns why there is no connection to a metadata node. Null: there is one, or it is not known. */
   readonly faultOf: (nodeId: number) => string | null
 }
@@ -17,11 +18,12 @@ export type ReadinessFacts = {
 const STALLED_TIMEOUTS = 2
 
 /** A metadata node is ready when the quorum serves, as far as it can tell, and it keeps up with it itself. */
-export function readiness({ consensus, freeSpace, electionTimeoutMs, faultOf }: ReadinessFacts): Readiness {
+export function readiness(facts: ReadinessFacts): Readiness {
+  const { consensus, freeSpace, electionTimeoutMs } = facts
   const status = consensus.status()
   const reasons = [
     removedFault(status, consensus.configuration) ??
-      foundingFault(status, faultOf) ??
+      outsideFault(facts) ??
       quorumFault(status, consensus.leadership.ready, electionTimeoutMs),
     consensus.diskIsSlow
       ? 'the disk is slow: a write of the Raft log takes longer than half an election timeout'
@@ -47,6 +49,17 @@ export function isMember(configuration: Configuration, { id, uuid }: Pick<Status
 
 export function removedText({ index }: Configuration): string {
   return `by entry ${index} of its own log this node is not in the quorum: it was removed and can be stopped, or its log lacks the entry that adds it`
+}
+
+/** Returns what a node waits for that is not in the quorum yet. Null: it is, or the reason is not known. */
+export function outsideFault({ consensus, faultOf, heldClusterId }: ReadinessFacts): string | null {
+  const status = consensus.status()
+  if (status.joining !== null) return status.joining
+  if (status.role !== 'FOUNDING' || heldClusterId == null) return foundingFault(status, faultOf)
+  return (
+    `this node is empty, and its machine holds records of cluster ${heldClusterId}: it founds no new cluster, and ` +
+    'waits for the controller of that one. If a majority of its voters is lost, use dmq recover'
+  )
 }
 
 /** Returns which nodes the founding of the cluster waits for, and why. Null: it is founded. */

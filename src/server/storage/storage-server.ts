@@ -48,6 +48,7 @@ import { registryMetrics } from '../metrics/registry.ts'
 import { securityMetrics } from '../metrics/security.ts'
 import { storageMetrics } from '../metrics/storage-metrics.ts'
 import { upkeepMetrics } from '../metrics/upkeep.ts'
+import { voterProbe } from './paired-voter.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import { keySource, keysText, reloadClusterKey } from '../options/cluster-key.ts'
 import type { Options } from '../options/options.ts'
@@ -234,6 +235,7 @@ export async function startStorageServer(
     equipment,
     registry,
     createAuditTopic: () => createInternalTopic(AUDIT_TOPIC, node, services.storage),
+    ...(options.pairedVoter !== null && { whyNoVoter: voterProbe(options.pairedVoter) }),
     recordsBytes: () => records.bytes,
     recentVersions: new RecentVersions(),
     ...recordsContext(broker, coordinators, kafka, figures),

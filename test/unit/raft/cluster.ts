@@ -243,7 +243,8 @@ export class Cluster {
         this.#note(`node ${node.id} refuses ${from}: ${reason}, ${text}`)
     this.#noted.set(node, node.refusals.length)
     // The driver ends a process whose disk is not the recorded one.
-    if (node.refusals.some(({ reason }) => reason === 'wipedReceiver')) return this.crash(node)
+    const fatal = node.options.autoJoin === undefined ? 'wipedReceiver' : 'replacedReceiver'
+    if (node.refusals.some(({ reason }) => reason === fatal)) return this.crash(node)
 
     for (const envelope of node.outbox.splice(0)) this.#send(node, envelope)
     for (const request of node.reads.splice(0)) this.#read(node, request)

@@ -49,6 +49,10 @@ function bodyText(message: Message): string {
       return 'are you empty?'
     case 'foundingAnswer':
       return message.empty ? 'empty' : 'not empty'
+    case 'joinRequest':
+      return 'may I vote?'
+    case 'joinReply':
+      return message.why
   }
 }
 

@@ -158,7 +158,7 @@ export class Safety implements Observer {
   /** Figure 2, "updated on stable storage before responding": everything that a message says must be on disk by now. */
   sent(node: Node, { to, message }: Envelope): void {
     const { hardState } = node.disk
-    if (message.type === 'foundingProbe' || message.type === 'foundingAnswer') return
+    if (!('term' in message)) return
     if ('preVote' in message && message.preVote) return
 
     if (message.type === 'timeoutNow') this.counts.handOvers += 1

@@ -42,7 +42,19 @@ export const inSync = rootRoute({
   schema: {
     summary: 'This node has caught up since it started: 200, or 503 with the reasons why not.',
     description:
-      'The probe for rolling restarts. It then stays 200, also without the quorum, except while the node stops or its disk hangs.',
+      'The probe for rolling restarts. It then stays 200, also without the quorum, except while the node stops or its disk hangs. Under `dmq server` it also needs `/health/voter` of the metadata node.',
+    response: { 200: ReadinessSchema, 503: ReadinessSchema },
+  },
+})
+
+export const voter = rootRoute({
+  name: 'voter',
+  method: 'GET',
+  path: '/health/voter',
+  needs: 'nothing',
+  schema: {
+    summary: 'This metadata node votes, and has caught up since it started: 200, or 503 with the reason why not.',
+    description: 'It then stays 200, also without the quorum, unless the node is removed.',
     response: { 200: ReadinessSchema, 503: ReadinessSchema },
   },
 })

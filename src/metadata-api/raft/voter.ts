@@ -1,0 +1,15 @@
+import { Answer } from '../../http/answer.ts'
+import * as routes from '../../protocol/rest/routes.ts'
+import { endpointsOf } from '../../rest/endpoint.ts'
+import { reasonsFor } from '../../rest/operations/health.ts'
+import type { Context } from '../context.ts'
+
+export type VoterContext = Context & { readonly whyNoVoter: () => string | null }
+
+export const handleVoter = endpointsOf<VoterContext>()(routes.voter, ({ whyNoVoter, security }, { caller }) => {
+  const why = whyNoVoter()
+  return new Answer(why === null ? 200 : 503, {
+    status: why === null ? 'ready' : 'not ready',
+    reasons: reasonsFor(caller, security, why === null ? [] : [why]),
+  })
+})
