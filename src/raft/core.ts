@@ -99,7 +99,11 @@ export class Core {
     this.savedCommit = new SavedCommit(this.commit)
     // A voter that has just started hears its leader by then, and need not ask.
     const askAt = this.clusterId === null ? now : now + options.electionTimeoutMs
-    this.joining = { askAt: options.autoJoin === undefined ? Number.POSITIVE_INFINITY : askAt, ticket: 0, why: null }
+    this.joining = {
+      askAt: options.autoJoin === undefined ? Number.POSITIVE_INFINITY : askAt,
+      ticket: 0,
+      why: null,
+    }
     assert(
       this.commit <= this.log.lastIndex,
       `the log ends at ${this.log.lastIndex}, before its commit index ${this.commit}`,

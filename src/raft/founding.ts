@@ -75,7 +75,10 @@ export function receiveAnswer(core: Core, envelope: Envelope, answer: FoundingAn
   if (toUuid !== core.options.uuid) return
   role.answers.delete(from)
   if (answer.recordedUuid !== null && answer.recordedUuid !== core.options.uuid) {
-    role.objections.set(from, `it belongs to cluster ${envelope.clusterId}, which has another data directory for this node`)
+    role.objections.set(
+      from,
+      `it belongs to cluster ${envelope.clusterId}, which has another data directory for this node`,
+    )
     refuseWiped(core, envelope, answer.recordedUuid)
     return
   }

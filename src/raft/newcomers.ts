@@ -1,6 +1,13 @@
 import type { Core } from './core.ts'
 import type { Milliseconds, NodeId } from './entry.ts'
-import { answers, appendConfiguration, exchangeVoters, isLeaving, whyNotNow, withLearner } from './membership.ts'
+import {
+  answers,
+  appendConfiguration,
+  exchangeVoters,
+  isLeaving,
+  whyNotNow,
+  withLearner,
+} from './membership.ts'
 import type { Envelope, JoinRequest } from './message.ts'
 import { advanceCommit } from './replication.ts'
 import { type Configuration, includes, membersOf, type Voter } from './voters.ts'
@@ -49,7 +56,11 @@ export function receiveJoinRequest(core: Core, envelope: Envelope, request: Join
   const isOutside = !isEmpty && !includes(current.learners, { id, uuid })
   const other = membersOf(current).find(member => member.id === id)
   if (isOutside && other !== undefined)
-    return reply(`the cluster has data directory ${other.uuid} for node ${id}, and this one is ${uuid}`, 0, true)
+    return reply(
+      `the cluster has data directory ${other.uuid} for node ${id}, and this one is ${uuid}`,
+      0,
+      true,
+    )
   const refusal = refusalOf(core, id, isOutside)
   if (refusal !== null) return reply(refusal)
 
@@ -84,7 +95,8 @@ function noted(core: Core, asker: Required<Voter>): Newcomer {
 /** Says what a newcomer waits for. The text does not change while it waits, so a log has it once. */
 export function waitText(core: Core, newcomer: Newcomer): string {
   const { id, uuid, isProven } = newcomer
-  if (!isProven) return `node ${id} asks for a vote, and the controller has not reached it at the address that it has for that node`
+  if (!isProven)
+    return `node ${id} asks for a vote, and the controller has not reached it at the address that it has for that node`
   const old = otherDisks(core, newcomer).find(disk => !isLost(core, disk))
   if (old === undefined) return `node ${id} gets the Raft log, and votes when it has caught up`
   const seconds = core.options.autoJoin!.replaceDelayMs / 1_000
@@ -118,13 +130,16 @@ function withoutNeedlessLearner(core: Core): Configuration | null {
     const old = current.voters.find(({ id }) => id === learner.id)
     return old !== undefined && (answers(core, old) || isLost(core, learner))
   })
-  return needless === undefined ? null : { ...current, learners: current.learners.filter(one => one !== needless) }
+  return needless === undefined
+    ? null
+    : { ...current, learners: current.learners.filter(one => one !== needless) }
 }
 
 function nextForNewcomers(core: Core): Configuration | null {
   for (const newcomer of core.leader().newcomers) {
     const isDue = newcomer.isProven && refusalOf(core, newcomer.id, false) === null
-    const next = isDue && otherDisks(core, newcomer).every(disk => isLost(core, disk)) ? stepFor(core, newcomer) : null
+    const next =
+      isDue && otherDisks(core, newcomer).every(disk => isLost(core, disk)) ? stepFor(core, newcomer) : null
     if (next !== null) return next
   }
   return null

@@ -84,7 +84,10 @@ export function statusOf(core: Core, now: Milliseconds): Status {
     awaited: awaited(core),
     objections: core.role.kind === 'founding' ? core.role.objections : new Map(),
     joining: core.joining.why,
-    newcomers: core.role.kind === 'leader' ? core.role.newcomers.map(one => ({ id: one.id, waitsFor: waitText(core, one) })) : [],
+    newcomers:
+      core.role.kind === 'leader'
+        ? core.role.newcomers.map(one => ({ id: one.id, waitsFor: waitText(core, one) }))
+        : [],
     health: quorumHealthOf(core, now),
     counters: { ...core.counters },
   }

@@ -17,12 +17,15 @@ type Members = Session & {
   /** Returns the controller's view of the quorum; asks the controller from then on. */
   readonly leaderView: (timeoutMs?: number) => Promise<QuorumView>
   readonly key: ClusterKey | null
+  /** Time to wait for a new node to answer. */
+  readonly newNodeMs: number
 }
 
 /** Time to look for a controller: longer than an election takes. */
 const PATIENCE_MS = 2_000
-/** Time to try to reach a new node: it must run before it is added. */
-const NEW_NODE_MS = 5_000
+/** Time to wait for a new node, unless --timeout is given: a pod may need minutes for its volume. */
+const NEW_NODE_MS = 300_000
+const NEW_NODE_ANSWER_MS = 5_000
 /** Entries that a learner may lack when it is made a voter; the controller has the last word. */
 const LAG_MAX = 100
 
@@ -41,7 +44,7 @@ export function quorum(program: Command): void {
     .addHelpText('after', '\nExample:\n  dmq quorum add 4 --url http://host4:9094')
     .requiredOption(
       '--url <url>',
-      'where the new node serves REST; it must run, with an empty data directory',
+      'where the node serves REST; it is waited for, five minutes unless --timeout is given',
       restUrl,
     )
     .option('--learner', 'leave it a learner')
@@ -89,7 +92,15 @@ async function withMembers(command: Command, work: (members: Members) => Promise
   await inSession(command, async session => {
     const key = keyOf(command, session)
     const client = proving(session.client, key)
-    await work({ ...session, client, key, leaderView: (ms = session.timeoutMs) => leaderView(client, ms) })
+    const newNodeMs =
+      command.getOptionValueSourceWithGlobals('timeout') === 'default' ? NEW_NODE_MS : session.timeoutMs
+    await work({
+      ...session,
+      client,
+      key,
+      newNodeMs,
+      leaderView: (ms = session.timeoutMs) => leaderView(client, ms),
+    })
   })
 }
 
@@ -112,33 +123,66 @@ type Joining = { id: number; url: string; vote: boolean; replaces?: number }
 async function add(members: Members, { id, url, vote, replaces }: Joining): Promise<void> {
   const { client, leaderView, print } = members
   const { hostname, port, protocol } = new URL(url)
-  const before = await leaderView()
-  const known = [...before.voters, ...before.learners].find(member => member.id === id)
-  const isVoter = before.voters.some(voter => voter.id === id)
+  const first = await leaderView()
   // Checked before anything is done: a half-done change would have to be taken back.
-  if (replaces !== undefined && !isVoter) assertVoter(before, replaces)
+  if (replaces !== undefined && !first.voters.some(voter => voter.id === id)) assertVoter(first, replaces)
+  const directoryUuid = await directoryOf(members, first, id, url)
+  const isIt = (member: MemberView): boolean => member.id === id && member.uuid === directoryUuid
 
-  if (known === undefined) {
-    const directoryUuid = await directoryOf(members, id, url)
-    const body: MembersBody = {
-      nodeId: id,
-      role: 'LEARNER',
-      directoryUuid,
-      host: plainHost(hostname),
-      port: Number(port || (protocol === 'https:' ? 443 : 80)),
-    }
-    await client.call(routes.addMember, { body })
-    progress(`node ${id} is a learner and gets the Raft log`)
-  }
-
-  if (vote && !isVoter) {
-    await caughtUp(members, id)
-    const body: MembersBody = { nodeId: id, role: 'VOTER', ...(replaces === undefined ? {} : { replaces }) }
-    await client.call(routes.addMember, { body })
-  }
+  await ensure(
+    members,
+    view => [...view.voters, ...view.learners].some(isIt),
+    async () => {
+      const body: MembersBody = {
+        nodeId: id,
+        role: 'LEARNER',
+        directoryUuid,
+        host: plainHost(hostname),
+        port: Number(port || (protocol === 'https:' ? 443 : 80)),
+      }
+      await client.call(routes.addMember, { body })
+      progress(`node ${id} is a learner and gets the Raft log`)
+    },
+  )
+  if (vote)
+    await ensure(
+      members,
+      view => view.voters.some(isIt),
+      async () => {
+        await caughtUp(members, id)
+        const body: MembersBody = {
+          nodeId: id,
+          role: 'VOTER',
+          ...(replaces === undefined ? {} : { replaces }),
+        }
+        await client.call(routes.addMember, { body })
+      },
+    )
+  // The new node may have become a voter by itself.
+  if (replaces !== undefined && replaces !== id)
+    await ensure(
+      members,
+      view => view.voters.every(voter => voter.id !== replaces),
+      () => client.call(routes.removeMember, { params: { id: replaces } }),
+    )
 
   const view = await settled(members)
   print(view, () => quorumText(view))
+}
+
+/** Takes a step unless it is done. The controller may take the same one for a node that joins by itself. */
+async function ensure(
+  members: Members,
+  isDone: (view: QuorumView) => boolean,
+  step: () => Promise<unknown>,
+): Promise<void> {
+  if (isDone(await settled(members))) return
+  try {
+    await step()
+  } catch (error) {
+    const isRefused = error instanceof RequestFailed && error.code === 'MEMBERSHIP_CHANGE_REFUSED'
+    if (!isRefused || !isDone(await settled(members))) throw error
+  }
 }
 
 function assertVoter({ voters }: QuorumView, id: number): void {
@@ -152,26 +196,39 @@ function idsText(members: readonly MemberView[], what: string): string {
   return members.length === 1 ? `the only ${what} is ${ids}` : `the ${what}s are ${ids}`
 }
 
-/** Asks the new node which data directory it has. */
+/** Waits for the node, and asks which data directory it has. That is empty, or from its time in this cluster. */
 async function directoryOf(
-  { client: cluster, key, timeoutMs }: Members,
+  { client: cluster, key, newNodeMs }: Members,
+  { clusterId, recoveryEpoch, voters, learners }: QuorumView,
   id: number,
   url: string,
 ): Promise<string> {
-  const retry = { forMs: Math.min(timeoutMs, NEW_NODE_MS), clock: nodeClock }
-  const client = cluster.at(url.replace(/\/$/, ''), NEW_NODE_MS).with({ retry })
-  // A node that has not joined yet knows no users.
-  const newcomer = key === null ? await client.call(routes.describeNewcomer) : null
-  const view = newcomer?.directoryUuid
-    ? { ...newcomer, directoryUuid: newcomer.directoryUuid, clusterId: null }
-    : await client.call(routes.describeQuorum)
-  if (view.nodeId !== id)
-    throw new RequestFailed('INVALID_REQUEST', `at ${url} runs node ${view.nodeId}, not node ${id}`)
-  if (view.clusterId === null) return view.directoryUuid
-  throw new RequestFailed(
-    'CLUSTER_ID_MISMATCH',
-    `node ${id} belongs to cluster ${view.clusterId} already; a node joins with an empty data directory`,
-  )
+  const client = cluster
+    .at(url.replace(/\/$/, ''), NEW_NODE_ANSWER_MS)
+    .with({ retry: { forMs: newNodeMs, clock: nodeClock } })
+  const notice = setTimeout(() => progress(`waiting for node ${id} at ${url}`), PATIENCE_MS)
+  try {
+    // A node that has not joined yet knows no users.
+    const newcomer = key === null ? await client.call(routes.describeNewcomer) : null
+    const member = [...learners, ...voters].find(one => one.id === id)
+    if (newcomer?.nodeId === id && newcomer.directoryUuid === undefined && member !== undefined)
+      return member.uuid
+    const view = newcomer?.directoryUuid
+      ? { ...newcomer, directoryUuid: newcomer.directoryUuid, clusterId: null, recoveryEpoch: 0 }
+      : await client.call(routes.describeQuorum)
+    if (view.nodeId !== id)
+      throw new RequestFailed('INVALID_REQUEST', `at ${url} runs node ${view.nodeId}, not node ${id}`)
+    const isOurs =
+      view.clusterId === clusterId &&
+      (view.recoveryEpoch === recoveryEpoch || !('voters' in view) || view.voters.length === 0)
+    if (view.clusterId === null || isOurs) return view.directoryUuid
+    throw new RequestFailed(
+      'CLUSTER_ID_MISMATCH',
+      `node ${id} belongs to cluster ${view.clusterId} already; a node joins with an empty data directory`,
+    )
+  } finally {
+    clearTimeout(notice)
+  }
 }
 
 async function caughtUp({ leaderView }: Members, id: number): Promise<void> {

@@ -8,7 +8,9 @@ const HEAD_BYTES = 4_096
 
 /** Returns the cluster whose records a storage node of this server holds. Null: none does. */
 export function clusterOfRecords(slots: readonly StorageSlot[]): string | null {
-  return slots.map(({ folder }) => clusterOfCopy(join(folder, 'metadata-copy'))).find(id => id !== null) ?? null
+  return (
+    slots.map(({ folder }) => clusterOfCopy(join(folder, 'metadata-copy'))).find(id => id !== null) ?? null
+  )
 }
 
 function clusterOfCopy(path: string): string | null {

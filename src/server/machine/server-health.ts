@@ -21,7 +21,10 @@ const NEEDS_ALL: ReadonlyMap<string, boolean> = new Map([
 ])
 
 /** Answers health probes for all nodes of a server, since Kubernetes asks only one port. It tells what they tell without a login. */
-export async function serveHealth({ host, port }: NodeAddress, { storage, metadata }: ProbedNodes): Promise<void> {
+export async function serveHealth(
+  { host, port }: NodeAddress,
+  { storage, metadata }: ProbedNodes,
+): Promise<void> {
   const server = createServer(async (request, response) => {
     const path = request.url!.split('?')[0]!
     const needsAll = NEEDS_ALL.get(path)

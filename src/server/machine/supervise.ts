@@ -34,7 +34,10 @@ export function supervise(slots: readonly StorageSlot[], { log, metadata, spawnS
       log('warn', 'node.replaced', text, { folder })
       startMetadata()
     } catch (error) {
-      end('the metadata node', `its data directory was replaced, and cannot be moved aside: ${messageOf(error)}`)
+      end(
+        'the metadata node',
+        `its data directory was replaced, and cannot be moved aside: ${messageOf(error)}`,
+      )
     }
   }
   const children = stopTogether<Node>([], ({ slot, process: { exitCode } }, how) => {

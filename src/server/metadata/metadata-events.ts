@@ -114,7 +114,8 @@ export function membersLogger(
     const isIn = isMember(configuration, self)
     if (wasMember && !isIn) log('warn', 'quorum.removed', removedText(configuration), { index })
     if (wasMember && isIn && outgoing === null) {
-      const named = (members: readonly Voter[]): string => members.map(({ id, uuid }) => `${id} (${uuid})`).join(', ')
+      const named = (members: readonly Voter[]): string =>
+        members.map(({ id, uuid }) => `${id} (${uuid})`).join(', ')
       const text = `the voters are ${named(voters)}${learners.length === 0 ? '' : `; learners: ${named(learners)}`}`
       log('info', 'quorum.changed', text, { index })
     }

@@ -126,6 +126,14 @@ const MESSAGES: { readonly [Type in Message['type']]: fc.Arbitrary<Message> } = 
     commit: number,
   }),
   foundingProbe: record({ type: fc.constant('foundingProbe' as const), voters: ids }),
+  joinRequest: record({ type: fc.constant('joinRequest' as const), host: text, port: small, ticket: number }),
+  joinReply: record({
+    type: fc.constant('joinReply' as const),
+    ticket: number,
+    committed: id,
+    isReplaced: boolean,
+    why: text,
+  }),
   foundingAnswer: record({
     type: fc.constant('foundingAnswer' as const),
     empty: boolean,
@@ -256,7 +264,7 @@ test('another protocol version and an unknown type are malformed', () => {
   })
   for (const [at, value] of [
     [0, 0],
-    [0, 3],
+    [0, 4],
     [1, Object.keys(MESSAGES).length],
     [1, 255],
   ] as const) {

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { QuorumHealth } from '../../../src/raft/quorum-health.ts'
 import type { Status } from '../../../src/raft/status.ts'
 import type { Configuration } from '../../../src/raft/voters.ts'
-import { removalLogger } from '../../../src/server/metadata/metadata-events.ts'
+import { membersLogger } from '../../../src/server/metadata/metadata-events.ts'
 import { readiness } from '../../../src/server/metadata/readiness.ts'
 
 const NOWHERE: QuorumHealth = {
@@ -37,6 +37,7 @@ function reasons(given: Given): readonly string[] {
     term: 7,
     awaited: [],
     objections: new Map(),
+    joining: null,
     health: FOLLOWER,
     commit: 10,
     last: { index: 14, term: 7 },
@@ -151,7 +152,7 @@ test('a node that its own log has removed says so, and does not wait for a contr
 test('the log tells once that the node was removed, and not of one that was never in', () => {
   const lines: string[] = []
   const takeLines = (): string[] => lines.splice(0)
-  const logRemoval = removalLogger((level, event, text) => void lines.push(`${level} ${event} ${text}`), {
+  const logRemoval = membersLogger((level, event, text) => void lines.push(`${level} ${event} ${text}`), {
     id: 1,
     uuid: 'one',
   })
