@@ -10,6 +10,7 @@ import { BrokerLifecycle } from './brokers/broker-lifecycle.ts'
 import type { BrokerLinks } from './brokers/broker-links.ts'
 import { HeartbeatCounts } from './brokers/heartbeat-counts.ts'
 import { LinkWatch } from './brokers/link-watch.ts'
+import { NameChecks } from './brokers/name-checks.ts'
 import { ClockWatch } from './clock-watch.ts'
 import { commandEvent } from './command-events.ts'
 import type { ControllerEvents } from './events.ts'
@@ -164,7 +165,10 @@ export class Controller {
       topics,
       producerIds: new ProducerIdBlocks(parts),
       isrs: new InSyncReplicas({ ...parts, brokers }),
-      elections: new LeaderElections(leaderBalanceDelayMs, parts),
+      elections: new LeaderElections(leaderBalanceDelayMs, {
+        ...parts,
+        names: new NameChecks(parts.http, () => proposer.now()),
+      }),
       throttle,
       moves,
       internalReplicas: new InternalReplicas({ ...parts, topics, moves }),

@@ -3,6 +3,7 @@ import type { Rejection } from '../metadata/decision.ts'
 import { ELECTIONS_NAME_LEADERS } from '../metadata/features.ts'
 import type { Image, TopicPartition } from '../metadata/image.ts'
 import type { MetadataState } from '../metadata-node/metadata-state.ts'
+import type { NameChecks } from './brokers/name-checks.ts'
 import { submitInParts } from './in-parts.ts'
 import { type Outcome, ownWrite, type Proposer, type Write } from './proposer.ts'
 
@@ -13,7 +14,12 @@ export type ElectionResult = TopicPartitionName & { readonly rejection: Rejectio
 /** Resolves with a broker for each partition by `topic-partition`; some may be missing. */
 export type LongestLogs = (partitions: readonly TopicPartitionName[]) => Promise<ReadonlyMap<string, number>>
 
-type Parts = { readonly proposer: Proposer; readonly metadata: MetadataState; readonly clock: Clock }
+type Parts = {
+  readonly proposer: Proposer
+  readonly metadata: MetadataState
+  readonly clock: Clock
+  readonly names: Pick<NameChecks, 'reachedSince'>
+}
 
 const TICK_MS = 1_000
 /** Limit for leaderships that go back with each tick: the broker warms up with them. */
@@ -22,7 +28,7 @@ const ALL_MAX = 10_000
 
 /**
  * Runs the elections that clients ask for, and gives leaderships back to their preferred replicas: only to a broker that
- * has been ONLINE for a while and is in sync (KIP-1358), a few at a time.
+ * has been ONLINE, and reachable by its name, for a while and is in sync (KIP-1358), a few at a time.
  */
 export class LeaderElections {
   readonly #parts: Parts
@@ -97,11 +103,19 @@ export class LeaderElections {
   }
 
   async #giveBack(): Promise<void> {
-    const { image } = this.#parts.metadata
+    const {
+      names,
+      metadata: { image },
+    } = this.#parts
     const settledSince = this.#parts.proposer.now() - this.#delayMs
     const ready = image
       .brokers()
-      .filter(({ status, statusSince }) => status === 'ONLINE' && statusSince <= settledSince)
+      .filter(({ status }) => status === 'ONLINE')
+      .filter(
+        broker =>
+          Math.max(broker.statusSince, names.reachedSince(broker) ?? Number.POSITIVE_INFINITY) <=
+          settledSince,
+      )
       .map(({ brokerId }) => brokerId)
 
     const looked = `${image.version}:${ready.join()}`

@@ -22,6 +22,17 @@ function led(stage: Stage, brokerId: number): number {
   return image.partitionsOf(image.topic('t')!).filter(({ leader }) => leader === brokerId).length
 }
 
+test('leaderships go back only a while after the name of the broker leads to it again', async () => {
+  const { stage } = await staged(3)
+  stage.found.set(1, 'silent')
+  await stage.pass(3 * DELAY_MS, 1, 2)
+  stage.found.set(1, 'process 1')
+  await stage.pass(DELAY_MS - 1_000, 1, 2)
+  assert.equal(led(stage, 1), 0)
+  await stage.pass(4_000, 1, 2)
+  assert.equal(led(stage, 1), 3)
+})
+
 test('leaderships go back to the preferred replica when its broker has been ONLINE for a while', async () => {
   const { stage } = await staged(3)
   await stage.pass(DELAY_MS - 1_000, 1, 2)

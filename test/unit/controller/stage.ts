@@ -1,4 +1,5 @@
 import { BrokerLifecycle, type Heartbeat } from '../../../src/controller/brokers/broker-lifecycle.ts'
+import { NameChecks } from '../../../src/controller/brokers/name-checks.ts'
 import type { ControllerEvents } from '../../../src/controller/events.ts'
 import { MoveThrottle } from '../../../src/controller/moves/move-throttle.ts'
 import { type MoveProgress, progressOf } from '../../../src/controller/moves/replica-moves.ts'
@@ -37,6 +38,7 @@ export class Stage {
   readonly versions = new Map<number, number>()
   readonly proposer: Proposer
   readonly brokers: BrokerLifecycle
+  readonly names = new NameChecks(this.#http(), () => this.proposer.now())
   readonly resourcesOf = (broker: Broker) => this.brokers.sessions.resourcesOf(broker)
   throttle: MoveThrottle
   #index = 0
