@@ -45,6 +45,27 @@ groups:
         annotations:
           summary: The quorum has two voters, and the loss of either stops all changes of metadata.
           runbook: dmq explain names the voter that is missing. Start it, and run dmq quorum add.
+      - alert: DmqVoterMissing
+        expr: max(dmq_raft_voters_missing) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The quorum has fewer voters than the cluster is configured with.
+          runbook: dmq explain names the metadata node and what it waits for. One that was removed returns by dmq quorum add, or is taken out of --voters.
+      - alert: DmqServerDown
+        expr: max(dmq_servers{state="DOWN"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} servers are down."
+          runbook: dmq explain names them. Start them, or replace them if they are lost.
+      - alert: DmqCannotLoseServer
+        expr: max(dmq_servers_needed{when="now"}) > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: The loss of one more server would stop writes or the quorum.
+          runbook: Stop and restart nothing. dmq explain names the server that is down or behind, and those that are needed.
       - alert: DmqMetadataNodeBehind
         expr: dmq_raft_behind_seconds > 10
         for: 1m

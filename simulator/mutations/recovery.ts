@@ -28,7 +28,7 @@ export const RECOVERY_BUGS: readonly Mutation[] = [
     'what is applied is not what the image holds after a restart',
     'T37',
     CONSENSUS,
-    'this.#leadership = this.#currentLeadership()\n    this.#electionTimeoutMs',
-    'this.#applied = this.#raft.status(this.#now()).commit\n    this.#leadership = this.#currentLeadership()\n    this.#electionTimeoutMs',
+    'this.#leadership = this.#currentLeadership()\n    this.electionTimeoutMs',
+    'this.#applied = this.#raft.status(this.#now()).commit\n    this.#leadership = this.#currentLeadership()\n    this.electionTimeoutMs',
   ),
 ]

@@ -64,7 +64,7 @@ const APPLY_MS_MAX = 10
 export class Consensus {
   readonly #parts: ConsensusParts
   readonly #raft: Raft
-  readonly #electionTimeoutMs: number
+  readonly electionTimeoutMs: number
   readonly #proposals: Proposals
   readonly #reads: LinearizableReads
   readonly #snapshots: Snapshots
@@ -102,7 +102,7 @@ export class Consensus {
     this.#disk = new DiskWatch(clock, options.electionTimeoutMs / 2, () => this.#slowDisk())
 
     this.#leadership = this.#currentLeadership()
-    this.#electionTimeoutMs = options.electionTimeoutMs
+    this.electionTimeoutMs = options.electionTimeoutMs
     this.#scheduleDrain()
   }
 
@@ -364,7 +364,7 @@ export class Consensus {
   /** Steps a tick. If this process had stalled, it first hears the heartbeats that waited, before it thinks of an election. */
   #timerFired(deadline: number): void {
     this.#timerDue = Number.POSITIVE_INFINITY
-    const late = this.#now() - deadline > this.#electionTimeoutMs / 2
+    const late = this.#now() - deadline > this.electionTimeoutMs / 2
     if (late) this.#parts.clock.afterPending(() => this.#step({ type: 'tick' }))
     else this.#step({ type: 'tick' })
   }

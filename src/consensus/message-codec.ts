@@ -225,7 +225,13 @@ function readMessage(reader: ByteReader, type: Message['type'], version: number)
     case 'joinRequest':
       return { type, host: reader.text(), port: reader.u32(), ticket: reader.u64() }
     case 'joinReply':
-      return { type, ticket: reader.u64(), committed: readId(reader), isReplaced: reader.u8() === 1, why: reader.text() }
+      return {
+        type,
+        ticket: reader.u64(),
+        committed: readId(reader),
+        isReplaced: reader.u8() === 1,
+        why: reader.text(),
+      }
     default:
       return unreachable(type)
   }

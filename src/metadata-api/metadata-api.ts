@@ -68,6 +68,7 @@ import { handleExplainCluster, handleShowOverview } from './overview/overview.ts
 import { handleShowDiff, handleShowSteps } from './overview/past.ts'
 import { handlePlan } from './overview/plan.ts'
 import { handleShowQuorum } from './overview/quorum.ts'
+import { handleListServers } from './overview/servers.ts'
 import { handleCreateQueue } from './queues/create-queue.ts'
 import { handleDeleteQueue } from './queues/delete-queue.ts'
 import {
@@ -85,8 +86,8 @@ import { handleInstallSnapshot } from './raft/snapshot.ts'
 import { handleDescribeQuorum } from './raft/status.ts'
 import { handleTimeoutNow } from './raft/timeout-now.ts'
 import { handleTransferLeadership } from './raft/transfer.ts'
-import { handleVoter, type VoterContext } from './raft/voter.ts'
 import { handleVote } from './raft/vote.ts'
+import { handleVoter, type VoterContext } from './raft/voter.ts'
 import {
   handleAddAcls,
   handleExplainAccess,
@@ -243,6 +244,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
 ]
 /** More of them, which need the lookout. */
 const OVERVIEW = [
+  handleListServers,
   handleShowOverview,
   handleExplainCluster,
   handleEvents,
@@ -269,7 +271,8 @@ export type MetadataApiOptions = Pick<
   AppOptions,
   'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onClosing' | 'onBug'
 > &
-  Pick<Operations, 'readiness' | 'scrape'> & Pick<VoterContext, 'whyNoVoter'> & { readonly consoleFiles: PageFiles }
+  Pick<Operations, 'readiness' | 'scrape'> &
+  Pick<VoterContext, 'whyNoVoter'> & { readonly consoleFiles: PageFiles }
 
 /** The REST API of a metadata node: one file per endpoint, all of them listed here. */
 export async function metadataApi(

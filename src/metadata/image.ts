@@ -15,7 +15,7 @@ import { type RowHash, RowHasher, StateHash } from './state-hash.ts'
 import type { ChangedRows } from './table/changed-rows.ts'
 import type { Departure } from './table/departure.ts'
 import type { PartitionPage } from './table/partition-page.ts'
-import type { OnTrouble, PartitionHealth } from './table/partition-scan.ts'
+import type { OnTight, OnTrouble, PartitionHealth } from './table/partition-scan.ts'
 import {
   type CapturedTable,
   type LoadedTable,
@@ -217,6 +217,10 @@ export class Image implements WritableImage {
 
   topicOfNumber(number: number): Topic | undefined {
     return this.#topics.at(number)
+  }
+
+  eachTightPartition(left: (replicas: readonly number[]) => number, visit: OnTight): void {
+    this.#partitions.scan.tight(left, visit)
   }
 
   partitionHealth(onTrouble?: OnTrouble): PartitionHealth {

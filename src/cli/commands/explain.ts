@@ -19,7 +19,9 @@ export function explain(program: Command): void {
     )
 
   clusterOptions(group.command('cluster', { isDefault: true }))
-    .description('whether everything is served; dmq explain alone does the same')
+    .description(
+      'whether everything is served, and whether a server may be lost; dmq explain alone does the same',
+    )
     .addHelpText('after', '\nExamples:\n  dmq explain\n  dmq explain cluster --json')
     .allowExcessArguments()
     .action(async (_options: object, command: Command) => {
@@ -29,7 +31,10 @@ export function explain(program: Command): void {
         )
       await inSession(command, async session => {
         const view = await session.client.call(routes.explainCluster)
-        session.print(view, () => [`${view.verdict}.`, findingsText(view.findings)].join('\n\n').trim())
+        const { verdict, findings, servers } = view
+        const spare = servers === undefined ? [] : [`${servers.verdict}.`, servers.advice ?? '']
+        const parts = [`${verdict}.`, findingsText(findings), spare.join('\n').trim()]
+        session.print(view, () => parts.filter(part => part !== '').join('\n\n'))
       })
     })
 

@@ -1,26 +1,21 @@
 import type { Command } from 'commander'
-import { counted } from '../../base/counted.ts'
 import { lineOf } from '../../base/errors.ts'
-import { brokersOnHostOf } from '../../base/hosts.ts'
 import { HttpClient } from '../../io/http-client.ts'
 import { callNode } from '../../protocol/rest/call.ts'
-import type { RestClient } from '../../protocol/rest/client.ts'
-import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
 import { asFailure, RequestFailed } from '../../protocol/rest/request-failed.ts'
 import type { AnswerOf } from '../../protocol/rest/route.ts'
 import * as routes from '../../protocol/rest/routes.ts'
-import type { BrokerView } from '../../protocol/rest/schemas.ts'
 import { duration, wholeNumber } from '../arguments.ts'
 import { keyOf, withKey } from '../key-option.ts'
 import { credentialsFor } from '../login/credentials.ts'
 import { savedLoginFor } from '../login/login-file.ts'
 import { printJson, printText } from '../output.ts'
-import { leaderView, pause, proving, SILENT_MS } from '../quorum-read.ts'
+import { pause, proving } from '../quorum-read.ts'
+import { obstaclesToRoll, obstaclesToStop } from '../servers/safety.ts'
 import { inSession, nodeUrl, tlsOptions } from '../session.ts'
 
 /** A look gets this long, however little of the timeout is left. */
 const LOOK_MS_MIN = 2_000
-const NAMED_MAX = 5
 
 type Probe = typeof routes.ready | typeof routes.inSync
 
@@ -35,7 +30,12 @@ export function wait(program: Command): void {
       '\nExamples:\n  dmq wait in-sync\n  dmq wait ready host1:9091 --timeout 5m\n  dmq wait safe-to-stop 102',
     )
   probe(group, 'ready', routes.ready, 'a node can do its work')
-  probe(group, 'in-sync', routes.inSync, 'a storage node has caught up since it started')
+  probe(
+    group,
+    'in-sync',
+    routes.inSync,
+    'a storage node has caught up since it started, and the metadata node of its server votes',
+  )
 
   withKey(group.command('safe-to-stop'))
     .argument('<id>', 'broker id', wholeNumber)
@@ -47,9 +47,29 @@ export function wait(program: Command): void {
       return inSession(command, async session => {
         const client = proving(session.client, keyOf(command, session))
         await untilNone(`broker ${brokerId} is not safe to stop`, session.timeoutMs, () =>
-          dangers(client, brokerId, session.timeoutMs),
+          obstaclesToStop(client, brokerId, Math.max(LOOK_MS_MIN, session.timeoutMs)),
         )
         session.print({ brokerId, safeToStop: true }, () => `broker ${brokerId} is safe to stop`)
+      })
+    })
+
+  withKey(group.command('safe-to-roll'))
+    .description(
+      'no server is down or behind, so a rolling restart may begin; topics with too few replicas do not count',
+    )
+    .option(
+      '--first <id>',
+      'a broker of the server that is restarted first: that one may be down',
+      wholeNumber,
+    )
+    .addHelpText('after', '\nExample:\n  dmq wait safe-to-roll --first 103 --timeout 2m')
+    .action(({ first }: { first?: number }, command: Command) => {
+      return inSession(command, async session => {
+        const client = proving(session.client, keyOf(command, session))
+        await untilNone('a rolling restart is not safe', session.timeoutMs, () =>
+          obstaclesToRoll(client, first ?? null, Math.max(LOOK_MS_MIN, session.timeoutMs)),
+        )
+        session.print({ safeToRoll: true }, () => 'a rolling restart may begin')
       })
     })
 }
@@ -104,40 +124,4 @@ async function reasonsAt(http: HttpClient, url: string, route: Probe): Promise<r
     )
   const { reasons = [] } = (answer.body ?? {}) as Partial<AnswerOf<Probe>>
   return reasons.length > 0 ? reasons : [`it answers with status ${answer.status}`]
-}
-
-async function dangers(client: RestClient, brokerId: number, timeoutMs: number): Promise<string[]> {
-  const quorum = await leaderView(client, Math.max(LOOK_MS_MIN, timeoutMs))
-  const broker = await client.call(routes.describeBroker, { params: { brokerId } })
-  const { brokers } = await client.call(routes.listBrokers, { query: { limit: 10_000 } })
-  // Controllers of earlier releases know no hosts.
-  const action = brokersOnHostOf(brokers, broker).length > 1 ? 'lose-host' : 'lose-broker'
-  const plan = await client.call(routes.plan, { body: { action, brokerId } })
-  const told = ({ count, first }: typeof plan.leaderless, what: string): string[] =>
-    count === 0
-      ? []
-      : [`${counted(count, 'partition')} would ${what} (${first.slice(0, NAMED_MAX).join(', ')})`]
-  return [
-    ...told(plan.leaderless, 'have no leader'),
-    ...told(plan.underMinIsr, 'have too few replicas in sync for writes with acks=all'),
-    ...quorumDanger(quorum, broker),
-  ]
-}
-
-function quorumDanger({ voters, nodeId }: QuorumView, { pairedMetadataServiceId }: BrokerView): string[] {
-  const there = voters.filter(
-    ({ id, matchIndex, lastContactMs }) =>
-      id === nodeId || (matchIndex !== null && (lastContactMs ?? 0) <= SILENT_MS),
-  )
-  const away = voters.filter(voter => !there.includes(voter))
-  // The broker's pair shares its machine. Without a pair, any voter may: so none may be away that makes that the last one.
-  const losesVoter =
-    pairedMetadataServiceId === null
-      ? away.length > 0
-      : there.some(({ id }) => id === pairedMetadataServiceId)
-  if (!losesVoter || 2 * (there.length - 1) > voters.length) return []
-  const awayText = away.map(({ id }) => `, and metadata node ${id} is away`).join('')
-  return [
-    `the quorum cannot do without the metadata node of its machine: it has ${counted(voters.length, 'voter')}${awayText}`,
-  ]
 }

@@ -16,6 +16,7 @@ import { some } from '../text/numbers.ts'
 import { BrokerMark, diskText } from './brokers/broker-table.tsx'
 import { happenings } from './past/happenings.ts'
 import { MemberMark, roleOf } from './quorum.tsx'
+import { Servers } from './servers.tsx'
 
 const FINDINGS_SHOWN = 5
 const CHANGES_SHOWN = 10
@@ -69,6 +70,7 @@ export function NowPage(): VNode | null {
             </button>
           )}
           <Charts of={{}} titles={{ rate: 'Records written', readRate: 'Read', bytes: 'On the disks' }} />
+          {overview.servers !== undefined && <Servers view={overview.servers} />}
           <h2>Nodes</h2>
           <Nodes overview={overview} />
         </div>
@@ -136,7 +138,7 @@ function Nodes({ overview: { quorum, brokers } }: { readonly overview: Overview 
     <Table
       label="Nodes"
       rows={rows}
-      keyOf={({ name }) => name}
+      keyOf={({ name, role }) => (role === 'learner' ? `${name} ${role}` : name)}
       columns={[
         {
           title: 'Node',

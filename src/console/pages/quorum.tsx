@@ -51,7 +51,7 @@ export function QuorumPage(): VNode | null {
       <Table
         label="Members"
         rows={members}
-        keyOf={({ id }) => id}
+        keyOf={({ id, isVoter }) => `${id} ${isVoter}`}
         columns={[
           { title: 'Node', cell: ({ id }) => (id === nodeId ? `${id} (this one)` : id) },
           { title: 'State', cell: member => <MemberMark member={member} quorum={quorum} /> },

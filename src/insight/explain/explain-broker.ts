@@ -141,7 +141,7 @@ function preferredElsewhere(image: Image, broker: Broker, { ledByOthers }: Held)
   const that = ledByOthers.count === 1 ? 'that prefers' : 'that prefer'
   const what = `${counted(ledByOthers.count, 'partition')} ${that} broker ${brokerId} ${isAre(ledByOthers)} led by others: ${firstOf(names, ledByOthers.count)}`
   const back = ledByOthers.count === 1 ? 'it goes back by itself' : 'they go back by themselves'
-  const remedy = `${back} after leader.balance-delay-ms; at once: dmq leader elect`
+  const remedy = `${back} after leader.balance-delay-ms, if the controller reaches the broker by its name; at once: dmq leader elect`
   return [finding('BALANCE_DUE', what, { since: statusSince, remedy })]
 }
 

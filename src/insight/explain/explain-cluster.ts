@@ -16,7 +16,7 @@ import { type Finding, finding } from './finding.ts'
 import { sharedHosts } from './host-findings.ts'
 import { listenerFindings } from './listener-findings.ts'
 import { whyDiskMissing } from './missing-disk.ts'
-import { missingVoters } from './missing-voters.ts'
+import { joins, missingVoters } from './missing-voters.ts'
 import { storageFindings } from './storage-findings.ts'
 import { troublesOf } from './troubles.ts'
 
@@ -116,7 +116,7 @@ function firstIn(findings: readonly Finding[]): Partial<Finding> {
 }
 
 function quorumFindings({ quorum, configured, lostAt, now }: ClusterFacts): Ranked[] {
-  const { controllerId, members, diverged, nodeId, term } = quorum
+  const { controllerId, members, diverged, nodeId, term, newcomers = [] } = quorum
   const voters = members.filter(({ isVoter }) => isVoter)
   const needed = Math.floor(voters.length / 2) + 1
   const about = (state: State, found: Finding): Ranked => ranked(state, 'quorum', null, found)
@@ -138,12 +138,15 @@ function quorumFindings({ quorum, configured, lostAt, now }: ClusterFacts): Rank
     ...away.map(({ id, lastContactMs }) =>
       finding('VOTER_AWAY', `metadata node ${id} does not answer: ${margin}`, {
         since: now - lastContactMs!,
-        remedy: `start metadata node ${id}. If it is lost for good: dmq quorum replace`,
+        ...(joins(newcomers, [id]) ?? {
+          remedy: `start metadata node ${id}. If it is lost for good: dmq quorum replace`,
+        }),
       }),
     ),
     ...missingVoters(
       voters.map(({ id }) => id),
       configured,
+      newcomers,
     ),
     ...diverged.map(node =>
       finding(

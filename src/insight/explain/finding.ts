@@ -68,6 +68,7 @@ export type FindingCode =
   | 'NO_CONTROLLER'
   | 'VOTER_AWAY'
   | 'VOTER_MISSING'
+  | 'VOTER_JOINS'
   | 'DIVERGED'
   | 'NO_BROKER'
 

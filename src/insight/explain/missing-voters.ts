@@ -1,13 +1,20 @@
 import { counted } from '../../base/counted.ts'
 import { httpUrl } from '../../base/node-address.ts'
 import type { Service } from '../../io/services.ts'
+import type { QuorumOverview } from '../../protocol/rest/overview-schemas.ts'
 import { type Finding, finding } from './finding.ts'
+
+type Newcomers = NonNullable<QuorumOverview['newcomers']>
 
 /**
  * Tells of a quorum that is smaller than its operator believes. Only the number of configured nodes counts, since a voter
  * may have been replaced by one with another id.
  */
-export function missingVoters(voterIds: readonly number[], configured: readonly Service[]): Finding[] {
+export function missingVoters(
+  voterIds: readonly number[],
+  configured: readonly Service[],
+  newcomers: Newcomers,
+): Finding[] {
   const count = voterIds.length
   const spare = Math.floor((count - 1) / 2)
   const margin =
@@ -21,5 +28,22 @@ export function missingVoters(voterIds: readonly number[], configured: readonly 
   const { id, host, port } = missing[0]!
   const what = `the quorum has only ${counted(count, 'voter')} of ${configured.length}: ${margin}. Metadata nodes outside it: ${missing.map(one => one.id).join(', ')}`
   const remedy = `start metadata node ${id}, and run dmq quorum add ${id} --url ${httpUrl(host, port)}. If it is to stay out, take it out of --voters or services.json`
-  return [finding('VOTER_MISSING', what, { remedy })]
+  return [
+    finding(
+      'VOTER_MISSING',
+      what,
+      joins(
+        newcomers,
+        missing.map(one => one.id),
+      ) ?? { remedy },
+    ),
+  ]
+}
+
+/** Returns what these nodes wait for, as the causes of a finding. Null: none of them asks for a vote. */
+export function joins(newcomers: Newcomers, ids: readonly number[]): Pick<Finding, 'because'> | null {
+  const because = newcomers
+    .filter(({ id }) => ids.includes(id))
+    .map(({ waitsFor }) => finding('VOTER_JOINS', waitsFor))
+  return because.length === 0 ? null : { because }
 }

@@ -4,11 +4,13 @@ import { callNode } from '../../protocol/rest/call.ts'
 import type { ClusterFindings, Overview, QuorumOverview } from '../../protocol/rest/overview-schemas.ts'
 import * as routes from '../../protocol/rest/routes.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
+import type { ServersView } from '../../protocol/rest/server-schemas.ts'
 import { Elections } from '../elections.ts'
 import { explainCluster } from '../explain/explain-cluster.ts'
 import { troublesOf } from '../explain/troubles.ts'
 import { storageNodesOf } from '../figures/storage-nodes.ts'
 import { Survey } from '../figures/survey.ts'
+import { judgeServers } from '../servers/servers.ts'
 import { brokerViews } from './broker-view.ts'
 import type { NodeParts } from './node-parts.ts'
 import { quorumOverview } from './quorum-view.ts'
@@ -19,7 +21,11 @@ const SHARED_MS = 500
 const CONTROLLER_MS = 400
 const ELECTIONS_SHOWN = 20
 
-type AtController = { readonly quorum: QuorumOverview; readonly brokers: readonly BrokerView[] }
+type AtController = {
+  readonly quorum: QuorumOverview
+  readonly brokers: readonly BrokerView[]
+  readonly servers: ServersView | null
+}
 
 /** What a metadata node knows of the whole cluster beyond its metadata: figures, elections, and what the controller has heard. */
 export class Lookout {
@@ -65,6 +71,29 @@ export class Lookout {
     return this.#shared.overview
   }
 
+  /** Null: this node is not the controller, which alone hears all nodes. */
+  servers(): ServersView | null {
+    const { consensus, controller, metadata, urlOf } = this.#context
+    const duties = controller.dutiesOrNull
+    if (duties === null) return null
+    const { image } = metadata
+    const removed = consensus.configuration?.removed ?? []
+    return judgeServers({
+      image,
+      late: image
+        .brokers()
+        .flatMap(broker => (duties.brokers.lateness(broker) === null ? [] : [broker.brokerId])),
+      status: consensus.status(),
+      wanted: this.#configured.map(({ id }) => id).filter(id => !removed.includes(id)),
+      urlOf,
+      silentMs: consensus.electionTimeoutMs,
+    })
+  }
+
+  get votersMissing(): number {
+    return Math.max(0, this.#configured.length - (this.#context.consensus.configuration?.voters.length ?? 0))
+  }
+
   #changed(): void {
     this.#shared = null
     for (const wake of this.#listeners) wake()
@@ -84,8 +113,10 @@ export class Lookout {
     const time = Math.round(context.clock.epoch())
     const { lostAt, all } = this.elections
     const { all: troubled, underReplicated } = troublesOf(image)
+    const servers = told?.servers ?? this.servers()
     return {
       version: image.version,
+      ...(servers && { servers }),
       ...(explainCluster({
         image,
         history,
@@ -121,8 +152,10 @@ export class Lookout {
     const url = leader === null || leader === nodeId ? undefined : urlOf(leader)
     if (url === undefined) return null
     const node = { http, url, timeoutMs: CONTROLLER_MS }
-    return Promise.all([callNode(node, routes.showQuorum), callNode(node, routes.listBrokers)]).then(
-      ([quorum, { brokers }]) => ({ quorum, brokers }),
+    // A controller of an earlier release does not have this route.
+    const judged = callNode(node, routes.listServers).catch(() => null)
+    return Promise.all([callNode(node, routes.showQuorum), callNode(node, routes.listBrokers), judged]).then(
+      ([quorum, { brokers }, servers]) => ({ quorum, brokers, servers }),
       () => null,
     )
   }

@@ -54,6 +54,7 @@ export function quorumOverview(context: NodeParts): QuorumOverview {
     lag,
     lastContactMs,
   }))
+  const { newcomers } = context.consensus.status()
   const duties = context.controller.dutiesOrNull
   const diverged = [
     ...members
@@ -63,5 +64,13 @@ export function quorumOverview(context: NodeParts): QuorumOverview {
       .filter(({ repair }) => repair)
       .map(({ broker }) => `broker ${broker.brokerId}`),
   ]
-  return { nodeId, term, controllerId: leaderId, commitIndex, members, diverged }
+  return {
+    nodeId,
+    term,
+    controllerId: leaderId,
+    commitIndex,
+    members,
+    diverged,
+    ...(newcomers.length > 0 && { newcomers: [...newcomers] }),
+  }
 }

@@ -5,6 +5,6 @@ export const handleShowOverview = lookoutEndpoint(routes.showOverview, ({ lookou
 
 export const handleExplainCluster = lookoutEndpoint(routes.explainCluster, async ({ lookout }) => {
   await lookout.survey.fresh()
-  const { version, state, verdict, since, findings } = await lookout.overview()
-  return { version, state, verdict, since, findings }
+  const { version, state, verdict, since, findings, servers } = await lookout.overview()
+  return { version, state, verdict, since, findings, ...(servers && { servers }) }
 })

@@ -6,10 +6,13 @@ import type { Context } from '../context.ts'
 
 export type VoterContext = Context & { readonly whyNoVoter: () => string | null }
 
-export const handleVoter = endpointsOf<VoterContext>()(routes.voter, ({ whyNoVoter, security }, { caller }) => {
-  const why = whyNoVoter()
-  return new Answer(why === null ? 200 : 503, {
-    status: why === null ? 'ready' : 'not ready',
-    reasons: reasonsFor(caller, security, why === null ? [] : [why]),
-  })
-})
+export const handleVoter = endpointsOf<VoterContext>()(
+  routes.voter,
+  ({ whyNoVoter, security }, { caller }) => {
+    const why = whyNoVoter()
+    return new Answer(why === null ? 200 : 503, {
+      status: why === null ? 'ready' : 'not ready',
+      reasons: reasonsFor(caller, security, why === null ? [] : [why]),
+    })
+  },
+)

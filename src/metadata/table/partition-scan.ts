@@ -21,6 +21,16 @@ export type PartitionHealth = {
 export type Trouble = 'leaderless' | 'underMinIsr' | 'underReplicated'
 export type OnTrouble = (row: number, topicNumber: number, trouble: Trouble) => void
 
+/** `list`: the id of `replicas`. `isr` and `adding` are masks over them. `minIsr`: members that the ISR must have. */
+export type OnTight = (
+  row: number,
+  list: number,
+  replicas: readonly number[],
+  isr: number,
+  adding: number,
+  minIsr: number,
+) => void
+
 /** Parts of the partition table that a scan reads. */
 export type ScannedTable = {
   readonly pages: readonly PartitionPage[]
@@ -147,6 +157,29 @@ export class PartitionScan {
     }
 
     return health
+  }
+
+  /** Visits the partitions with a leader that lack a replica in sync, or need more than `left` says of their replicas. */
+  tight(left: (replicas: readonly number[]) => number, visit: OnTight): void {
+    const { lists, moves, pages, rows, topics } = this.#table
+    const everyone = lists.fullMasks()
+    const spare = Int32Array.from(lists.all(), left)
+
+    for (const [number, page] of pages.entries()) {
+      const { leader, replicas, isr } = page.ints
+      const end = rowsOfPage(rows, number)
+      for (let at = 0; at < end; at++) {
+        const list = replicas[at]!
+        if (list < 0 || leader[at] === NOBODY) continue
+        const setting = topics.columns.minIsr[page.topics[at]!]!
+        const members = lists.at(list)
+        if (isr[at] === everyone[list] && spare[list]! >= requiredIsr(setting, members.length)) continue
+
+        const row = number * PAGE_ROWS + at
+        const adding = moves.of(row)?.adding ?? 0
+        visit(row, list, members, isr[at]!, adding, requiredIsr(setting, members.length - countOf(adding)))
+      }
+    }
   }
 
   /** Counts the leaderships and replicas of one broker: one pass over two columns. */

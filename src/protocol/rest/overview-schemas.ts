@@ -3,6 +3,7 @@ import { closed, Id, Nullable, Text, Time, Version } from './fields.ts'
 import { FindingsSchema, PartitionState } from './history-schemas.ts'
 import { NameQuery } from './named-path.ts'
 import { BrokerSchema, ClusterSummarySchema } from './schemas.ts'
+import { Servers } from './server-schemas.ts'
 
 /** The whole cluster at a glance, and how it came to be so. */
 
@@ -28,6 +29,7 @@ export const ClusterFindings = Type.Object({
   verdict: Type.String({ description: 'one sentence' }),
   since: Nullable(Time),
   findings: Type.Array(RankedFinding, { description: 'the worst first' }),
+  servers: Type.Optional(Servers),
 })
 export type ClusterFindings = Static<typeof ClusterFindings>
 
@@ -64,6 +66,11 @@ export const QuorumOverview = Type.Object({
     }),
   ),
   diverged: Type.Array(Type.String(), { description: 'nodes whose metadata has another state hash' }),
+  newcomers: Type.Optional(
+    Type.Array(Type.Object({ id: Id, waitsFor: Type.String() }), {
+      description: 'metadata nodes that ask the controller for a vote',
+    }),
+  ),
 })
 export type QuorumOverview = Static<typeof QuorumOverview>
 

@@ -35,6 +35,7 @@ import { metadataMetrics } from '../metrics/metadata-metrics.ts'
 import { mirrorMetrics } from '../metrics/mirror.ts'
 import { queueMetrics } from '../metrics/queues.ts'
 import { securityMetrics } from '../metrics/security.ts'
+import { serverMetrics } from '../metrics/servers.ts'
 import { sessionLinkMetrics } from '../metrics/session-links.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import { keysText, reloadClusterKey } from '../options/cluster-key.ts'
@@ -52,9 +53,9 @@ import { MetadataAddresses } from './metadata-addresses.ts'
 import {
   controllerLogger,
   leadershipLogger,
+  membersLogger,
   peerLogger,
   refusalLogger,
-  membersLogger,
 } from './metadata-events.ts'
 import { type MirrorDuty, prepareMirror } from './mirror.ts'
 import { modeDuty } from './mode-duty.ts'
@@ -331,6 +332,7 @@ async function apiOf(
   const scrape = metadataMetrics({ id, node, controller, leaderships, requests, readiness: isReady })
   sessionLinkMetrics(scrape, links)
   queueMetrics(scrape, () => (controller.dutiesOrNull === null ? [] : context.lookout.survey.peek().queues))
+  serverMetrics(scrape, context.lookout)
   securityMetrics(scrape, nodeSecurity)
   if (mirror !== undefined) mirrorMetrics(scrape, mirror)
   const onClosing = watchClosings(log, clock, scrape)

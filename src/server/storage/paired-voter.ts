@@ -10,6 +10,8 @@ const TIMEOUT_MS = 3_000
 export function voterProbe(given: string): () => Promise<string | null> {
   const address = addressOf(`http://${given}`)
   if (address === null)
-    throw new FatalError(`--paired-voter is ${JSON.stringify(given)}; host:port is expected, such as localhost:9091`)
+    throw new FatalError(
+      `--paired-voter is ${JSON.stringify(given)}; host:port is expected, such as localhost:9091`,
+    )
   return () => probe({ name: 'the metadata node of this server', ...address }, routes.voter.path, TIMEOUT_MS)
 }

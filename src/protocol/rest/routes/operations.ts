@@ -53,7 +53,8 @@ export const voter = rootRoute({
   path: '/health/voter',
   needs: 'nothing',
   schema: {
-    summary: 'This metadata node votes, and has caught up since it started: 200, or 503 with the reason why not.',
+    summary:
+      'This metadata node votes, and has caught up since it started: 200, or 503 with the reason why not.',
     description: 'It then stays 200, also without the quorum, unless the node is removed.',
     response: { 200: ReadinessSchema, 503: ReadinessSchema },
   },

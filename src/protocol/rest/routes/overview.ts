@@ -31,6 +31,7 @@ import {
 } from '../overview-schemas.ts'
 import { metadataRoute } from '../route.ts'
 import { BrokerParams, ReadQuery, WriteQuery } from '../schemas.ts'
+import { Servers } from '../server-schemas.ts'
 
 export const events = metadataRoute({
   name: 'events',
@@ -160,6 +161,19 @@ export const explainCluster = metadataRoute({
   schema: {
     summary: 'Whether everything is served; if not, what, since when, why, and what to do.',
     response: { 200: ClusterFindings },
+  },
+})
+
+export const listServers = metadataRoute({
+  name: 'listServers',
+  method: 'GET',
+  path: '/servers',
+  needs: clusterRight('DESCRIBE'),
+  schema: {
+    summary:
+      'Whether the cluster can do without each server now, and which are down or behind. Only the controller answers.',
+    querystring: ReadQuery,
+    response: { 200: Servers },
   },
 })
 
