@@ -21,6 +21,7 @@ export function admit(core: Core, envelope: Envelope): boolean {
   }
 
   if (clusterId !== null) heardOfCluster(core)
+  if (isOfLeader(message)) core.joining.caller = from
   if (message.type === 'foundingProbe' || message.type === 'foundingAnswer') return true
   if (message.type === 'joinRequest') return admitJoinRequest(core, envelope)
   if (clusterId === null) return refuse(core, envelope, 'foreignCluster', 'it belongs to no cluster yet')

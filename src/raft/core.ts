@@ -102,6 +102,7 @@ export class Core {
     this.joining = {
       askAt: options.autoJoin === undefined ? Number.POSITIVE_INFINITY : askAt,
       ticket: 0,
+      caller: null,
       why: null,
     }
     assert(

@@ -1,5 +1,5 @@
 import type { Core } from './core.ts'
-import { atLeastAsUpToDate, type Milliseconds } from './entry.ts'
+import { atLeastAsUpToDate, type Milliseconds, type NodeId } from './entry.ts'
 import type { Envelope, JoinReply } from './message.ts'
 import { electorsOf } from './voters.ts'
 
@@ -13,6 +13,8 @@ export type Joining = {
   askAt: Milliseconds
   /** From the leader's last reply. It proves that this process is at the address at which the leader looks for it. */
   ticket: number
+  /** The leader that has called last. It may have joined after this node's list of voters was written. */
+  caller: NodeId | null
   /** Why this node does not vote, as the leader has told it; null: it was told nothing, or votes. */
   why: string | null
 }
@@ -28,6 +30,7 @@ export function askToJoin(core: Core): void {
 
   const { host, port } = options.autoJoin
   const others = new Set([...options.configuredVoters, ...core.peers().map(({ id }) => id)])
+  if (joining.caller !== null) others.add(joining.caller)
   others.delete(options.id)
   for (const id of others)
     core.send(id, { type: 'joinRequest', host, port, ticket: joining.ticket }, undefined, null)
