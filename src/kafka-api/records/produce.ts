@@ -23,11 +23,11 @@ import { admitBatch } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'
 import { limitsAt } from './batch-faults.ts'
 import { LeaderHints } from './leader-hints.ts'
+import { ALL, type Outcome, Outcomes } from './outcomes.ts'
 import { jobJudgeOf, withJobs } from './scheduled-jobs.ts'
 import { withKnownSchemas } from './schema-validation.ts'
 import { rulesOf } from './topic-rules.ts'
 
-const ALL = -1
 const ACKS = [ALL, 0, 1]
 /** A shorter batch has no attributes yet. The handler refuses it. */
 const ATTRIBUTES_END = 23
@@ -37,12 +37,12 @@ type Request = {
   readonly transactionalId: string | null
   readonly version: number
   readonly turn: Turn
+  readonly outcomes: Outcomes
 }
 type Wanted = { readonly index: number; readonly records: Buffer | null }
 type Produced = typeof produced
-/** `behind`: the offset after the batch. `errorCode`: null until the outcome is known. */
-type Appended = { readonly held: LocalPartition; readonly behind: number; errorCode: number | null }
-type Taken = { readonly answer: Produced; readonly appended: Appended | null }
+/** `outcome` null: the batch was refused. */
+type Taken = { readonly answer: Produced; readonly outcome: Outcome | null }
 
 /** Each topic needs WRITE, and so does the transactional id if any batch is transactional. */
 const guard: Guard<typeof produce> = async (request, { access, client, image, version, handle }) => {
@@ -76,7 +76,7 @@ export const handleProduce = handler(
     const capacity = broker.capacity()
     if (capacity !== null) await capacity
 
-    const asked = { acks, transactionalId, version, turn: new Turn() }
+    const asked = { acks, transactionalId, version, turn: new Turn(), outcomes: new Outcomes(acks) }
     const takings: (Taken | Promise<Taken>)[][] = []
     for (const named of topics) {
       const some: (Taken | Promise<Taken>)[] = []
@@ -102,19 +102,13 @@ export const handleProduce = handler(
       if (failed === undefined) return NO_RESPONSE
       return closeFor(client, failed.errorMessage ?? errorNameOf(failed.errorCode))
     }
-    const appended: Appended[] = []
     for (const [i, named] of topics.entries())
       for (const [j, one] of taken[i]!.entries()) {
         const { index, records } = named.partitions[j]!
-        if (one.appended === null) context.refusedBatches.note(named, index, records, one.answer.errorCode)
-        else appended.push(one.appended)
+        if (one.outcome === null) context.refusedBatches.note(named, index, records, one.answer.errorCode)
       }
     tookEffect()
-    await outcomes(appended, {
-      isCommitted: acks === ALL,
-      timers: context.timeouts,
-      timeoutMs: request.timeoutMs,
-    })
+    await asked.outcomes.known(context.timeouts, request.timeoutMs)
     return responseOf(topics, taken, broker.place.image, client.listener)
   },
 )
@@ -207,7 +201,7 @@ function append(
       batch.onAppend?.(result.baseOffset)
       // A schedule that has begun since the batch was judged has not seen it, and reads its log again.
       if (scheduleTargetOf(led.topic) !== null) schedules.of(led.held)
-      return written(led.held, result, batch)
+      return written(led.held, result, batch, request.outcomes)
     }
     if (result.kind === 'mayLeaveGap') return refused({ index }, earlier!)
     if (result.kind !== 'unverified')
@@ -238,6 +232,7 @@ function written(
   held: LocalPartition,
   result: Extract<AppendResult, { kind: 'appended' }>,
   { logAppendTimeMs }: Admitted,
+  outcomes: Outcomes,
 ): Taken {
   const answer = {
     index: held.id,
@@ -250,7 +245,7 @@ function written(
     currentLeader: produced.currentLeader,
   }
   // A repeat is answered on the same condition as the first one.
-  return { answer, appended: { held, behind: result.endOffset, errorCode: null } }
+  return { answer, outcome: outcomes.of(held, result.endOffset) }
 }
 
 function faultOf(
@@ -288,46 +283,11 @@ function refused(
 ): Taken {
   return {
     answer: { ...produced, index, errorCode, errorMessage: message || null, recordErrors },
-    appended: null,
+    outcome: null,
   }
 }
 
-/**
- * Reports a timeout for a batch that was not synced or committed in time. That may still happen: the client sends it
- * again, and idempotent producers are recognised.
- */
-function answerOf({ answer, appended }: Taken): Produced {
-  const errorCode =
-    appended === null ? KAFKA_ERRORS.NONE : (appended.errorCode ?? KAFKA_ERRORS.REQUEST_TIMED_OUT)
+function answerOf({ answer, outcome }: Taken): Produced {
+  const errorCode = outcome?.errorCode ?? KAFKA_ERRORS.NONE
   return errorCode === KAFKA_ERRORS.NONE ? answer : { ...produced, index: answer.index, errorCode }
-}
-
-type Condition = {
-  /** True: the condition is that every member of the ISR has the batch. False: the leader has synced it. */
-  readonly isCommitted: boolean
-  readonly timers: KafkaContext['timeouts']
-  readonly timeoutMs: number
-}
-
-/** Resolves when the outcome of every batch is known, or the time is over. */
-function outcomes(all: readonly Appended[], { isCommitted, timers, timeoutMs }: Condition): Promise<void> {
-  return new Promise(resolve => {
-    const timer = timers.timer(timeoutMs, resolve)
-    let left = all.length
-    const end = (): void => {
-      timer.cancel()
-      resolve()
-    }
-
-    for (const one of all) {
-      const done = (isReached: boolean): void => {
-        one.errorCode = isReached ? KAFKA_ERRORS.NONE : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
-        left -= 1
-        if (left === 0) end()
-      }
-      if (isCommitted) one.held.whenCommitted(one.behind, done)
-      else one.held.whenSynced(one.behind, done)
-    }
-    if (all.length === 0) end()
-  })
 }

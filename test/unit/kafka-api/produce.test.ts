@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { deferred } from '../../../src/base/deferred.ts'
+import type { KafkaContext } from '../../../src/kafka-api/handler.ts'
+import { handleProduce } from '../../../src/kafka-api/records/produce.ts'
 import { KAFKA_ERRORS } from '../../../src/protocol/kafka/error-codes.ts'
 import { isSound } from '../../../src/protocol/kafka/record-batch.ts'
-import { Brokers } from '../broker/brokers.ts'
+import { appendTo, Brokers, until } from '../broker/brokers.ts'
 import { Machine } from '../metadata/machine.ts'
 import { producedBatch } from '../records/batches.ts'
-import { Client } from './client.ts'
+import { Client, callOf, contextOf } from './client.ts'
 
-const { NONE, CORRUPT_MESSAGE, NOT_ENOUGH_REPLICAS } = KAFKA_ERRORS
+const { NONE, CORRUPT_MESSAGE, NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER } = KAFKA_ERRORS
 
 test('a partition whose batch is damaged refuses it, and the others take theirs', async () => {
   await using brokers = new Brokers(new Machine().withBrokers(1))
@@ -60,6 +63,35 @@ test('a batch that the next leader has already is answered with its offset, and 
     assert.deepEqual(await next.produce([batch]), [[NONE, offset]])
   assert.equal(brokers.held(2).end, 3)
 })
+
+for (const acks of [-1, 1])
+  test(`with acks=${acks}, a batch that a new leader replaces while its request waits for another is not acknowledged`, async () => {
+    await using brokers = new Brokers()
+    brokers.createTopic('t', 2, { 'min.insync.replicas': '1' })
+    await brokers.start(1)
+    const verified = deferred<number>()
+    const writeCheck = { begin: () => verified.promise }
+    const context = { ...contextOf(brokers.broker(1)), writeCheck } as unknown as KafkaContext
+    const inTransaction = producedBatch({ producerId: 7, producerEpoch: 0, baseSequence: 0, codec: 0x10 })
+    const partitions = [producedBatch(), inTransaction].map((records, index) => ({ index, records }))
+    const request = { transactionalId: 'x', acks, timeoutMs: 60_000, topics: [{ name: 't', partitions }] }
+    const answering = handleProduce.handle(context, request, callOf(9))
+    assert.equal(brokers.held(1).end, 1)
+
+    brokers.setStatus(1, 'OFFLINE')
+    await brokers.start(2)
+    appendTo(brokers.held(2), producedBatch({ payload: 'of the new leader' }))
+    brokers.setStatus(1, 'ONLINE')
+    await until(
+      () => 'the old leader has the record of the new one',
+      () => brokers.held(1).highWatermark === 1,
+    )
+    verified.resolve(NONE)
+    assert.deepEqual(
+      (await answering)!.topics[0]!.partitions.map(({ errorCode }) => errorCode),
+      [NOT_LEADER_OR_FOLLOWER, NOT_LEADER_OR_FOLLOWER],
+    )
+  })
 
 test('records whose producer leaves out the largest timestamp are found by time', async () => {
   await using brokers = new Brokers(new Machine().withBrokers(1))
