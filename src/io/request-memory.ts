@@ -22,56 +22,70 @@ export type Claim = {
   giveBack(): void
 }
 
-/** How a budget gives memory to one claim, and gets it back. */
+/** How a budget gives memory to its claims, and gets it back. */
 type Terms = {
-  /** Takes memory for at least `needed` bytes, of which the claim has `held`. Returns what it has then; null: it must wait. */
-  take(needed: number, held: number): number | null
-  release(held: number): void
+  /** Takes memory for at least `needed` bytes, of which the claim has some. Returns what it has then; null: it must wait. */
+  take(claim: BudgetClaim, needed: number): number | null
+  release(claim: BudgetClaim): void
 }
 
 /** The claims of one budget. Those that wait for memory stand in line, oldest first. */
 class Claims {
+  readonly terms: Terms
   /** Each function tries again, and returns whether its claim has the memory. */
-  readonly #waiting = new Map<Claim, () => boolean>()
+  readonly waiting = new Map<Claim, () => boolean>()
 
-  get isAnyWaiting(): boolean {
-    return this.#waiting.size > 0
-  }
-
-  add({ take, release }: Terms): Claim {
-    let isGivenBack = false
-    const tryToGrow = (needed: number): boolean => {
-      const bytes = take(needed, claim.bytes)
-      if (bytes !== null) claim.bytes = bytes
-      return bytes !== null
-    }
-    const claim = {
-      bytes: 0,
-      grow: (needed: number, granted: () => void): boolean => {
-        if (tryToGrow(needed)) return true
-        this.#waiting.set(claim, () => {
-          if (!tryToGrow(needed)) return false
-          granted()
-          return true
-        })
-        return false
-      },
-      giveBack: (): void => {
-        if (isGivenBack) return
-        isGivenBack = true
-        this.#waiting.delete(claim)
-        release(claim.bytes)
-      },
-    }
-    return claim
+  constructor(terms: Terms) {
+    this.terms = terms
   }
 
   /** Lets the waiting claims try again. With `mayOvertake` a claim tries although an older one has got nothing. */
   retry({ mayOvertake }: { readonly mayOvertake: boolean }): void {
-    for (const [claim, tryAgain] of this.#waiting) {
-      if (tryAgain()) this.#waiting.delete(claim)
+    if (this.waiting.size === 0) return
+    for (const [claim, tryAgain] of this.waiting) {
+      if (tryAgain()) this.waiting.delete(claim)
       else if (!mayOvertake) return
     }
+  }
+}
+
+/** A class, since closures would take six times the memory for each request that waits for its answer. */
+class BudgetClaim implements Claim {
+  readonly length: number
+  readonly address: string
+  bytes = 0
+  /** True: the request may be read to its end, whatever is left of the budget. */
+  isFinishing = false
+  readonly #claims: Claims
+  #isGivenBack = false
+
+  constructor(claims: Claims, length: number, address = '') {
+    this.#claims = claims
+    this.length = length
+    this.address = address
+  }
+
+  grow(needed: number, granted: () => void): boolean {
+    if (this.#tryToGrow(needed)) return true
+    this.#claims.waiting.set(this, () => {
+      if (!this.#tryToGrow(needed)) return false
+      granted()
+      return true
+    })
+    return false
+  }
+
+  #tryToGrow(needed: number): boolean {
+    const bytes = this.#claims.terms.take(this, needed)
+    if (bytes !== null) this.bytes = bytes
+    return bytes !== null
+  }
+
+  giveBack(): void {
+    if (this.#isGivenBack) return
+    this.#isGivenBack = true
+    this.#claims.waiting.delete(this)
+    this.#claims.terms.release(this)
   }
 }
 
@@ -83,7 +97,10 @@ export class RequestMemory {
   #requestBytes = 0
   /** The lengths of the requests that may be read to their ends, whatever is left of the budget. */
   #finishingBytes = 0
-  readonly #claims = new Claims()
+  readonly #claims = new Claims({
+    take: (claim, needed) => this.#takeFor(claim, needed),
+    release: claim => this.#release(claim),
+  })
   readonly #reserving: { readonly bytes: number; readonly granted: () => void }[] = []
 
   constructor(bytesMax: number) {
@@ -96,30 +113,31 @@ export class RequestMemory {
 
   /** True if somebody waits for memory, or would have to. */
   get isCrowded(): boolean {
-    return this.#claims.isAnyWaiting || this.#bytes >= this.bytesMax
+    return this.#claims.waiting.size > 0 || this.#bytes >= this.bytesMax
   }
 
   claim(length: number): Claim {
-    let isFinishing = false
-    return this.#claims.add({
-      take: (needed, held) => {
-        const hasSpace = this.#bytes < (1 - FINISHING_SHARE) * this.bytesMax
-        if (!hasSpace && !isFinishing && length > SHORT_SHARE * this.bytesMax) {
-          if (this.#finishingBytes >= FINISHING_SHARE * this.bytesMax) return null
-          isFinishing = true
-          this.#finishingBytes += length
-        }
-        const bytes = Math.min(length, STEP_FACTOR * needed)
-        this.#requestBytes += bytes - held
-        this.#bytes += bytes - held
-        return bytes
-      },
-      release: held => {
-        if (isFinishing) this.#finishingBytes -= length
-        this.#requestBytes -= held
-        this.take(-held)
-      },
-    })
+    return new BudgetClaim(this.#claims, length)
+  }
+
+  #takeFor(claim: BudgetClaim, needed: number): number | null {
+    const { length } = claim
+    const hasSpace = this.#bytes < (1 - FINISHING_SHARE) * this.bytesMax
+    if (!hasSpace && !claim.isFinishing && length > SHORT_SHARE * this.bytesMax) {
+      if (this.#finishingBytes >= FINISHING_SHARE * this.bytesMax) return null
+      claim.isFinishing = true
+      this.#finishingBytes += length
+    }
+    const bytes = Math.min(length, STEP_FACTOR * needed)
+    this.#requestBytes += bytes - claim.bytes
+    this.#bytes += bytes - claim.bytes
+    return bytes
+  }
+
+  #release({ length, bytes, isFinishing }: BudgetClaim): void {
+    if (isFinishing) this.#finishingBytes -= length
+    this.#requestBytes -= bytes
+    this.take(-bytes)
   }
 
   /** Takes memory for data that is read for an answer. Resolves when there is some, with a function that gives it back, or all but `kept`. */
@@ -157,28 +175,32 @@ export class RequestMemory {
 export class StrangersMemory {
   #bytes = 0
   readonly #bytesByAddress = new Map<string, number>()
-  readonly #claims = new Claims()
+  readonly #claims = new Claims({
+    take: claim => this.#takeFor(claim),
+    release: claim => this.#release(claim),
+  })
 
   get bytes(): number {
     return this.#bytes
   }
 
-  /** The request is small, so it takes all of its memory with its first byte. */
   claim(length: number, address: string): Claim {
-    return this.#claims.add({
-      take: () => {
-        const ofAddress = this.#bytesByAddress.get(address) ?? 0
-        const isFull = this.#bytes >= STRANGERS_BYTES_MAX || ofAddress >= ADDRESS_BYTES_MAX
-        if (isFull && length > STRANGER_SHORT_BYTES) return null
-        this.#count(length, address)
-        return length
-      },
-      release: held => {
-        this.#count(-held, address)
-        // An address that has used up its share must not hold up the others.
-        if (held > 0) this.#claims.retry({ mayOvertake: true })
-      },
-    })
+    return new BudgetClaim(this.#claims, length, address)
+  }
+
+  /** The request is small, so it takes all of its memory with its first byte. */
+  #takeFor({ length, address }: BudgetClaim): number | null {
+    const ofAddress = this.#bytesByAddress.get(address) ?? 0
+    const isFull = this.#bytes >= STRANGERS_BYTES_MAX || ofAddress >= ADDRESS_BYTES_MAX
+    if (isFull && length > STRANGER_SHORT_BYTES) return null
+    this.#count(length, address)
+    return length
+  }
+
+  #release({ bytes, address }: BudgetClaim): void {
+    this.#count(-bytes, address)
+    // An address that has used up its share must not hold up the others.
+    if (bytes > 0) this.#claims.retry({ mayOvertake: true })
   }
 
   #count(bytes: number, address: string): void {

@@ -86,7 +86,9 @@ export class KafkaApi {
 
   /** `passedOn`: the caller for which another node sends the requests of this client. */
   loginOf(client: Client, passedOn?: Caller): Login {
-    const login = this.#logins.get(client) ?? new Login(client, this.#loginParts, passedOn)
+    const known = this.#logins.get(client)
+    if (known !== undefined) return known
+    const login = new Login(client, this.#loginParts, passedOn)
     this.#logins.set(client, login)
     return login
   }
@@ -183,7 +185,11 @@ export class KafkaApi {
     )
   }
 
-  async #handle({ api, answer }: KafkaHandler, call: KafkaCall, reader: WireReader): Promise<Answer<object>> {
+  #handle(
+    { api, answer }: KafkaHandler,
+    call: KafkaCall,
+    reader: WireReader,
+  ): Answer<object> | Promise<Answer<object>> {
     const { version } = call
     if (version < api.versions.min || version > api.versions.max) return TOO_NEW
     const request = readRequest(reader, api, version)
@@ -198,9 +204,10 @@ export class KafkaApi {
           )
     const { audit } = context.security
     if (!mayChange(api) || !call.access.isOfConnection || !audit.isOn) return answering
-    const response = await answering
-    if (response) auditChanges(audit, call.access, api, request, response)
-    return response
+    return Promise.resolve(answering).then(response => {
+      if (response) auditChanges(audit, call.access, api, request, response)
+      return response
+    })
   }
 
   /** Returns the context in which changes go to the controller in the name of a caller. */

@@ -39,6 +39,7 @@ type Request = {
   readonly turn: Turn
   readonly outcomes: Outcomes
 }
+type Topics = RequestOf<typeof produce>['topics']
 type Wanted = { readonly index: number; readonly records: Buffer | null }
 type Produced = typeof produced
 /** `outcome` null: the batch was refused. */
@@ -70,51 +71,62 @@ const guard: Guard<typeof produce> = async (request, { access, client, image, ve
 export const handleProduce = handler(
   produce,
   guard,
-  async (context, request, { version, client, tookEffect }) => {
+  async (context, { acks, topics, transactionalId, timeoutMs }, { version, client, tookEffect }) => {
     const { broker } = context
-    const { acks, topics, transactionalId } = request
     const capacity = broker.capacity()
     if (capacity !== null) await capacity
 
-    const asked = { acks, transactionalId, version, turn: new Turn(), outcomes: new Outcomes(acks) }
-    const takings: (Taken | Promise<Taken>)[][] = []
-    for (const named of topics) {
-      const some: (Taken | Promise<Taken>)[] = []
-      for (const wanted of named.partitions) {
-        // One batch after the other: each may take 32 MiB while it is open.
-        const judging = judge(context, named, wanted, asked)
-        const judged = judging instanceof Promise ? await judging : judging
-        some.push(
-          'errorCode' in judged
-            ? refused(wanted, judged)
-            : append(context, named, wanted.index, judged, asked),
-        )
-      }
-      takings.push(some)
-    }
-    const taken =
-      transactionalId === null
-        ? (takings as Taken[][])
-        : await Promise.all(takings.map(some => Promise.all(some)))
-
-    if (acks === 0) {
-      const failed = taken.flat().find(({ answer }) => answer.errorCode !== KAFKA_ERRORS.NONE)?.answer
-      if (failed === undefined) return NO_RESPONSE
-      return closeFor(client, failed.errorMessage ?? errorNameOf(failed.errorCode))
-    }
-    for (const [i, named] of topics.entries())
-      for (const [j, one] of taken[i]!.entries()) {
-        const { index, records } = named.partitions[j]!
-        if (one.outcome === null) context.refusedBatches.note(named, index, records, one.answer.errorCode)
-      }
+    const outcomes = new Outcomes(acks)
+    const taken = await take(context, topics, { acks, transactionalId, version, turn: new Turn(), outcomes })
+    if (acks === 0) return withoutAcks(taken, client)
+    noteRefused(context, topics, taken)
     tookEffect()
-    await asked.outcomes.known(context.timeouts, request.timeoutMs)
+    await outcomes.known(context.timeouts, timeoutMs)
     return responseOf(topics, taken, broker.place.image, client.listener)
   },
 )
 
+/** Judges and appends all batches. It is no part of the handler, whose variables stay in memory until the answer. */
+async function take(context: KafkaContext, topics: Topics, request: Request): Promise<Taken[][]> {
+  const takings = topics.map(({ partitions }) => new Array<Taken | Promise<Taken>>(partitions.length))
+  for (let i = 0; i < topics.length; i++) {
+    const named = topics[i]!
+    for (let j = 0; j < named.partitions.length; j++) {
+      const wanted = named.partitions[j]!
+      // One batch after the other: each may take 32 MiB while it is open.
+      const judging = judge(context, named, wanted, request)
+      const judged = judging instanceof Promise ? await judging : judging
+      takings[i]![j] =
+        'errorCode' in judged
+          ? refused(wanted, judged)
+          : append(context, named, wanted.index, judged, request)
+    }
+  }
+  if (request.transactionalId === null) return takings as Taken[][]
+  return Promise.all(takings.map(some => Promise.all(some)))
+}
+
+function withoutAcks(taken: readonly (readonly Taken[])[], client: KafkaCall['client']) {
+  const failed = taken.flat().find(({ outcome }) => outcome === null)?.answer
+  if (failed === undefined) return NO_RESPONSE
+  return closeFor(client, failed.errorMessage ?? errorNameOf(failed.errorCode))
+}
+
+function noteRefused(
+  { refusedBatches }: KafkaContext,
+  topics: Topics,
+  taken: readonly (readonly Taken[])[],
+): void {
+  topics.forEach((named, i) => {
+    named.partitions.forEach(({ index, records }, j) => {
+      const { answer, outcome } = taken[i]![j]!
+      if (outcome === null) refusedBatches.note(named, index, records, answer.errorCode)
+    })
+  })
+}
+
 function responseOf(
-  topics: RequestOf<typeof produce>['topics'],
+  topics: Topics,
   taken: readonly (readonly Taken[])[],
   image: Image,
   listener: string,
