@@ -30,12 +30,12 @@ export class BlockMemory {
   copy(from: number, to: number, length: number): void {
     const { bytes, view } = this
     if (length > LONG_COPY_BYTES && from + length <= to) bytes.copyWithin(to, from, from + length)
-    else if (to - from < 4) for (let i = 0; i < length; i++) bytes[to + i] = bytes[from + i]!
-    else
-      for (let i = 0; i < length; i += 8) {
-        view.setInt32(to + i, view.getInt32(from + i, true), true)
-        view.setInt32(to + i + 4, view.getInt32(from + i + 4, true), true)
-      }
+    else if (to - from < 8) for (let i = 0; i < length; i++) bytes[to + i] = bytes[from + i]!
+    else {
+      // Compiled code makes no BigInt of these. The first word is copied without a test: most copies need no more.
+      view.setBigInt64(to, view.getBigInt64(from, true), true)
+      for (let i = 8; i < length; i += 8) view.setBigInt64(to + i, view.getBigInt64(from + i, true), true)
+    }
   }
 }
 
