@@ -6,7 +6,7 @@ import { nodeDisk } from '../io/node-disk.ts'
 import { nodeWorld } from '../io/node-world.ts'
 import { withHome } from '../io/text-file.ts'
 import { cert } from './certificates/cert-command.ts'
-import { collectBuffersRarely, keepHeapTight } from './heap-flags.ts'
+import { collectBuffersRarely, keepHeapTight, startObjectsYoung } from './heap-flags.ts'
 import { untilResolves } from './listening.ts'
 import { server } from './machine/server-command.ts'
 import { addNodeOptions, nodeSources } from './options/node-flags.ts'
@@ -41,6 +41,7 @@ export function addServerCommands(program: Command): void {
     const { setUpNode } = await import('./node-setup.ts')
     keepHeapTight()
     collectBuffersRarely()
+    startObjectsYoung()
     const { ThreadedRewriter } = await import('./storage/threaded-rewriter.ts')
     const setup = setUpNode('storage', options, nodeWorld)
     await untilResolves(options.host ?? setup.self.host, setup.log)

@@ -44,6 +44,14 @@ export function collectBuffersRarely(): void {
 }
 
 /**
+ * Keeps V8 from making objects in the old heap because earlier ones from the same line lived long. Requests that wait
+ * for a sync teach it that. Their successors then stay until a full collection, with all that they refer to.
+ */
+export function startObjectsYoung(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring')
+}
+
+/**
  * Returns the environment for a node process. Node's pool has four threads by default: the syncs of segments would
  * take them all, and the journal would wait behind those.
  */

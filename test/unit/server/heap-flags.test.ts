@@ -42,6 +42,19 @@ test('a node that is started with the flags does not begin anew', () => {
   assert.equal(starts([...HEAP_FLAGS, dmq, 'metadata', '--help']).length, 1)
 })
 
+test('V8 knows the flags that are set at run time', () => {
+  const script = `
+    import * as flags from '${pathToFileURL(join(import.meta.dirname, '..', '..', '..', 'src', 'server', 'heap-flags.ts'))}'
+    flags.keepHeapTight()
+    flags.collectBuffersRarely()
+    flags.startObjectsYoung()`
+  const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
+    encoding: 'utf8',
+  })
+  assert.equal(status, 0)
+  assert.doesNotMatch(stderr, /unrecognized flag|illegal value/)
+})
+
 test('records that go through buffers do not have the heap collected each time', () => {
   const script = `
     import { PerformanceObserver } from 'node:perf_hooks'
