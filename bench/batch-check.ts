@@ -17,7 +17,7 @@ import {
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { printRuns } from './lib/rows.ts'
-import { inWarmTurns } from './lib/warm-turns.ts'
+import { inWarmTurns, WARMING } from './lib/warm-turns.ts'
 
 const values = benchOptions('batch-check', 'What does the check of produced batches cost?', {
   brokers: [1, 'of each, and copies of each record'],
@@ -27,6 +27,7 @@ const values = benchOptions('batch-check', 'What does the check of produced batc
   seconds: [2, 'of each measurement'],
   rounds: [3, 'measurements of each; the median counts'],
   only: ['', 'titles of the tables to print, with commas between them'],
+  warming: WARMING,
   beside: BESIDE,
 })
 const SCANS = 5_000
@@ -50,7 +51,7 @@ async function scanUs(load: Load): Promise<number> {
 async function compare(title: string, targets: readonly Target[], load: Load): Promise<void> {
   const runs = await inWarmTurns(
     targets,
-    values.rounds,
+    values,
     target =>
       writeLightly(
         target,

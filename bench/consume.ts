@@ -11,7 +11,7 @@ import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
 import { SECURE_TITLE } from './lib/secure-targets.ts'
-import { type Cost, inWarmTurns } from './lib/warm-turns.ts'
+import { type Cost, inWarmTurns, WARMING } from './lib/warm-turns.ts'
 
 const values = benchOptions('consume', 'How fast is a topic read from its start, beside Apache Kafka?', {
   brokers: [3, 'of each, and copies of each record'],
@@ -21,6 +21,7 @@ const values = benchOptions('consume', 'How fast is a topic read from its start,
   readers: [4, 'that each read all of it'],
   seconds: [4, 'of each measurement, at least'],
   rounds: [3, 'measurements of each; the median counts'],
+  warming: WARMING,
   beside: BESIDE,
   only: ['', 'tls or plain'],
 })
@@ -52,7 +53,7 @@ if (values.only !== 'plain')
     printRuns(
       `from memory, with ${SECURE_TITLE}`,
       targets,
-      await inWarmTurns(targets, values.rounds, readFromMemory, figuresOf),
+      await inWarmTurns(targets, values, readFromMemory, figuresOf),
     )
   })
 if (values.only !== 'tls')
@@ -61,7 +62,7 @@ if (values.only !== 'tls')
     const targets = withDefaults(all)
     for (const target of targets) await fill(target)
     const { folder } = targets[0]!
-    const warm = await inWarmTurns(targets, values.rounds, readFromMemory, figuresOf)
+    const warm = await inWarmTurns(targets, values, readFromMemory, figuresOf)
     printRuns('from memory', targets, warm, { sendfile: { 'server us/MB': sendfileUs(folder) } })
     if (process.getuid?.() !== 0)
       return console.log('\nfrom the disk: skipped, since only root can empty the cache')

@@ -100,26 +100,18 @@ await withTargets({ brokers: values.brokers, partitions: 1 }, async targets => {
         AbortSignal.timeout(1_000 * values.seconds),
       ),
     ])
-  await inWarmTurns(plain, 0, busily, () => ({}))
-  printRuns('without load', targets, await inWarmTurns(targets, values.rounds, latenciesOf, figuresOf))
-  printRuns(
-    `beside ${values.load} MB/s`,
-    plain,
-    await inWarmTurns(plain, values.rounds, underLoad, figuresOf),
-  )
+  await inWarmTurns(plain, { rounds: 0 }, busily, () => ({}))
+  printRuns('without load', targets, await inWarmTurns(targets, values, latenciesOf, figuresOf))
+  printRuns(`beside ${values.load} MB/s`, plain, await inWarmTurns(plain, values, underLoad, figuresOf))
 
   const wide = plain.map(target => ({ ...target, topic: 'wide' }))
   for (const target of wide)
     await createTopic(target, { brokers: values.brokers, partitions: values.brokers * WIDE_PARTITIONS })
   await inWarmTurns(
     wide,
-    0,
+    { rounds: 0 },
     target => latenciesOf(target, 500),
     () => ({}),
   )
-  printRuns(
-    `${WIDE_PARTITIONS} partitions`,
-    wide,
-    await inWarmTurns(wide, values.rounds, latenciesOf, figuresOf),
-  )
+  printRuns(`${WIDE_PARTITIONS} partitions`, wide, await inWarmTurns(wide, values, latenciesOf, figuresOf))
 })

@@ -24,7 +24,7 @@ import { REAL_PRODUCERS, type RealProducer } from './lib/real-producers.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
 import { SECURE_TITLE } from './lib/secure-targets.ts'
 import { percentile } from './lib/stats.ts'
-import { type Cost, inWarmTurns } from './lib/warm-turns.ts'
+import { type Cost, inWarmTurns, WARMING } from './lib/warm-turns.ts'
 
 const values = benchOptions(
   'produce',
@@ -37,6 +37,7 @@ const values = benchOptions(
     rounds: [3, 'measurements of each; the median counts'],
     records: [300_000, 'that a real client writes in each measurement'],
     only: ['', 'parts of the titles of the tables to print, with commas between them'],
+    warming: WARMING,
     beside: BESIDE,
   },
 )
@@ -55,7 +56,7 @@ function ratesOf(records: number, { seconds, flushSeconds, serverUs }: Cost): Fi
 async function compare(title: string, targets: readonly Target[], load: Load): Promise<void> {
   const runs = await inWarmTurns(
     targets,
-    values.rounds,
+    values,
     target => writeLightly(target, load, AbortSignal.timeout(1_000 * values.seconds)),
     ({ records, waitsMs, outOfOrder }, cost) => ({
       ...ratesOf(records, cost),
@@ -73,7 +74,7 @@ async function compare(title: string, targets: readonly Target[], load: Load): P
 async function compareReal(title: string, targets: readonly Target[], produce: RealProducer): Promise<void> {
   const runs = await inWarmTurns(
     targets,
-    values.rounds,
+    values,
     target => produce(target, values.records),
     (seconds, cost) => ratesOf(values.records, { ...cost, seconds }),
   )

@@ -9,9 +9,14 @@ import type { Figures } from './rows.ts'
 
 /** Java is warm when its compiler takes less than this share of the processor time. */
 const JIT_SHARE_MAX = 0.06
-const WARMING_ROUNDS_MAX = 40
+/** V8's compiler cannot be told from its collector, so every cluster first works for this time. */
+const FIRST_WARMING_MS = 6_000
+/** The option that limits the wait for Java. */
+export const WARMING = [120, 'seconds for which Kafka is warmed up for a table, at most'] as const
 /** One measurement can write this much, and Kafka fills a disk to its last byte. */
 const FREE_BYTES_MIN = 12e9
+
+const warmed = new WeakSet<Target['servers']>()
 
 /** What a measurement has cost. */
 export type Cost = {
@@ -49,7 +54,7 @@ function diskBytesOf({ servers }: Target): number {
  */
 export async function inWarmTurns<T>(
   targets: readonly Target[],
-  rounds: number,
+  { rounds, warming = WARMING[0] }: { readonly rounds: number; readonly warming?: number },
   work: (target: Target) => Promise<T>,
   figuresOf: (result: T, cost: Cost) => Figures,
 ): Promise<Figures[][]> {
@@ -87,12 +92,14 @@ export async function inWarmTurns<T>(
     }
   }
 
-  for (const target of targets)
-    for (
-      let round = 1;
-      (await measure(target))['JIT %']! > 100 * JIT_SHARE_MAX && round < WARMING_ROUNDS_MAX;
-      round++
-    );
+  for (const target of targets) {
+    const [began, msMin] = [performance.now(), warmed.has(target.servers) ? 0 : FIRST_WARMING_MS]
+    warmed.add(target.servers)
+    for (let isWarm = false; !isWarm; ) {
+      const isCompiling = (await measure(target))['JIT %']! > 100 * JIT_SHARE_MAX
+      isWarm = performance.now() - began >= (isCompiling ? 1_000 * warming : msMin)
+    }
+  }
   const runs = targets.map((): Figures[] => [])
   for (let round = 0; round < rounds; round++)
     for (const [i, target] of targets.entries()) runs[i]!.push(await measure(target))
