@@ -69,7 +69,7 @@ export type BrokerProcessParts = {
 }
 
 // A run fails if anybody reads memory that was given back.
-pool.limits = { pieceBytesMin: 64, idleBytesMax: 64 * 1024, sharedBytesMax: 16 * 1024, spoils: true }
+pool.limits = { pieceBytesMin: 64, idleBytesMax: 64 * 1024, spoils: true }
 
 export const DELETE_PATH = '/delete-records'
 export const FREE_BYTES_MIN = 1_000_000

@@ -5,15 +5,11 @@ export type PoolLimits = {
   readonly pieceBytesMin: number
   /** Memory that nobody uses is freed above this amount. */
   readonly idleBytesMax: number
-  /** Slabs of so many bytes together may be kept for small parts of them. Further parts are copied. */
-  readonly sharedBytesMax: number
   /** True: memory is filled with rubbish when it comes back. A test then fails if anybody still reads it. */
   readonly spoils: boolean
 }
 
-/** `share`: the bytes with which the slab counts against {@link PoolLimits.sharedBytesMax}. */
-type Slab = { readonly memory: ArrayBuffer; users: number; readonly share: Share }
-type Share = { bytes: number }
+type Slab = { readonly memory: ArrayBuffer; users: number }
 
 /** The idle slabs of one size. `askedAt`: when one was taken last, by the count of all takings. */
 type Shelf = { readonly slabs: Slab[]; askedAt: number }
@@ -30,17 +26,10 @@ const RUBBISH = 0xdb
  * connection, the tail of a log, the journal, and a {@link Loan}. All others get copies.
  */
 export class MemoryPool {
-  limits: PoolLimits = {
-    pieceBytesMin: 4 * 1024,
-    idleBytesMax: 32 * 1024 * 1024,
-    sharedBytesMax: 0,
-    spoils: false,
-  }
+  limits: PoolLimits = { pieceBytesMin: 4 * 1024, idleBytesMax: 32 * 1024 * 1024, spoils: false }
   readonly #slabs = new WeakMap<ArrayBufferLike, Slab>()
   readonly #shelves = new Map<number, Shelf>()
-  readonly #collected = new FinalizationRegistry<Share>(share => this.#unshare(share))
   #idleBytes = 0
-  #sharedBytes = 0
   #takings = 0
 
   get idleBytes(): number {
@@ -55,8 +44,7 @@ export class MemoryPool {
     shelf.askedAt = ++this.#takings
     let slab = shelf.slabs.pop()
     if (slab === undefined) {
-      slab = { memory: Buffer.allocUnsafeSlow(size).buffer as ArrayBuffer, users: 0, share: { bytes: 0 } }
-      this.#collected.register(slab, slab.share)
+      slab = { memory: Buffer.allocUnsafeSlow(size).buffer as ArrayBuffer, users: 0 }
       this.#slabs.set(slab.memory, slab)
     } else this.#idleBytes -= size
     slab.users = 1
@@ -73,38 +61,21 @@ export class MemoryPool {
     const slab = this.#slabs.get(bytes.buffer)
     if (slab === undefined || --slab.users > 0) return
     assert(slab.users === 0, 'memory is released once by each of its users')
-    this.#unshare(slab.share)
     if (this.limits.spoils) new Uint8Array(slab.memory).fill(RUBBISH)
     this.#shelfOf(slab.memory.byteLength).slabs.push(slab)
     this.#idleBytes += slab.memory.byteLength
     while (this.#idleBytes > this.limits.idleBytesMax) this.#freeOne()
   }
 
-  /** Returns the same bytes, held for the caller. A small part keeps all memory around it, so beyond a limit it is copied. */
+  /** Returns the same bytes, held for the caller. A small part is copied: it would keep all memory around it. */
   kept(part: Buffer): Buffer {
-    if (part.length >= LARGE_BYTES || 2 * part.length >= part.buffer.byteLength || this.#shares(part)) {
+    if (part.length >= LARGE_BYTES || 2 * part.length >= part.buffer.byteLength) {
       this.hold(part)
       return part
     }
     const copy = this.take(part.length)
     copy.set(part)
     return copy
-  }
-
-  /** Returns whether the slab of this part may be kept for it. */
-  #shares({ buffer, length }: Buffer): boolean {
-    const share = length < this.limits.pieceBytesMin ? undefined : this.#slabs.get(buffer)?.share
-    if (share === undefined) return false
-    if (share.bytes === 0 && this.#sharedBytes + buffer.byteLength <= this.limits.sharedBytesMax) {
-      share.bytes = buffer.byteLength
-      this.#sharedBytes += share.bytes
-    }
-    return share.bytes > 0
-  }
-
-  #unshare(share: Share): void {
-    this.#sharedBytes -= share.bytes
-    share.bytes = 0
   }
 
   /** Returns the same bytes in memory that the caller need not release. */

@@ -19,8 +19,6 @@ export type MemoryBudgets = {
   readonly requestBytes: number
   /** Memory that waits to be used again. */
   readonly idleBytes: number
-  /** Requests that are answered, and stay in memory so that their batches need no copy. */
-  readonly sharedBytes: number
   /** Partitions in all fetch sessions. */
   readonly fetchedPartitions: number
   /** Groups, and as many transactional ids. */
@@ -54,7 +52,6 @@ export function budgetsOf(memoryBytes: number): MemoryBudgets {
     keyBytes: share(112 * MIB, 2048 * MIB),
     requestBytes: share(96 * MIB, 2048 * MIB),
     idleBytes: share(32 * MIB, 256 * MIB),
-    sharedBytes: share(32 * MIB, 256 * MIB),
     fetchedPartitions: share(50_000, 1_000_000),
     coordinatedMax: share(50_000, 1_000_000),
     schemaBytes: share(64 * MIB, 1024 * MIB),

@@ -118,7 +118,6 @@ export async function startStorageServer(
   pool.limits = {
     ...pool.limits,
     idleBytesMax: budgets.idleBytes,
-    sharedBytesMax: budgets.sharedBytes,
     spoils: pool.limits.spoils || options.spoilsMemory === 'true',
   }
   const limits = { ...budgets.records, openFilesMax: openFilesMax() }

@@ -2,10 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MemoryPool } from '../../../src/base/memory-pool.ts'
 
-function spoiling(idleBytesMax = 1_000_000, sharedBytesMax = 0): MemoryPool {
-  return Object.assign(new MemoryPool(), {
-    limits: { pieceBytesMin: 1_000, idleBytesMax, sharedBytesMax, spoils: true },
-  })
+function spoiling(idleBytesMax = 1_000_000): MemoryPool {
+  return Object.assign(new MemoryPool(), { limits: { pieceBytesMin: 1_000, idleBytesMax, spoils: true } })
 }
 
 test('memory is used again when its last user has released it, and not before', () => {
@@ -25,21 +23,6 @@ test('a small part is kept as a copy, and so is what leaves the pool', () => {
   const [small, out] = [memory.kept(whole.subarray(0, 2_000)), memory.copyOut(whole)]
   memory.release(whole)
   assert.deepEqual([small[0], out[0], memory.idleBytes >= 50_000], [1, 1, true])
-})
-
-test('small parts share the memory around them up to a limit, in which each slab counts once and until it returns', () => {
-  const memory = spoiling(1_000_000, 120_000)
-  const [first, second, third] = [1, 2, 3].map(() => memory.take(50_000)) as [Buffer, Buffer, Buffer]
-  const isShared = (whole: Buffer, bytes = 2_000) =>
-    memory.kept(whole.subarray(0, bytes)).buffer === whole.buffer
-  assert.deepEqual(
-    [isShared(first, 999), isShared(first), isShared(second), isShared(third), isShared(first)],
-    [false, true, true, false, true],
-  )
-  memory.release(second)
-  assert.equal(isShared(third), false)
-  memory.release(second)
-  assert.equal(isShared(third), true)
 })
 
 test('idle memory has a limit, and the size that nobody asks for goes first', () => {
