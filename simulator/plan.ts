@@ -43,6 +43,8 @@ export type Plan = {
   readonly minorityStaysDown: boolean
   /** Set when nodes start sometimes with the oldest protocol, sometimes with the newest, as in an upgrade that takes long, or is undone. */
   readonly mixedReleases: boolean
+  /** Set when nodes join by themselves: the silence after which a disk is replaced. */
+  readonly replaceDelayMs?: number
 }
 
 const LAGGARDS: { faults: FaultKind[] } = {

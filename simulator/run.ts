@@ -150,7 +150,7 @@ export class Run {
     this.nemesis.start()
     await this.advance(this.timeline.now + this.plan.chaosMs)
     await new Liveness(this).play()
-    this.#checkHistory()
+    this.checkHistory()
   }
 
   protected async found(): Promise<void> {
@@ -218,7 +218,7 @@ export class Run {
     this.nemesis.machines.startLater(machine, 10 + this.chance.exponential(meanMs))
   }
 
-  #checkHistory(): void {
+  protected checkHistory(): void {
     const { keys, undecided } = this.history.checkLinearizability()
     this.coverage.add('keysChecked', keys - undecided)
     this.coverage.add('keysUndecided', undecided)

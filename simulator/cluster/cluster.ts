@@ -179,12 +179,18 @@ export class Cluster {
   }
 
   #raftOptions(machine: Machine): RaftOptions & SnapshotOptions {
+    const { replaceDelayMs } = this.plan
     return {
       ...this.plan.raft,
+      ...(replaceDelayMs !== undefined && { autoJoin: { ...addressOf(machine.id), replaceDelayMs } }),
+      ...(machine.holdsRecords && { heldClusterId: this.recorded!.clusterId }),
       id: machine.id,
       uuid: machine.drive.uuid,
       configuredVoters: this.#configured(machine),
-      newClusterId: this.#newClusterIds.get(machine.id)!,
+      newClusterId:
+        machine.drives.length > 1 && replaceDelayMs !== undefined
+          ? machine.drive.uuid
+          : this.#newClusterIds.get(machine.id)!,
       random: machine.chance.fork().fraction,
     }
   }
@@ -196,7 +202,8 @@ export class Cluster {
   }
 
   /** Returns the ids in the operator's configuration file: the members as of now, and the node itself. */
-  #configured({ id }: Machine): number[] {
+  #configured({ id, voters }: Machine): number[] {
+    if (voters !== null) return [...voters]
     const members = membersOf(this.recorded).map(member => member.id)
     const known = members.length === 0 ? this.ids.slice(0, this.plan.voters) : members
     return [...new Set([...known, id])].sort((a, b) => a - b)

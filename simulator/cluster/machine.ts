@@ -15,6 +15,10 @@ export class Machine {
   process: MetadataProcess | null = null
   /** Set when a node is to run here. */
   inService = true
+  /** Its list of voters. Null: the operator keeps it up to date. */
+  voters: readonly number[] | null = null
+  /** Set when it has records of the cluster beside its drive. */
+  holdsRecords = false
   /** The machine is kept down until this time. */
   downUntil = 0
 

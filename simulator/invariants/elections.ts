@@ -13,6 +13,8 @@ export class ElectionInvariants {
   /** State that each process reported last. */
   readonly #before = new WeakMap<object, { term: number; commit: number; applied: number; role: string }>()
   readonly #leading = new Map<DurableLog, number>()
+  /** The disk of each term's leader. A node may have two. */
+  readonly #leaderDisks = new Map<number, string>()
   #changes = 0
 
   constructor(ledger: Ledger, commits: CommitInvariants, configurations: ConfigurationInvariants) {
@@ -54,6 +56,8 @@ export class ElectionInvariants {
     }
 
     if (known === undefined) this.#elected(look)
+    if (this.#leaderDisks.get(term) !== status.uuid)
+      violated('I1', `two disks of node ${id} lead term ${term}`)
     if (before?.role === 'LEADER' && before.term === term && commit > before.commit) this.#commitsItsOwn(look)
     this.#leading.set(log, term)
   }
@@ -65,6 +69,7 @@ export class ElectionInvariants {
       log,
     } = look
     this.#ledger.leaders.set(term, id)
+    this.#leaderDisks.set(term, look.status.uuid)
     this.#changes += 1
 
     const needed = this.#ledger.committedBefore(term)

@@ -30,6 +30,8 @@ export class ProgressInvariants {
   /** I14, and more: entries that count as matched are on the follower's device, and are the same there. */
   #match({ status, log }: Look, member: VoterStatus): void {
     const { id, uuid } = member
+    // A leader sends nothing to the other disk of its own node.
+    if (id === status.id && uuid !== status.uuid) return
     const match = member.match ?? 0
     const next = member.next ?? 0
     if (match < 0 || match >= next || next > status.last.index + 1)
@@ -58,9 +60,9 @@ export class ProgressInvariants {
 
   /** I18: the commit rule was called everywhere it must be. */
   #commitsWhatItMay({ process, status, log }: Look): void {
-    const matches = new Map(status.voters.map(({ id, match }) => [id, match ?? 0]))
+    const matches = new Map(status.voters.map(({ uuid, match }) => [uuid, match ?? 0]))
     const configuration = process.node!.consensus.configuration!
-    const held = reachedByQuorum(configuration, ({ id }) => matches.get(id)!)
+    const held = reachedByQuorum(configuration, ({ uuid }) => matches.get(uuid)!)
     if (held > status.commit && log.at(held)?.term === status.term)
       violated('I18', `leader ${status.id} could commit entry ${held}, and is at ${status.commit}`)
   }
@@ -72,9 +74,9 @@ export class ProgressInvariants {
     const disturbedAt = Math.max(process.life.resumedAt, process.machine.clock.driftedAt)
     if (this.#cluster.timeline.now - disturbedAt < 4 * limitMs) return
     const live = status.voters
-      .filter(({ contactAgeMs }) => (contactAgeMs ?? 0) <= limitMs)
-      .map(({ id }) => id)
-    if (!isQuorum(process.node!.consensus.configuration!, ({ id }) => live.includes(id)))
+      .filter(({ contactAgeMs }) => contactAgeMs !== null && contactAgeMs <= limitMs)
+      .map(({ uuid }) => uuid)
+    if (!isQuorum(process.node!.consensus.configuration!, ({ uuid }) => live.includes(uuid)))
       violated('T32', `leader ${status.id} hears ${live.join(', ')} only, and leads on`)
   }
 

@@ -6,6 +6,7 @@ import { COPIES_BUGS } from './copies.ts'
 import { DURABILITY_BUGS } from './durability.ts'
 import { ELECTIONS_BUGS } from './elections.ts'
 import { IDENTITY_BUGS } from './identity.ts'
+import { JOINS_BUGS } from './joins.ts'
 import { MEMBERSHIP_BUGS } from './membership.ts'
 import type { Mutation } from './mutation.ts'
 import { QUEUES_BUGS } from './queues.ts'
@@ -27,6 +28,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...SNAPSHOTS_BUGS,
   ...IDENTITY_BUGS,
   ...MEMBERSHIP_BUGS,
+  ...JOINS_BUGS,
   ...BROKERS_BUGS,
   ...CLIENTS_BUGS,
   ...COPIES_BUGS,

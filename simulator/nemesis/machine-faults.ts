@@ -269,6 +269,8 @@ export class MachineFaults {
   /** Puts back the drive that the cluster counts on, whichever that is by now. */
   restoreDrive(machine: Machine): void {
     const { cluster, trace } = this.#parts
+    // Nodes that join by themselves must do with the drives that they have.
+    if (cluster.plan.replaceDelayMs !== undefined) return
     const right = cluster.recorded === null ? machine.drives[0]! : cluster.countedDrive(machine)
     if (right === machine.drive) return
     cluster.kill(machine)

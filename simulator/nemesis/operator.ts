@@ -226,7 +226,7 @@ export class Operator {
 }
 
 /** Returns the configuration that the leader would append. */
-function outcomeOf(change: MemberChange, now: Configuration): Configuration {
+export function outcomeOf(change: MemberChange, now: Configuration): Configuration {
   switch (change.kind) {
     case 'addLearner':
       return { ...now, index: LATER, learners: [...now.learners, change.learner] }

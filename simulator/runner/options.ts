@@ -36,6 +36,7 @@ Usage: npm run simulate -- [OPTION ...]
   --schemas      storage nodes, each of which registers, deletes and reads schemas
   --queues       clients, and queues with workers of both kinds, dead letters, schedules and resets
   --hosts        storage nodes that share three machines; best with --brokers 6
+  --joins        metadata nodes that join by themselves: disks are lost and return, and the quorum grows
   --trace        tell the run, one line per event, with virtual time
   --workers W    processes (default: one for each core)
   --keep-going   do not stop at the first failure
@@ -77,6 +78,7 @@ function parse(args: readonly string[]) {
       schemas: flag,
       queues: flag,
       hosts: flag,
+      joins: flag,
       workers: text,
       trace: flag,
       'keep-going': flag,
@@ -92,7 +94,9 @@ function checked(values: ReturnType<typeof parse>): Options {
   const standard = minutes > 0 ? Number.POSITIVE_INFINITY : seed === null ? 100 : 1
   const brokers = number('brokers', values.brokers, 2, 9)
   for (const name of ['clients', ...SCENARIO_NAMES] as const)
-    if (values[name] && (brokers ?? 0) < 3) throw new Error(`--${name} wants --brokers 3 or more`)
+    if (name !== 'joins' && values[name] && (brokers ?? 0) < 3)
+      throw new Error(`--${name} wants --brokers 3 or more`)
+  if (values.joins && brokers !== null) throw new Error('--joins runs without --brokers')
 
   return {
     seed: seed ?? Math.floor(Math.random() * 1e9),

@@ -2,6 +2,7 @@ import { runBrokerSeed } from '../brokers/run.ts'
 import { runClientsSeed } from '../clients/run.ts'
 import { runCopiesSeed } from '../copies/run.ts'
 import { runHostsSeed } from '../hosts/run.ts'
+import { runJoinsSeed } from '../joins/run.ts'
 import { runQueuesSeed } from '../queues/run.ts'
 import { type RunResult, runSeed } from '../run.ts'
 import type { Scenario } from '../scenarios.ts'
@@ -12,7 +13,7 @@ const RUNS = {
   schemas: runSchemasSeed,
   queues: runQueuesSeed,
   hosts: runHostsSeed,
-} satisfies Record<Scenario, unknown>
+} satisfies Record<Exclude<Scenario, 'joins'>, unknown>
 
 /** One run, as the options describe it. */
 export type Task = {
@@ -26,6 +27,7 @@ export type Task = {
 
 export function runTask(task: Task, write: ((line: string) => void) | null): Promise<RunResult> {
   const { brokers, clients, scenario } = task
+  if (scenario === 'joins') return runJoinsSeed({ ...task, write })
   if (brokers === null) return runSeed({ ...task, write })
   if (scenario !== null) return RUNS[scenario]({ ...task, brokers, write })
   return (clients ? runClientsSeed : runBrokerSeed)({ ...task, brokers, write })

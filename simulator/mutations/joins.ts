@@ -1,0 +1,50 @@
+import { type Mutation, mutation } from './mutation.ts'
+
+const NEWCOMERS = 'src/raft/newcomers.ts'
+const FOUNDING = 'src/raft/founding.ts'
+
+/** Bugs in how voters join by themselves. */
+export const JOINS_BUGS: readonly Mutation[] = [
+  mutation(
+    'a disk is replaced though it was heard lately',
+    'JOINS',
+    NEWCOMERS,
+    'progress.seenAt = now',
+    'void now',
+  ),
+  mutation(
+    'a node at another address replaces a voter',
+    'JOINS',
+    NEWCOMERS,
+    'request.ticket === newcomer.ticket',
+    'true',
+  ),
+  mutation(
+    'a removed voter returns with an empty disk',
+    'JOINS',
+    NEWCOMERS,
+    'wasMember || configuration!.removed?.includes(id)',
+    'wasMember',
+  ),
+  mutation(
+    'what the new disk acknowledges counts for the old one',
+    'JOINS',
+    'src/raft/replication.ts',
+    '(progress.of(id, uuid)?.match ?? 0)',
+    'Math.max(0, ...[...progress].filter(one => one.id === id).map(one => one.match))',
+  ),
+  mutation(
+    'an old disk is never told that it was replaced',
+    'JOINS',
+    'src/raft/joining.ts',
+    'if (reply.isReplaced && core.clusterId !== null)',
+    'if (core.clusterId === "")',
+  ),
+  mutation(
+    'a machine that holds records founds a cluster',
+    'JOINS',
+    FOUNDING,
+    'core.options.heldClusterId !== undefined || core.now',
+    'core.now',
+  ),
+].map(bug => ({ ...bug, scenario: 'joins' }))
