@@ -100,7 +100,7 @@ test(
       await stop(1)
       start(1, 3)
       await inSync(1)
-      await says(/can do without any one server/)
+      await says(/^Everything is served.\n$/)
     })
 
     await t.test(

@@ -3,6 +3,7 @@ import { timeText } from '../../base/time-text.ts'
 import type { FindingsView, FindingView } from '../../protocol/rest/history-schemas.ts'
 import { requestOf } from '../../protocol/rest/request.ts'
 import * as routes from '../../protocol/rest/routes.ts'
+import type { ServersView } from '../../protocol/rest/server-schemas.ts'
 import type { Operation } from '../../security/acl.ts'
 import { CLUSTER_NAME } from '../../security/acl.ts'
 import { typedName, wholeNumber, withName } from '../arguments.ts'
@@ -32,8 +33,11 @@ export function explain(program: Command): void {
       await inSession(command, async session => {
         const view = await session.client.call(routes.explainCluster)
         const { verdict, findings, servers } = view
-        const spare = servers === undefined ? [] : [`${servers.verdict}.`, servers.advice ?? '']
-        const parts = [`${verdict}.`, findingsText(findings), spare.join('\n').trim()]
+        const parts = [
+          `${verdict}.`,
+          findingsText(findings),
+          servers === undefined ? '' : serversText(servers),
+        ]
         session.print(view, () => parts.filter(part => part !== '').join('\n\n'))
       })
     })
@@ -115,6 +119,12 @@ async function access(
   await inSession(command, async session => {
     show(session, await session.client.call(routes.explainAccess, { params, query }))
   })
+}
+
+/** Says nothing where there is no news: any server may be lost, or there is only one. */
+function serversText({ verdict, servers, advice }: ServersView): string {
+  const isNews = servers.length > 1 && servers.some(({ canStop }) => !canStop)
+  return [...(isNews ? [`${verdict}.`] : []), ...(advice === null ? [] : [advice])].join('\n')
 }
 
 function show({ print }: Session, view: FindingsView): void {

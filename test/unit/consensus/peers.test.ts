@@ -359,3 +359,16 @@ test('a node that is reached, and has no stream to this one, does not find it', 
   bench.to(3).events.closed('reset', false)
   assert.deepEqual(bench.peers.oneWay(), [2])
 })
+
+test('a ticket goes only to the address of its node, and never on a stream that somebody has opened in its name', () => {
+  const bench = new Bench()
+  const { sent } = bench.streamOpened(2, 3)
+  const reply = (ticket: number) =>
+    bench.peers.send({
+      ...{ from: 1, to: 2, clusterId: 'c', recoveryEpoch: 0, fromUuid: 'one', toUuid: 'new' },
+      message: { type: 'joinReply', ticket, committed: { index: 1, term: 1 }, isReplaced: false, why: '' },
+    })
+  assert.deepEqual([reply(7), reply(0), sent.length], [false, true, 1])
+  const dialled = bench.open(2, 3)
+  assert.deepEqual([reply(7), dialled.sent.length, sent.length], [true, 1, 1])
+})
