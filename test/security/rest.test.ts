@@ -106,7 +106,13 @@ describe('logins and rights over REST', () => {
     return [...new Set(served)].sort()
   }
 
-  const PROBES = ['GET /health/in-sync', 'GET /health/live', 'GET /health/ready', 'GET /raft/newcomer']
+  const PROBES = [
+    'GET /health/in-sync',
+    'GET /health/live',
+    'GET /health/ready',
+    'GET /health/voter',
+    'GET /raft/newcomer',
+  ]
   const SIGN_ON = ['GET', 'POST/browser', 'POST/browser/token', 'POST/device', 'POST/device/token'].map(
     route => route.replace(/^\w+/, '$& /metadata/security/sso'),
   )
