@@ -69,6 +69,7 @@ export type FindingCode =
   | 'VOTER_AWAY'
   | 'VOTER_MISSING'
   | 'VOTER_JOINS'
+  | 'VOTERS_OUTDATED'
   | 'DIVERGED'
   | 'NO_BROKER'
 

@@ -19,6 +19,11 @@ export function missingVoters(
   const spare = Math.floor((count - 1) / 2)
   const margin =
     spare > 0 ? `${spare} may fail` : `if ${count === 1 ? 'it' : 'one'} fails, nothing can be changed`
+  if (configured.length === 1 && count > 2) {
+    const what = `metadata node ${configured[0]!.id} knows only of itself: without its disk it could found a second cluster`
+    const remedy = `restart it with all ${count} voters in --voters or services.json`
+    return [finding('VOTERS_OUTDATED', what, { remedy })]
+  }
   if (count >= configured.length) {
     const remedy = 'start a third metadata node, and run dmq quorum add'
     return count === 2 ? [finding('VOTER_MISSING', `the quorum has 2 voters: ${margin}`, { remedy })] : []

@@ -203,5 +203,6 @@ test('a quorum with fewer voters than are configured is at risk, and so is one o
   assert.match(findings[0]!.remedy!, /dmq quorum add 2 --url http:\/\/host2:9091/)
   assert.match(withVoters([1, 2, 3], [1, 2, 3, 4, 5]).findings[0]!.what, /only 3 voters of 5: 1 may fail/)
   assert.equal(withVoters([1, 2], [1, 2]).verdict, 'Everything is served, but the quorum has 2 voters')
+  assert.match(withVoters([1, 2, 3], [1]).verdict, /but metadata node 1 knows only of itself$/)
   assert.deepEqual([withVoters([1, 2, 4], [1, 2, 3]).state, withVoters([1], [1]).state], ['SERVED', 'SERVED'])
 })
