@@ -132,6 +132,8 @@ async function startTheirs(
       `transaction.state.log.replication.factor=${Math.min(3, brokers)}`,
       `transaction.state.log.min.isr=${Math.min(2, brokers)}`,
       'log.segment.delete.delay.ms=1000',
+      // With its default of 50, most of 2,000 clients that connect at once wait for the system to try again.
+      'socket.listen.backlog.size=4096',
       ...(securing?.kafkaLines ?? []),
     ],
     id => securing?.kafkaListeners(more[id - 1]!, more[brokers + id - 1]!) ?? [],
