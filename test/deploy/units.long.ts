@@ -9,10 +9,13 @@ import { tool } from './tools.ts'
 
 const deploy = (name: string): string => join(root, 'deploy', name)
 
-test('systemd finds nothing wrong with the unit, and with the commands of the manual it makes a secure cluster of three machines', async () => {
+test('the unit: systemd finds nothing wrong with it, and it has no specifier that systemd 247 lacks', () => {
   const verified = spawnSync('systemd-analyze', ['verify', deploy('dmq.service')], { encoding: 'utf8' })
   assert.deepEqual([verified.status, verified.stdout, verified.stderr], [0, '', ''])
+  assert.deepEqual(new Set(readFileSync(deploy('dmq.service'), 'utf8').match(/%./g)), new Set(['%%', '%S']))
+})
 
+test('the deploy page: its commands make a secure cluster of three machines without systemd', async () => {
   await using network = new Network(4)
   const { folder } = network
   symlinkSync(main, join(folder, 'dmq'))
@@ -28,15 +31,15 @@ test('systemd finds nothing wrong with the unit, and with the commands of the ma
 
   const unit = readFileSync(deploy('dmq.service'), 'utf8')
   assert.deepEqual(
-    unit.match(/(?<=^LoadCredential=)[^:]+/gm)!.sort(),
+    unit.match(/(?<=^AssertFileNotEmpty=\/etc\/dmq\/).+/gm)!.sort(),
     readdirSync(join(folder, 'certs', 'host1')).sort(),
   )
-  const line = /^ExecStart=(.*)/m.exec(unit)![1]!
+  const line = lineOf('dmq server')
   const servers = [0, 1, 2].map(i => {
     const host = `host${i + 1}`
     network.name([host, i])
-    const command = line.replace('%S', `${folder}/${i}`).replace('%d', `${folder}/certs/${host}`)
-    return network.run(i, host, command.split(' '), { ...env, DMQ_VOTERS: 'host1,host2,host3' })
+    const command = line.replace('/var/lib', `${folder}/${i}`).replace('/etc/dmq', `${folder}/certs/${host}`)
+    return network.run(i, host, command.split(' '), env)
   })
   for (const [i, server] of servers.entries()) await network.answers(i, 8081, '/health/in-sync', server)
 
