@@ -19,7 +19,8 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
       ? 'Set the clock of this machine, or of the node.'
       : 'Give the key of this cluster with --cluster-key-file or CLUSTER_KEY_FILE.'
   },
-  TLS_REQUIRED: () => 'Run dmq login with --ca-file.',
+  TLS_REQUIRED: () =>
+    'Run dmq login with --ca-file. On a server, give its certificates instead: --tls-dir /etc/dmq.',
   WOULD_CUT_OFF: () => 'Mend that and wait a minute, or add --force.',
   NOT_CONTROLLER: () => 'Can it be reached from here? -b names the nodes to ask.',
 }

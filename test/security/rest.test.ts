@@ -608,7 +608,7 @@ describe('logins and rights over REST', () => {
       assert.equal(code, 0, err)
       return out
     }
-    assert.match((await cluster.dmq(['topic', 'list'])).err, /TLS_REQUIRED.*dmq login/)
+    assert.match((await cluster.dmq(['topic', 'list'])).err, /TLS_REQUIRED.*dmq login.*--tls-dir/)
     assert.match(
       (
         await cluster.dmq(

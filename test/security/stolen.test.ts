@@ -143,7 +143,7 @@ describe('taking access away', () => {
     const keyFile = join(cluster.tlsDirOf(cluster.nodes.metadata[0]!), 'tls.key')
     const run = async (step: string) => (await cluster.dmq(['cert', step])).out
     const stolen = readFileSync(keyFile, 'utf8')
-    assert.match(await run('renew'), /leave its cluster.key alone/)
+    assert.match(await run('renew'), /leave its cluster.key alone.*systemctl reload dmq/)
     assert.equal(readFileSync(keyFile, 'utf8'), stolen)
     await run('new-ca')
     await run('renew')

@@ -71,7 +71,7 @@ export function user(program: Command): void {
     )
     .addHelpText(
       'after',
-      '\nExamples:\n  dmq user password billing\n  dmq user password admin --tls-dir /etc/dmq/tls    # when nobody can log in',
+      '\nExamples:\n  dmq user password billing\n  dmq user password admin --tls-dir /etc/dmq    # when nobody can log in',
     )
     .action(async (name: string, flags: PasswordFlags & { keepOld?: boolean }, command: Command) => {
       const body: UserChange = {

@@ -57,7 +57,7 @@ export function cert(program: Command): void {
         self.error('error: --storage-nodes is for hosts; --services names all nodes itself')
       await inFolder(
         flags,
-        'Copy each folder to its machine, and name it there with --tls-dir.',
+        'Copy the files of each folder to its machine, into the folder that --tls-dir names there.',
         async folder => {
           for (const holder of holdersOf(hosts.flatMap(hostsIn), flags))
             await folder.addNodes(holder, flags.days, flags.services === undefined)
@@ -95,7 +95,7 @@ export function cert(program: Command): void {
 
 /** Not the whole folder: its cluster.key may be one that the machines have retired. */
 const COPY =
-  'Copy tls.crt, tls.key and ca.crt to each machine, and leave its cluster.key alone. Running nodes read them within seconds.'
+  'Copy tls.crt, tls.key and ca.crt to each machine, and leave its cluster.key alone. Under systemd, then run systemctl reload dmq; other nodes read them within seconds.'
 
 async function inFolder(
   { folder: path, json }: Flags,
