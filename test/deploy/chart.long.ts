@@ -1,14 +1,24 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
-import { writeFileSync } from 'node:fs'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { freePorts } from '../../harness/ports.ts'
 import { root } from '../../harness/program.ts'
 import { endWithUs } from '../../harness/server-process.ts'
 import { until } from '../../harness/until.ts'
-import { CHART, objectsIn, output, REQUIRED, rendered, scratch, statefulSet, tool } from './tools.ts'
+import {
+  CHART,
+  OLD_RELEASE,
+  objectsIn,
+  output,
+  REQUIRED,
+  rendered,
+  scratch,
+  statefulSet,
+  tool,
+} from './tools.ts'
 
 const OUTSIDE = 'outside.address=$(POD_NAME).kafka.example.org:31092'
 const SECURE = ['insecure=false', 'tlsSecret=dmq-tls', 'keySecret=']
@@ -96,8 +106,12 @@ test('a real API server takes the chart with each example of values, one after t
     'prod',
     ...['enforce', 'warn'].map(mode => `pod-security.kubernetes.io/${mode}=restricted`),
   ])
-  const apply = (yaml: string) =>
-    kubectl(['apply', '--namespace', 'prod', '--validate=strict', '-f', '-'], yaml)
+  kubectl(['create', 'serviceaccount', 'default', '--namespace', 'prod'])
+  const apply = (yaml: string) => {
+    // A Job cannot be changed, so Helm makes its hook anew.
+    kubectl(['delete', 'job', '--all', '--namespace', 'prod'])
+    return kubectl(['apply', '--namespace', 'prod', '--validate=strict', '-f', '-'], yaml)
+  }
   for (const values of EXAMPLES)
     assert.match(apply(rendered(values)), /statefulset.apps\/dmq (created|configured)/)
   assert.throws(() => apply(rendered().replace('runAsNonRoot: true', 'runAsNonRoot: false')), /PodSecurity/)
@@ -114,6 +128,31 @@ test('the chart is never insecure by itself, and refuses values that cannot work
   assert.throws(() => rendered(['insecure=false']), /set insecure=true/)
   assert.throws(() => rendered(['servers=2']), /each voter needs a server/)
   assert.throws(() => rendered(['outside.address=kafka.example.org:9093']), /an address of its own/)
+  assert.throws(() => rendered(['voters=0']), /at least one/)
+})
+
+test('a value that would have no effect is refused', () => {
+  assert.throws(() => rendered(['outside.annotations.a=b']), /outside.address makes/)
+  assert.throws(() => rendered(['monitoring.labels.release=stack']), /set one of those too/)
+})
+
+test('the values of 0.3, which --reuse-values puts in the place of the defaults, give the same objects', () => {
+  using folder = scratch()
+  cpSync(CHART, folder.path, { recursive: true })
+  const old = output('git', ['show', `${OLD_RELEASE}:deploy/helm/dmq/values.yaml`], { cwd: root })
+  writeFileSync(join(folder.path, 'values.yaml'), old)
+  for (const values of [[], SECURE]) assert.equal(rendered(values, [], folder.path), rendered(values))
+})
+
+test('readiness and the return of leaderships wait until caches have forgotten the old address', () => {
+  const delays = (...values: string[]) => {
+    const [{ readinessProbe, env }] = statefulSet(values).spec.template.spec.containers
+    const balance = env.filter(({ name }: any) => name === 'LEADER_BALANCE_DELAY_MS')
+    return [readinessProbe.initialDelaySeconds, ...balance.map(({ value }: any) => value)]
+  }
+  assert.deepEqual(delays(), [35, '35000'])
+  assert.deepEqual(delays('dnsCacheSeconds=0'), [0, '10000'])
+  assert.deepEqual(delays('env.LEADER_BALANCE_DELAY_MS=0'), [35, '0'])
 })
 
 test('misspelt values are refused, and those of a parent chart are not', () => {

@@ -6,6 +6,8 @@ import { parseAllDocuments } from 'yaml'
 import { root } from '../../harness/program.ts'
 
 export const CHART = join(root, 'deploy', 'helm', 'dmq')
+/** Release 0.3, from whose image and chart the tests upgrade. */
+export const OLD_RELEASE = '1bce9ae1'
 export const REQUIRED = ['image=dmq:test', 'keySecret=dmq-key', 'insecure=true']
 
 /** Returns the path of a program that `.ci/deploy-tools` has installed. */
@@ -18,9 +20,13 @@ export function output(program: string, args: readonly string[], options: object
 }
 
 /** Returns the chart as release `dmq` in the namespace `prod`. */
-export function rendered(values: readonly string[] = [], more: readonly string[] = []): string {
+export function rendered(
+  values: readonly string[] = [],
+  more: readonly string[] = [],
+  chart = CHART,
+): string {
   const set = [...REQUIRED, ...values].flatMap(value => ['--set', value])
-  return output(tool('helm'), ['template', 'dmq', CHART, '--namespace', 'prod', ...set, ...more])
+  return output(tool('helm'), ['template', 'dmq', chart, '--namespace', 'prod', ...set, ...more])
 }
 
 export function objectsIn(yaml: string): any[] {

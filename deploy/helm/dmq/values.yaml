@@ -11,8 +11,12 @@ insecure: false
 
 # More can be added at any time. Decommission a server before you take it away.
 servers: 3
-# The first servers form the quorum. This cannot be changed.
+# The first servers form the quorum. It can be raised. Run dmq quorum remove before you lower it.
 voters: 3
+
+# How long DNS and your clients cache names. A restarted pod has a new address, so it is not ready, and gets no leadership
+# back, until 5 s after this time. 0: nothing caches.
+dnsCacheSeconds: 30
 
 # Of each server. Each storage node uses up to two cores, and needs 256Mi or more; the rest of the server needs as much.
 # The certificate must name them: dmq cert create --storage-nodes. Decommission a node before you lower this.

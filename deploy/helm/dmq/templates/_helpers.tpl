@@ -1,3 +1,10 @@
+{{/* helm upgrade --reuse-values has no value that an earlier chart lacked. So templates repeat the defaults of newer values. */}}
+
+{{/* Empty: the cluster is secure. */}}
+{{- define "dmq.isOpen" -}}
+{{ if eq (toString .Values.insecure) "true" }}true{{ end }}
+{{- end }}
+
 {{- define "dmq.labels" -}}
 app.kubernetes.io/name: dmq
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -35,6 +42,11 @@ annotations: {{ include "dmq.texts" . }}
 {{- join "," $names }}
 {{- end }}
 
+{{/* It takes the root, and a port. */}}
+{{- define "dmq.votersAt" -}}
+{{ include "dmq.voters" (first .) | replace "," (printf ":%d," (last .)) }}:{{ last . }}
+{{- end }}
+
 {{/* Prometheus asks pods by their addresses. All have the same certificate, so any of its names will do. */}}
 {{- define "dmq.scraping" -}}
 {{- if .Values.tlsSecret -}}
@@ -45,7 +57,7 @@ tlsConfig:
 {{- else -}}
 scheme: http
 {{- end }}
-{{- if or .Values.monitoring.loginSecret (ne (toString .Values.insecure) "true") }}
+{{- if or .Values.monitoring.loginSecret (not (include "dmq.isOpen" .)) }}
 {{- $name := required "monitoring.loginSecret: name a Secret with the username and password of a viewer" .Values.monitoring.loginSecret }}
 basicAuth:
   username: { name: {{ $name | quote }}, key: username }
@@ -55,7 +67,6 @@ basicAuth:
 
 {{/* The storage nodes of a server, each with the ending of its ports' names, and what it adds to their numbers. */}}
 {{- define "dmq.storageNodes" -}}
-{{- /* helm upgrade --reuse-values has no value that an earlier chart lacked. */}}
 {{- $count := int (ternary .Values.storageNodes 1 (hasKey .Values "storageNodes")) }}
 {{- if or (lt $count 1) (gt $count 64) }}
 {{- fail (printf "storageNodes is %v: a number from 1 to 64 is expected" .Values.storageNodes) }}

@@ -1,12 +1,7 @@
-{{- $isOpen := eq (toString .Values.insecure) "true" }}
-{{- if not (or $isOpen .Values.tlsSecret) }}
-{{- fail "tlsSecret: name a Secret with tls.crt, tls.key and ca.crt. Without one, every pod that reaches DMQ may read and delete everything; to accept that, set insecure=true" }}
-{{- end }}
-{{- if lt (int .Values.servers) (int .Values.voters) }}
-{{- fail (printf "servers is %v and voters is %v: each voter needs a server" .Values.servers .Values.voters) }}
-{{- end }}
 {{- $nodes := include "dmq.storageNodes" . | fromYamlArray }}
-{{- $probed := ternary "health" "storage" (gt (len $nodes) 1) }}
+{{- /* A pod's new address reaches DNS a moment after its start, and an answer from before then is cached for the whole time. */}}
+{{- $cached := int (ternary .Values.dnsCacheSeconds 30 (hasKey .Values "dnsCacheSeconds")) }}
+{{- $untilFound := ternary (add $cached 5) 0 (gt $cached 0) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -23,50 +18,32 @@ spec:
     metadata:
       {{- include "dmq.metadata" (list . (dict "labels" .Values.podLabels "annotations" .Values.podAnnotations)) | nindent 6 }}
     spec:
-      enableServiceLinks: false
-      automountServiceAccountToken: false
+      {{- include "dmq.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: 60
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{ toJson . }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        {{- /* helm upgrade --reuse-values has no value that an earlier chart lacked. */}}
-        {{- $usual := dict "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 }}
-        {{- range $name, $id := ternary .Values.securityContext $usual (hasKey .Values "securityContext") }}
-        {{- if not (kindIs "invalid" $id) }}
-        {{ $name }}: {{ int64 $id }}
-        {{- end }}
-        {{- end }}
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
+        {{- range list "kubernetes.io/hostname" }}
         - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
+          topologyKey: {{ . | quote }}
           whenUnsatisfiable: DoNotSchedule
           # Otherwise a tainted node counts as empty, and no other node gets a second pod.
           nodeTaintsPolicy: Honor
           labelSelector:
-            matchLabels: {{- include "dmq.labels" . | nindent 14 }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+            matchLabels: {{- include "dmq.labels" $ | nindent 14 }}
+        {{- end }}
       containers:
         - name: dmq
-          image: {{ required "image: name the image that you have built from deploy/Containerfile" .Values.image | quote }}
+          {{- include "dmq.containerSettings" . | nindent 10 }}
           args:
             - server
-            {{- if $isOpen }}
+            {{- if include "dmq.isOpen" . }}
             - --insecure
             {{- end }}
             - --name=$(POD_NAME).{{ include "dmq.domain" . }}
             - --voters={{ include "dmq.voters" . }}
             - --allowed-hosts={{ .Release.Name }}.{{ .Release.Namespace }}
+            - --health-port=8080
             {{- if gt (len $nodes) 1 }}
             - --storage-nodes={{ len $nodes }}
-            - --health-port=8080
             {{- end }}
             {{- with .Values.outside.address }}
             - {{ printf "--advertise=%s" . | quote }}
@@ -82,65 +59,44 @@ spec:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: DMQ_DATA_DIR, value: /var/lib/dmq }
-            - { name: DMQ_CLUSTER_KEY_FILE, value: /etc/dmq/cluster.key }
-            {{- if .Values.tlsSecret }}
-            - { name: DMQ_TLS_DIR, value: /etc/tls }
-            {{- end }}
-            - name: DMQ_BOOTSTRAP
-              value: {{ include "dmq.voters" . | replace "," ":9091," }}:9091
-            {{- range $name, $value := .Values.env }}
+            {{- include "dmq.nodeEnv" . | nindent 12 }}
+            {{- /* Without DMQ_ before it, so that the same option in env or envSecret wins. */}}
+            {{- $ours := dict "LEADER_BALANCE_DELAY_MS" (mul 1000 (max 10 $untilFound)) }}
+            {{- range $name, $value := mergeOverwrite $ours (include "dmq.texts" .Values.env | fromJson) }}
             - { name: {{ $name | quote }}, value: {{ $value | quote }} }
             {{- end }}
           ports:
-            - { name: kafka, containerPort: 9092 }
-            - { name: outside, containerPort: 9093 }
+            - { name: health, containerPort: 8080 }
             - { name: metadata, containerPort: 9091 }
-            - { name: storage, containerPort: 8081 }
-            {{- range rest $nodes }}
+            {{- range $nodes }}
             - { name: kafka{{ .suffix }}, containerPort: {{ add 9092 .shift }} }
             - { name: outside{{ .suffix }}, containerPort: {{ add 9093 .shift }} }
             - { name: storage{{ .suffix }}, containerPort: {{ add 8081 .shift }} }
             {{- end }}
-            {{- if gt (len $nodes) 1 }}
-            - { name: health, containerPort: 8080 }
-            {{- end }}
           # A node that was killed reads its journal first.
           startupProbe:
-            httpGet: { path: /health/live, port: {{ $probed }} }
+            httpGet: { path: /health/live, port: health }
             periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 450
           livenessProbe:
-            httpGet: { path: /health/live, port: {{ $probed }} }
+            httpGet: { path: /health/live, port: health }
             timeoutSeconds: 10
             failureThreshold: 6
-          # The next pod is stopped only when this one has caught up.
+          # The next pod is stopped or evicted only when this one has caught up, votes if it should, and is found by its name.
           readinessProbe:
-            httpGet: { path: /health/in-sync, port: {{ $probed }} }
+            httpGet: { path: /health/in-sync, port: health }
+            initialDelaySeconds: {{ $untilFound }}
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
             requests: { cpu: {{ .Values.cpu | quote }}, memory: {{ .Values.memory | quote }} }
             limits: { memory: {{ .Values.memory | quote }} }
-          securityContext:
-            readOnlyRootFilesystem: true
-            allowPrivilegeEscalation: false
-            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/dmq }
-            - { name: key, mountPath: /etc/dmq, readOnly: true }
-            {{- if .Values.tlsSecret }}
-            # As a whole folder, so that a renewed Secret reaches the running pod.
-            - { name: tls, mountPath: /etc/tls, readOnly: true }
-            {{- end }}
+            {{- include "dmq.nodeMounts" . | nindent 12 }}
       volumes:
-        {{- with .Values.tlsSecret }}
-        - name: tls
-          secret: { secretName: {{ . | quote }}, defaultMode: 288 }
-        {{- end }}
-        - name: key
-          secret:
-            secretName: {{ required "keySecret: name a Secret with the entry cluster.key" (.Values.keySecret | default .Values.tlsSecret) | quote }}
-            defaultMode: 288
+        {{- include "dmq.nodeVolumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,0 +1,60 @@
+{{/* What all pods have in common: servers, and those that check, back up and recover. */}}
+{{- define "dmq.podSettings" -}}
+enableServiceLinks: false
+automountServiceAccountToken: false
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . | quote }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  {{- $usual := dict "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 }}
+  {{- range $name, $id := ternary .Values.securityContext $usual (hasKey .Values "securityContext") }}
+  {{- if not (kindIs "invalid" $id) }}
+  {{ $name }}: {{ int64 $id }}
+  {{- end }}
+  {{- end }}
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+{{- end }}
+
+{{- define "dmq.containerSettings" -}}
+image: {{ required "image: name the image that you have built from deploy/Containerfile" .Values.image | quote }}
+securityContext:
+  readOnlyRootFilesystem: true
+  allowPrivilegeEscalation: false
+  capabilities: { drop: [ALL] }
+{{- end }}
+
+{{/* With these three, the commands in a pod reach the cluster, and have the rights of a node. */}}
+{{- define "dmq.nodeEnv" -}}
+- { name: DMQ_CLUSTER_KEY_FILE, value: /etc/dmq/cluster.key }
+{{- if .Values.tlsSecret }}
+- { name: DMQ_TLS_DIR, value: /etc/tls }
+{{- end }}
+- name: DMQ_BOOTSTRAP
+  value: {{ include "dmq.votersAt" (list . 9091) }}
+{{- end }}
+
+{{- define "dmq.nodeMounts" -}}
+- { name: key, mountPath: /etc/dmq, readOnly: true }
+{{- if .Values.tlsSecret }}
+{{- /* As a whole folder, so that a renewed Secret reaches the running pod. */}}
+- { name: tls, mountPath: /etc/tls, readOnly: true }
+{{- end }}
+{{- end }}
+
+{{- define "dmq.nodeVolumes" -}}
+- name: key
+  secret:
+    secretName: {{ required "keySecret: name a Secret with the entry cluster.key" (.Values.keySecret | default .Values.tlsSecret) | quote }}
+    defaultMode: 288
+{{- with .Values.tlsSecret }}
+- name: tls
+  secret: { secretName: {{ . | quote }}, defaultMode: 288 }
+{{- end }}
+{{- end }}

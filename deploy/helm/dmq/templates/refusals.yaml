@@ -1,0 +1,19 @@
+{{- /* Values that cannot work together, or that would have no effect. This file renders nothing. */}}
+{{- $isOpen := include "dmq.isOpen" . }}
+{{- if not (or $isOpen .Values.tlsSecret) }}
+{{- fail "tlsSecret: name a Secret with tls.crt, tls.key and ca.crt. Without one, every pod that reaches DMQ may read and delete everything; to accept that, set insecure=true" }}
+{{- end }}
+{{- if lt (int .Values.voters) 1 }}
+{{- fail (printf "voters is %v: a cluster needs at least one" .Values.voters) }}
+{{- end }}
+{{- if lt (int .Values.servers) (int .Values.voters) }}
+{{- fail (printf "servers is %v and voters is %v: each voter needs a server" .Values.servers .Values.voters) }}
+{{- end }}
+{{- if and (or .Values.outside.annotations .Values.outside.labels) (not .Values.outside.address) }}
+{{- fail "outside.annotations and outside.labels are for the Services that outside.address makes: set that too" }}
+{{- end }}
+{{- with .Values.monitoring }}
+{{- if and (or .annotations .labels) (not (or .podMonitor .alerts)) }}
+{{- fail "monitoring.annotations and monitoring.labels are for what monitoring.podMonitor and monitoring.alerts make: set one of those too" }}
+{{- end }}
+{{- end }}
