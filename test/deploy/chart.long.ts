@@ -42,6 +42,9 @@ const EXAMPLES = [
   [OUTSIDE, ...OF_A_COMPANY],
 ]
 
+const ofKind = (kind: string, values: readonly string[]) =>
+  objectsIn(rendered(values)).filter(object => object.kind === kind)
+
 /** Starts etcd and an API server on loopback. Returns what runs kubectl against it. */
 async function apiServer(folder: string, signal: AbortSignal) {
   const [client, peer, port] = await freePorts(3)
@@ -144,6 +147,14 @@ test('the values of 0.3, which --reuse-values puts in the place of the defaults,
   for (const values of [[], SECURE]) assert.equal(rendered(values, [], folder.path), rendered(values))
 })
 
+test('upgrades and rollbacks are checked first, except of one server, and on request', () => {
+  const hooks = (...values: string[]) =>
+    ofKind('Job', values).map(({ metadata }) => metadata.annotations['helm.sh/hook'])
+  assert.deepEqual(hooks(), ['pre-upgrade,pre-rollback'])
+  for (const values of ['servers=1,voters=1', 'upgradeCheck.enabled=false'])
+    assert.deepEqual(hooks(values), [], values)
+})
+
 test('readiness and the return of leaderships wait until caches have forgotten the old address', () => {
   const delays = (...values: string[]) => {
     const [{ readinessProbe, env }] = statefulSet(values).spec.template.spec.containers
@@ -160,6 +171,7 @@ test('misspelt values are refused, and those of a parent chart are not', () => {
     ['replicas=5', /replicas/],
     ['storage.sise=1Ti', /sise/],
     ['servers=three', /servers/],
+    ['upgradeCheck.enable=false', /enable/],
     ['outside.type=Nodeport', /type/],
   ] as const)
     assert.throws(

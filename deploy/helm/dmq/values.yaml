@@ -14,6 +14,11 @@ servers: 3
 # The first servers form the quorum. It can be raised. Run dmq quorum remove before you lower it.
 voters: 3
 
+# Before an upgrade or a rollback stops a pod, a Job checks that no other server is down or behind.
+upgradeCheck:
+  enabled: true
+  # So long it waits for that.
+  timeoutSeconds: 60
 # How long DNS and your clients cache names. A restarted pod has a new address, so it is not ready, and gets no leadership
 # back, until 5 s after this time. 0: nothing caches.
 dnsCacheSeconds: 30

@@ -30,6 +30,16 @@ securityContext:
   capabilities: { drop: [ALL] }
 {{- end }}
 
+{{/* Of a pod that is no server. It takes the root, and a name. With another name, no Service, budget or spread counts the pod. */}}
+{{- define "dmq.helperMetadata" -}}
+{{- $root := first . }}
+{{- $ours := dict "app.kubernetes.io/name" (printf "dmq-%s" (last .)) "app.kubernetes.io/instance" $root.Release.Name -}}
+labels: {{ merge $ours (include "dmq.texts" $root.Values.podLabels | fromJson) | toJson }}
+{{- with $root.Values.podAnnotations }}
+annotations: {{ include "dmq.texts" . }}
+{{- end }}
+{{- end }}
+
 {{/* With these three, the commands in a pod reach the cluster, and have the rights of a node. */}}
 {{- define "dmq.nodeEnv" -}}
 - { name: DMQ_CLUSTER_KEY_FILE, value: /etc/dmq/cluster.key }
