@@ -40,6 +40,7 @@ const EXAMPLES = [
   SECURE,
   [OUTSIDE, 'storageNodes=3'],
   [OUTSIDE, ...OF_A_COMPANY],
+  ['rackLabel=topology.kubernetes.io/zone', 'onePerNode=true'],
 ]
 
 const ofKind = (kind: string, values: readonly string[]) =>

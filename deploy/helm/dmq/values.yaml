@@ -23,6 +23,12 @@ upgradeCheck:
 # back, until 5 s after this time. 0: nothing caches.
 dnsCacheSeconds: 30
 
+# True: a pod waits rather than share a node with another server. False: pods are spread as evenly as the nodes allow.
+onePerNode: false
+# A label of nodes, such as topology.kubernetes.io/zone. Pods are spread over its values, and each becomes a rack.
+# The chart then makes a ClusterRole that may read nodes.
+rackLabel: ""
+
 # Of each server. Each storage node uses up to two cores, and needs 256Mi or more; the rest of the server needs as much.
 # The certificate must name them: dmq cert create --storage-nodes. Decommission a node before you lower this.
 storageNodes: 1

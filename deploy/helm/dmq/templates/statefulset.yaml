@@ -21,7 +21,7 @@ spec:
       {{- include "dmq.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
-        {{- range list "kubernetes.io/hostname" }}
+        {{- range list "kubernetes.io/hostname" .Values.rackLabel | compact | uniq }}
         - maxSkew: 1
           topologyKey: {{ . | quote }}
           whenUnsatisfiable: DoNotSchedule
@@ -30,6 +30,33 @@ spec:
           labelSelector:
             matchLabels: {{- include "dmq.labels" $ | nindent 14 }}
         {{- end }}
+      {{- if .Values.onePerNode }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- include "dmq.labels" . | nindent 18 }}
+      {{- end }}
+      {{- if .Values.rackLabel }}
+      serviceAccountName: {{ .Release.Name }}-racks
+      initContainers:
+        - name: rack
+          {{- include "dmq.containerSettings" . | nindent 10 }}
+          command: [node, --input-type=module, --eval, {{ .Files.Get "files/rack.mjs" | toJson }}]
+          terminationMessagePolicy: FallbackToLogsOnError
+          env:
+            - name: NODE_NAME
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            - { name: RACK_LABEL, value: {{ .Values.rackLabel | quote }} }
+            - { name: NODE_EXTRA_CA_CERTS, value: /etc/kubernetes/ca.crt }
+          resources:
+            requests: { cpu: {{ .Values.cpu | quote }}, memory: {{ .Values.memory | quote }} }
+            limits: { memory: {{ .Values.memory | quote }} }
+          volumeMounts:
+            - { name: kubernetes, mountPath: /etc/kubernetes, readOnly: true }
+            - { name: data, mountPath: /var/lib/dmq }
+      {{- end }}
       containers:
         - name: dmq
           {{- include "dmq.containerSettings" . | nindent 10 }}
@@ -60,6 +87,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: DMQ_DATA_DIR, value: /var/lib/dmq }
             {{- include "dmq.nodeEnv" . | nindent 12 }}
+            {{- if .Values.rackLabel }}
+            - { name: DMQ_CONFIG, value: /var/lib/dmq/rack.yaml }
+            {{- end }}
             {{- /* Without DMQ_ before it, so that the same option in env or envSecret wins. */}}
             {{- $ours := dict "LEADER_BALANCE_DELAY_MS" (mul 1000 (max 10 $untilFound)) }}
             {{- range $name, $value := mergeOverwrite $ours (include "dmq.texts" .Values.env | fromJson) }}
@@ -97,6 +127,13 @@ spec:
             {{- include "dmq.nodeMounts" . | nindent 12 }}
       volumes:
         {{- include "dmq.nodeVolumes" . | nindent 8 }}
+        {{- if .Values.rackLabel }}
+        - name: kubernetes
+          projected:
+            sources:
+              - serviceAccountToken: { path: token, expirationSeconds: 600 }
+              - configMap: { name: kube-root-ca.crt }
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
