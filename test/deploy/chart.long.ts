@@ -41,6 +41,7 @@ const EXAMPLES = [
   [OUTSIDE, 'storageNodes=3'],
   [OUTSIDE, ...OF_A_COMPANY],
   ['rackLabel=topology.kubernetes.io/zone', 'onePerNode=true'],
+  [...SECURE, 'secondListener=true'],
 ]
 
 const ofKind = (kind: string, values: readonly string[]) =>
@@ -133,6 +134,8 @@ test('the chart is never insecure by itself, and refuses values that cannot work
   assert.throws(() => rendered(['servers=2']), /each voter needs a server/)
   assert.throws(() => rendered(['outside.address=kafka.example.org:9093']), /an address of its own/)
   assert.throws(() => rendered(['voters=0']), /at least one/)
+  assert.throws(() => rendered(['secondListener=true']), /set tlsSecret too/)
+  assert.throws(() => rendered([...SECURE, 'secondListener=true', OUTSIDE]), /only one of them/)
 })
 
 test('a value that would have no effect is refused', () => {

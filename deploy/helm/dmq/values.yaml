@@ -8,6 +8,8 @@ tlsSecret: ""
 keySecret: ""
 # True: a new cluster is open, and every pod that reaches it may read and delete everything. It then needs no tlsSecret.
 insecure: false
+# Port 9094, with TLS and logins. Clients move there while an open cluster becomes secure.
+secondListener: false
 
 # More can be added at any time. Decommission a server before you take it away.
 servers: 3

@@ -17,3 +17,9 @@
 {{- fail "monitoring.annotations and monitoring.labels are for what monitoring.podMonitor and monitoring.alerts make: set one of those too" }}
 {{- end }}
 {{- end }}
+{{- if and .Values.secondListener (not .Values.tlsSecret) }}
+{{- fail "secondListener has TLS: set tlsSecret too" }}
+{{- end }}
+{{- if and .Values.secondListener .Values.outside.address }}
+{{- fail "secondListener and outside.address are both set, and a server can have only one of them. See \"From open to secure\" in docs/operating/containers.md" }}
+{{- end }}

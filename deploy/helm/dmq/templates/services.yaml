@@ -23,6 +23,9 @@ spec:
   selector: {{- include "dmq.labels" . | nindent 4 }}
   ports:
     - { name: kafka, port: 9092 }
+    {{- if .Values.secondListener }}
+    - { name: kafka-second, port: 9094 }
+    {{- end }}
     - { name: storage, port: 8081 }
 {{- if .Values.outside.address }}
 {{- $hasNodePorts := eq .Values.outside.type "NodePort" }}

@@ -72,6 +72,9 @@ spec:
             {{- if gt (len $nodes) 1 }}
             - --storage-nodes={{ len $nodes }}
             {{- end }}
+            {{- if .Values.secondListener }}
+            - --listeners=KAFKA://:9092,SASL_SSL://:9094
+            {{- end }}
             {{- with .Values.outside.address }}
             - {{ printf "--advertise=%s" . | quote }}
             {{- if eq $.Values.outside.type "NodePort" }}
