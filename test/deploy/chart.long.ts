@@ -42,6 +42,7 @@ const EXAMPLES = [
   [OUTSIDE, ...OF_A_COMPANY],
   ['rackLabel=topology.kubernetes.io/zone', 'onePerNode=true'],
   [...SECURE, 'secondListener=true'],
+  ['recoveryPods={0,2}'],
 ]
 
 const ofKind = (kind: string, values: readonly string[]) =>
@@ -151,11 +152,11 @@ test('the values of 0.3, which --reuse-values puts in the place of the defaults,
   for (const values of [[], SECURE]) assert.equal(rendered(values, [], folder.path), rendered(values))
 })
 
-test('upgrades and rollbacks are checked first, except of one server, and on request', () => {
+test('upgrades and rollbacks are checked first, except of one server, for a recovery, and on request', () => {
   const hooks = (...values: string[]) =>
     ofKind('Job', values).map(({ metadata }) => metadata.annotations['helm.sh/hook'])
   assert.deepEqual(hooks(), ['pre-upgrade,pre-rollback'])
-  for (const values of ['servers=1,voters=1', 'upgradeCheck.enabled=false'])
+  for (const values of ['servers=1,voters=1', 'recoveryPods={0}', 'upgradeCheck.enabled=false'])
     assert.deepEqual(hooks(values), [], values)
 })
 

@@ -56,6 +56,9 @@ service:
   annotations: {}
   labels: {}
 
+# For dmq recover. Numbers of pods, such as [0, 3]: ALL SERVERS STOP, and an idle pod gets the volume of each of these.
+recoveryPods: []
+
 # For the Prometheus operator.
 monitoring:
   podMonitor: false

@@ -8,7 +8,7 @@ metadata:
   name: {{ .Release.Name }}
   labels: {{- include "dmq.labels" . | nindent 4 }}
 spec:
-  replicas: {{ .Values.servers }}
+  replicas: {{ ternary .Values.servers 0 (empty .Values.recoveryPods) }}
   serviceName: {{ .Release.Name }}-servers
   # All voters must run before any of them is ready.
   podManagementPolicy: Parallel

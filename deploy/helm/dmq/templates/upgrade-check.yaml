@@ -10,7 +10,7 @@
 {{- if gt (int .Values.servers) 1 }}
 {{- $events = append $events "pre-rollback" }}
 {{- end }}
-{{- if and $events (dig "enabled" true $check) }}
+{{- if and $events (dig "enabled" true $check) (not .Values.recoveryPods) }}
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -1,0 +1,25 @@
+{{- /* dmq recover needs the volumes of stopped servers. One pod cannot have them all: they may lie in different zones. */}}
+{{- range .Values.recoveryPods }}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ $.Release.Name }}-recovery-{{ int . }}
+  {{- include "dmq.helperMetadata" (list $ "recovery") | nindent 2 }}
+spec:
+  {{- include "dmq.podSettings" $ | nindent 2 }}
+  terminationGracePeriodSeconds: 1
+  containers:
+    - name: dmq
+      {{- include "dmq.containerSettings" $ | nindent 6 }}
+      command: [sleep, infinity]
+      resources:
+        requests: { cpu: {{ $.Values.cpu | quote }}, memory: {{ $.Values.memory | quote }} }
+        limits: { memory: {{ $.Values.memory | quote }} }
+      volumeMounts:
+        - { name: data, mountPath: /var/lib/dmq }
+        - { name: tmp, mountPath: /tmp }
+  volumes:
+    - { name: data, persistentVolumeClaim: { claimName: data-{{ $.Release.Name }}-{{ int . }} } }
+    - { name: tmp, emptyDir: {} }
+{{- end }}
