@@ -33,6 +33,8 @@ const OF_A_COMPANY = [
   'outside.annotations.internal=true',
   ...['runAsUser', 'runAsGroup', 'fsGroup'].map(id => `securityContext.${id}=null`),
 ]
+const BACKUP = ['backup.schedule=0 3 * * *', 'backup.to=s3://backups/prod']
+const BACKUP_LOGIN = ['backup.user=backup', 'backup.envSecret=backup']
 const EXAMPLES = [
   [],
   ['servers=5', 'memory=2Gi', 'env.DMQ_LOG_LEVEL=debug'],
@@ -40,8 +42,8 @@ const EXAMPLES = [
   SECURE,
   [OUTSIDE, 'storageNodes=3'],
   [OUTSIDE, ...OF_A_COMPANY],
-  ['rackLabel=topology.kubernetes.io/zone', 'onePerNode=true'],
-  [...SECURE, 'secondListener=true'],
+  ['rackLabel=topology.kubernetes.io/zone', 'onePerNode=true', ...BACKUP],
+  [...SECURE, 'secondListener=true', ...BACKUP, ...BACKUP_LOGIN, 'backup.withUsers=true'],
   ['recoveryPods={0,2}'],
 ]
 
@@ -137,11 +139,15 @@ test('the chart is never insecure by itself, and refuses values that cannot work
   assert.throws(() => rendered(['voters=0']), /at least one/)
   assert.throws(() => rendered(['secondListener=true']), /set tlsSecret too/)
   assert.throws(() => rendered([...SECURE, 'secondListener=true', OUTSIDE]), /only one of them/)
+  assert.throws(() => rendered([...SECURE, ...BACKUP]), /set backup.user/)
+  assert.throws(() => rendered([...BACKUP, 'backup.withUsers=true']), /login of an administrator/)
+  assert.throws(() => rendered(['tlsSecret=tls', ...BACKUP, ...BACKUP_LOGIN]), /set secondListener=true/)
 })
 
 test('a value that would have no effect is refused', () => {
   assert.throws(() => rendered(['outside.annotations.a=b']), /outside.address makes/)
   assert.throws(() => rendered(['monitoring.labels.release=stack']), /set one of those too/)
+  for (const half of BACKUP) assert.throws(() => rendered([half]), /a backup needs both/)
 })
 
 test('the values of 0.3, which --reuse-values puts in the place of the defaults, give the same objects', () => {
@@ -149,7 +155,7 @@ test('the values of 0.3, which --reuse-values puts in the place of the defaults,
   cpSync(CHART, folder.path, { recursive: true })
   const old = output('git', ['show', `${OLD_RELEASE}:deploy/helm/dmq/values.yaml`], { cwd: root })
   writeFileSync(join(folder.path, 'values.yaml'), old)
-  for (const values of [[], SECURE]) assert.equal(rendered(values, [], folder.path), rendered(values))
+  for (const values of [SECURE, BACKUP]) assert.equal(rendered(values, [], folder.path), rendered(values))
 })
 
 test('upgrades and rollbacks are checked first, except of one server, for a recovery, and on request', () => {
@@ -158,6 +164,26 @@ test('upgrades and rollbacks are checked first, except of one server, for a reco
   assert.deepEqual(hooks(), ['pre-upgrade,pre-rollback'])
   for (const values of ['servers=1,voters=1', 'recoveryPods={0}', 'upgradeCheck.enabled=false'])
     assert.deepEqual(hooks(values), [], values)
+})
+
+test('no selector takes the pod of a check, a backup or a recovery for a server', () => {
+  const values = [...BACKUP, 'podLabels.app\\.kubernetes\\.io/name=dmq', 'podLabels.team=7']
+  const pods = [
+    ofKind('Job', values)[0].spec.template,
+    ofKind('CronJob', values)[0].spec.jobTemplate.spec.template,
+    ofKind('Pod', [...values, 'recoveryPods={0}'])[0],
+  ]
+  const name = 'app.kubernetes.io/name'
+  assert.deepEqual(
+    pods.map(({ metadata: { labels } }) => [labels[name], labels.team]),
+    ['upgrade-check', 'backup', 'recovery'].map(job => [`dmq-${job}`, '7']),
+  )
+  const selectors = [
+    ...ofKind('Service', values).map(({ spec }) => spec.selector),
+    ofKind('PodDisruptionBudget', values)[0].spec.selector.matchLabels,
+    statefulSet(values).spec.template.spec.topologySpreadConstraints[0].labelSelector.matchLabels,
+  ]
+  for (const selector of selectors) assert.equal(selector[name], 'dmq')
 })
 
 test('readiness and the return of leaderships wait until caches have forgotten the old address', () => {
@@ -169,6 +195,18 @@ test('readiness and the return of leaderships wait until caches have forgotten t
   assert.deepEqual(delays(), [35, '35000'])
   assert.deepEqual(delays('dnsCacheSeconds=0'), [0, '10000'])
   assert.deepEqual(delays('env.LEADER_BALANCE_DELAY_MS=0'), [35, '0'])
+})
+
+test('a backup gets neither key of the servers, and pauses for a recovery', () => {
+  const backup = (...more: string[]) =>
+    ofKind('CronJob', [...SECURE, ...BACKUP, ...BACKUP_LOGIN, ...more])[0].spec
+  const { volumes } = backup('backup.withUsers=true').jobTemplate.spec.template.spec
+  const sources = volumes.flatMap((volume: any) => volume.projected?.sources ?? volume)
+  assert.deepEqual(
+    sources.flatMap(({ secret }: any) => secret ?? []),
+    [{ name: 'dmq-tls', items: [{ key: 'ca.crt', path: 'ca.crt' }] }],
+  )
+  assert.deepEqual([backup().suspend, backup('recoveryPods={0}').suspend], [false, true])
 })
 
 test('misspelt values are refused, and those of a parent chart are not', () => {

@@ -56,6 +56,24 @@ service:
   annotations: {}
   labels: {}
 
+# A CronJob that runs dmq copy.
+backup:
+  # Such as "0 3 * * *".
+  schedule: ""
+  # Such as s3://backups/prod.
+  to: ""
+  # In a secure cluster: dmq user create backup --role viewer --consume '*'
+  user: ""
+  # An existing Secret with that user's DMQ_SOURCE_PASSWORD, and with AWS_ACCESS_KEY_ID and the like.
+  envSecret: ""
+  # An existing account, for a cloud that gives pods their roles by it.
+  serviceAccountName: ""
+  # True: users and ACLs too. That user then needs the role admin.
+  withUsers: false
+  # Further options, such as [--keep, 30d].
+  args: []
+  memory: 1Gi
+
 # For dmq recover. Numbers of pods, such as [0, 3]: ALL SERVERS STOP, and an idle pod gets the volume of each of these.
 recoveryPods: []
 

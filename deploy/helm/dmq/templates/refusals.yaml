@@ -1,5 +1,6 @@
 {{- /* Values that cannot work together, or that would have no effect. This file renders nothing. */}}
 {{- $isOpen := include "dmq.isOpen" . }}
+{{- $backup := .Values.backup | default dict }}
 {{- if not (or $isOpen .Values.tlsSecret) }}
 {{- fail "tlsSecret: name a Secret with tls.crt, tls.key and ca.crt. Without one, every pod that reaches DMQ may read and delete everything; to accept that, set insecure=true" }}
 {{- end }}
@@ -22,4 +23,19 @@
 {{- end }}
 {{- if and .Values.secondListener .Values.outside.address }}
 {{- fail "secondListener and outside.address are both set, and a server can have only one of them. See \"From open to secure\" in docs/operating/containers.md" }}
+{{- end }}
+{{- if ne (empty $backup.schedule) (empty $backup.to) }}
+{{- fail "a backup needs both backup.schedule, such as \"0 3 * * *\", and backup.to, such as s3://backups/prod" }}
+{{- end }}
+{{- if and $backup.schedule (not $isOpen) (not (and $backup.user $backup.envSecret)) }}
+{{- fail "the backup of a secure cluster logs in: set backup.user, and backup.envSecret to a Secret with DMQ_SOURCE_PASSWORD" }}
+{{- end }}
+{{- if and $backup.withUsers (not $backup.user) }}
+{{- fail "backup.withUsers needs the login of an administrator: set backup.user too" }}
+{{- end }}
+{{- if and $backup.user (not .Values.tlsSecret) }}
+{{- fail "backup.user logs in over TLS: set tlsSecret too" }}
+{{- end }}
+{{- if and $backup.user $isOpen (not .Values.secondListener) }}
+{{- fail "backup.user has no port to log in at while insecure=true: set secondListener=true too" }}
 {{- end }}
