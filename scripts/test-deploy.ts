@@ -1,11 +1,15 @@
-// npm run test-deploy: tests the files of deploy/ with real tools, and runs their commands in network namespaces. Needs Linux and root.
-// npm run test-deploy -- FILE ...: only these files.
+// npm run test-deploy: tests the files of deploy/ with real tools, in namespaces and on a real Kubernetes. Needs Linux and root.
+// npm run test-deploy -- FILE ...: only these files. --test-name-pattern=... before them chooses tests.
 import { execFileSync } from 'node:child_process'
 import { globSync } from 'node:fs'
 import { runAll } from './run.ts'
 
-execFileSync('.ci/deploy-tools', { stdio: 'inherit' })
+const KUBERNETES = 'test/deploy/kubernetes.long.ts'
+
 const named = process.argv.slice(2)
-runAll([
-  ['node', 'scripts/test.ts', ...(named.length > 0 ? named : globSync('test/deploy/*.long.ts').sort())],
-])
+const others = globSync('test/deploy/*.long.ts', { exclude: [KUBERNETES] }).sort()
+// Kubernetes needs the machine for itself.
+const runs = named.length > 0 ? [named] : [others, [KUBERNETES]]
+const hasKubernetes = runs.flat().some(file => file.endsWith('kubernetes.long.ts'))
+execFileSync('.ci/deploy-tools', hasKubernetes ? ['kubernetes'] : [], { stdio: 'inherit' })
+runAll(runs.map(files => ['node', 'scripts/test.ts', ...files]))

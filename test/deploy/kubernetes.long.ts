@@ -1,0 +1,62 @@
+// The chart on a real Kubernetes. One part alone: npm run test-deploy -- --test-name-pattern=^growth test/deploy/kubernetes.long.ts
+
+import assert from 'node:assert/strict'
+import { after, before, describe, test } from 'node:test'
+import { CACHED_NAMESPACE } from './kubernetes/control-plane.ts'
+import { Kubernetes } from './kubernetes/kubernetes.ts'
+import { growth } from './kubernetes/parts/growth.ts'
+import { nodes } from './kubernetes/parts/nodes.ts'
+import type { Part } from './kubernetes/parts/part.ts'
+import { securing } from './kubernetes/parts/securing.ts'
+import { upgrade } from './kubernetes/parts/upgrade.ts'
+import { Release } from './kubernetes/release.ts'
+
+/** Enough for a machine that is several times as slow. */
+const timeout = 3_600_000
+
+const kubernetes = new Kubernetes()
+before(() => kubernetes.start())
+after(() => kubernetes.stop())
+
+function part(run: (part: Part) => Promise<void>, what: string, namespace = run.name): void {
+  test(`${run.name}: ${what}`, { timeout }, async () => {
+    const release = new Release(kubernetes, namespace)
+    const began = performance.now()
+    // At once, and not as a diagnostic: a part takes minutes.
+    const passed = (step: string): void =>
+      console.log(`${run.name}, ${Math.round((performance.now() - began) / 1_000)} s: ${step}`)
+    try {
+      await run({ kubernetes, release, passed })
+    } catch (error) {
+      console.log(`${run.name} has failed: ${error}\n${await release.report()}`)
+      throw error
+    } finally {
+      await release.remove()
+    }
+  })
+}
+
+test('fence: the cluster has no route out, and can change neither the files nor the kernel of this machine', async () => {
+  const { control } = kubernetes
+  assert.equal(await control.must('ip route show default; ip -6 route show default'), '')
+  const paths = [
+    '/etc',
+    '/var',
+    '/tmp',
+    import.meta.dirname,
+    '/proc/sys/kernel/panic',
+    '/sys',
+    kubernetes.folder,
+  ]
+  const writable = await control.must(`for path in ${paths.join(' ')}; do [ ! -w $path ] || echo $path; done`)
+  assert.equal(writable, `${kubernetes.folder}\n`)
+})
+
+// They mostly wait for timers, so they share the time.
+describe('releases that leave the nodes alone', { concurrency: true, timeout }, () => {
+  part(upgrade, 'from 0.3, a restart with cached names, a lost volume, a hung process', CACHED_NAMESPACE)
+  part(growth, 'one server to three and five behind node ports, a recovery, and back to three voters')
+  part(securing, 'from open to secure, a renewed certificate, a scheduled backup')
+})
+
+part(nodes, 'a taint, zones, a killed node, a drain of each, and no upgrade that stops a second server')
