@@ -21,7 +21,9 @@ export function admit(core: Core, envelope: Envelope): boolean {
   }
 
   if (clusterId !== null) heardOfCluster(core)
-  if (isOfLeader(message)) core.joining.caller = from
+  if (isOfLeader(message) || message.type === 'joinReply') core.joining.caller = from
+  // An invitation says no more than who calls.
+  if (message.type === 'joinReply' && envelope.toUuid === null) return false
   if (message.type === 'foundingProbe' || message.type === 'foundingAnswer') return true
   if (message.type === 'joinRequest') return admitJoinRequest(core, envelope)
   if (clusterId === null) return refuse(core, envelope, 'foreignCluster', 'it belongs to no cluster yet')

@@ -1,7 +1,7 @@
 import type { Core } from './core.ts'
 import { atLeastAsUpToDate, type Milliseconds, type NodeId } from './entry.ts'
 import type { Envelope, JoinReply } from './message.ts'
-import { electorsOf } from './voters.ts'
+import { electorsOf, uuidOf } from './voters.ts'
 
 /**
  * The half of a node that joins by itself (`autoJoin`); `newcomers.ts` has the leader's half.
@@ -23,6 +23,7 @@ export function askToJoin(core: Core): void {
   const { joining, options, now } = core
   if (options.autoJoin === undefined || now < joining.askAt) return
   joining.askAt = now + options.electionTimeoutMs / 2
+  if (core.role.kind === 'leader') invite(core)
   if (votesUnderLeader(core)) {
     joining.why = null
     return
@@ -34,6 +35,20 @@ export function askToJoin(core: Core): void {
   others.delete(options.id)
   for (const id of others)
     core.send(id, { type: 'joinRequest', host, port, ticket: joining.ticket }, undefined, null)
+}
+
+/** Calls the configured voters that are outside. The list of such a node may be too old to have this leader, so that it never asks here. */
+function invite(core: Core): void {
+  const { options, configuration, term, commit } = core
+  const message: JoinReply = {
+    type: 'joinReply',
+    ticket: 0,
+    committed: { index: commit, term },
+    isReplaced: false,
+    why: '',
+  }
+  for (const id of options.configuredVoters)
+    if (id !== options.id && uuidOf(configuration, id) === null) core.send(id, message, undefined, null)
 }
 
 function votesUnderLeader(core: Core): boolean {

@@ -113,7 +113,8 @@ export type FoundingAnswer = {
 export type JoinRequest = { type: 'joinRequest'; host: string; port: number; ticket: number }
 /**
  * The leader says `why` the node does not vote, as of the entry `committed`. `isReplaced`: another disk has its place. A reply
- * with a ticket goes only to the address that the leader has for the node; 0: it has none.
+ * with a ticket goes only to the address that the leader has for the node; 0: it has none. One that names no disk is an invitation
+ * to ask.
  */
 export type JoinReply = {
   type: 'joinReply'

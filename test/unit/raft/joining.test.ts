@@ -149,6 +149,16 @@ describe('more voters', () => {
       serves(cluster, all.slice(1), ['text 0'])
     })
 
+  test('a node joins whose list is too old to have the leader', () => {
+    const cluster = founded(1)
+    cluster.add(joins(3, { configuredVoters: VOTERS }))
+    cluster.until(() => votersOf(cluster) === 'disk-1,disk-3' && cluster.agree(), DELAY_MS, 'two vote')
+    cluster.step(cluster.node(1), { type: 'transfer', target: 3 })
+    cluster.until(() => cluster.leader()?.id === 3, DELAY_MS, 'the new voter leads')
+    cluster.add(joins(2, { configuredVoters: [1, 2] }))
+    cluster.until(() => votersOf(cluster) === VOTERS.map(diskOf).join(), DELAY_MS, 'all vote')
+  })
+
   test('a voter that an operator has removed returns only when one adds it, on any disk', () => {
     const cluster = founded()
     const [leader, removed] = [cluster.leader()!, aFollower(cluster)]
