@@ -84,7 +84,18 @@ describe('the console shows a cluster', unlessInstalled(CHROMIUM), () => {
       colours.filter(colour => !/^rgba?\((\d+), \1, \1\b/.test(colour)),
       [],
     )
-    assert.equal(await cluster.dmq('explain'), 'Everything is served.\n')
+    const needed =
+      'The cluster cannot do without the servers of broker 101, broker 103. Without broker 101, 1 partition would have no leader (alone-2).'
+    const advice =
+      '1 topic could have more replicas: alone. To do: dmq topic alter alone --replication-factor 3'
+    await visit.sees(
+      /Can a server be lost\?\s+The cluster cannot do without the servers of broker 101, broker 103/,
+      'main',
+    )
+    await until(
+      'dmq explain says the same',
+      async () => (await cluster.dmq('explain')) === `Everything is served.\n\n${needed}\n${advice}\n`,
+    )
   })
 
   test('axe finds nothing on any page, light or dark, and each fits a phone', async () => {
