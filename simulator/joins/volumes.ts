@@ -87,6 +87,7 @@ export class VolumeFaults {
             type: 'joinRequest',
             host: 'elsewhere',
             port: 1,
+            wasVoter: false,
             ticket: chance.between(0, 3),
           } as const
           if (!this.#isOver)

@@ -23,8 +23,8 @@ export const JOINS_BUGS: readonly Mutation[] = [
     'a removed voter returns with an empty disk',
     'JOIN',
     NEWCOMERS,
-    'wasMember || configuration!.removed?.includes(id)',
-    'wasMember',
+    'wasVoter || configuration!.removed?.includes(id)',
+    'wasVoter',
   ),
   mutation(
     'what the new disk acknowledges counts for the old one',

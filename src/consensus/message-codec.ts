@@ -150,7 +150,8 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case 'joinRequest':
       writer.text(message.host)
       writer.u32(message.port)
-      return writer.u64(message.ticket)
+      writer.u64(message.ticket)
+      return writer.u8(Number(message.wasVoter))
     case 'joinReply':
       writer.u64(message.ticket)
       writeId(writer, message.committed)
@@ -223,7 +224,13 @@ function readMessage(reader: ByteReader, type: Message['type'], version: number)
       return { type, empty, recordedUuid, voters: readIds(reader) }
     }
     case 'joinRequest':
-      return { type, host: reader.text(), port: reader.u32(), ticket: reader.u64() }
+      return {
+        type,
+        host: reader.text(),
+        port: reader.u32(),
+        ticket: reader.u64(),
+        wasVoter: reader.u8() === 1,
+      }
     case 'joinReply':
       return {
         type,

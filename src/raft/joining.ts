@@ -30,11 +30,12 @@ export function askToJoin(core: Core): void {
   }
 
   const { host, port } = options.autoJoin
+  const wasVoter = core.configurations.hasHad(options)
   const others = new Set([...options.configuredVoters, ...core.peers().map(({ id }) => id)])
   if (joining.caller !== null) others.add(joining.caller)
   others.delete(options.id)
   for (const id of others)
-    core.send(id, { type: 'joinRequest', host, port, ticket: joining.ticket }, undefined, null)
+    core.send(id, { type: 'joinRequest', host, port, ticket: joining.ticket, wasVoter }, undefined, null)
 }
 
 /** Calls the configured voters that are outside. The list of such a node may be too old to have this leader, so that it never asks here. */

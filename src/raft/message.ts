@@ -109,10 +109,19 @@ export type FoundingAnswer = {
   recordedUuid: string | null
 }
 
-/** A node asks for a vote in the quorum. `host` and `port`: where it serves. `ticket`: from the last reply; 0: it has none. */
-export type JoinRequest = { type: 'joinRequest'; host: string; port: number; ticket: number }
 /**
- * The leader says `why` the node does not vote, as of the entry `committed`. `isReplaced`: another disk has its place. A reply
+ * A node asks for a vote in the quorum. `host` and `port`: where it serves. `ticket`: from the last reply; 0: it has none.
+ * `wasVoter`: by its own log. Earlier releases did not note whom an operator has removed.
+ */
+export type JoinRequest = {
+  type: 'joinRequest'
+  host: string
+  port: number
+  ticket: number
+  wasVoter: boolean
+}
+/**
+ * The leader says `why` the node does not vote, as of the entry `committed`. `isReplaced`: the node can join only with an empty disk. A reply
  * with a ticket goes only to the address that the leader has for the node; 0: it has none. One that names no disk is an invitation
  * to ask.
  */

@@ -61,8 +61,10 @@ export function receiveJoinRequest(core: Core, envelope: Envelope, request: Join
       0,
       true,
     )
-  const refusal = refusalOf(core, id, isOutside)
+  const refusal = refusalOf(core, id, isOutside && request.wasVoter)
   if (refusal !== null) return reply(refusal)
+  if (isOutside)
+    return reply(`the change that added node ${id} as a learner was lost with its leader`, 0, true)
 
   const newcomer = noted(core, { id, uuid, host: request.host, port: request.port })
   newcomer.isProven ||= request.ticket === newcomer.ticket
@@ -71,9 +73,9 @@ export function receiveJoinRequest(core: Core, envelope: Envelope, request: Join
 }
 
 /** Returns why a node gets no vote without an operator. Null: it does, in time. */
-function refusalOf({ options, configuration }: Core, id: NodeId, wasMember: boolean): string | null {
+function refusalOf({ options, configuration }: Core, id: NodeId, wasVoter: boolean): string | null {
   const byHand = `dmq quorum add ${id}`
-  if (wasMember || configuration!.removed?.includes(id))
+  if (wasVoter || configuration!.removed?.includes(id))
     return `node ${id} was removed from the quorum, and returns only by ${byHand}`
   if (options.autoJoin === undefined) return `the controller runs without --auto-join. Use ${byHand}`
   if (options.mayReplaceDisks?.() === true) return null

@@ -117,6 +117,11 @@ export class Configurations {
     return uuidOf(last ?? null, id)
   }
 
+  /** True if any of them has this disk as a voter. */
+  hasHad(voter: Voter): boolean {
+    return this.#list.some(configuration => includes(electorsOf(configuration), voter))
+  }
+
   append(configuration: Configuration): void {
     assert(configuration.index > (this.current?.index ?? 0), 'configurations come in the order of the log')
     this.#list.push(configuration)

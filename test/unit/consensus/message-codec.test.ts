@@ -126,7 +126,13 @@ const MESSAGES: { readonly [Type in Message['type']]: fc.Arbitrary<Message> } = 
     commit: number,
   }),
   foundingProbe: record({ type: fc.constant('foundingProbe' as const), voters: ids }),
-  joinRequest: record({ type: fc.constant('joinRequest' as const), host: text, port: small, ticket: number }),
+  joinRequest: record({
+    type: fc.constant('joinRequest' as const),
+    host: text,
+    port: small,
+    wasVoter: boolean,
+    ticket: number,
+  }),
   joinReply: record({
     type: fc.constant('joinReply' as const),
     ticket: number,

@@ -87,7 +87,7 @@ describe('a lost disk', () => {
     const cluster = founded()
     const [leader, lost] = [cluster.leader()!, aFollower(cluster)]
     cluster.crash(lost)
-    const message = { type: 'joinRequest', host: 'elsewhere', port: 1, ticket: 7 } as const
+    const message = { type: 'joinRequest', host: 'elsewhere', port: 1, ticket: 7, wasVoter: false } as const
     for (let i = 0; i < 60; i++) {
       const envelope = leader.envelope(lost.id, message, { ...unfounded, fromUuid: 'new' })
       cluster.step(leader, { type: 'message', envelope })
@@ -157,6 +157,23 @@ describe('more voters', () => {
     cluster.until(() => cluster.leader()?.id === 3, DELAY_MS, 'the new voter leads')
     cluster.add(joins(2, { configuredVoters: [1, 2] }))
     cluster.until(() => votersOf(cluster) === VOTERS.map(diskOf).join(), DELAY_MS, 'all vote')
+  })
+
+  test('an outsider with a log begins anew, unless it has voted: then an earlier release has removed it', () => {
+    const leader = founded().leader()!
+    const verdicts = [false, true].map(wasVoter => {
+      leader.receive(
+        4,
+        { type: 'joinRequest', host: 'host4', port: 1, ticket: 0, wasVoter },
+        { toUuid: null },
+      )
+      const reply = leader.taken().at(-1)!
+      return reply.type === 'joinReply' && [reply.isReplaced, /was removed/.test(reply.why)]
+    })
+    assert.deepEqual(verdicts, [
+      [true, false],
+      [false, true],
+    ])
   })
 
   test('a voter that an operator has removed returns only when one adds it, on any disk', () => {
