@@ -86,6 +86,7 @@ async function isTried(operation: string, { at, body, status = 200, again }: Req
 const READS: Record<string, readonly string[]> = {
   'GET /health/live': ['/health/live'],
   'GET /health/ready': ['/health/ready'],
+  'GET /health/voter': ['/health/voter'],
   'GET /metrics': ['/metrics'],
   'GET /api/v1/metadata/controller': ['/controller'],
   'GET /api/v1/metadata/cluster': ['/cluster'],
@@ -119,6 +120,7 @@ const READS: Record<string, readonly string[]> = {
   'GET /api/v1/metadata/history/steps': ['/history/steps?since=0'],
   'GET /api/v1/metadata/overview': ['/overview'],
   'GET /api/v1/metadata/explain': ['/explain'],
+  'GET /api/v1/metadata/servers': ['/servers'],
   'GET /api/v1/metadata/quorum': ['/quorum'],
   'GET /api/v1/metadata/trends': ['/trends'],
   'GET /api/v1/metadata/figures/topics': ['/figures/topics?sort=trouble&limit=1000'],
