@@ -18,11 +18,16 @@ export class Page {
         : output('git', ['show', `${commit}:${this.#name}`], { cwd: root })
   }
 
-  /** Returns the code blocks between a heading and the next, by the names that the test gives them. It must name them all, so none goes untested unnoticed. */
-  blocks<const N extends string>(heading: string, ...names: N[]): Record<N, string> {
+  /** Returns the code blocks between a heading and the next. */
+  under(heading: string): string[] {
     const section = this.#text.split(/^##+ /m).find(text => text.startsWith(`${heading}\n`))
     assert.ok(section !== undefined, `${this.#name} has no heading "${heading}"`)
-    const blocks = Array.from(section.matchAll(/^```\w+\n(.*?)\n```$/gms), ([, code]) => code!)
+    return Array.from(section.matchAll(/^```\w+\n(.*?)\n```$/gms), ([, code]) => code!)
+  }
+
+  /** Returns those blocks by the names that the test gives them. It must name them all, so none goes untested unnoticed. */
+  blocks<const N extends string>(heading: string, ...names: N[]): Record<N, string> {
+    const blocks = this.under(heading)
     assert.equal(blocks.length, names.length, `the code blocks of "${heading}" in ${this.#name}`)
     return Object.fromEntries(names.map((name, i) => [name, blocks[i]!])) as Record<N, string>
   }
