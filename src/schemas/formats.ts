@@ -59,8 +59,8 @@ export class Formats {
     for (const payload of payloads) {
       const outcome = attempt(() => shallow(() => schema.decode(payload), mismatch))
       decoded.push(outcome)
-      // One that fails may have cost as much as the longest.
-      length += 'value' in outcome ? outcome.value.length : DECODED_LENGTH_MAX / 16
+      // One that fails may have cost as much as the longest. A call that runs out of time fails all of its payloads.
+      length += 'value' in outcome ? outcome.value.length : DECODED_LENGTH_MAX / 4
       if (length >= DECODED_LENGTH_MAX) break
     }
     return decoded
