@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -162,4 +162,24 @@ test('a server that others could reach wants --insecure, and bad options make no
   ] as const)
     assert.match(await refusal('none', ...args), text)
   assert.deepEqual(globSync(join(home, 'none')), [])
+})
+
+test('a server is in sync on a machine whose name has only an IPv6 address', {
+  skip: (process.platform !== 'linux' || process.getuid!() !== 0) && 'needs namespaces, and so root on Linux',
+}, async () => {
+  const hosts = join(home, 'hosts')
+  writeFileSync(hosts, '127.0.0.1 localhost\nfd00::1 six\n')
+  const script = `
+    ip link set lo up && ip address add fd00::1/128 dev lo && mount --bind ${hosts} /etc/hosts
+    "$@" server --insecure --name six --voters six --cluster-key "$KEY" --data-dir ${join(home, 'six')} >&2 &
+    "$@" wait in-sync six:8081 --timeout 2m`
+  const namespaces = ['--net', '--mount', '--pid', '--fork', '--kill-child']
+  const { stdout } = await promisify(execFile)(
+    'unshare',
+    [...namespaces, 'sh', '-ec', script, 'sh', process.execPath, main],
+    {
+      env: { ...process.env, KEY: CLUSTER_KEY },
+    },
+  )
+  assert.match(stdout, /is in sync/)
 })

@@ -119,9 +119,12 @@ export async function runServer(flags: ServerFlags, sources: OptionSources): Pro
   })
 }
 
-/** Returns the address at which this machine reaches a node that listens at `host`. */
+/**
+ * Returns the address at which this machine reaches a node that listens at `host`. One at `::` takes IPv4 too. The name
+ * `localhost` may not resolve on a machine whose other addresses are all IPv6.
+ */
 function reachable(host: string): string {
-  return isEveryAddress(host) ? 'localhost' : host
+  return isEveryAddress(host) ? '127.0.0.1' : host
 }
 
 /** Nodes get the flags of the server by their environment, where no other user sees a secret. */
