@@ -6,7 +6,7 @@ import { electorsOf, uuidOf } from './voters.ts'
 /**
  * The half of a node that joins by itself (`autoJoin`); `newcomers.ts` has the leader's half.
  *
- * A node asks all others for a vote in the quorum, again and again, unless it has one and hears its leader. So a node also
+ * A node asks all others to let it join, again and again, unless it is a voter and hears its leader. So a node also
  * asks that only believes that it votes, and learns that its disk was replaced or that it was removed.
  */
 export type Joining = {

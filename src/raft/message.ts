@@ -110,7 +110,7 @@ export type FoundingAnswer = {
 }
 
 /**
- * A node asks for a vote in the quorum. `host` and `port`: where it serves. `ticket`: from the last reply; 0: it has none.
+ * A node asks to join the quorum. `host` and `port`: where it serves. `ticket`: from the last reply; 0: it has none.
  * `wasVoter`: by its own log. Earlier releases did not note whom an operator has removed.
  */
 export type JoinRequest = {

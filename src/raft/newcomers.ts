@@ -13,7 +13,7 @@ import { advanceCommit } from './replication.ts'
 import { type Configuration, includes, membersOf, type Voter } from './voters.ts'
 
 /**
- * The leader's half of `autoJoin`: it gives nodes that ask a vote, one change at a time.
+ * The leader's half of `autoJoin`: it makes nodes that ask voters, one change at a time.
  *
  * ```
  *  asks --(returns its ticket)--> proven --(is empty; its node's old disk, if any, is silent for long)--> learner
@@ -72,7 +72,7 @@ export function receiveJoinRequest(core: Core, envelope: Envelope, request: Join
   reply(waitText(core, newcomer), newcomer.ticket)
 }
 
-/** Returns why a node gets no vote without an operator. Null: it does, in time. */
+/** Returns why a node cannot join without an operator. Null: it can. */
 function refusalOf({ options, configuration }: Core, id: NodeId, wasVoter: boolean): string | null {
   const byHand = `dmq quorum add ${id}`
   if (wasVoter || configuration!.removed?.includes(id))
@@ -98,7 +98,7 @@ function noted(core: Core, asker: Required<Voter>): Newcomer {
 export function waitText(core: Core, newcomer: Newcomer): string {
   const { id, uuid, isProven } = newcomer
   if (!isProven)
-    return `node ${id} asks for a vote, and the controller has not reached it at the address that it has for that node`
+    return `node ${id} asks to join the quorum, and the controller has not reached it at the address that it has for that node`
   const old = otherDisks(core, newcomer).find(disk => !isLost(core, disk))
   if (old === undefined) return `node ${id} gets the Raft log, and votes when it has caught up`
   const seconds = core.options.autoJoin!.replaceDelayMs / 1_000

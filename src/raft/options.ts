@@ -37,7 +37,7 @@ export type RaftOptions = {
   readonly random: () => number
 }
 
-/** A node asks for a vote by itself, and as the leader it admits others that ask. */
+/** A node asks to join by itself, and as the leader it admits others that ask. */
 export type AutoJoin = {
   /** The address of this node. */
   readonly host: string

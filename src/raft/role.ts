@@ -71,6 +71,6 @@ export type Leader = {
   readonly reads: PendingReads
   /** Time until which removed members stay in `progress`, so that they hear of their removal. */
   leaversUntil: Milliseconds
-  /** Nodes that ask for a vote. */
+  /** Nodes that ask to join. */
   newcomers: readonly Newcomer[]
 }

@@ -38,7 +38,7 @@ export type Status = {
   readonly objections: ReadonlyMap<NodeId, string>
   /** Why this node does not vote, as a leader has told it; null: it was told nothing, or votes. */
   readonly joining: string | null
-  /** On a leader: nodes that ask for a vote, and what each waits for. */
+  /** On a leader: nodes that ask to join, and what each waits for. */
   readonly newcomers: readonly { readonly id: NodeId; readonly waitsFor: string }[]
   readonly health: QuorumHealth
   readonly counters: Readonly<Counters>

@@ -45,7 +45,7 @@ export function missingVoters(
   ]
 }
 
-/** Returns what these nodes wait for, as the causes of a finding. Null: none of them asks for a vote. */
+/** Returns what these nodes wait for, as the causes of a finding. Null: none of them asks to join. */
 export function joins(newcomers: Newcomers, ids: readonly number[]): Pick<Finding, 'because'> | null {
   const because = newcomers
     .filter(({ id }) => ids.includes(id))

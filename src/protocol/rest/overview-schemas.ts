@@ -68,7 +68,7 @@ export const QuorumOverview = Type.Object({
   diverged: Type.Array(Type.String(), { description: 'nodes whose metadata has another state hash' }),
   newcomers: Type.Optional(
     Type.Array(Type.Object({ id: Id, waitsFor: Type.String() }), {
-      description: 'metadata nodes that ask the controller for a vote',
+      description: 'metadata nodes that ask to join the quorum',
     }),
   ),
 })
