@@ -1,12 +1,13 @@
 import type { ChildProcess } from 'node:child_process'
 import { access } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
 import { printText } from '../../cli/output.ts'
 import { nodeClock } from '../../io/node-clock.ts'
+import { nodeDisk } from '../../io/node-disk.ts'
 import { type Child, stopTogether } from '../children.ts'
 import type { Log } from '../log/logger.ts'
 import { LEFT_BEHIND, SERVES } from '../process.ts'
-import { setAside } from './metadata-folder.ts'
 import { Restarts } from './restarts.ts'
 import type { StorageSlot } from './storage-slots.ts'
 
@@ -67,4 +68,12 @@ export function supervise(slots: readonly StorageSlot[], { log, metadata, spawnS
     process.on(signal, () => {
       for (const node of children.running) node.process.kill('SIGUSR2')
     })
+}
+
+/** Renames the folder of a metadata node that the cluster has left behind. Returns its new path. */
+function setAside(folder: string, now: Date): string {
+  const kept = `${folder}.replaced-${now.toISOString().replaceAll(/[-:.]/g, '')}`
+  nodeDisk.rename(folder, kept)
+  nodeDisk.syncFolder(dirname(folder))
+  return kept
 }

@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { PieceReader } from '../../base/piece-stream.ts'
 import { nodeDisk } from '../../io/node-disk.ts'
 import type { StorageSlot } from './storage-slots.ts'
@@ -27,12 +27,4 @@ function clusterOfCopy(path: string): string | null {
     // The storage node reports a copy that it cannot read.
     return null
   }
-}
-
-/** Renames the folder of a metadata node that the cluster has left behind. Returns its new path. */
-export function setAside(folder: string, now: Date): string {
-  const kept = `${folder}.replaced-${now.toISOString().replaceAll(/[-:.]/g, '')}`
-  nodeDisk.rename(folder, kept)
-  nodeDisk.syncFolder(dirname(folder))
-  return kept
 }
