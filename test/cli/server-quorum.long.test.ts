@@ -46,7 +46,10 @@ async function machines(t: TestContext) {
         voters: Array.from({ length: voters }, (_, i) => nameOf(i + 1 === as ? n : i + 1)).join(),
         'cluster-key': CLUSTER_KEY,
         'voter-replace-delay-ms': delayMs,
-        ...{ 'metadata-port': metadata, 'storage-port': storage, 'kafka-port': kafka, 'health-port': health },
+        'metadata-port': metadata,
+        'storage-port': storage,
+        'kafka-port': kafka,
+        'health-port': health,
       }
       const command = [
         process.execPath,

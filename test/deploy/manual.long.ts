@@ -73,7 +73,7 @@ describe('the cluster of the deploy page', () => {
   after(() => cluster[Symbol.asyncDispose]())
 
   let isBroken = false
-  /** Each step goes on with the cluster that the one before has left. */
+  /** Each step goes on with the cluster that the one before has left. After a failure, the others would only time out. */
   const step = (name: string, work: () => Promise<void>) =>
     test(name, async t => {
       if (isBroken) return t.skip('an earlier step has failed')

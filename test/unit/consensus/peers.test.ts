@@ -365,7 +365,12 @@ test('a ticket goes only to the address of its node, and never on a stream that 
   const { sent } = bench.streamOpened(2, 3)
   const reply = (ticket: number) =>
     bench.peers.send({
-      ...{ from: 1, to: 2, clusterId: 'c', recoveryEpoch: 0, fromUuid: 'one', toUuid: 'new' },
+      from: 1,
+      to: 2,
+      clusterId: 'c',
+      recoveryEpoch: 0,
+      fromUuid: 'one',
+      toUuid: 'new',
       message: { type: 'joinReply', ticket, committed: { index: 1, term: 1 }, isReplaced: false, why: '' },
     })
   assert.deepEqual([reply(7), reply(0), sent.length], [false, true, 1])
