@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { linesIn } from '../protocol/rest/record-line.ts'
+import { linesIn } from '../protocol/rest/lines.ts'
 import type { WrittenLine } from '../protocol/rest/record-schemas.ts'
 import { isUndecided, ticketIn } from '../protocol/rest/record-writes.ts'
 import { type RestRequest, requestOf } from '../protocol/rest/request.ts'
@@ -141,7 +141,7 @@ export class Sender {
       try {
         ticket ??= await this.#firstTicket()
         const answer = await this.#nodes.ask(this.#request(ticket, body))
-        const latest = linesIn<WrittenLine>(answer.body)
+        const latest = linesIn(routes.writeRecords, answer.body)
         if (latest.length === 0 && isDoubtful)
           throw new QueueError('MESSAGE_TOO_LARGE', 'max.message.bytes was lowered while a send was repeated')
         results = latest.map((result, i) => ('offset' in (results[i] ?? {}) ? results[i]! : result))

@@ -5,8 +5,9 @@ import { isRegistryTopic, SCHEMAS_TOPIC } from '../metadata/schemas-topic.ts'
 import type { NodeOptions } from '../protocol/rest/call.ts'
 import { callNode, exchange, versionIn } from '../protocol/rest/call.ts'
 import type { GroupView } from '../protocol/rest/group-schemas.ts'
-import { bytesOf, contentOf as lineOf, linesIn } from '../protocol/rest/record-line.ts'
-import type { ReadLine, RecordLine, RecordsQuery, WrittenLine } from '../protocol/rest/record-schemas.ts'
+import { linesIn } from '../protocol/rest/lines.ts'
+import { bytesOf, contentOf as lineOf } from '../protocol/rest/record-line.ts'
+import type { RecordLine, RecordsQuery } from '../protocol/rest/record-schemas.ts'
 import type { PartsArgument, RestRequest, Success } from '../protocol/rest/request.ts'
 import { requestOf } from '../protocol/rest/request.ts'
 import { asFailure } from '../protocol/rest/request-failed.ts'
@@ -216,7 +217,7 @@ export class ProcessCalls {
     })
     const body = lines.map(line => JSON.stringify(line)).join('\n')
     const answer = await this.#broker(routes.writeRecords, { params: { topic }, body })
-    return linesIn<WrittenLine>(answer).map(line => {
+    return linesIn(routes.writeRecords, answer).map(line => {
       if ('error' in line) throw new Error(line.error.message)
       return line
     })
@@ -232,7 +233,7 @@ export class ProcessCalls {
     return until(
       async () => {
         const parts = { params: { topic }, query: { limit: 1_000_000_000, ...from } }
-        const lines = linesIn<ReadLine>(await this.#broker(routes.readRecords, parts))
+        const lines = linesIn(routes.readRecords, await this.#broker(routes.readRecords, parts))
         const error = lines.find(line => 'error' in line)?.error
         if (error === undefined)
           return lines

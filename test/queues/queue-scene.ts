@@ -3,13 +3,14 @@ import { type Answer, ask } from '../../harness/http.ts'
 import type { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
 import type { AcknowledgeBody, ReceiveBody, ReceivedJob } from '../../src/protocol/rest/job-schemas.ts'
+import { linesIn } from '../../src/protocol/rest/lines.ts'
 import type {
   CreatedQueue,
   CreateQueueBody,
   JobView,
   QueueView,
 } from '../../src/protocol/rest/queue-schemas.ts'
-import { linesIn } from '../../src/protocol/rest/record-line.ts'
+import { readRecords } from '../../src/protocol/rest/routes.ts'
 
 export const HOUR_MS = 3_600_000
 
@@ -59,7 +60,7 @@ export class QueueScene {
 
   async recordsOf(topic: string): Promise<any[]> {
     const response = await fetch(`${this.#cluster.storage[0]!.url}/api/v1/storage/records/${topic}`)
-    return linesIn<object>(await response.text()).filter(line => 'offset' in line)
+    return linesIn(readRecords, await response.text()).filter(line => 'offset' in line)
   }
 
   /** Rejects so many jobs, and waits for their letters. */

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { HttpClient } from '../../io/http-client.ts'
 import { exchange } from '../../protocol/rest/call.ts'
 import { retriable } from '../../protocol/rest/client.ts'
-import { linesIn } from '../../protocol/rest/record-line.ts'
+import { linesIn } from '../../protocol/rest/lines.ts'
 import type { WrittenLine } from '../../protocol/rest/record-schemas.ts'
 import { isUndecided, ticketIn } from '../../protocol/rest/record-writes.ts'
 import type { RestAnswer } from '../../protocol/rest/request.ts'
@@ -45,7 +45,7 @@ export class RecordSender {
     if (this.#ticket === null) await this.open()
     const answer = await this.#insist(lines.join('\n'), this.#ticket)
     this.#ticket = ticketIn(answer)
-    return linesIn<WrittenLine>(answer.body)
+    return linesIn(routes.writeRecords, answer.body)
   }
 
   /** Tries one node after the other, until the time is over that began with the first failure. */
@@ -102,5 +102,5 @@ export class RecordSender {
 
 function mayPass(answer: RestAnswer): boolean {
   const hasError = typeof answer.body !== 'string' || answer.body.includes('"error"')
-  return hasError && linesIn<WrittenLine>(answer.body).some(isUndecided)
+  return hasError && linesIn(routes.writeRecords, answer.body).some(isUndecided)
 }

@@ -1,7 +1,8 @@
 import { counted } from '../../base/counted.ts'
 import { ERRORS, messageOf } from '../../base/errors.ts'
 import { HttpClient } from '../../io/http-client.ts'
-import type { ReadLine, RecordLine } from '../../protocol/rest/record-schemas.ts'
+import { lineIn } from '../../protocol/rest/lines.ts'
+import type { RecordLine } from '../../protocol/rest/record-schemas.ts'
 import type { RestRequest } from '../../protocol/rest/request.ts'
 import { requestOf, targetOf } from '../../protocol/rest/request.ts'
 import { RequestFailed } from '../../protocol/rest/request-failed.ts'
@@ -65,7 +66,7 @@ export class RecordStream {
     try {
       const url = `${await this.#nodes.next()}${targetOf(this.#request)}`
       for await (const text of textLines(this.#http.stream({ url, idleMs: IDLE_MS }))) {
-        const line = JSON.parse(text) as ReadLine
+        const line = lineIn(routes.readRecords, text)
         if ('error' in line) return new RequestFailed(line.error.code, line.error.message)
 
         this.#heardAt = performance.now()

@@ -1,3 +1,4 @@
+import { lineIn } from '../../protocol/rest/lines.ts'
 import type { Overview, Pulse } from '../../protocol/rest/overview-schemas.ts'
 import { requestOf } from '../../protocol/rest/request.ts'
 import * as routes from '../../protocol/rest/routes.ts'
@@ -76,7 +77,7 @@ async function hold(): Promise<void> {
     for await (const lines of linesOf(await open(requestOf(routes.events), own.signal))) {
       const data = lines.findLast(line => line.startsWith('data: '))
       if (data === undefined) continue
-      const event: Pulse = JSON.parse(data.slice('data: '.length))
+      const event = lineIn(routes.events, data.slice('data: '.length))
       took(event, SILENT_MS)
       tabs.postMessage({ id, event })
     }

@@ -1,6 +1,7 @@
 import { ByteParts } from '../../http/answer.ts'
 import { sleep, within } from '../../io/clock.ts'
-import type { Overview, Pulse } from '../../protocol/rest/overview-schemas.ts'
+import type { LineOf } from '../../protocol/rest/lines.ts'
+import type { Overview } from '../../protocol/rest/overview-schemas.ts'
 import { EVENTS } from '../../protocol/rest/overview-schemas.ts'
 import * as routes from '../../protocol/rest/routes.ts'
 import type { Access } from '../../security/access.ts'
@@ -49,6 +50,6 @@ function eventWith(overview: Overview): Buffer {
   return texts.get(overview)!
 }
 
-function eventOf(pulse: Pulse): Buffer {
+function eventOf(pulse: LineOf<typeof routes.events>): Buffer {
   return Buffer.from(`id: ${pulse.version}\ndata: ${JSON.stringify(pulse)}\n\n`)
 }

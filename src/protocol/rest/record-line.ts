@@ -107,12 +107,3 @@ function kindOf(value: unknown): string {
   if (typeof value === 'object') return Array.isArray(value) ? 'a list' : 'an object'
   return typeof value === 'number' ? 'a number' : 'a text'
 }
-
-/** Returns the lines of an answer that was read as a whole. One of a single line is parsed already: it is JSON by itself. */
-export function linesIn<Line>(body: unknown): Line[] {
-  if (typeof body !== 'string') return body === null ? [] : [body as Line]
-  return body
-    .trim()
-    .split('\n')
-    .map(line => JSON.parse(line) as Line)
-}

@@ -2,7 +2,7 @@ import { DmqError } from '../../base/errors.ts'
 import { ByteParts } from '../../http/answer.ts'
 import { KEYS_AND_TICKETS_HAVE_OWNERS } from '../../metadata/features.ts'
 import { produce } from '../../protocol/kafka/apis/produce.ts'
-import type { ReadLine, WrittenLine } from '../../protocol/rest/record-schemas.ts'
+import type { LineOf } from '../../protocol/rest/lines.ts'
 import { LINES, type RecordsQuery } from '../../protocol/rest/record-schemas.ts'
 import { NEXT_TICKET } from '../../protocol/rest/record-writes.ts'
 import * as routes from '../../protocol/rest/routes.ts'
@@ -116,7 +116,10 @@ async function write(
   given: string | undefined,
   caller: Caller,
   owner: TicketOwner | null,
-): Promise<{ readonly written: readonly WrittenLine[]; readonly next: Ticket | null }> {
+): Promise<{
+  readonly written: readonly LineOf<typeof routes.writeRecords>[]
+  readonly next: Ticket | null
+}> {
   if (given === undefined) return { written: await writer.write(topic, body, caller), next: null }
   if (given !== 'new') {
     const ticket = ticketOf(given, owner)
@@ -166,6 +169,8 @@ function hasText(record: TopicRecord, text: string): boolean {
   return all.some(bytes => bytes?.includes(text) === true)
 }
 
-async function* bytesOf(all: AsyncIterable<readonly ReadLine[]>): AsyncGenerator<Buffer> {
+async function* bytesOf(
+  all: AsyncIterable<readonly LineOf<typeof routes.readRecords>[]>,
+): AsyncGenerator<Buffer> {
   for await (const lines of all) yield Buffer.from(lines.map(line => `${JSON.stringify(line)}\n`).join(''))
 }

@@ -1,9 +1,9 @@
+import { lineIn, linesIn } from '../../../protocol/rest/lines.ts'
 import type {
   NewRecordLine,
   ReadLine,
   RecordLine,
   RecordsQuery,
-  WrittenLine,
 } from '../../../protocol/rest/record-schemas.ts'
 import { requestOf } from '../../../protocol/rest/request.ts'
 import { RequestFailed } from '../../../protocol/rest/request-failed.ts'
@@ -21,7 +21,7 @@ export async function* readLines(
   const response = await open(typedRequest(routes.relayedReadRecords, { params: { topic }, query }), signal)
   for await (const lines of linesOf(response))
     for (const text of lines) {
-      const line: ReadLine = JSON.parse(text)
+      const line = lineIn(routes.relayedReadRecords, text)
       if ('error' in line) throw new RequestFailed(line.error.code, line.error.message)
       yield line
     }
@@ -48,7 +48,7 @@ export async function whole(topic: string, record: RecordLine): Promise<RecordLi
 export async function writeOne(topic: string, record: NewRecordLine): Promise<Place> {
   const body = `${JSON.stringify(record)}\n`
   const answer = await send(requestOf(routes.relayedWriteRecords, { params: { topic }, body }))
-  const written = answer as WrittenLine
+  const written = linesIn(routes.relayedWriteRecords, answer)[0]!
   if ('error' in written) throw new RequestFailed(written.error.code, written.error.message)
   return written
 }

@@ -17,6 +17,7 @@ import {
   PlanBody,
   PlanSchema,
 } from '../history-schemas.ts'
+import type { LinesResponse } from '../lines.ts'
 import { NameQuery } from '../named-path.ts'
 import { clusterRight, groupRight, rights, textIn, topicRight, WHOLE_METADATA } from '../needs.ts'
 import {
@@ -25,6 +26,7 @@ import {
   EVENTS,
   HistoryDiff,
   Overview,
+  type Pulse,
   QuorumOverview,
   Steps,
   StepsQuery,
@@ -32,6 +34,11 @@ import {
 import { metadataRoute } from '../route.ts'
 import { BrokerParams, ReadQuery, WriteQuery } from '../schemas.ts'
 import { Servers } from '../server-schemas.ts'
+
+const PULSES: LinesResponse<Pulse> = {
+  description: 'events',
+  content: { [EVENTS]: { schema: Type.String() } },
+}
 
 export const events = metadataRoute({
   name: 'events',
@@ -42,7 +49,7 @@ export const events = metadataRoute({
     summary: 'Server-sent events: one each second, and one after each change.',
     description:
       'The id is the version. The data have `version` and `time`, and `overview` for those who may describe the cluster. Each event is whole, so a client that connects again has missed nothing.',
-    response: { 200: { description: 'events', content: { [EVENTS]: { schema: Type.String() } } } },
+    response: { 200: PULSES },
   },
 })
 

@@ -9,19 +9,24 @@ import {
   PIECES,
   PIECES_BYTES_MAX,
 } from '../copy-schemas.ts'
+import type { LinesResponse } from '../lines.ts'
 import { clusterRight, topicRight } from '../needs.ts'
 import {
   DeletedRecords,
   DeletionQuery,
   LINES,
+  type ReadLine,
   RecordsParams,
   RecordsQuery,
   RecordWriteQuery,
+  type WrittenLine,
 } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
 
-const linesOf = (description: string) => ({ description, content: { [LINES]: { schema: Type.String() } } })
+function linesOf<Line>(description: string): LinesResponse<Line> {
+  return { description, content: { [LINES]: { schema: Type.String() } } }
+}
 
 export const copyRecords = storageRoute({
   name: 'copyRecords',
@@ -89,7 +94,7 @@ export const readRecords = storageRoute({
       'The oldest first, as consumers of what is committed see them. The last line says why reading ended: `end`, `limit` (1000 records, unless another limit is given), `bytes` or `time`. Its `next` is the place `from` which another request can go on. `unstable` counts the offsets that wait for an open transaction, if there is one.',
     params: RecordsParams,
     querystring: RecordsQuery,
-    response: { 200: linesOf('a record in each line') },
+    response: { 200: linesOf<ReadLine>('a record in each line') },
   },
 })
 
@@ -108,7 +113,7 @@ export const writeRecords = storageRoute({
     params: RecordsParams,
     querystring: RecordWriteQuery,
     body: Type.String({ description: 'lines of JSON' }),
-    response: { 200: linesOf('partition and offset in each line') },
+    response: { 200: linesOf<WrittenLine>('partition and offset in each line') },
   },
 })
 
