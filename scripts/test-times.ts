@@ -2,9 +2,10 @@
 
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 
-type FileTime = { readonly file: string; readonly cpuSeconds: number; readonly seconds: number }
+/** `file` is null for what no one file has caused, such as the loading of those that share a process. */
+type FileTime = { readonly file: string | null; readonly cpuSeconds: number; readonly seconds: number }
 
 /** Linux counts in hundredths of a second. */
 const TICKS = 100
@@ -28,18 +29,28 @@ export function printSlowestAtExit(count: number): void {
   })
 }
 
-/** Notes the times of this test process when it ends. */
+let notes: string | undefined
+let noted = { cpuSeconds: 0, seconds: 0 }
+
+/** Notes the times of this test process when it ends, as far as {@link noteTimes} has not. */
 export function noteTimesAtExit(): void {
-  const notes = process.env.DMQ_TEST_TIMES
-  if (notes === undefined) return
+  notes = process.env.DMQ_TEST_TIMES
   // Processes that a test starts are counted with it.
   delete process.env.DMQ_TEST_TIMES
-  process.once('exit', () => {
-    const path = relative('.', process.argv[1]!)
-    const file = path.startsWith('..') ? `test/unit/${basename(path, '.test.mjs')}/` : path
-    const time: FileTime = { file, cpuSeconds: cpuSeconds(), seconds: process.uptime() }
-    appendFileSync(notes, `${JSON.stringify(time)}\n`)
-  })
+  process.once('exit', () => noteTimes(noted.seconds === 0 ? relative('.', process.argv[1]!) : null))
+}
+
+/** Notes the times since the last note. */
+export function noteTimes(file: string | null): void {
+  if (notes === undefined) return
+  const last = noted
+  noted = { cpuSeconds: cpuSeconds(), seconds: process.uptime() }
+  const time: FileTime = {
+    file,
+    cpuSeconds: noted.cpuSeconds - last.cpuSeconds,
+    seconds: noted.seconds - last.seconds,
+  }
+  appendFileSync(notes, `${JSON.stringify(time)}\n`)
 }
 
 /** On Linux this includes the children that have ended. */
@@ -50,12 +61,13 @@ function cpuSeconds(): number {
 }
 
 function tableOf(times: readonly FileTime[], count: number): string {
-  const slowest = times.toSorted((a, b) => b.cpuSeconds - a.cpuSeconds).slice(0, count)
+  const files = times.filter(({ file }) => file !== null)
+  const slowest = files.toSorted((a, b) => b.cpuSeconds - a.cpuSeconds).slice(0, count)
   const total = times.reduce((sum, time) => sum + time.cpuSeconds, 0)
   const cell = (seconds: number): string => seconds.toFixed(1).padStart(8)
   return [
     '\n   CPU s  wall s  slowest files',
     ...slowest.map(time => `${cell(time.cpuSeconds)}${cell(time.seconds)}  ${time.file}`),
-    `${cell(total)}          all ${times.length} files`,
+    `${cell(total)}          all ${files.length} files`,
   ].join('\n')
 }

@@ -1,15 +1,15 @@
 // npm test: all tests except the long ones.
 // npm run test-long: the long ones, which kill, cut off and restart whole clusters for minutes, or try thousands of random histories.
 // npm test -- FILE ...: only these files. Cluster tests start real processes and often wait for them, so several files run at a time on
-// the two cores that they are made for. The tests of one room share a process (`rooms.ts`).
+// the two cores that they are made for. Those of the short suite share processes (`shared-processes.ts`).
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
 // speed. In the end it prints the slowest files: DMQ_TEST_SLOWEST says how many. With DMQ_TEST_SKIPS=fail, a skipped test fails the run.
 
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { bundleProgram, bundleTesting, writeConsole } from './bundle.ts'
-import { byRoom } from './rooms.ts'
 import { runAll } from './run.ts'
+import { inSharedProcesses } from './shared-processes.ts'
 import { printSlowestAtExit } from './test-times.ts'
 
 // Hundreds of processes run the same sources: each is compiled once.
@@ -26,7 +26,7 @@ const LONG_RUN = { concurrency: 3, timeoutMs: 1_200_000 }
 const [first, ...rest] = process.argv.slice(2)
 const files =
   first === undefined
-    ? byRoom(globSync('test/**/*.test.ts', { exclude: LONG }).sort())
+    ? inSharedProcesses(globSync('test/**/*.test.ts', { exclude: LONG }).sort())
     : first === '--long'
       ? globSync(LONG).sort()
       : [first, ...rest]

@@ -119,10 +119,15 @@ test('names say what things are', () => {
   }
 })
 
-test('no test of a room prepares anything for all tests of its process, which are those of the whole room', () => {
-  const hook = /^(before|beforeEach|afterEach)\(/m
-  for (const file of globSync('test/unit/**/*.test.ts', { cwd: root }))
-    assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), hook, file)
+test('a module that test files share has no hooks or tests of its own: in a shared process, only one file would get them', () => {
+  const modules = globSync(['harness/**/*.ts', 'test/**/*.ts'], {
+    cwd: root,
+    // Each of these two folders is the parts of one test file.
+    exclude: ['**/*.test.ts', '**/*.long.ts', 'test/api/{contract,hostile}/*'],
+  })
+  assert.ok(modules.includes(join('harness', 'cluster.ts')))
+  for (const file of modules)
+    assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), /^(before|after|describe|test)\w*\(/m, file)
 })
 
 test('only broker/ reaches past the face of a partition into its replica, its log and its producers', () => {

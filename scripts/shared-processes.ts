@@ -1,0 +1,36 @@
+// A process for each test file would spend a tenth of the run on loading and compiling the same sources. So neighbours share one.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, sep } from 'node:path'
+
+const UNIT = join('test', 'unit') + sep
+/** Files of a process run one after the other. With more of them, one process would be left to run alone in the end. */
+const FILES_MAX = { unit: 24, others: 6 }
+const SUITES = new URL('file-suites.ts', import.meta.url)
+
+/** Returns generated files to hand to `node --test`, each of which runs some of `files`. They are deleted when this process ends. */
+export function inSharedProcesses(files: readonly string[]): string[] {
+  const { unit = [], others = [] } = Object.groupBy(files, file =>
+    file.startsWith(UNIT) ? 'unit' : 'others',
+  )
+  // Unit tests never wait, so they come last: they keep both cores busy to the end.
+  const shares = [...slicesOf(others, FILES_MAX.others), ...slicesOf(unit, FILES_MAX.unit)]
+  const folder = mkdtempSync(join(tmpdir(), 'dmq-tests-'))
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
+  return shares.map((share, i) => {
+    // Node starts files in the order of their names.
+    const path = join(folder, `${String(i).padStart(3, '0')}.test.mjs`)
+    writeFileSync(
+      path,
+      `import { describeFiles } from '${SUITES}'\ndescribeFiles(${JSON.stringify(share)})\n`,
+    )
+    return path
+  })
+}
+
+function slicesOf(files: readonly string[], length: number): string[][] {
+  return Array.from({ length: Math.ceil(files.length / length) }, (_, i) =>
+    files.slice(i * length, (i + 1) * length),
+  )
+}
