@@ -4,11 +4,12 @@
 // controller. etcd: put of a key of like size at its leader, over its JSON gateway (the HTTP that etcd itself offers).
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Result, Task } from './lib/generator.ts'
 import { cpuSeconds, machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
+import { releaseOf } from './lib/releases.ts'
 import { createTopics, type Group, startDmq, startEtcd } from './lib/servers.ts'
 import { median } from './lib/stats.ts'
 
@@ -17,9 +18,14 @@ const values = benchOptions('commit', 'How fast is a write committed, beside etc
   rounds: [3, 'measurements of each; the median counts'],
   clients: [[1, 16, 64, 256], 'that write at the same time'],
   only: ['', 'dmq: without etcd'],
+  beside: ['', 'more peers, with commas between them: commits of DMQ, or folders with one'],
 })
 const folder = join('.dmq', `bench-${process.pid}`)
 const generator = join(import.meta.dirname, 'lib', 'generator.ts')
+const versions = values.beside.split(',').filter(version => version !== '')
+const nameWidth = Math.max(5, ...versions.map(version => basename(version).length))
+/** This tree comes first. */
+const systems: { readonly name: string; readonly group: Group }[] = []
 
 type Measured = Result & { serverCpuUs: number; generatorCpuUs: number }
 
@@ -62,42 +68,47 @@ function row(name: string, clients: number, runs: readonly Measured[]): string {
     Math.round(of(run => run.serverCpuUs)),
     Math.round(of(run => run.generatorCpuUs)),
   ]
-  return [name.padEnd(5), String(clients).padStart(7), ...cells.map(cell => String(cell).padStart(10))].join(
-    ' ',
-  )
+  return [
+    name.padEnd(nameWidth),
+    String(clients).padStart(7),
+    ...cells.map(cell => String(cell).padStart(10)),
+  ].join(' ')
+}
+
+function ratiosOf(ours: readonly Measured[], theirs: readonly Measured[], peer: string): string {
+  const ratio = (pick: (run: Measured) => number): string =>
+    median(ours.map((run, round) => pick(run) / pick(theirs[round]!))).toFixed(2)
+  return `      ratio: ${ratio(run => run.done / run.seconds)} times the writes/s of ${peer}, ${ratio(run => run.p50)} of its median latency`
+}
+
+async function startOurs(name: string, release?: string): Promise<void> {
+  const { group } = await startDmq(join(folder, `dmq-${systems.length}`), { release })
+  systems.push({ name, group })
+  await createTopics(group, Math.max(...values.clients))
+}
+
+async function compare(clients: number): Promise<void> {
+  for (const { group } of systems) await measure(group, clients, 1)
+  const runs = systems.map((): Measured[] => [])
+  for (let round = 0; round < values.rounds; round++)
+    for (const [i, { group }] of systems.entries())
+      runs[i]!.push(await measure(group, clients, values.seconds))
+  for (const [i, { name }] of systems.entries()) {
+    console.log(row(name, clients, runs[i]!))
+    if (i > 0) console.log(ratiosOf(runs[0]!, runs[i]!, name))
+  }
 }
 
 console.log(machineLine())
-const { group: dmq } = await startDmq(join(folder, 'dmq'))
-await createTopics(dmq, Math.max(...values.clients))
-const etcd = values.only === 'dmq' ? null : await startEtcd(join(folder, 'etcd'))
-if (etcd === null) console.log('etcd is not measured: apt-get install etcd-server, and leave out --only')
-console.log(`\n      clients   writes/s     p50 ms     p99 ms  server us    load us`)
 try {
-  for (const clients of values.clients) {
-    const runs: { dmq: Measured[]; etcd: Measured[] } = { dmq: [], etcd: [] }
-    for (let round = 0; round <= values.rounds; round++) {
-      const warmUp = round === 0
-      const seconds = warmUp ? 1 : values.seconds
-      const ours = await measure(dmq, clients, seconds)
-      const theirs = etcd === null ? null : await measure(etcd, clients, seconds)
-      if (warmUp) continue
-      runs.dmq.push(ours)
-      if (theirs !== null) runs.etcd.push(theirs)
-    }
-    console.log(row('DMQ', clients, runs.dmq))
-    if (etcd === null) continue
-    console.log(row('etcd', clients, runs.etcd))
-    const rates = runs.dmq.map(
-      (run, i) => run.done / run.seconds / (runs.etcd[i]!.done / runs.etcd[i]!.seconds),
-    )
-    const latencies = runs.dmq.map((run, i) => run.p50 / runs.etcd[i]!.p50)
-    console.log(
-      `      ratio: ${median(rates).toFixed(2)} times etcd's writes/s, ${median(latencies).toFixed(2)} of its median latency`,
-    )
-  }
+  await startOurs('DMQ')
+  for (const version of versions) await startOurs(basename(version), releaseOf(version))
+  const etcd = values.only === 'dmq' ? null : await startEtcd(join(folder, 'etcd'))
+  if (etcd === null) console.log('etcd is not measured: apt-get install etcd-server, and leave out --only')
+  else systems.push({ name: 'etcd', group: etcd })
+  console.log(`\n${' '.repeat(nameWidth)} clients   writes/s     p50 ms     p99 ms  server us    load us`)
+  for (const clients of values.clients) await compare(clients)
 } finally {
-  await dmq.stop()
-  await etcd?.stop()
+  for (const { group } of systems) await group.stop()
   rmSync(folder, { recursive: true, force: true })
 }

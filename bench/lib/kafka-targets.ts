@@ -1,8 +1,7 @@
-import { existsSync, rmSync } from 'node:fs'
-import { basename, join, resolve } from 'node:path'
+import { rmSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { installKafka, startKafka } from '../../harness/apache-kafka/kafka.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { installIn, unpack } from '../../harness/old-release.ts'
 import { freePorts } from '../../harness/ports.ts'
 import type { Listening } from '../../harness/server-process.ts'
 import { until } from '../../harness/until.ts'
@@ -10,6 +9,7 @@ import { createTopics } from '../../src/protocol/kafka/apis/create-topics.ts'
 import { deleteTopics } from '../../src/protocol/kafka/apis/delete-topics.ts'
 import { errorNameOf, KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
 import { cpuSeconds } from './machine.ts'
+import { releaseOf } from './releases.ts'
 import { Securing } from './secure-targets.ts'
 import { LAST_SIGNAL, request, startDmq } from './servers.ts'
 
@@ -79,18 +79,6 @@ export async function withTargets(
     await Promise.all(stops.map(stop => stop()))
     rmSync(folder, { recursive: true, force: true })
   }
-}
-
-/** Returns the path of the `dmq` of a folder or of a commit. A commit is installed until this process ends. */
-function releaseOf(version: string): string {
-  const installed = resolve(version, 'bin', 'dmq.mjs')
-  if (existsSync(installed)) return installed
-  const folder = unpack(version)
-  if (folder === null)
-    throw new Error(`--beside names ${version}; expected kafka, a commit of this clone, or a folder with DMQ`)
-  process.once('exit', () => rmSync(folder, { recursive: true }))
-  installIn(folder)
-  return join(folder, 'bin', 'dmq.mjs')
 }
 
 async function startOurs(
