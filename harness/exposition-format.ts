@@ -73,7 +73,11 @@ function check({ name, type, samples }: Family): void {
   const keys = samples.map(sample => `${sample.name} ${JSON.stringify(Object.entries(sample.labels).sort())}`)
   assert.equal(new Set(keys).size, keys.length, `${name}: every series once`)
   for (const { value } of samples) assert.ok(!Number.isNaN(value), `${name} is a number`)
-  if (type !== 'gauge') assert.ok(samples.every(({ value }) => value >= 0, `${name} is not negative`))
+  if (type !== 'gauge')
+    assert.ok(
+      samples.every(({ value }) => value >= 0),
+      `${name} is not negative`,
+    )
   if (type === 'counter') assert.match(name, /_total$/, 'counters end with _total')
   if (type === 'histogram') checkHistogram(name, samples)
 }
@@ -81,8 +85,7 @@ function check({ name, type, samples }: Family): void {
 function checkHistogram(name: string, samples: readonly Sample[]): void {
   const without = ({ labels: { le: _, ...rest } }: Sample): string =>
     JSON.stringify(Object.entries(rest).sort())
-  for (const series of new Set(samples.map(without))) {
-    const own = samples.filter(sample => without(sample) === series)
+  for (const own of Map.groupBy(samples, without).values()) {
     const buckets = own.filter(sample => sample.name === `${name}_bucket`)
     const bounds = buckets.map(({ labels }) => Number(labels.le!.replace('Inf', 'Infinity')))
     const ascending = (values: number[]): boolean => values.every((v, i) => i === 0 || v >= values[i - 1]!)
