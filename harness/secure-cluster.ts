@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { request } from 'node:https'
+import { type Agent, request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { ClusterKey } from '../src/io/cluster-key.ts'
@@ -23,8 +23,8 @@ export const LISTENERS = ['SASL_SSL', 'SSL', 'SASL_PLAINTEXT', 'PLAINTEXT'] as c
 export type ListenerName = (typeof LISTENERS)[number]
 
 export type Answer = { status: number; body: any; text: string; headers: Record<string, any> }
-/** Who asks: a user with its secret, headers, and the folder of a certificate. */
-export type Asker = { user?: User; headers?: Record<string, string>; tlsDir?: string }
+/** Who asks: a user with its secret, headers, and the folder of a certificate. Without `agent`, each request has its own handshake. */
+export type Asker = { user?: User; headers?: Record<string, string>; tlsDir?: string; agent?: Agent }
 
 export function pemIn(folder: string): { cert: Buffer; key: Buffer } {
   return { cert: readFileSync(join(folder, 'tls.crt')), key: readFileSync(join(folder, 'tls.key')) }
@@ -129,7 +129,7 @@ export class SecureCluster {
     method: string,
     path: string,
     body?: unknown,
-    { user, headers, tlsDir }: Asker = { user: this.admin },
+    { user, headers, tlsDir, agent }: Asker = { user: this.admin },
   ): Promise<Answer> {
     const sent = body === undefined ? undefined : JSON.stringify(body)
     const all = {
@@ -147,7 +147,7 @@ export class SecureCluster {
       path,
       headers: all,
       ca: this.ca,
-      agent: false,
+      agent: agent ?? false,
       ...(tlsDir && pemIn(tlsDir)),
     }
     return new Promise((resolve, reject) => {

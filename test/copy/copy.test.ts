@@ -281,10 +281,17 @@ test('mistakes in the command line end it before anything is written', async () 
 test('a promotion is over only when every leader knows of it, however many topics there are', async () => {
   await using cluster = await startKafkaCluster()
   const config = { 'dmq.copy.of': 'a/b' }
-  const names = Array.from({ length: 1_000 }, (_, i) => `a-${i}`)
-  await Promise.all(
-    names.map(topicName => cluster.write('POST', '/topics', { topicName, assignments: [[101]] })),
-  )
+  for (const prefix of ['a', 'b']) {
+    const bodies = Array.from({ length: 500 }, (_, i) => ({
+      topicName: `${prefix}-${i}`,
+      assignments: [[101]],
+    }))
+    const changes = bodies.map(body => ({ method: 'POST', path: '/topics', body }))
+    assert.deepEqual(
+      (await cluster.write('POST', '/changes', { changes })).body.failures,
+      Array(500).fill(null),
+    )
+  }
   await createTopic(cluster, 'last', { config })
   const [leader] = cluster.storage
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { Agent } from 'node:https'
 import { after, before, describe, test } from 'node:test'
 import type { User } from '../../harness/kafka/sasl-client.ts'
 import { type Answer, METADATA, SecureCluster } from '../../harness/secure-cluster.ts'
@@ -145,6 +146,7 @@ describe('what one user learns of others, and can do to them', () => {
   async function walkRest(user: User, methods: RegExp): Promise<Map<string, string>> {
     const responses = new Map<string, string>()
     const { version } = await cluster.change('GET', '/brokers')
+    const agent = new Agent({ keepAlive: true })
     for (const node of cluster.nodes.all) {
       const { paths } = (await cluster.ask(node, 'GET', '/openapi.json')).body
       for (const [route, operations] of Object.entries<object>(paths))
@@ -160,11 +162,13 @@ describe('what one user learns of others, and can do to them', () => {
           for (const query of QUERIES[short] ?? ['']) {
             const { text } = await cluster.ask(node, method, path + query.replace('VERSION', version), body, {
               user,
+              agent,
             })
             responses.set(`${method} ${route}${query}`, text)
           }
         }
     }
+    agent.destroy()
     return responses
   }
 

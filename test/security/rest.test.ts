@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { on, once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { request } from 'node:https'
+import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
@@ -87,6 +87,7 @@ describe('logins and rights over REST', () => {
     refusals: readonly number[],
   ): Promise<string[]> {
     const served: string[] = []
+    const agent = new Agent({ keepAlive: true })
     for (const node of [controller!, storage!])
       for (const [method, path] of [
         ...(await routesOf(node)),
@@ -94,15 +95,13 @@ describe('logins and rights over REST', () => {
         ['GET', '/openapi.json'],
         ['GET', '/nothing'],
       ] as const) {
-        const status = await statusOf(
-          node,
-          method,
-          path,
-          /POST|PUT|PATCH/.test(method) ? {} : undefined,
-          asker(method, path),
-        )
+        const status = await statusOf(node, method, path, /POST|PUT|PATCH/.test(method) ? {} : undefined, {
+          ...asker(method, path),
+          agent,
+        })
         if (!refusals.includes(status)) served.push(`${method} ${path.replace('/api/v1', '')}`)
       }
+    agent.destroy()
     return [...new Set(served)].sort()
   }
 
