@@ -199,23 +199,28 @@ export class Topics {
     topic: string,
     { atLeast = 0, withinMs = WITHIN_MS }: Within & { atLeast?: number },
   ): Promise<StoredRecord[]> {
-    let found: StoredRecord[] = []
+    let leaders: LocalPartition[] = []
+    const read = async (): Promise<StoredRecord[]> =>
+      (await Promise.all(leaders.map(held => storedRecords(held)))).flat()
     return until(
       async () => {
-        found = await this.#all(topic, withinMs)
+        leaders = await this.#leaders(topic, withinMs)
+        // Each record has an offset, so until there are enough of those, nothing needs to be read.
+        if (leaders.reduce((sum, { start, end }) => sum + end - start, 0) < atLeast) return null
+        const found = await read()
         return found.length >= atLeast ? found : null
       },
       withinMs,
-      () =>
-        `${topic} has ${found.length} records of ${atLeast}:${listed(found, 'last')}\n${this.#nodes.lastLogLines}`,
+      async () => {
+        const found = await read()
+        return `${topic} has ${found.length} records of ${atLeast}:${listed(found, 'last')}\n${this.#nodes.lastLogLines}`
+      },
     )
   }
 
-  async #all(topic: string, withinMs: number): Promise<StoredRecord[]> {
+  async #leaders(topic: string, withinMs: number): Promise<LocalPartition[]> {
     await this.#led(topic, 0, false, withinMs)
-    const partitions = Array.from(this.#nodes.image.topic(topic)!.rows, (_, partition) =>
-      this.#led(topic, partition, false, withinMs),
-    )
-    return (await Promise.all((await Promise.all(partitions)).map(held => storedRecords(held)))).flat()
+    const { rows } = this.#nodes.image.topic(topic)!
+    return Promise.all(Array.from(rows, (_, partition) => this.#led(topic, partition, false, withinMs)))
   }
 }

@@ -6,15 +6,22 @@ export const WITHIN_MS = 10_000
 export const PATIENCE_MS = 120_000
 const PAUSE_MS = 2
 
-/** Resolves with what `attempt` finds, as soon as it finds something. Rejects after `withinMs`, with what `why` says. */
+/**
+ * Resolves with what `attempt` finds, as soon as it finds something. Rejects after `withinMs`, with what `why` says.
+ *
+ * An attempt may read a whole topic, in the thread of the cluster that it waits for. So each is followed by a pause of its own length.
+ */
 export async function until<T>(
   attempt: () => T | null | Promise<T | null>,
   withinMs: number,
   why: () => string | Promise<string>,
 ): Promise<T> {
-  for (const end = performance.now() + withinMs; ; await pause(PAUSE_MS)) {
+  for (const end = performance.now() + withinMs; ; ) {
+    const began = performance.now()
     const found = await attempt()
     if (found !== null) return found
-    if (performance.now() > end) throw new Error(`waited ${withinMs} ms: ${await why()}`)
+    const now = performance.now()
+    if (now > end) throw new Error(`waited ${withinMs} ms: ${await why()}`)
+    await pause(Math.max(PAUSE_MS, Math.min(now - began, end - now)))
   }
 }
