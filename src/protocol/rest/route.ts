@@ -54,10 +54,32 @@ type Defined<Definition extends Omit<Route, 'prefix'>> = Omit<Route, 'schema'> &
     Pick<Schemas, 'summary' | 'description'>
 } & Pick<Definition, keyof Definition & ('bodyType' | 'mayBePassedOn')>
 
+type ParamNamesIn<Path extends string> = Path extends `${string}/:${infer Rest}`
+  ? Rest extends `${infer Name}/${infer Later}`
+    ? Name | ParamNamesIn<`/${Later}`>
+    : Rest
+  : never
+
+type ParamNamesOf<Schema> = Schema extends { readonly params: infer Params extends TSchema }
+  ? keyof Static<Params>
+  : never
+
+/** Callers give the parameters of the schema, so a path with others is refused. That of a route which is copied was checked before. */
+type WithPathOfItsParams<Definition extends Omit<Route, 'prefix'>> = string extends Definition['path']
+  ? unknown
+  : [ParamNamesIn<Definition['path']>, ParamNamesOf<Definition['schema']>] extends [
+        ParamNamesOf<Definition['schema']>,
+        ParamNamesIn<Definition['path']>,
+      ]
+    ? unknown
+    : { readonly pathMustNameTheseParams: ParamNamesOf<Definition['schema']> }
+
 /** Returns a function that defines the routes of one API. A field that no route has is an error of types. */
 function routesUnder(prefix: string, shared: Pick<Route, 'isOfRegistry'> = {}) {
   return <const Definition extends Omit<Route, 'prefix'>>(
-    definition: Definition & Record<Exclude<keyof Definition, keyof Route>, never>,
+    definition: Definition &
+      Record<Exclude<keyof Definition, keyof Route>, never> &
+      WithPathOfItsParams<Definition>,
   ): Defined<Definition> => ({ ...definition, ...shared, prefix }) as Defined<Definition>
 }
 

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { lineIn } from '../../../../src/protocol/rest/lines.ts'
 import { requestOf, targetOf } from '../../../../src/protocol/rest/request.ts'
-import { type AnswerOf, paramsIn, type Route } from '../../../../src/protocol/rest/route.ts'
+import { type AnswerOf, metadataRoute, paramsIn, type Route } from '../../../../src/protocol/rest/route.ts'
 import * as routes from '../../../../src/protocol/rest/routes.ts'
 import { bundleConsole } from '../../../../src/server/console/bundle.ts'
 import type { ChangeRequest } from '../../../../src/storage-node/client-changes.ts'
@@ -80,5 +81,13 @@ export function mistakes(topic: AnswerOf<typeof routes.describeTopic>): unknown[
     topic.name,
     // @ts-expect-error A storage node may not pass this on.
     requestOf(routes.logIn, { body: {} }) satisfies ChangeRequest,
+    // @ts-expect-error The path has another parameter than the schema.
+    metadataRoute({ ...routes.describeTopic, path: '/topics/:topic' }),
+    // @ts-expect-error The path has one more.
+    metadataRoute({ ...routes.describeTopic, path: '/topics/:name/partitions/:id' }),
+    // @ts-expect-error The path lacks one.
+    metadataRoute({ ...routes.describeTopic, path: '/topics' }),
+    // @ts-expect-error The lines of this route have no such field.
+    lineIn(routes.events, '{}').offset,
   ]
 }
