@@ -145,6 +145,39 @@ async function committedUpTo(kafka: Kafka, topic: string, last: number): Promise
   return numbers
 }
 
+describe('back to 1bce9ae, before the level is raised', { concurrency: true }, () => {
+  const { program, skip } = installed('1bce9ae')
+
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const)
+    test(`it has all that this release has written, after ${signal}`, { skip }, async () => {
+      await using cluster = await Cluster.prepare({ metadata: 3, storage: 1 })
+      for (const node of cluster.metadata) node.ownArgs = ['--snapshot-bytes', '4096']
+      cluster.storage[0]!.ownArgs = ['--kafka-port', `${(await freePorts(1))[0]}`, ...QUICK]
+      const rollTo = async (release?: string): Promise<void> => {
+        for (const node of cluster.all) {
+          await node.end(signal)
+          node.start(release)
+          await cluster.ready()
+        }
+      }
+      await cluster.startAll(program)
+      await rollTo()
+      for (let i = 0; i < 40; i++) await createTopic(cluster, `topic-${i}`)
+      await writeRecords(cluster)
+      const { topics } = await stateOf(cluster)
+
+      await rollTo(program)
+      assert.deepEqual((await stateOf(cluster)).topics, topics)
+      await assertRecords(cluster)
+      await createTopic(cluster, 'afterwards')
+
+      await rollTo()
+      await cluster.dmq('features', 'upgrade')
+      await assertRecords(cluster)
+      for (const node of cluster.all) assert.doesNotMatch(node.output, /"event":"\w+\.diverged"/)
+    })
+})
+
 describe('86b3d80 beside this release', { concurrency: true }, () => {
   const { program, skip } = installed('86b3d80')
 
