@@ -83,7 +83,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     ],
   },
   {
-    what: 'Topics may have assignments beside numbers that agree with them, a `segment.bytes` below 1 MiB, `compression.gzip.level=0`, and a least compaction lag above the largest',
+    what: 'CreateTopics takes a replica assignment together with a matching partition count and replication factor. Topics may have a `segment.bytes` below 1 MiB, `compression.gzip.level=0`, and a `min.compaction.lag.ms` above `max.compaction.lag.ms`',
     why: RELEASED,
     where: [
       { steps: /CreateTopics \d+: assignments and (numbers|a factor)/ },

@@ -319,7 +319,7 @@ export const OPTIONS = {
     'ssl.client.auth',
     'ssl-client-auth',
     { oneOf: ['none', 'requested', 'required'] },
-    'whether clients of an SSL listener authenticate with a certificate (mTLS; default: requested). Certificates that dmq cert did not issue authenticate, over REST too, only if this is set',
+    'whether clients of an SSL listener authenticate with a certificate (mTLS). With requested or required, certificates of other CAs than that of dmq cert count too, also over REST. Not set: certificates are requested, and those of other CAs count only with a truststore or mapping rules',
     { env: 'KAFKA_SSL_CLIENT_AUTH' },
   ),
   tlsVersions: spec(
