@@ -9,7 +9,8 @@ const PAUSE_MS = 2
 /**
  * Resolves with what `attempt` finds, as soon as it finds something. Rejects after `withinMs`, with what `why` says.
  *
- * An attempt may read a whole topic, in the thread of the cluster that it waits for. So each is followed by a pause of its own length.
+ * An attempt may read a whole topic, in the thread of the cluster that it waits for. So each is followed by a pause as long as
+ * the thread was busy during it.
  */
 export async function until<T>(
   attempt: () => T | null | Promise<T | null>,
@@ -17,11 +18,12 @@ export async function until<T>(
   why: () => string | Promise<string>,
 ): Promise<T> {
   for (const end = performance.now() + withinMs; ; ) {
-    const began = performance.now()
+    const before = performance.eventLoopUtilization()
     const found = await attempt()
     if (found !== null) return found
     const now = performance.now()
     if (now > end) throw new Error(`waited ${withinMs} ms: ${await why()}`)
-    await pause(Math.max(PAUSE_MS, Math.min(now - began, end - now)))
+    const busyMs = performance.eventLoopUtilization(before).active
+    await pause(Math.max(PAUSE_MS, Math.min(busyMs, end - now)))
   }
 }
