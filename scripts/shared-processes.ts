@@ -23,7 +23,7 @@ export function inSharedProcesses(files: readonly string[]): string[] {
     const path = join(folder, `${String(i).padStart(3, '0')}.test.mjs`)
     writeFileSync(
       path,
-      `import { describeFiles } from '${SUITES}'\ndescribeFiles(${JSON.stringify(share)})\n`,
+      `import { describeFiles } from ${JSON.stringify(SUITES)}\ndescribeFiles(${JSON.stringify(share)})\n`,
     )
     return path
   })
