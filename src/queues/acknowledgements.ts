@@ -60,7 +60,7 @@ export function acknowledgeClaim(
 ): boolean {
   partition.pass(now)
   const { progress, jobs } = partition.state
-  if (stateEpoch !== progress.stateEpoch || offset >= progress.next || lock > progress.locks) return false
+  if (stateEpoch !== progress.stateEpoch || !partition.hasHandedOut(offset, lock)) return false
   const job = jobs.get(offset)
   const { type } = outcome
   if (job === undefined) return type !== 'renew'

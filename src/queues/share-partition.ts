@@ -12,6 +12,8 @@ export const REASON_LENGTH_MAX = 1_024
 const REASONS_LENGTH_MAX = 2_000_000
 /** Nobody could renew a lock while its partition had no leader. So a new leader lets each last this much longer at least. */
 export const GRACE_MS = 5_000
+/** More acquisitions than a partition has in a millisecond. */
+const LOCKS_PER_MS = 1_000
 
 /** Counts of what has happened to jobs. */
 export type Tally = Record<
@@ -48,6 +50,8 @@ export class SharePartition {
   readonly #tally: Tally
   /** New records are met only while there are fewer jobs. It is lowered when memory is short. */
   unfinishedMax = UNFINISHED_MAX
+  /** The first new offset and the first lock of this leader. */
+  #takenOver = { next: 0, firstLock: 0 }
 
   constructor(state: ShareState, rules: ShareRules, now: number, tally = newTally()) {
     this.#table = new JobTable(state, rules, now)
@@ -82,11 +86,23 @@ export class SharePartition {
       for (const offset of this.#offsetsIn(keptUpTo, next)) this.#table.set(offset, null)
       this.#advance({ next: keptUpTo, stateEpoch: stateEpoch + 1 })
     }
-    this.#advance({ nextEpoch: leaderEpoch })
+    const firstLock = Math.max(this.state.progress.locks + 1, Math.floor(now) * LOCKS_PER_MS)
+    this.#takenOver = { next: this.state.progress.next, firstLock }
+    this.#advance({ nextEpoch: leaderEpoch, locks: firstLock - 1 })
     // Share sessions have ended with the old leader, which is no fault of their jobs.
     this.giveBack(hold => hold.isSession, now)
     this.#changeLocks(({ until, hold }) => Math.max(until, now + Math.min(GRACE_MS, hold!.lockMs)))
     this.#applyLimits(now)
+  }
+
+  /**
+   * Returns whether this log can have handed out the offset under that lock. Every acquisition is committed before it is answered,
+   * so an earlier lock of an offset that this leader was the first to hand out is of a cluster that was restored since.
+   */
+  hasHandedOut(offset: number, lock: number): boolean {
+    const { next, locks } = this.state.progress
+    if (offset >= next || lock > locks) return false
+    return offset < this.#takenOver.next || lock >= this.#takenOver.firstLock
   }
 
   setRules(rules: ShareRules, now: number): void {

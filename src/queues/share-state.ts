@@ -8,7 +8,7 @@ export type Progress = {
   readonly next: number
   /** The leader epoch in whose log `next` lies. A later leader learns from it whether its log has lost those records. */
   readonly nextEpoch: number
-  /** The number of the last acquisition. */
+  /** The number of the last acquisition. Each leader counts on from the time, so a restored cluster repeats none. */
   readonly locks: number
   /** Offsets that were deleted or compacted before the group had finished them. */
   readonly deleted: number

@@ -326,3 +326,24 @@ test('jobs that are accepted late are not remembered until the end of their back
   scene.now += 20_000
   assert.deepEqual(scene.take('w'), [waiting])
 })
+
+for (const state of ['acquired', 'available'] as const)
+  test(`receipts: one from before a restore does not finish the ${state} job that has its offset now`, () => {
+    const scene = new Scene(2)
+    scene.failOver()
+    scene.take('early')
+    scene.failOver()
+    const snapshot = scene.stored.whole()
+    assert.deepEqual(scene.take('survivor'), [1])
+
+    scene.now += 1
+    scene.partition = new SharePartition(new ShareState(snapshot), scene.partition.rules, scene.now)
+    scene.partition.takeOver({ leaderEpoch: 9, keptUpTo: 1 }, scene.now)
+    assert.deepEqual(scene.take('newcomer'), [1])
+    if (state === 'available') scene.say('newcomer', 1, 'release')
+
+    assert.equal(scene.say('survivor', 1, 'accept'), false)
+    assert.equal(scene.job(1)?.state, state)
+    // The snapshot has this acquisition, and so the same job.
+    assert.equal(scene.say('early', 0, 'accept'), true)
+  })
