@@ -1,4 +1,7 @@
 import type { Consensus } from '../consensus/consensus.ts'
+import type { Clock } from '../io/clock.ts'
+import { PRODUCER_IDS_ARE_UNIQUE } from '../metadata/features.ts'
+import { firstProducerIdAt } from '../metadata/producer-id-ranges.ts'
 import type { MetadataState } from '../metadata-node/metadata-state.ts'
 import type { ProducerIdBlock } from '../protocol/rest/producer-id-schemas.ts'
 import type { Proposer, Write } from './proposer.ts'
@@ -6,20 +9,14 @@ import type { Proposer, Write } from './proposer.ts'
 /** Ids in a block, as many as in Kafka. */
 const BLOCK = 1_000
 
-/**
- * Metadata that was recovered from a backup does not know which ids were given after the backup. The epoch of a recovery is its time in
- * seconds. New ids begin at the epoch times this number. That is beyond all ids that can have been given before, with a million for
- * every second.
- */
-const IDS_PER_EPOCH = 1_000_000
-
 type Parts = {
   readonly consensus: Pick<Consensus, 'status'>
   readonly proposer: Proposer
   readonly metadata: MetadataState
+  readonly clock: Pick<Clock, 'epoch'>
 }
 
-/** Gives brokers blocks of producer ids, one after the other: each begins where the one before ends. */
+/** Gives brokers blocks of producer ids, one after the other: none begins before the last one ends. */
 export class ProducerIdBlocks {
   readonly #parts: Parts
   #last: Promise<unknown> = Promise.resolve()
@@ -31,9 +28,7 @@ export class ProducerIdBlocks {
   /** Throws UNKNOWN_BROKER, STALE_BROKER_EPOCH and what a write throws. */
   allocate(brokerId: number, brokerEpoch: number, write: Write): Promise<ProducerIdBlock> {
     const allocated = this.#last.then(async () => {
-      const { nextProducerId = 0 } = this.#parts.metadata.image.cluster
-      const first = Math.max(nextProducerId, this.#parts.consensus.status().recoveryEpoch * IDS_PER_EPOCH)
-      const block = { first, count: BLOCK }
+      const block = { first: this.#nextId(), count: BLOCK }
       await this.#parts.proposer.submit(write, () => ({
         type: 'AllocateProducerIdsCommand',
         brokerId,
@@ -45,5 +40,17 @@ export class ProducerIdBlocks {
 
     this.#last = allocated.catch(() => {})
     return allocated
+  }
+
+  #nextId(): number {
+    const { metadata, consensus, clock } = this.#parts
+    const { nextProducerId = 0, features } = metadata.image.cluster
+    // Recovered metadata does not know which ids were given after its backup. The epoch of a recovery is its time in seconds.
+    const { recoveryEpoch } = consensus.status()
+    const afterRecovery = recoveryEpoch === 0 ? 0 : firstProducerIdAt(1_000 * recoveryEpoch)
+    // Storage nodes of earlier releases refuse write tickets with such long ids.
+    const unique =
+      features['metadata.version']! >= PRODUCER_IDS_ARE_UNIQUE ? firstProducerIdAt(clock.epoch()) : 0
+    return Math.max(nextProducerId, afterRecovery, unique)
   }
 }

@@ -1,3 +1,4 @@
+import { isUniqueProducerId } from '../metadata/producer-id-ranges.ts'
 import type { ProducerIdBlock } from '../protocol/rest/producer-id-schemas.ts'
 
 /** The next block is asked for when so few ids are left. */
@@ -6,7 +7,7 @@ const RESERVE = 500
 /** Gives each idempotent producer an id of its own, from blocks that the controller gives out. */
 export class ProducerIds {
   readonly #allocate: () => Promise<ProducerIdBlock | null>
-  readonly #blocks: { first: number; count: number }[] = []
+  #blocks: { first: number; count: number }[] = []
   #left = 0
   #allocating: Promise<boolean> | null = null
 
@@ -18,6 +19,11 @@ export class ProducerIds {
   /** Asks for a block before it is needed, so that producers can start while there is no controller. */
   stockUp(): void {
     if (this.#left < RESERVE) this.#allocating ??= this.#fill()
+  }
+
+  /** Exchanges the ids in stock if another cluster may have given out the same. They serve until the controller has given others. */
+  requireUnique(): void {
+    if (this.#blocks.some(({ first }) => !isUniqueProducerId(first))) this.#allocating ??= this.#fill()
   }
 
   /** Returns a new id. Null: there is none now; the producer asks again. */
@@ -39,8 +45,10 @@ export class ProducerIds {
     const block = await this.#allocate().catch(() => null)
     this.#allocating = null
     if (block === null) return false
+    if (isUniqueProducerId(block.first))
+      this.#blocks = this.#blocks.filter(({ first }) => isUniqueProducerId(first))
     this.#blocks.push({ first: block.first, count: block.count })
-    this.#left += block.count
+    this.#left = this.#blocks.reduce((sum, { count }) => sum + count, 0)
     return true
   }
 }

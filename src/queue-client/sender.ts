@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { linesIn } from '../protocol/rest/lines.ts'
 import type { WrittenLine } from '../protocol/rest/record-schemas.ts'
-import { isUndecided, ticketIn } from '../protocol/rest/record-writes.ts'
+import { isTicketVoid, isUndecided, ticketIn } from '../protocol/rest/record-writes.ts'
 import { type RestRequest, requestOf } from '../protocol/rest/request.ts'
 import { RequestFailed } from '../protocol/rest/request-failed.ts'
 import * as routes from '../protocol/rest/routes.ts'
@@ -140,7 +140,11 @@ export class Sender {
     for (let failures = 1; ; failures++) {
       try {
         ticket ??= await this.#firstTicket()
-        const answer = await this.#nodes.ask(this.#request(ticket, body))
+        const answer = await this.#nodes.ask(this.#request(ticket, body, !isDoubtful))
+        if (isTicketVoid(answer)) {
+          this.#ticket = ticketIn(answer)
+          return { results: [], failure: null, isDoubtful }
+        }
         const latest = linesIn(routes.writeRecords, answer.body)
         if (latest.length === 0 && isDoubtful)
           throw new QueueError('MESSAGE_TOO_LARGE', 'max.message.bytes was lowered while a send was repeated')
@@ -170,8 +174,8 @@ export class Sender {
     throw new QueueError('UNREACHABLE', 'the answer has no X-Next-Ticket; urls must name nodes of DMQ')
   }
 
-  #request(ticket: string, body: string): RestRequest {
-    const parts = { params: { topic: this.#topic }, query: { ticket }, body }
+  #request(ticket: string, body: string, firstAttempt?: boolean): RestRequest {
+    const parts = { params: { topic: this.#topic }, query: { ticket, firstAttempt }, body }
     return { ...requestOf(routes.writeRecords, parts), isIdempotent: true }
   }
 }

@@ -72,6 +72,8 @@ export class Relay {
   readonly seen: Exchange[] = []
   /** Asked before a request is passed on, and again when its answer is there. */
   fate: (exchange: Exchange) => 'pass' | 'drop' | 'hold' = () => 'pass'
+  /** The node that requests go to. */
+  target: string
   readonly #server: Server
 
   static async to(target: string): Promise<Relay> {
@@ -81,6 +83,7 @@ export class Relay {
   }
 
   private constructor(target: string) {
+    this.target = target
     this.#server = createServer(async (asked, reply) => {
       const exchange: Exchange = { path: asked.url!, body: await text(asked).catch(() => '') }
       const passes = (): boolean => {
@@ -91,10 +94,14 @@ export class Relay {
       this.seen.push(exchange)
       if (reply.destroyed || !passes()) return
       const { method, headers } = asked
-      const passed = request(`${target}${asked.url}`, { method, headers, agent: false }, async answer => {
-        exchange.answer = await text(answer).catch(() => '')
-        if (passes()) reply.writeHead(answer.statusCode!, answer.headers).end(exchange.answer)
-      })
+      const passed = request(
+        `${this.target}${asked.url}`,
+        { method, headers, agent: false },
+        async answer => {
+          exchange.answer = await text(answer).catch(() => '')
+          if (passes()) reply.writeHead(answer.statusCode!, answer.headers).end(exchange.answer)
+        },
+      )
       passed.on('error', () => reply.destroy()).end(exchange.body)
       reply.on('close', () => passed.destroy())
     })

@@ -4,7 +4,7 @@ import { exchange } from '../../protocol/rest/call.ts'
 import { retriable } from '../../protocol/rest/client.ts'
 import { linesIn } from '../../protocol/rest/lines.ts'
 import type { WrittenLine } from '../../protocol/rest/record-schemas.ts'
-import { isUndecided, ticketIn } from '../../protocol/rest/record-writes.ts'
+import { isTicketVoid, isUndecided, ticketIn } from '../../protocol/rest/record-writes.ts'
 import type { RestAnswer } from '../../protocol/rest/request.ts'
 import { requestOf } from '../../protocol/rest/request.ts'
 import { RequestFailed } from '../../protocol/rest/request-failed.ts'
@@ -45,26 +45,29 @@ export class RecordSender {
     if (this.#ticket === null) await this.open()
     const answer = await this.#insist(lines.join('\n'), this.#ticket)
     this.#ticket = ticketIn(answer)
-    return linesIn(routes.writeRecords, answer.body)
+    return isTicketVoid(answer) ? this.send(lines) : linesIn(routes.writeRecords, answer.body)
   }
 
   /** Tries one node after the other, until the time is over that began with the first failure. */
   async #insist(body: string, ticket: string | null): Promise<RestAnswer> {
     let end: number | null = null
+    let mayBeStored = false
     for (let attempts = 1; ; attempts++, await pause(RETRY_MS)) {
       const isNew = this.#url === null
       this.#url ??= await this.#nodes.next()
       const refusal = isNew && ticket !== null && ticket !== 'new' ? await this.#ticketFault(this.#url) : null
-      const outcome = refusal ?? (await this.#attempt(this.#url, body, ticket))
+      const outcome: RestAnswer | RequestFailed =
+        refusal ?? (await this.#attempt(this.#url, body, ticket, !mayBeStored))
       if (!(outcome instanceof RequestFailed) && (ticket === null || !mayPass(outcome))) {
         // No line was taken, since the ticket is for larger batches. An earlier attempt may have written them all the same.
-        if (attempts === 1 || body === '' || outcome.body !== null) return outcome
+        if (!mayBeStored || body === '' || outcome.body !== null || isTicketVoid(outcome)) return outcome
         throw new RequestFailed(
           'MESSAGE_TOO_LARGE',
           'max.message.bytes was lowered while a request was repeated',
         )
       }
 
+      mayBeStored ||= refusal === null && (!(outcome instanceof RequestFailed) || outcome.isOutcomeUnknown)
       this.#url = null
       end ??= performance.now() + this.#timeoutMs
       if (performance.now() < end || attempts < ATTEMPTS_MIN) continue
@@ -83,16 +86,25 @@ export class RecordSender {
   }
 
   /** Returns a failure that another node may not have, and throws any other. */
-  async #attempt(node: string, body: string, ticket: string | null): Promise<RestAnswer | RequestFailed> {
+  async #attempt(
+    node: string,
+    body: string,
+    ticket: string | null,
+    firstAttempt?: boolean,
+  ): Promise<RestAnswer | RequestFailed> {
     const timeoutMs = Math.max(this.#timeoutMs, ticket === null ? ANSWER_MS.without : ANSWER_MS.withTicket)
-    const parts = { params: { topic: this.#topic }, query: { ticket: ticket ?? undefined }, body }
+    const parts = {
+      params: { topic: this.#topic },
+      query: ticket === null ? {} : { ticket, firstAttempt },
+      body,
+    }
     const request = { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
     const outcome = await exchange({ http: this.#http, url: node, timeoutMs }, request).catch(retriable)
     if (!(outcome instanceof RequestFailed) || outcome.answer?.status !== 429) return outcome
 
     // A quota slows the command down, as it does a producer, and is no failure of the node.
     await pause(1_000 * (Number(outcome.answer.headers['retry-after']) || 1))
-    return this.#attempt(node, body, ticket)
+    return this.#attempt(node, body, ticket, firstAttempt)
   }
 
   close(): void {

@@ -5,7 +5,7 @@ import { Answer, ByteParts } from '../../http/answer.ts'
 import type { HttpRequest, OpenAnswer } from '../../io/http-client.ts'
 import type { Broker } from '../../metadata/broker.ts'
 import { LINES } from '../../protocol/rest/record-schemas.ts'
-import { NEXT_TICKET } from '../../protocol/rest/record-writes.ts'
+import { NEXT_TICKET, TICKET_VOID } from '../../protocol/rest/record-writes.ts'
 import { requestOf, targetOf } from '../../protocol/rest/request.ts'
 import type { ParamsOf } from '../../protocol/rest/route.ts'
 import * as routes from '../../protocol/rest/routes.ts'
@@ -35,13 +35,9 @@ async function relay(context: LookoutContext, call: Call): Promise<Answer | Byte
     answer = await askBroker(context, broker, call)
   }
 
-  const {
-    status,
-    body,
-    headers: { [NEXT_TICKET]: ticket, 'retry-after': retryAfter, 'content-type': type = LINES },
-  } = answer
-  if (typeof ticket === 'string') call.setHeader(NEXT_TICKET, ticket)
-  if (typeof retryAfter === 'string') call.setHeader('retry-after', retryAfter)
+  const { status, body, headers } = answer
+  for (const name of [NEXT_TICKET, TICKET_VOID, 'retry-after'])
+    if (typeof headers[name] === 'string') call.setHeader(name, headers[name])
   call.setHeader('cache-control', 'no-store')
   if (isRead && status === 200) {
     call.setHeader('x-accel-buffering', 'no')
@@ -49,7 +45,7 @@ async function relay(context: LookoutContext, call: Call): Promise<Answer | Byte
   }
   // What is done must be told, however many streams are open.
   const bytes = await wholeOf(answer)
-  call.setHeader('content-type', String(type))
+  call.setHeader('content-type', String(headers['content-type'] ?? LINES))
   return new Answer(status, bytes)
 }
 

@@ -145,6 +145,12 @@ export const RecordWriteQuery = Type.Object({
         '`new` without lines asks for the first ticket; each answer has the next one in X-Next-Ticket. A request that is sent again with its ticket, to any node, is written once',
     }),
   ),
+  firstAttempt: Type.Optional(
+    Type.Boolean({
+      description:
+        'no earlier request with this ticket can have been stored. If the topic has changed since the ticket was given, nothing is written, and the response has X-Ticket-Void',
+    }),
+  ),
 })
 
 /** Result for each record, in their order. `line` counts from 1, blank lines too. */

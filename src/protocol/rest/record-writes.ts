@@ -14,6 +14,13 @@ export function ticketIn({ headers }: RestAnswer): string | null {
   return typeof ticket === 'string' ? ticket : null
 }
 
+/** Header of an answer: the ticket has stored nothing in this topic, and its lines go again with another one. */
+export const TICKET_VOID = 'x-ticket-void'
+
+export function isTicketVoid({ headers }: RestAnswer): boolean {
+  return headers[TICKET_VOID] === 'true'
+}
+
 /** Errors of a line that may pass. Its record may be written or not; a repeat with the same ticket is safe. */
 export const PASSING_ERRORS = [
   'NOT_LEADER_OR_FOLLOWER',

@@ -19,7 +19,7 @@ import type { SessionNetwork } from '../../io/session-network.ts'
 import type { Dial } from '../../io/tls/node-dialer.ts'
 import type { World } from '../../io/world.ts'
 import type { KafkaGate } from '../../kafka-api/kafka-api.ts'
-import { PRODUCER_IDS_ARE_GIVEN } from '../../metadata/features.ts'
+import { PRODUCER_IDS_ARE_GIVEN, PRODUCER_IDS_ARE_UNIQUE } from '../../metadata/features.ts'
 import { SCHEMAS_TOPIC } from '../../metadata/schemas-topic.ts'
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
@@ -264,6 +264,7 @@ export async function startStorageServer(
       context.recentVersions.note(node.image.version, clock.epoch())
       const level = node.image.cluster.features['metadata.version']!
       if (node.serves && level >= PRODUCER_IDS_ARE_GIVEN) coordinators.producerIds.stockUp()
+      if (node.serves && level >= PRODUCER_IDS_ARE_UNIQUE) coordinators.producerIds.requireUnique()
     },
     recordsFault: () => space.fault,
     health() {

@@ -3,10 +3,11 @@ import { ByteParts } from '../../http/answer.ts'
 import { KEYS_AND_TICKETS_HAVE_OWNERS } from '../../metadata/features.ts'
 import { produce } from '../../protocol/kafka/apis/produce.ts'
 import type { LineOf } from '../../protocol/rest/lines.ts'
-import { LINES, type RecordsQuery } from '../../protocol/rest/record-schemas.ts'
-import { NEXT_TICKET } from '../../protocol/rest/record-writes.ts'
+import { LINES, type RecordsQuery, type WrittenLine } from '../../protocol/rest/record-schemas.ts'
+import { NEXT_TICKET, TICKET_VOID } from '../../protocol/rest/record-writes.ts'
 import * as routes from '../../protocol/rest/routes.ts'
 import { seesSubject } from '../../protocol/rest/subject-rights.ts'
+import type { CallOf } from '../../rest/endpoint.ts'
 import type { Caller } from '../../security/caller.ts'
 import { isAnonymous } from '../../security/caller.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
@@ -17,12 +18,12 @@ import { deletePlanned, planDeletion } from '../records/record-deletion.ts'
 import { RecordSearch } from '../records/record-search.ts'
 import { fromOf } from '../records/records-from.ts'
 import { sampled } from '../records/sampling.ts'
+import { writeWithTicket } from '../records/ticket-write.ts'
 import { jsonOf, type TopicRecord } from '../records/topic-record.ts'
-import type { TopicWriter } from '../records/topic-writer.ts'
 import { withUnstable } from '../records/unstable.ts'
 import { matcherOf } from '../records/where.ts'
-import type { Ticket, TicketOwner } from '../records/write-ticket.ts'
-import { ticketOf, ticketText } from '../records/write-ticket.ts'
+import type { TicketOwner } from '../records/write-ticket.ts'
+import { ticketText } from '../records/write-ticket.ts'
 import { awaitQuota } from './quota.ts'
 import { requireServing } from './serving.ts'
 
@@ -94,9 +95,10 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
   if (body.length > 0) await awaitQuota(client, produce, call, brokerId => client.leadsSome(brokerId, topic))
   // The topic may have been deleted during that wait.
   const { writer } = accessOf(context, topic)
-  const owner = ticketOwnerOf(context, call.caller)
-  const { written, next } = await write(writer, topic, body, query.ticket, call.caller, owner)
-  if (next !== null) call.setHeader(NEXT_TICKET, ticketText(next, owner))
+  const written =
+    query.ticket === undefined
+      ? await writer.write(topic, body, call.caller)
+      : await writeAndPassTicket(context, call, body, query.ticket)
   call.setHeader('content-type', LINES)
   return written.map(line => `${JSON.stringify(line)}\n`).join('')
 })
@@ -109,28 +111,18 @@ function ticketOwnerOf({ broker, key }: StorageContext, caller: Caller): TicketO
     : { principal: caller.principal, key }
 }
 
-async function write(
-  writer: TopicWriter,
-  topic: string,
+async function writeAndPassTicket(
+  context: StorageContext,
+  { params: { topic }, query, caller, setHeader }: CallOf<typeof routes.writeRecords>,
   body: Buffer,
-  given: string | undefined,
-  caller: Caller,
-  owner: TicketOwner | null,
-): Promise<{
-  readonly written: readonly LineOf<typeof routes.writeRecords>[]
-  readonly next: Ticket | null
-}> {
-  if (given === undefined) return { written: await writer.write(topic, body, caller), next: null }
-  if (given !== 'new') {
-    const ticket = ticketOf(given, owner)
-    const next = writer.ticketAfter(topic, ticket)
-    return { written: await writer.writeOnce(topic, body, ticket, caller), next }
-  }
-  if (body.length === 0) return { written: [], next: await writer.firstTicket(topic) }
-  throw new DmqError(
-    'INVALID_REQUEST',
-    'ticket=new asks for a ticket, and takes no lines: send them with the ticket of its answer',
-  )
+  ticket: string,
+): Promise<readonly WrittenLine[]> {
+  const owner = ticketOwnerOf(context, caller)
+  const write = { topic, body, caller, owner, ticket, isFirstAttempt: query.firstAttempt === true }
+  const { written, next, isVoid } = await writeWithTicket(context.records().writer, write)
+  if (next !== null) setHeader(NEXT_TICKET, ticketText(next, owner))
+  if (isVoid) setHeader(TICKET_VOID, 'true')
+  return written
 }
 
 export const handleDeleteRecords = storageEndpoint(

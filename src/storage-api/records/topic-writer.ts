@@ -1,15 +1,16 @@
-import { DmqError } from '../../base/errors.ts'
 import type { LeaderClient } from '../../kafka-api/leader-client.ts'
 import { type BatchFault, limitsAt } from '../../kafka-api/records/batch-faults.ts'
 import { jobJudgeOf } from '../../kafka-api/records/scheduled-jobs.ts'
 import { rulesOf } from '../../kafka-api/records/topic-rules.ts'
+import { PRODUCER_IDS_ARE_UNIQUE } from '../../metadata/features.ts'
+import { isUniqueProducerId } from '../../metadata/producer-id-ranges.ts'
 import { produce } from '../../protocol/kafka/apis/produce.ts'
 import { errorNameOf } from '../../protocol/kafka/error-codes.ts'
 import type { WrittenLine } from '../../protocol/rest/record-schemas.ts'
 import type { Caller } from '../../security/caller.ts'
 import { PartitionWriter, type Written, writeInOrder } from './partition-writer.ts'
 import { type PlannedBatch, planWrite, type WritePlan, type WriteRules } from './write-plan.ts'
-import { hasSuccessor, type Ticket } from './write-ticket.ts'
+import { hasSuccessor, type Ticket, type TopicFacts, topicTagOf } from './write-ticket.ts'
 
 /** Batches stay below this even where a topic takes larger ones: consumers fetch a megabyte of a partition at a time. */
 const BATCH_BYTES = 900_000
@@ -45,8 +46,6 @@ export class TopicWriter {
   writeOnce(topic: string, body: Buffer, ticket: Ticket, caller: Caller): Promise<WrittenLine[]> {
     const { partitions, batchBytes, producerId, producerEpoch } = ticket
     const turn = producerId + producerEpoch
-    // The limit was lowered. Smaller batches would not be known again, so they come with the next ticket.
-    if (batchBytes > this.#rulesOf(topic).batchBytes) return Promise.resolve([])
     const plan = planWrite(body, {
       ...this.#rulesOf(topic),
       partitions,
@@ -63,22 +62,28 @@ export class TopicWriter {
     )
   }
 
-  async firstTicket(topic: string): Promise<Ticket> {
+  factsOf(topic: string): TopicFacts {
+    const { image } = this.#client.broker.place
     const { partitions, batchBytes } = this.#rulesOf(topic)
+    const hasTags = image.cluster.features['metadata.version']! >= PRODUCER_IDS_ARE_UNIQUE
+    return { partitions, batchBytes, topicTag: hasTags ? topicTagOf(image.topic(topic)!.id) : null }
+  }
+
+  /** Null: this node has no producer id left, and no controller gives it more now. */
+  async firstTicket(facts: TopicFacts): Promise<Ticket | null> {
     const producerId = await this.#newProducerId()
-    if (producerId !== null) return { producerId, producerEpoch: 0, partitions, batchBytes }
-    throw new DmqError(
-      'COORDINATOR_NOT_AVAILABLE',
-      'this node has no producer id left, and no controller gives it more now',
-    )
+    if (producerId === null) return null
+    // Just after the level was raised, a node still has ids that another cluster may have given out too.
+    if (facts.topicTag !== null && !isUniqueProducerId(producerId)) return null
+    return { ...facts, producerId, producerEpoch: 0 }
   }
 
   /** Null: a first ticket has to follow. */
-  ticketAfter(topic: string, ticket: Ticket): Ticket | null {
-    const { partitions, batchBytes } = this.#rulesOf(topic)
-    return hasSuccessor(ticket)
-      ? { ...ticket, producerEpoch: ticket.producerEpoch + 1, partitions, batchBytes }
-      : null
+  async ticketAfter(ticket: Ticket, facts: TopicFacts): Promise<Ticket | null> {
+    // Another cluster may have given out the producer id of a ticket without a tag.
+    if (ticket.topicTag === null && facts.topicTag !== null) return this.firstTicket(facts)
+    if (!hasSuccessor(ticket)) return null
+    return { ...facts, producerId: ticket.producerId, producerEpoch: ticket.producerEpoch + 1 }
   }
 
   #rulesOf(name: string): Omit<WriteRules, 'turn' | 'isRepeatable'> {
