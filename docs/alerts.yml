@@ -52,6 +52,13 @@ groups:
         annotations:
           summary: The quorum has fewer voters than the cluster is configured with.
           runbook: dmq explain names the metadata node and what it waits for. One that was removed returns by dmq quorum add, or is taken out of --voters.
+      - alert: DmqStrangerRefused
+        expr: max(dmq_strangers) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: A process that has the cluster key poses as a node, or belongs to another cluster.
+          runbook: dmq explain names it. Stop it. If it runs on a copy of a volume, run dmq clone on that copy.
       - alert: DmqServerDown
         expr: max(dmq_servers{state="DOWN"}) > 0
         for: 2m

@@ -5,8 +5,15 @@ const METADATA_PORT = 9091
 export const STORAGE_PORT = 8081
 export const KAFKA_PORT = 9092
 
+/** On the wire, the nodes of a clone have their ids plus this. */
+export const CLONE_OFFSET = 256
+
+export function isOfClone(nodeId: number): boolean {
+  return Math.floor(nodeId / CLONE_OFFSET) === 1
+}
+
 export function hostOf(nodeId: number): string {
-  return `10.0.0.${nodeId}`
+  return `10.0.${Math.floor(nodeId / CLONE_OFFSET)}.${nodeId % CLONE_OFFSET}`
 }
 
 export function metadataUrl(nodeId: number): string {
@@ -16,5 +23,6 @@ export function metadataUrl(nodeId: number): string {
 /** Returns the node and the path, with its query, of an address as above. */
 export function nodeAt(url: string): { nodeId: number; path: string } {
   const { hostname, pathname, search } = new URL(url)
-  return { nodeId: Number(hostname.split('.').at(-1)), path: `${pathname}${search}` }
+  const [, , network, host] = hostname.split('.').map(Number)
+  return { nodeId: network! * CLONE_OFFSET + host!, path: `${pathname}${search}` }
 }

@@ -104,6 +104,12 @@ export class BrokerMachine {
     this.#unanswered = null
   }
 
+  /** Takes a snapshot of another machine's disk as its own. No process may run here. */
+  copyFrom(original: BrokerMachine): void {
+    this.#use(original.disk.killed())
+    this.hasServed = original.hasServed
+  }
+
   get lacksVolume(): boolean {
     return this.#mount !== null
   }

@@ -1,4 +1,5 @@
 import { pool } from '../../src/base/memory-pool.ts'
+import { type Sender, type Stranger, Strangers } from '../../src/base/strangers.ts'
 import { Broker } from '../../src/broker/broker.ts'
 import { KeptLogs } from '../../src/broker/cleanup/kept-logs.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
@@ -23,6 +24,7 @@ import type { KafkaServer } from '../../src/server/storage/kafka-server.ts'
 import { startKafkaServer } from '../../src/server/storage/kafka-server.ts'
 import { RecordsHealth } from '../../src/server/storage/records-health.ts'
 import { RecordsSpace, roomForCompaction } from '../../src/server/storage/records-space.ts'
+import { checkSender } from '../../src/storage-api/check-sender.ts'
 import type { StorageContext } from '../../src/storage-api/context.ts'
 import { STORAGE, storageSessionApi } from '../../src/storage-api/storage-api.ts'
 import type { BrokerEvents } from '../../src/storage-node/events.ts'
@@ -56,6 +58,11 @@ export type BrokerProcessParts = {
   readonly lateness: Lateness
   readonly key: ClusterKey
   readonly metadataIds: readonly number[]
+  /** Added to the ids of its cluster on the wire. */
+  readonly offset: number
+  /** Called when a request is served. `from`: the place of its sender on the wire. */
+  readonly served: (from: number, what: string) => void
+  readonly refused: (stranger: Stranger) => void
   readonly events: BrokerEvents
   readonly observer: ReplicaObserver
   readonly checkLog: FollowedLogsParts['check']
@@ -121,8 +128,9 @@ export class BrokerProcess implements Site {
     this.foundAll = machine.isWhole
   }
 
+  /** Its place on the wire. */
   get nodeId(): number {
-    return this.machine.id
+    return this.#parts.offset + this.machine.id
   }
 
   start(): void {
@@ -141,7 +149,7 @@ export class BrokerProcess implements Site {
     this.records = records
     this.node = node
     started({
-      brokerId: this.nodeId,
+      brokerId: this.machine.id,
       incarnationId: node.incarnationId,
       foundAll: this.foundAll,
       volume: this.machine.volume,
@@ -180,6 +188,7 @@ export class BrokerProcess implements Site {
     const context: StorageContext = {
       ...openSecurity(() => node.image, clock),
       broker: node,
+      checkSender: (route, call) => checkSender(node, broker, route, call),
       key,
       clock,
       createAuditTopic: async () => {},
@@ -215,7 +224,7 @@ export class BrokerProcess implements Site {
   }
 
   #newNode(records: Records): StorageNode {
-    const { wire, plan, metadataIds, events, onBug } = this.#parts
+    const { wire, plan, metadataIds, offset, events, refused, onBug } = this.#parts
     const { machine } = this
     const { id, chance } = machine
     const last = this.#registration.find()
@@ -223,11 +232,15 @@ export class BrokerProcess implements Site {
     if (isKnown !== machine.hasServed && !machine.isJournalDamaged)
       onBug(new Violation('B8', `broker ${id} finds ${isKnown ? 'a' : 'no'} registration on its disk`))
 
-    const nodes = metadataIds.map(nodeId => ({ id: nodeId, url: metadataUrl(nodeId) }))
+    const nodes = metadataIds.map(nodeId => ({ id: nodeId, url: metadataUrl(offset + nodeId) }))
+    const sender = (): Sender => {
+      const { incarnationId, url, clusterId } = this.node!
+      return { kind: 'storage', id, incarnationId, url, clusterId }
+    }
     return new StorageNode(
       {
         brokerId: id,
-        host: hostOf(id),
+        host: hostOf(this.nodeId),
         port: STORAGE_PORT,
         rack: machine.rack,
         hostId: plan.brokers.find(broker => broker.id === id)?.hostId,
@@ -241,7 +254,8 @@ export class BrokerProcess implements Site {
         folder: DATA_FOLDER,
       },
       {
-        metadataNodes: new MetadataNodes(nodes, new VirtualHttp(wire, this).client),
+        metadataNodes: new MetadataNodes(nodes, new VirtualHttp(wire, this, sender).client),
+        strangers: new Strangers(() => this.clock.epoch(), refused),
         dialer: new VirtualDialer(wire, this, plan.stuckMs),
         disk: machine.disk,
         clock: this.clock,
@@ -394,23 +408,35 @@ export class BrokerProcess implements Site {
   }
 
   /** Accepts the session of another storage node, which copies records from here. */
-  acceptSession({ meet }: Offer): void {
+  acceptSession({ from, meet }: Offer): void {
     meet({
       refusal: () => null,
-      proven: (hello, session) => this.broker!.followedBy(hello, session),
+      proven: (hello, session) => {
+        const { respond, closed } = this.broker!.followedBy(hello, session)
+        return { closed, respond: (name, body) => this.#tell(from, name, respond(name, body)) }
+      },
     })
+  }
+
+  /** Returns the same promise, so that an answer takes as many turns as without the simulator. */
+  #tell<T extends { readonly status: number }>(from: number, what: string, answer: Promise<T>): Promise<T> {
+    answer.then(
+      ({ status }) => status < 300 && this.#parts.served(from, what),
+      () => {},
+    )
+    return answer
   }
 
   acceptClient(socket: ClientSocket): void {
     this.#server!.accept(socket, KAFKA_LISTENER)
   }
 
-  serve(_from: number, request: Request): Promise<Answer> {
+  serve(from: number, request: Request): Promise<Answer> {
     const isDeletion = request.path === DELETE_PATH
     const answer = isDeletion
       ? this.#deleteRecords(request.body as { key: string })
       : this.#endpoints!.answer(request)
-    return this.#watch(request, answer)
+    return this.#watch(request, this.#tell(from, request.path, answer))
   }
 
   #watch<T>(request: unknown, answer: Promise<T>): Promise<T> {

@@ -1,11 +1,14 @@
+import { type Sender, Strangers } from '../../src/base/strangers.ts'
 import type { Leadership } from '../../src/consensus/consensus.ts'
 import { BrokerLinks } from '../../src/controller/brokers/broker-links.ts'
 import { Controller } from '../../src/controller/controller.ts'
 import type { ControllerEvents } from '../../src/controller/events.ts'
 import type { ClusterKey } from '../../src/io/cluster-key.ts'
+import { checkStorageSender } from '../../src/metadata-api/check-sender.ts'
 import type { Context } from '../../src/metadata-api/context.ts'
 import { METADATA, metadataSessionApi } from '../../src/metadata-api/metadata-api.ts'
 import { BrokerSessions } from '../../src/server/metadata/broker-sessions.ts'
+import type { Cluster } from '../cluster/cluster.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import type { ProcessLife } from '../world/process-life.ts'
 import { metadataUrl } from './addresses.ts'
@@ -20,6 +23,9 @@ const WRITE_TIMEOUT_MS = 10_000
 
 export type DeskParts = {
   readonly wire: Wire
+  readonly cluster: Cluster
+  /** Added to the ids of its nodes on the wire. */
+  readonly offset: number
   readonly plan: BrokerPlan
   readonly key: ClusterKey
   readonly events: ControllerEvents
@@ -35,6 +41,8 @@ export type DeskParts = {
  */
 export class ControllerDesk implements Site {
   readonly process: MetadataProcess
+  /** Its place on the wire. */
+  readonly nodeId: number
   readonly controller: Controller
   /** Start of its time as the controller, by the time of the world. */
   leadsSince = 0
@@ -44,19 +52,36 @@ export class ControllerDesk implements Site {
   readonly #wire: Wire
   readonly #asked: DeskParts['asked']
 
-  constructor(process: MetadataProcess, { wire, plan, key, events, asked, onBug }: DeskParts) {
+  constructor(
+    process: MetadataProcess,
+    { wire, cluster, offset, plan, key, events, asked, onBug }: DeskParts,
+  ) {
     this.process = process
+    this.nodeId = offset + process.nodeId
     this.#wire = wire
     this.#asked = asked
 
     const { consensus, metadata } = process.node!
     const { clock, nodeId, machine } = process
-    const http = new VirtualHttp(wire, this).client
+    const urlOf = (id: number): string => metadataUrl(offset + id)
+    const incarnationOf = ({ incarnationId }: MetadataProcess): string => `${offset}.${incarnationId}`
+    const sender = (): Sender => ({
+      kind: 'metadata',
+      id: nodeId,
+      incarnationId: incarnationOf(process),
+      url: urlOf(nodeId),
+      clusterId: consensus.configuration?.clusterId ?? null,
+    })
+    const http = new VirtualHttp(wire, this, sender).client
+    const strangers = new Strangers(
+      () => clock.epoch(),
+      () => {},
+    )
     const links = this.#links
     const parts = { key, links, consensus, metadata }
     const chance = machine.chance.fork()
     this.controller = new Controller(
-      { nodeId, url: metadataUrl(nodeId), ...plan.controller },
+      { nodeId, url: urlOf(nodeId), ...plan.controller },
       { ...parts, clock, http, events, random: { fraction: chance.fraction, uuid: () => chance.uuid() } },
     )
 
@@ -67,7 +92,15 @@ export class ControllerDesk implements Site {
       clock,
       http,
       controller: this.controller,
-      urlOf: metadataUrl,
+      urlOf,
+      strangers,
+      checkSender: (route, call) =>
+        checkStorageSender({ ...parts, strangers, holders: { heard() {} } }, route, call),
+      processes: () =>
+        cluster.machines.map(({ id, process: other }) => {
+          const isKnown = other !== null && (other === process || process.node!.isConnected(id))
+          return { id, url: urlOf(id), incarnationId: isKnown ? incarnationOf(other) : null }
+        }),
       timeoutMs: WRITE_TIMEOUT_MS,
       oldestProtocol: () => null,
     }
@@ -76,10 +109,6 @@ export class ControllerDesk implements Site {
     const api = metadataSessionApi(context, onBug)
     this.#sessions = new BrokerSessions({ ...parts, api, log: () => {}, network: offerNetwork })
     this.changed(consensus.leadership)
-  }
-
-  get nodeId(): number {
-    return this.process.nodeId
   }
 
   get life(): ProcessLife {

@@ -33,7 +33,7 @@ export class EndpointTable<Context extends Guard> {
     }
   }
 
-  async #enter({ method, path, body, headers = {} }: Request): Promise<Answer> {
+  async #enter({ method, path, body, headers = {}, sender }: Request): Promise<Answer> {
     const [pathname = '', search = ''] = path.split('?')
     const paramsOf = (route: Route): Record<string, string> | null =>
       pathname.startsWith(route.prefix) ? paramsIn(route, pathname.slice(route.prefix.length)) : null
@@ -43,6 +43,7 @@ export class EndpointTable<Context extends Guard> {
     const { schema } = endpoint
     const call: Call = {
       caller: THE_CLUSTER,
+      sender,
       params: checked(schema.params, paramsOf(endpoint), 'params'),
       query: checked(schema.querystring, Object.fromEntries(new URLSearchParams(search)), 'querystring'),
       body: checked(schema.body, typeof body === 'string' ? (JSON.parse(body) as unknown) : body, 'body'),

@@ -1,4 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
+import type { Stranger } from '../../src/base/strangers.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
 import type { HeldPartition } from '../../src/broker/held-partition.ts'
 import type { ControllerEvents } from '../../src/controller/events.ts'
@@ -93,6 +94,8 @@ export class BrokerRun extends Run {
           this.#guarded(() => this.#retries.asked(from, to, this.timeline.now))
       },
       started: process => this.invariants.trust.started(process),
+      servedOtherCluster: (brokerId, from, what) => this.servedOtherCluster(brokerId, from, what),
+      refused: (brokerId, stranger) => this.refused(brokerId, stranger),
       transactionLost: lost => this.trace.note(0, 'lost', () => JSON.stringify(lost)),
       copied: (brokerId, version, hash) =>
         this.#guarded(() => this.invariants.copied(brokerId, version, hash)),
@@ -143,6 +146,18 @@ export class BrokerRun extends Run {
 
   protected drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
     return drawBrokerPlan(chance, brokers)
+  }
+
+  /** For the scenario with a clone. */
+  protected servedOtherCluster(_brokerId: number, _from: number, _what: string): void {}
+
+  protected refused(brokerId: number, stranger: Stranger): void {
+    this.witness.fail(
+      new Violation(
+        'B16',
+        `broker ${brokerId} takes a node of its cluster for a stranger: ${JSON.stringify(stranger)}`,
+      ),
+    )
   }
 
   /** For scenarios that judge where replicas lie. */

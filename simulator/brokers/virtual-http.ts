@@ -1,3 +1,4 @@
+import type { Sender } from '../../src/base/strangers.ts'
 import type { HttpAnswer, HttpClient, HttpRequest } from '../../src/io/http-client.ts'
 import { nodeAt } from './addresses.ts'
 import type { Caller, Wire } from './wire.ts'
@@ -6,8 +7,10 @@ import type { Caller, Wire } from './wire.ts'
 export class VirtualHttp {
   readonly #wire: Wire
   readonly #caller: Caller
+  readonly #sender: (() => Sender) | undefined
 
-  constructor(wire: Wire, caller: Caller) {
+  constructor(wire: Wire, caller: Caller, sender?: () => Sender) {
+    this.#sender = sender
     this.#wire = wire
     this.#caller = caller
   }
@@ -19,7 +22,12 @@ export class VirtualHttp {
 
   async send({ url, timeoutMs, ...request }: HttpRequest): Promise<HttpAnswer> {
     const { nodeId, path } = nodeAt(url)
-    const { status, body } = await this.#wire.call(this.#caller, nodeId, { ...request, path }, timeoutMs)
+    const { status, body } = await this.#wire.call(
+      this.#caller,
+      nodeId,
+      { ...request, path, sender: this.#sender?.() },
+      timeoutMs,
+    )
     return { status, headers: {}, body }
   }
 

@@ -24,7 +24,7 @@ type SessionHost = Caller & {
 }
 
 /** Offer of a session to the process that is dialled. It passes through the acceptor of the server in the place of a request and a socket. */
-export type Offer = { readonly hello: Hello; meet(events: AcceptorEvents): void }
+export type Offer = { readonly from: number; readonly hello: Hello; meet(events: AcceptorEvents): void }
 
 /** Takes the place of the acceptor's half of the real network. */
 export const offerNetwork: Pick<SessionNetwork, 'accept'> = {
@@ -107,7 +107,8 @@ export class VirtualDialer implements SessionDialer {
     if (!links.isCut(from, to))
       timeline.at(links.arrival(from, to, timeline.now), () => {
         const host = this.#wire.site(to) as SessionHost | null
-        if (host?.listens) host.life.enter('frame', () => host.acceptSession({ hello, meet: meet(host) }))
+        if (host?.listens)
+          host.life.enter('frame', () => host.acceptSession({ from, hello, meet: meet(host) }))
         else if (isPowered(to)) back(() => finish('connection refused', true))
       })
 

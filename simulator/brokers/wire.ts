@@ -1,4 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
+import type { Sender } from '../../src/base/strangers.ts'
 import type { ClientSocket } from '../../src/io/request-client.ts'
 import type { Links } from '../world/links.ts'
 import type { ProcessLife } from '../world/process-life.ts'
@@ -22,6 +23,8 @@ export type Request = {
   readonly path: string
   readonly body?: unknown
   readonly headers?: Readonly<Record<string, string>>
+  /** Left out: a client has sent it. */
+  readonly sender?: Sender | undefined
 }
 export type Answer = { readonly status: number; readonly body: unknown }
 

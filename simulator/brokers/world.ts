@@ -1,4 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
+import type { Stranger } from '../../src/base/strangers.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/broker/events.ts'
 import type { ControllerEvents } from '../../src/controller/events.ts'
 import { ClusterKey } from '../../src/io/cluster-key.ts'
@@ -7,6 +8,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { MachineClock } from '../world/virtual-clock.ts'
+import { CLONE_OFFSET, isOfClone } from './addresses.ts'
 import { BrokerMachine } from './broker-machine.ts'
 import { BrokerProcess, type BrokerProcessParts } from './broker-process.ts'
 import { ControllerDesk } from './controller-desk.ts'
@@ -26,6 +28,9 @@ export type WorldObserver = {
   /** Called for each request to a metadata node. */
   asked(from: number, to: number, request: Request): void
   readonly started: BrokerProcessParts['started']
+  /** Called when a storage node has served a request of a node of the other cluster: the clone, or its original. */
+  servedOtherCluster(brokerId: number, from: number, what: string): void
+  refused(brokerId: number, stranger: Stranger): void
   readonly transactionLost: BrokerProcessParts['transactionLost']
   copied(brokerId: number, version: number, hash: string): void
   /** Called when the disk of a storage node has failed, and its process cannot go on. */
@@ -43,9 +48,20 @@ export class BrokerWorld {
   readonly #observer: WorldObserver
   readonly #key = new ClusterKey('the cluster key of the simulator')
   readonly #desks = new Map<MetadataProcess, ControllerDesk>()
+  readonly #offset: number
+  #clone: BrokerWorld | null = null
   lossPercent = 0
 
-  constructor(cluster: Cluster, plan: BrokerPlan, chance: Chance, observer: WorldObserver) {
+  /** With `original`, this is a clone at other addresses of the same wire. */
+  constructor(
+    cluster: Cluster,
+    plan: BrokerPlan,
+    chance: Chance,
+    observer: WorldObserver,
+    original?: BrokerWorld,
+  ) {
+    this.#offset = original === undefined ? 0 : CLONE_OFFSET
+    if (original !== undefined) original.#clone = this
     this.cluster = cluster
     this.plan = plan
     this.#observer = observer
@@ -55,15 +71,17 @@ export class BrokerWorld {
     })
 
     const { timeline, network } = cluster
-    this.wire = new Wire({
-      timeline,
-      links: network.links,
-      chance: chance.fork(),
-      site: nodeId => this.#site(nodeId),
-      isPowered: nodeId =>
-        this.machines.find(({ id }) => id === nodeId)?.powered ?? network.isPowered(nodeId),
-      lossPercent: () => this.lossPercent,
-    })
+    const worldOf = (nodeId: number) => (this.#clone !== null && isOfClone(nodeId) ? this.#clone : this)
+    this.wire =
+      original?.wire ??
+      new Wire({
+        timeline,
+        links: network.links,
+        chance: chance.fork(),
+        site: nodeId => worldOf(nodeId).#site(nodeId - worldOf(nodeId).#offset),
+        isPowered: nodeId => worldOf(nodeId).#isPowered(nodeId - worldOf(nodeId).#offset),
+        lossPercent: () => this.lossPercent,
+      })
   }
 
   machine(id: number): BrokerMachine {
@@ -77,6 +95,10 @@ export class BrokerWorld {
     return Math.max(...this.machines.map(({ logs }) => logs.get(key)?.highWatermark ?? 0))
   }
 
+  #isPowered(nodeId: number): boolean {
+    return this.machines.find(({ id }) => id === nodeId)?.powered ?? this.cluster.network.isPowered(nodeId)
+  }
+
   #site(nodeId: number): Site | null {
     const machine = this.machines.find(({ id }) => id === nodeId)
     if (machine !== undefined) return machine.process
@@ -87,7 +109,7 @@ export class BrokerWorld {
   // Metadata nodes.
 
   opened(process: MetadataProcess): void {
-    const { wire, plan } = this
+    const { wire, plan, cluster } = this
     const { controller: events, bug } = this.#observer
     const asked: WorldObserver['asked'] = (from, to, request) => {
       const machine = this.machines.find(({ id }) => id === from)
@@ -97,7 +119,16 @@ export class BrokerWorld {
     }
     this.#desks.set(
       process,
-      new ControllerDesk(process, { wire, plan, key: this.#key, events, asked, onBug: bug }),
+      new ControllerDesk(process, {
+        wire,
+        cluster,
+        offset: this.#offset,
+        plan,
+        key: this.#key,
+        events,
+        asked,
+        onBug: bug,
+      }),
     )
     process.life.onEnd(() => void this.#desks.delete(process))
   }
@@ -129,6 +160,12 @@ export class BrokerWorld {
       lateness: this.cluster.plan.lateness,
       key: this.#key,
       metadataIds: this.cluster.ids,
+      offset: this.#offset,
+      served: (from, what) => {
+        if (isOfClone(from) !== isOfClone(this.#offset))
+          this.#observer.servedOtherCluster(machine.id, from, what)
+      },
+      refused: stranger => this.#observer.refused(machine.id, stranger),
       events: brokers(machine.id),
       observer,
       checkLog,

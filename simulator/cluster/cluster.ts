@@ -76,9 +76,9 @@ export class Cluster {
 
   // Drives.
 
-  #newDrive(id: number): Drive {
+  #newDrive(id: number, uuid = `disk-${id}-${this.#chance.uuid()}`): Drive {
     const { timeline, plan } = this
-    const drive = new Drive(`disk-${id}-${this.#chance.uuid()}`, '/data/raft', {
+    const drive = new Drive(uuid, '/data/raft', {
       timeline,
       chance: this.#chance.fork(),
       speed: plan.speed,
@@ -258,6 +258,15 @@ export class Cluster {
 
   pause(machine: Machine, ms: number): void {
     machine.process?.life.pause(ms, this.timeline)
+  }
+
+  /** Gives each machine a snapshot of the drive in the machine of another cluster. No process may run here. */
+  copyFrom(original: Cluster): void {
+    for (const { id, drive } of original.machines) {
+      const copy = this.#newDrive(id, drive.uuid)
+      copy.copyFrom(drive)
+      this.machine(id).insert(copy)
+    }
   }
 
   /** Puts an empty drive in the place of the one in use. The process must be down. */

@@ -13,6 +13,8 @@ export class Machine {
   readonly drives: Drive[]
   drive: Drive
   process: MetadataProcess | null = null
+  /** Number of processes that have started here. */
+  starts = 0
   /** Set when a node is to run here. */
   inService = true
   /** Its list of voters. Null: the operator keeps it up to date. */

@@ -51,6 +51,7 @@ export type ProcessParts = {
 /** One run of a real metadata node, from start to end, in the virtual world. */
 export class MetadataProcess implements Endpoint {
   readonly nodeId: number
+  readonly incarnationId: string
   readonly machine: Machine
   readonly life: ProcessLife
   readonly clock: VirtualClock
@@ -69,6 +70,7 @@ export class MetadataProcess implements Endpoint {
 
   constructor(machine: Machine, parts: ProcessParts) {
     this.nodeId = machine.id
+    this.incarnationId = `${machine.id}.${++machine.starts}`
     this.machine = machine
     this.#parts = parts
     this.life = new ProcessLife(() => parts.observer.reached(this))

@@ -78,6 +78,12 @@ export class Drive {
     return this.#device
   }
 
+  /** Takes a snapshot of another drive as its contents. No process may use it yet. */
+  copyFrom(original: Drive): void {
+    this.#device = original.device.killed()
+    this.log.stale()
+  }
+
   /** Returns the disk as the process with this life sees it. There is one such process at a time. */
   attach(life: ProcessLife): Disk {
     this.#life = life

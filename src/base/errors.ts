@@ -137,6 +137,12 @@ export const ERRORS = {
   NOT_ENOUGH_BROKERS: row(409, 38, true, 'Too few live brokers for this placement.'),
   LEADER_NOT_AVAILABLE: row(409, 5, true, 'The partition has no leader now.'),
   CLUSTER_ID_MISMATCH: row(409, 104, false, 'The message is from another cluster.'),
+  NODE_NOT_RECOGNIZED: row(
+    503,
+    104,
+    true,
+    'The sender has the cluster key and the id of a node, but the receiver knows another process by that id.',
+  ),
   VOTER_MISMATCH: row(
     409,
     125,

@@ -53,6 +53,11 @@ export const LOG_EVENTS = {
     'both',
     'The files of certificates have changed. At level error they are bad, and the old ones stay in force.',
   ),
+  'stranger.refused': event(
+    'error',
+    'both',
+    'A process has the cluster key and the id of a node, and is not that node. Most often it runs on a copy of its disk.',
+  ),
   'security.changed': event('info', 'metadata', 'A user, an ACL or the security mode has changed.'),
   'security.kept': event(
     'error',

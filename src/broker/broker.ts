@@ -17,6 +17,7 @@ import type { HeldPartition } from './held-partition.ts'
 import type { BrokerLimits } from './limits.ts'
 import { BROKER_LIMITS } from './limits.ts'
 import type { LocalPartition } from './local-partition.ts'
+import { type Peer, peerFault } from './peer-check.ts'
 import { Peers } from './peers.ts'
 import type { Place } from './place.ts'
 import { Doubts } from './repair/doubts.ts'
@@ -117,7 +118,7 @@ export class Broker {
     this.peers = new Peers({
       dialer: parts.dialer,
       requestsMax: limits.peerRequestsMax,
-      hello: () => this.#hello(),
+      hello: brokerId => this.#hello(brokerId),
       url: brokerId => this.#urlOf(brokerId),
     })
     const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes)
@@ -267,8 +268,34 @@ export class Broker {
     this.#copying = may ? null : deferred()
   }
 
-  /** Begins a session in which another storage node copies records from this one. That node has proved the cluster key. */
-  followedBy({ brokerId, brokerEpoch }: Hello, connection: Session): Omit<SessionEvents, 'opened'> {
+  /** Resolves with why the requests of another storage node are refused. Null: it is the process that the metadata names. */
+  peerFault(peer: Peer): Promise<string | null> {
+    return peerFault(
+      { place: this.place, waitForMetadata: (isMet, ms) => this.waitForMetadata(isMet, ms) },
+      peer,
+    )
+  }
+
+  /** Takes the session of another storage node, which has proved the cluster key. Its requests wait until it is checked. */
+  followedBy(hello: Hello, connection: Session): Omit<SessionEvents, 'opened'> {
+    let admitted: Omit<SessionEvents, 'opened'> | null = null
+    let isClosed = false
+    const checked = this.peerFault(hello).then(fault => {
+      if (fault !== null) connection.close(fault)
+      else if (!isClosed) admitted = this.#serve(hello, connection)
+    })
+    return {
+      respond: (name, body) =>
+        admitted?.respond(name, body) ??
+        checked.then(() => admitted?.respond(name, body) ?? { status: 503, body: [] }),
+      closed: (reason, refused) => {
+        isClosed = true
+        admitted?.closed(reason, refused)
+      },
+    }
+  }
+
+  #serve({ brokerId, brokerEpoch }: Hello, connection: Session): Omit<SessionEvents, 'opened'> {
     const session = new ReplicaSession({
       connection,
       follower: { brokerId, brokerEpoch },
@@ -310,7 +337,7 @@ export class Broker {
       limit: this.#moveLimits.taken,
       capacity: () => this.#copying?.promise ?? this.capacity(),
       url: () => this.#urlOf(leaderId),
-      hello: () => this.#hello(),
+      hello: () => this.#hello(leaderId),
     })
     this.#fetchers.set(leaderId, fetcher)
     return fetcher
@@ -322,9 +349,10 @@ export class Broker {
     return node === undefined ? null : httpUrl(node.host, node.port)
   }
 
-  #hello(): Hello {
-    const { brokerId, brokerEpoch, incarnationId } = this.place
-    return { brokerId, brokerEpoch: brokerEpoch ?? 0, incarnationId }
+  #hello(toBrokerId: number): Hello {
+    const { brokerId, brokerEpoch, incarnationId, url, image } = this.place
+    const to = image.broker(toBrokerId)?.incarnationId ?? undefined
+    return { brokerId, brokerEpoch: brokerEpoch ?? 0, incarnationId, url, to }
   }
 
   /** Closes the records. Clients that write or read from now on are told to look for another leader. */

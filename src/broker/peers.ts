@@ -9,8 +9,8 @@ export type PeersParts = {
   readonly dialer: SessionDialer
   /** Most requests to one node that are under way. */
   readonly requestsMax: number
-  /** This process, as it is registered. */
-  readonly hello: () => Hello
+  /** This process, as it introduces itself to a storage node. */
+  readonly hello: (toBrokerId: number) => Hello
   /** Address of a storage node; null: it is not known. */
   readonly url: (brokerId: number) => string | null
 }
@@ -35,7 +35,7 @@ export class Peers {
 
   /** Asks a storage node. Null: there is no answer. The request may have been heard, or still be on its way. */
   async ask(brokerId: number, name: string, body: Buffer): Promise<Buffer | null> {
-    if (brokerId === this.#parts.hello().brokerId) {
+    if (brokerId === this.#parts.hello(brokerId).brokerId) {
       const answer = await this.#answers.get(name)?.(body)
       return answer === undefined ? null : Buffer.concat(answer)
     }
@@ -60,7 +60,7 @@ export class Peers {
     if (url === null) return Promise.resolve(null)
 
     const opening = new Promise<Session | null>(resolve => {
-      this.#parts.dialer.dial(url, this.#parts.hello(), {
+      this.#parts.dialer.dial(url, this.#parts.hello(brokerId), {
         respond: () => Promise.resolve({ status: 404, body: [] }),
         opened: resolve,
         closed: () => {

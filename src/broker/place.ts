@@ -1,3 +1,4 @@
+import type { Strangers } from '../base/strangers.ts'
 import type { Image } from '../metadata/image.ts'
 import type { ControllerRequests } from '../storage-node/controller-requests.ts'
 import type { ChangedPartitions } from '../storage-node/copy/changed-partitions.ts'
@@ -8,6 +9,8 @@ export type Place = {
   /** Epoch of the registration of this process; null: it has none. */
   readonly brokerEpoch: number | null
   readonly incarnationId: string
+  readonly url: string
+  readonly strangers: Strangers
   readonly image: Image
   readonly clusterId: string | null
   /** Grows with each `dmq recover`. */

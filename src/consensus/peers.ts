@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../io/clock.ts'
-import type { Connection, Network, Target } from '../io/network.ts'
+import type { Connection, Network, PeerProcess, Target } from '../io/network.ts'
 import type { Envelope } from '../raft/message.ts'
 import { encodeEnvelope } from './message-codec.ts'
 
@@ -12,7 +12,11 @@ export type PeersEvents = {
 }
 
 /** A stream that another node opened to this one, and the protocol that both speak on it. */
-export type AcceptedStream = { readonly protocol: number; readonly connection: Connection }
+export type AcceptedStream = {
+  readonly protocol: number
+  readonly connection: Connection
+  readonly process?: PeerProcess | undefined
+}
 
 const RETRY_MS_MIN = 20
 const RETRY_MS_MAX = 500
@@ -58,10 +62,31 @@ export class Peers {
     const { nodeId } = target
     return new Link(this.#network, this.#clock, target, {
       ...this.#events,
+      connected: () => {
+        this.#closeStreamsOfCopies(nodeId)
+        this.#events.connected(nodeId)
+      },
       refused: () => {
         if (!this.#accepted.has(nodeId)) this.#events.lost(nodeId)
       },
     })
+  }
+
+  /** A copy may have been admitted while the node's address was silent. The process that answers there goes first. */
+  #closeStreamsOfCopies(nodeId: number): void {
+    const found = this.processOf(nodeId)
+    for (const { connection, process } of [...(this.#accepted.get(nodeId) ?? [])])
+      if (found !== undefined && process !== undefined && isCopy(process, found)) connection.close()
+  }
+
+  targetOf(nodeId: number): Target | undefined {
+    return this.#links.get(nodeId)?.target
+  }
+
+  /** Returns the process at the node's address. Undefined: there is no stream to it, or it does not say. */
+  processOf(nodeId: number): PeerProcess | undefined {
+    const link = this.#links.get(nodeId)
+    return link?.open ? link.process : undefined
   }
 
   /** Sends a message; false: it was dropped. */
@@ -149,6 +174,11 @@ export class Peers {
   }
 }
 
+/** True for two processes on the same disk, or on copies of one. Other disks with the node's id are a matter for Raft. */
+export function isCopy(one: PeerProcess, other: PeerProcess): boolean {
+  return one.directoryUuid === other.directoryUuid && one.incarnationId !== other.incarnationId
+}
+
 function sameAddress(a: Target, b: Target): boolean {
   return a.host === b.host && a.port === b.port
 }
@@ -170,6 +200,7 @@ class Link {
   open = false
   fault: string | null = null
   protocol = 0
+  process: PeerProcess | undefined
 
   constructor(network: Network, clock: Clock, target: Target, events: LinkEvents) {
     this.#network = network
@@ -202,7 +233,8 @@ class Link {
   #dial(): Connection {
     const { nodeId } = this.target
     return this.#network.connect(this.target, {
-      opened: protocol => {
+      opened: (protocol, process) => {
+        this.process = process
         this.open = true
         this.fault = null
         this.protocol = protocol

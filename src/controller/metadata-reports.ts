@@ -1,3 +1,4 @@
+import type { Stranger } from '../base/strangers.ts'
 import type { Clock } from '../io/clock.ts'
 import type { MetadataState } from '../metadata-node/metadata-state.ts'
 import type { ControllerEvents } from './events.ts'
@@ -13,6 +14,7 @@ export type MetadataReport = {
   readonly controllerVersion: number
   /** Null: there is nothing to compare with. */
   readonly agrees: boolean | null
+  readonly strangers: readonly Stranger[]
 }
 
 /**
@@ -36,11 +38,24 @@ export class MetadataReports {
     return this.#reports.get(nodeId)
   }
 
-  heard(nodeId: number, version: number, stateHash: string | null): MetadataReport {
+  heard(
+    nodeId: number,
+    version: number,
+    stateHash: string | null,
+    strangers: readonly Stranger[] = [],
+  ): MetadataReport {
     const before = this.#reports.get(nodeId)
     const agrees = stateHash === null ? null : this.#metadata.hashes.agrees(version, stateHash)
     const controllerVersion = this.#metadata.image.version
-    const report = { nodeId, version, stateHash, at: this.#clock.epoch(), controllerVersion, agrees }
+    const report = {
+      nodeId,
+      version,
+      stateHash,
+      at: this.#clock.epoch(),
+      controllerVersion,
+      agrees,
+      strangers,
+    }
     this.#reports.set(nodeId, report)
 
     if (agrees === false && before?.agrees !== false) {

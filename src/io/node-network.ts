@@ -2,7 +2,7 @@ import { type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
 import { ClusterKey } from './cluster-key.ts'
 import { FRAME_BYTES_MAX, FrameSocket } from './frame-socket.ts'
-import type { Connection, ConnectionEvents, Network, Target } from './network.ts'
+import type { Connection, ConnectionEvents, Network, PeerProcess, Target } from './network.ts'
 import type { Dial } from './tls/node-dialer.ts'
 import { ownConnection } from './tls/node-dialer.ts'
 import { refusalOf, refuse } from './upgrade-refusal.ts'
@@ -23,7 +23,7 @@ const PROOF_TIMEOUT_MS = 2_000
  * dialer   -> first frame: hash(key, "dialer", from, to, a, b)
  * ```
  *
- * The nonces are fresh on both sides, so a recorded handshake is worth nothing. A release that names no protocols speaks 1.
+ * Each side also sends `DMQ-Process: <incarnation id> <directory UUID>`. The nonces are fresh on both sides, so a recorded handshake is worth nothing. A release that names no protocols speaks 1.
  */
 export class NodeNetwork implements Network {
   readonly #nodeId: number
@@ -31,9 +31,18 @@ export class NodeNetwork implements Network {
   readonly #protocols: Protocols
   readonly #url: string
   readonly #dial: Dial | null
+  readonly #process: string
 
   /** `url`: address at which this node serves; it is told to every node that this one dials. */
-  constructor(nodeId: number, url: string, key: ClusterKey, protocols: Protocols, dial: Dial | null = null) {
+  constructor(
+    nodeId: number,
+    url: string,
+    key: ClusterKey,
+    protocols: Protocols,
+    dial: Dial | null = null,
+    process?: PeerProcess,
+  ) {
+    this.#process = process === undefined ? '' : `${process.incarnationId} ${process.directoryUuid}`
     this.#dial = dial
     this.#nodeId = nodeId
     this.#url = url
@@ -53,7 +62,11 @@ export class NodeNetwork implements Network {
 
     const dial = request({
       ...address(target),
-      headers: { ...requestHeaders(ends, this.#protocols), 'DMQ-Url': this.#url },
+      headers: {
+        ...requestHeaders(ends, this.#protocols),
+        'DMQ-Url': this.#url,
+        'DMQ-Process': this.#process,
+      },
       timeout: CONNECT_TIMEOUT_MS,
       ...ownConnection(this.#dial, { kind: 'metadata', id: target.nodeId }),
     })
@@ -79,7 +92,7 @@ export class NodeNetwork implements Network {
 
       stream = new FrameSocket(socket as Socket, frame => events.frame(frame), finish)
       stream.send(Buffer.from(this.#key.prove(...parts('dialer', ends, acceptorNonce))))
-      events.opened(protocol)
+      events.opened(protocol, processIn(response))
       stream.accept(head)
     })
     dial.end()
@@ -113,7 +126,7 @@ export class NodeNetwork implements Network {
     const proof = this.#key.prove(...parts('acceptor', ends, acceptorNonce))
     socket.write(
       `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${STREAM_PROTOCOL}\r\n` +
-        `DMQ-Nonce: ${acceptorNonce}\r\nDMQ-Proof: ${proof}\r\nDMQ-Protocol: ${protocol}\r\n\r\n`,
+        `DMQ-Nonce: ${acceptorNonce}\r\nDMQ-Proof: ${proof}\r\nDMQ-Protocol: ${protocol}\r\nDMQ-Process: ${this.#process}\r\n\r\n`,
     )
 
     let proven = false
@@ -125,7 +138,7 @@ export class NodeNetwork implements Network {
 
       clearTimeout(deadline)
       stream.frameBytesMax = FRAME_BYTES_MAX
-      opened = { protocol, connection: stream }
+      opened = { protocol, connection: stream, process: processIn(incoming) }
       events.proven(ends.from, opened, ends.url)
     }
 
@@ -151,7 +164,11 @@ export type AcceptedEvents = {
   closed(stream: FrameSocket, proven: { readonly from: number; readonly stream: Accepted } | null): void
 }
 
-export type Accepted = { readonly protocol: number; readonly connection: Connection }
+export type Accepted = {
+  readonly protocol: number
+  readonly connection: Connection
+  readonly process: PeerProcess | undefined
+}
 
 /** The versions of the Raft protocol that a release speaks. */
 export type Protocols = { readonly oldest: number; readonly newest: number }
@@ -207,4 +224,10 @@ function endsOf({ headers }: IncomingMessage): Offer | null {
   const protocols = { oldest: Number(offered[1]), newest: Number(offered[2]) }
   const url = typeof headers['dmq-url'] === 'string' ? headers['dmq-url'] : null
   return { from: Number(nodes[1]), to: Number(nodes[2]), dialerNonce, protocols, url }
+}
+
+function processIn({ headers }: IncomingMessage): PeerProcess | undefined {
+  const [, incarnationId, directoryUuid] =
+    /^(\S{1,64}) (\S{1,64})$/.exec(String(headers['dmq-process'])) ?? []
+  return incarnationId === undefined ? undefined : { incarnationId, directoryUuid: directoryUuid! }
 }

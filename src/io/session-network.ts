@@ -210,7 +210,7 @@ function parts(
 
 function requestHeaders(
   { protocol }: SessionKind,
-  { brokerId, brokerEpoch, incarnationId }: Hello,
+  { brokerId, brokerEpoch, incarnationId, url, to }: Hello,
   nonce: string,
 ) {
   return {
@@ -219,6 +219,8 @@ function requestHeaders(
     'DMQ-Broker': `${brokerId} ${brokerEpoch}`,
     'DMQ-Incarnation': incarnationId,
     'DMQ-Nonce': nonce,
+    ...(url !== undefined && { 'DMQ-Url': url }),
+    ...(to !== undefined && { 'DMQ-To': to }),
   }
 }
 
@@ -237,5 +239,13 @@ function offerOf(
   if (typeof incarnationId !== 'string' || incarnationId.length > 64) return null
   if (typeof dialerNonce !== 'string' || dialerNonce.length > 64) return null
   const hello = { brokerId: Number(broker[1]), brokerEpoch: Number(broker[2]), incarnationId }
-  return { hello, dialerNonce }
+  const [url, to] = [headers['dmq-url'], headers['dmq-to']]
+  return {
+    hello: {
+      ...hello,
+      ...(typeof url === 'string' && { url: url.slice(0, 300) }),
+      ...(typeof to === 'string' && { to }),
+    },
+    dialerNonce,
+  }
 }

@@ -3,24 +3,27 @@ import type { BrokerLinks } from '../controller/brokers/broker-links.ts'
 import { Answer } from '../http/answer.ts'
 import type { Lookout } from '../insight/overview/lookout.ts'
 import type { NodeParts } from '../insight/overview/node-parts.ts'
+import type { MetadataProcess } from '../protocol/rest/node-schemas.ts'
 import type { NodeReport } from '../protocol/rest/security-schemas.ts'
 import { type Call, endpointsOf } from '../rest/endpoint.ts'
-import type { Security } from '../security/security.ts'
+import type { Guard } from '../rest/rights/key-proof.ts'
 import type { SingleSignOn } from './security/single-sign-on.ts'
 
 /** Everything that the endpoints of a metadata node work with. */
-export type Context = NodeParts & {
-  readonly security: Security
-  /** Left out: people cannot log in at an issuer. */
-  readonly singleSignOn?: SingleSignOn
-  /** What this node has for TLS and for Kafka's clients. */
-  readonly equipment: () => Pick<NodeReport, 'certificate' | 'listeners'>
-  readonly links: BrokerLinks
-  /** The oldest Raft protocol that a connected metadata node speaks; null while none is connected. */
-  readonly oldestProtocol: () => number | null
-  /** Time to wait for a commit or a version when the request does not say. */
-  readonly timeoutMs: number
-}
+export type Context = NodeParts &
+  Guard & {
+    /** Returns this node, and the other members of its quorum. */
+    readonly processes: () => MetadataProcess[]
+    /** Left out: people cannot log in at an issuer. */
+    readonly singleSignOn?: SingleSignOn
+    /** What this node has for TLS and for Kafka's clients. */
+    readonly equipment: () => Pick<NodeReport, 'certificate' | 'listeners'>
+    readonly links: BrokerLinks
+    /** The oldest Raft protocol that a connected metadata node speaks; null while none is connected. */
+    readonly oldestProtocol: () => number | null
+    /** Time to wait for a commit or a version when the request does not say. */
+    readonly timeoutMs: number
+  }
 
 export const metadataEndpoint = endpointsOf<Context>()
 

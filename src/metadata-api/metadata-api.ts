@@ -48,7 +48,7 @@ import {
 import { changesAt } from './cluster/changes.ts'
 import { handleDescribeCluster, handleSummarizeCluster } from './cluster/cluster.ts'
 import { handleChangeConfigs, handleListConfigs } from './cluster/configs.ts'
-import { handleDescribeController } from './cluster/controller.ts'
+import { handleDescribeController, handleListMetadataProcesses } from './cluster/controller.ts'
 import { handleDescribeFeatures, handleUpdateFeatures } from './cluster/features.ts'
 import type { Context, LookoutContext } from './context.ts'
 import { forwardWrites } from './forward.ts'
@@ -135,6 +135,7 @@ import { handleUpdateTopic } from './topics/update-topic.ts'
 /** Endpoints under `/api/v1/metadata`. */
 export const METADATA: readonly Endpoint<Context>[] = [
   handleDescribeController,
+  handleListMetadataProcesses,
   handleDescribeCluster,
   handleSummarizeCluster,
   handleListTopics,

@@ -1,3 +1,4 @@
+import type { Strangers } from '../base/strangers.ts'
 import type { Leadership } from '../consensus/consensus.ts'
 import type { Clock, Timer } from '../io/clock.ts'
 import { type ClusterKey, proverOf } from '../io/cluster-key.ts'
@@ -15,11 +16,12 @@ type Parts = {
   readonly clock: Clock
   readonly key: ClusterKey
   readonly http: HttpSender
+  readonly strangers: Pick<Strangers, 'recent'>
   readonly leadership: () => Leadership
   readonly urlOf: (nodeId: number) => string | undefined
 }
 
-/** Tells the controller every 30 seconds what this metadata node has: version and state hash. */
+/** Tells the controller every 30 seconds what this metadata node has: version and state hash, and whom it has refused. */
 export class MetadataHeartbeats {
   readonly #parts: Parts
   #timer: Timer | null = null
@@ -44,7 +46,7 @@ export class MetadataHeartbeats {
 
   /** Sends one heartbeat; none if this node is the controller, or knows none. */
   async beat(): Promise<void> {
-    const { nodeId, metadata, clock, key, http, leadership, urlOf } = this.#parts
+    const { nodeId, metadata, clock, key, http, leadership, urlOf, strangers } = this.#parts
     const { leader } = leadership()
     const url = leader === null || leader === nodeId ? undefined : urlOf(leader)
     if (url === undefined) return
@@ -60,6 +62,7 @@ export class MetadataHeartbeats {
           metadataVersion,
           stateHash,
           timestamp: clock.epoch(),
+          strangers: strangers.recent,
         },
       },
     )

@@ -1,7 +1,9 @@
 import { join } from 'node:path'
 import { messageOf } from '../base/errors.ts'
+import type { Strangers } from '../base/strangers.ts'
 import { Consensus, type ConsensusEvents } from '../consensus/consensus.ts'
 import { decodeEnvelope } from '../consensus/message-codec.ts'
+import { PeerAdmission } from '../consensus/peer-admission.ts'
 import { type AcceptedStream, Peers } from '../consensus/peers.ts'
 import { restore } from '../consensus/restore.ts'
 import type { SnapshotOptions } from '../consensus/snapshots.ts'
@@ -59,6 +61,7 @@ export class MetadataNode {
   readonly metadata: MetadataState
   readonly #log: Log
   readonly #peers: Peers
+  readonly #network: Network
   readonly #events: MetadataNodeEvents
   readonly freeSpace: FreeSpaceWatch
 
@@ -107,6 +110,7 @@ export class MetadataNode {
 
     this.electionTimeoutMs = options.raft.electionTimeoutMs
     this.#log = log
+    this.#network = network
     this.#events = events
     this.metadata = metadata
 
@@ -142,7 +146,12 @@ export class MetadataNode {
     })
   }
 
-  /** Takes a stream that another node has opened to this one. That node has proved the cluster key. */
+  /** Returns the check that a stream of another node must pass. */
+  newAdmission(strangers: Strangers): PeerAdmission {
+    return new PeerAdmission(this.#network, this.#peers, strangers)
+  }
+
+  /** Takes a stream that another node has opened to this one. That node has proved the cluster key, and was admitted. */
   streamOpened(from: number, stream: AcceptedStream): void {
     this.#peers.streamOpened(from, stream)
   }

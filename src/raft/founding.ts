@@ -16,7 +16,8 @@ import { encodeFounding, uuidOf } from './voters.ts'
  * 4. An empty node takes part only when a message is addressed to its very UUID: then a founder has heard from this
  *    disk. A node that is not empty says so, and names the disk that its log records for the asker. A wiped node learns from
  *    this that another disk is meant.
- * 5. A node whose machine holds the records of a cluster does not count as empty.
+ * 5. A node whose machine holds the records of a cluster does not count as empty. Nor does a node found a cluster while it
+ *    hears of such records on other machines.
  *
  * With `autoJoin` a wiped node does not end, and may wait for long while others are wiped and replaced in turn. So it forgets
  * old answers. It also founds nothing while members of a cluster call it: its list of voters may be from before they joined.
@@ -115,6 +116,7 @@ function foundIfAllAreEmpty(core: Core): void {
   const role = core.role
   if (role.kind !== 'founding' || awaited(core).length > 0 || id !== Math.min(...configuredVoters)) return
   if (core.options.heldClusterId !== undefined || core.now - role.quietSince < quietMs(core)) return
+  if (core.options.mayFound?.() === false) return
 
   const voters = configuredVoters
     .toSorted((a, b) => a - b)

@@ -1,3 +1,4 @@
+import type { Sender } from '../base/strangers.ts'
 import type { Answer, ByteParts, TextParts } from '../http/answer.ts'
 import type { AnswerOf, BodyOf, ParamsOf, QueryOf, Route, Sendable } from '../protocol/rest/route.ts'
 import type { Caller } from '../security/caller.ts'
@@ -5,6 +6,8 @@ import type { Caller } from '../security/caller.ts'
 /** A request to an endpoint, however it came: over HTTP, on a session between two nodes, or in the simulator. */
 export type Call<Params = unknown, Query = unknown, Body = unknown> = {
   readonly caller: Caller
+  /** The node that has sent the request over HTTP, for itself or for the caller. Left out: no node has. */
+  readonly sender?: Sender | undefined
   readonly params: Params
   readonly query: Query
   readonly body: Body

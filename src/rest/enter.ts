@@ -10,5 +10,8 @@ export function enter<Context extends Guard>(
   call: Call,
 ): unknown {
   judgeProof(context, endpoint, call)
-  return audited(context.security, endpoint, call, () => endpoint.handle(context, call))
+  const handle = (): unknown =>
+    audited(context.security, endpoint, call, () => endpoint.handle(context, call))
+  const checking = context.checkSender?.(endpoint, call)
+  return checking === undefined ? handle() : checking.then(handle)
 }

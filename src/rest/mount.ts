@@ -40,10 +40,11 @@ export function mount<Context extends Guard>(
 }
 
 function callOf(operation: string, request: FastifyRequest, reply: FastifyReply): Call {
-  const { caller, params, query, body, method, url, headers, rawBody } = request
+  const { caller, sender, params, query, body, method, url, headers, rawBody } = request
   const setHeader: Call['setHeader'] = (name, value) => void reply.header(name, value)
   return {
     caller,
+    sender,
     operation,
     params,
     query,

@@ -1,10 +1,14 @@
+import type { Sender } from '../base/strangers.ts'
 import type { Caller, NodeName } from './caller.ts'
 
 /** The header in which a node says which one it is. */
 export const CLAIM_HEADER = 'dmq-caller'
 
+/** What tells a node from a copy of it. Commands and releases before 0.5 leave it out. */
+export type ProcessClaim = Pick<Sender, 'incarnationId' | 'url' | 'clusterId'>
+
 /** `for`: the caller whose request the node passes on. */
-export type Claim = { readonly node: NodeName; readonly for?: Caller }
+export type Claim = { readonly node: NodeName; readonly process?: ProcessClaim; readonly for?: Caller }
 
 type Key = { prove(...parts: string[]): string; verify(proof: string, ...parts: string[]): boolean }
 
@@ -12,9 +16,11 @@ type Key = { prove(...parts: string[]): string; verify(proof: string, ...parts: 
 export function claimsOf(
   node: NodeName,
   key: Key,
+  processOf?: () => ProcessClaim,
 ): (method: string, url: URL, onBehalfOf?: string) => Record<string, string> {
   return (method, { pathname, search }, onBehalfOf) => {
-    const json = `{"node":${JSON.stringify(node)}${onBehalfOf === undefined ? '' : `,"for":${onBehalfOf}`}}`
+    const own = JSON.stringify({ node, process: processOf?.() })
+    const json = onBehalfOf === undefined ? own : `${own.slice(0, -1)},"for":${onBehalfOf}}`
     const claim = Buffer.from(json).toString('base64url')
     return { [CLAIM_HEADER]: `${claim}.${key.prove('caller', method, `${pathname}${search}`, claim)}` }
   }
@@ -26,4 +32,8 @@ export function claimIn(header: string, method: string, path: string, key: Key):
   return key.verify(proof, 'caller', method, path, claim)
     ? (JSON.parse(Buffer.from(claim, 'base64url').toString()) as Claim)
     : null
+}
+
+export function senderOf({ node, process }: Claim): Sender {
+  return { incarnationId: null, url: null, clusterId: null, ...process, ...node }
 }

@@ -12,13 +12,14 @@ import type { ClusterKey } from '../io/cluster-key.ts'
 import type { NodeReport } from '../protocol/rest/security-schemas.ts'
 import type { Registry } from '../registry/registry.ts'
 import { endpointsOf } from '../rest/endpoint.ts'
+import type { Guard } from '../rest/rights/key-proof.ts'
 import type { Security } from '../security/security.ts'
 import type { RecentVersions } from '../storage-node/recent-versions.ts'
 import type { StorageNode } from '../storage-node/storage-node.ts'
 import type { RecordAccess } from './records/record-access.ts'
 
 /** Everything that the endpoints of a storage node work with. */
-export type StorageContext = {
+export type StorageContext = Pick<Guard, 'checkSender'> & {
   readonly broker: StorageNode
   readonly key: ClusterKey
   readonly security: Security

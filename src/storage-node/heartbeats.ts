@@ -20,6 +20,8 @@ export type Heard = {
   readonly kind: 'heard'
   readonly currentVersion: number
   readonly instructions: readonly string[]
+  /** Undefined: the controller is of a release before 0.5. */
+  readonly metadataNodes: HeartbeatAnswer['metadataNodes']
   /** Metadata of this node, as the heartbeat reported it. */
   readonly said: { readonly version: number; readonly stateHash: string }
 }
@@ -91,10 +93,10 @@ export class Heartbeats {
     const answer = await this.#timed(url, request)
     if (answer === null) return { kind: 'forgotten' }
 
-    const { brokerStatus, currentVersion, instructions, timestamp } = answer
+    const { brokerStatus, currentVersion, instructions, timestamp, metadataNodes } = answer
     this.clockAheadMs = Math.max(0, this.#clock.epoch() - timestamp)
     this.#became(brokerStatus as BrokerStatus)
-    return { kind: 'heard', currentVersion, instructions, said: { version, stateHash } }
+    return { kind: 'heard', currentVersion, instructions, metadataNodes, said: { version, stateHash } }
   }
 
   /** Null: the controller knows no such registration. */

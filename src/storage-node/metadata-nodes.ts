@@ -10,12 +10,32 @@ const ASK_TIMEOUT_MS = 1_000
 
 /** The metadata nodes as a storage node knows them, and its way to them. */
 export class MetadataNodes {
+  /** Those of the configuration. */
   readonly nodes: readonly MetadataNode[]
   readonly http: HttpClient
+  /** Addresses that the controller has named. Voters may have been added, replaced or moved since the configuration was written. */
+  learnedUrls: readonly string[] = []
 
   constructor(nodes: readonly MetadataNode[], http: HttpClient) {
     this.nodes = nodes
     this.http = http
+  }
+
+  /** The addresses whose answers this node trusts. */
+  get urls(): string[] {
+    return [...new Set([...this.nodes.map(({ url }) => url), ...this.learnedUrls])]
+  }
+
+  /** Resolves with whether a trusted node names this address as the controller's. */
+  async namesController(controllerUrl: string): Promise<boolean> {
+    const asking = this.urls.map(async url => {
+      const answer = await this.#askController(url)
+      if (typeof answer === 'string' || answer.url !== controllerUrl) throw new Error('it names another')
+    })
+    return Promise.any(asking).then(
+      () => true,
+      () => false,
+    )
   }
 
   /**
@@ -23,12 +43,12 @@ export class MetadataNodes {
    * The controller itself must answer, too. The others may hear it while nothing answers at its address: it listens elsewhere, or is cut off from here.
    */
   async findController(): Promise<KnownController | string> {
-    const answers = await Promise.all(this.nodes.map(({ url }) => this.#askController(url)))
+    const { urls } = this
+    const answers = await Promise.all(urls.map(url => this.#askController(url)))
     const found = answers.filter(answer => typeof answer !== 'string').sort((a, b) => b.term - a.term)
     if (found[0] === undefined) return answers.join('; ')
     const { id, url } = found[0]
-    const at = this.nodes.findIndex(node => node.url === url)
-    const itself = answers[at] ?? (await this.#askController(url))
+    const itself = answers[urls.indexOf(url)] ?? (await this.#askController(url))
     return typeof itself === 'string'
       ? `controller ${id} does not answer at its address: ${itself}`
       : found[0]

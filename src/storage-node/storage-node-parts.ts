@@ -1,3 +1,4 @@
+import type { Strangers } from '../base/strangers.ts'
 import type { Clock } from '../io/clock.ts'
 import type { Disk } from '../io/disk.ts'
 import type { Respond, SessionDialer } from '../io/session.ts'
@@ -25,6 +26,8 @@ export type StorageNodeParts = DiskWatchParts & {
   readonly disk: Disk
   readonly clock: Clock
   readonly events: BrokerEvents
+  /** Left out: strangers are refused without a log line. */
+  readonly strangers?: Strangers
   /** Copy that takes the metadata; a new one by default. */
   readonly copy?: MetadataCopy
   /** Keeps the last registration on disk. */

@@ -1,6 +1,9 @@
 import { DmqError, messageOf } from '../base/errors.ts'
+import { httpUrl } from '../base/node-address.ts'
+import { Strangers } from '../base/strangers.ts'
 import { sleep, type Timer } from '../io/clock.ts'
 import type { Image } from '../metadata/image.ts'
+import type { StorageHealth } from '../protocol/rest/storage-health.ts'
 import type { StorageUpdate, StorageUpdateAnswer } from '../protocol/rest/storage-update.ts'
 import { ControllerRequests, type PlaceAtController } from './controller-requests.ts'
 import { ControllerSession } from './controller-session.ts'
@@ -13,8 +16,10 @@ import { DiskWatch } from './disk-watch.ts'
 import { type Heard, type HeartbeatOutcome, Heartbeats } from './heartbeats.ts'
 import { InSync } from './in-sync.ts'
 import { KeyCheck } from './key-check.ts'
+import { LearnedUrls } from './learned-urls.ts'
 import { BrokerMeasures } from './measures.ts'
 import { deposedText } from './metadata-nodes.ts'
+import { MetadataSenders } from './metadata-senders.ts'
 import { Pairing } from './pairing.ts'
 import { Registration } from './registration.ts'
 import type { StorageNodeHooks, StorageNodeOptions, StorageNodeParts } from './storage-node-parts.ts'
@@ -42,6 +47,8 @@ export class StorageNode {
   readonly #heartbeats: Heartbeats
   /** Requests of this node's broker to the controller. */
   readonly controller: ControllerRequests
+  readonly strangers: Strangers
+  readonly metadataSenders: MetadataSenders
   readonly #puller: Puller
   readonly #disk: DiskWatch
   /** Null until the node has started. */
@@ -69,6 +76,23 @@ export class StorageNode {
     const pause = (): Promise<void> => new Promise(resolve => clock.afterPending(resolve))
     const file = new CopyFile(disk, options.folder, pause)
     this.#keeper = new CopyKeeper({ copy, file, clock, events })
+
+    this.strangers =
+      parts.strangers ??
+      new Strangers(
+        () => clock.epoch(),
+        () => {},
+      )
+    const learnedUrls = new LearnedUrls(disk, options.folder, [
+      this.url,
+      ...metadataNodes.nodes.map(({ url }) => url),
+    ])
+    this.metadataSenders = new MetadataSenders({
+      metadataNodes,
+      copy,
+      learnedUrls,
+      strangers: this.strangers,
+    })
 
     this.#pairing = new Pairing(
       metadataNodes.nodes,
@@ -139,6 +163,10 @@ export class StorageNode {
     return this.#options.brokerId
   }
 
+  get url(): string {
+    return httpUrl(this.#options.host, this.#options.port)
+  }
+
   /** The metadata of the cluster, as this node knows it. */
   get image(): Image {
     return this.#copy.image
@@ -162,6 +190,7 @@ export class StorageNode {
 
   /** Loads the metadata that the last process left on disk. */
   load(): Promise<void> {
+    this.metadataSenders.load()
     return this.#keeper.load()
   }
 
@@ -293,6 +322,7 @@ export class StorageNode {
     if (answer?.kind === 'forgotten') this.#registration.forget()
     if (answer?.kind !== 'heard') return
 
+    if (answer.metadataNodes !== undefined) this.metadataSenders.learn(answer.metadataNodes)
     await this.#catchUp(answer)
     // The controller lets it take part as soon as it hears that this node has caught up.
     if (!this.#heartbeats.isActive && this.metadataVersion > answer.said.version) this.#turnAgain = true
@@ -348,8 +378,15 @@ export class StorageNode {
       pairedMetadataServiceId: this.#pairing.pairedId,
       ...(wantShutdown ? { wantShutdown } : {}),
       ...(resources === undefined ? {} : { resources: resources() }),
-      ...(this.#hooks?.health === undefined ? {} : { health: { records: this.#hooks.health() } }),
+      ...(this.#hooks?.health === undefined
+        ? {}
+        : { health: { records: this.#health(this.#hooks.health()) } }),
     })
+  }
+
+  #health(records: StorageHealth): StorageHealth {
+    const strangers = this.strangers.recent
+    return strangers.length === 0 ? records : { ...records, strangers }
   }
 
   /** Pulls only metadata that no push has brought from one heartbeat to the next. */

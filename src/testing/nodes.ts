@@ -97,7 +97,12 @@ export class Nodes {
       log: (node, text) => this.logs.add(`${node}: ${text}`),
     }
 
-    this.#metadata = metadata.map(self => new ClusterNode('metadata', self, common, startMetadataServer))
+    this.#metadata = metadata.map(
+      self =>
+        new ClusterNode('metadata', self, common, (options, setup, parts) =>
+          startMetadataServer(options, setup, { ...parts, foundsAtOnce: true }),
+        ),
+    )
     this.#storage = storage.map(
       self =>
         new ClusterNode('storage', self, common, (options, setup, parts) =>

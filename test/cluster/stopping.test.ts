@@ -25,6 +25,8 @@ async function follow(url: string) {
 test('a storage node stops, although a follower proves its key after all sessions were ended', async () => {
   await using cluster = await Cluster.start({ metadata: 1, storage: 1 })
   const node = cluster.storage[0]!
+  const follower = { brokerId: 102, host: 'localhost', port: 1, incarnationId: 'a follower' }
+  assert.equal((await cluster.write('POST', '/brokers', follower)).status, 201)
   const early = await until('the node answers on a session', async () => {
     const follower = await follow(node.url)
     const answer = await follower?.session.request('anything', Buffer.alloc(0), 120_000).catch(() => null)

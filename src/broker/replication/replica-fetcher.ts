@@ -150,7 +150,6 @@ export class ReplicaFetcher implements Fetcher {
       opened: session => {
         if (this.#dialled !== dialled) return
         this.#session = session
-        this.#retryMs = RETRY_MS_MIN
         this.#parts.events.follows({ leaderId: this.#leaderId })
         this.#sendSoon()
       },
@@ -224,6 +223,8 @@ export class ReplicaFetcher implements Fetcher {
       const { body } = await session.request(REPLICA_FETCH, requestOf(named, this.#parts.limits), TIMEOUT_MS)
       if (this.#session !== session) return
       this.#asked -= 1
+      // Not when the session opens: a leader that refuses this node closes it only then.
+      this.#retryMs = RETRY_MS_MIN
       this.#took(readAnswer(body as Buffer))
       pool.release(body as Buffer)
       this.#sendSoon()

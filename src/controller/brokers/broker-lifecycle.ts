@@ -164,18 +164,25 @@ export class BrokerLifecycle {
     }
   }
 
-  /** Throws DUPLICATE_BROKER while the session of another process lasts, unless that process is proven to be gone. */
+  /**
+   * Throws DUPLICATE_BROKER while the session of another process lasts, unless that process is proven to be gone. Without a session,
+   * a broker gets another address only if it does not answer at the one that it has: the newcomer may run on a copy of its disk.
+   */
   async #refuseDuplicate(before: Broker, registration: BrokerRegistration): Promise<void> {
     const { brokerId, host, port, status } = before
-    const live = this.sessions.isLive(brokerId, this.#now()) && status !== 'OFFLINE'
-    if (!live || before.incarnationId === null) return
+    const isLive = this.sessions.isLive(brokerId, this.#now()) && status !== 'OFFLINE'
+    const moves = host !== registration.host || port !== registration.port
+    if (before.incarnationId === null || (!isLive && !moves)) return
     const found = await liveIncarnation(this.#parts.http, before)
     if (found === 'gone' || found === registration.incarnationId) return
+    const isRunning = found === before.incarnationId
+    if (!isLive && !isRunning) return
+
+    const heard = isLive ? `was heard ${Math.round(this.heardAgeMs(brokerId) ?? 0)} ms ago` : 'still answers'
     throw new DmqError(
       'DUPLICATE_BROKER',
-      `broker ${brokerId} is registered by another process at ${host}:${port}, which was heard ` +
-        `${Math.round(this.heardAgeMs(brokerId) ?? 0)} ms ago. Stop that process, or give this one another id.`,
-      { brokerId, host, port },
+      `broker ${brokerId} is registered by another process at ${host}:${port}, which ${heard}. Stop that process, or give this one another id.`,
+      { brokerId, host, port, isRunning },
     )
   }
 

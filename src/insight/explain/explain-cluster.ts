@@ -4,6 +4,7 @@ import { shellWord } from '../../base/shell-word.ts'
 import type { History } from '../../history/history.ts'
 import type { Service } from '../../io/services.ts'
 import type { Image } from '../../metadata/image.ts'
+import { INTERNAL_TOPICS } from '../../metadata/internal-topics.ts'
 import type { Trouble } from '../../metadata/table/partition-scan.ts'
 import type { QuorumOverview, RankedFinding, State } from '../../protocol/rest/overview-schemas.ts'
 import type { BrokerView } from '../../protocol/rest/schemas.ts'
@@ -18,6 +19,7 @@ import { listenerFindings } from './listener-findings.ts'
 import { whyDiskMissing } from './missing-disk.ts'
 import { joins, missingVoters } from './missing-voters.ts'
 import { storageFindings } from './storage-findings.ts'
+import { strangerFindings } from './stranger-findings.ts'
 import { troublesOf } from './troubles.ts'
 
 /** A voter that has not answered for this long is away. */
@@ -41,6 +43,8 @@ export type ClusterFacts = {
   readonly configured: readonly Service[]
   /** Since when there is no controller. */
   readonly lostAt: number | null
+  /** What this node waits for before it is in a quorum. Null: it is in one. */
+  readonly waitsFor?: string | null
   /** As the controller sees them, if it has answered. */
   readonly brokers: readonly BrokerView[]
   readonly round: Round
@@ -58,6 +62,7 @@ export function explainCluster(facts: ClusterFacts): Verdict {
   const findings = [
     ...partitionsWith('leaderless', facts),
     ...partitionsWith('underMinIsr', facts),
+    ...refusedStrangers(facts),
     ...quorumFindings(facts),
     ...brokerFindings(facts),
     ...partitionsWith('underReplicated', facts),
@@ -115,11 +120,34 @@ function firstIn(findings: readonly Finding[]): Partial<Finding> {
   return Object.assign({}, ...findings.toReversed().flatMap(one => [firstIn(one.because), one]))
 }
 
-function quorumFindings({ quorum, configured, lostAt, now }: ClusterFacts): Ranked[] {
+function refusedStrangers({ image, quorum, brokers }: ClusterFacts): Ranked[] {
+  const all = [
+    ...(quorum.refusals ?? []).map(({ nodeId, strangers }) => ({
+      refusedBy: `metadata node ${nodeId}`,
+      strangers,
+    })),
+    ...brokers.map(({ brokerId, health }) => ({
+      refusedBy: `broker ${brokerId}`,
+      strangers: storageHealthIn(health ?? undefined)?.strangers ?? [],
+    })),
+  ].flatMap(({ refusedBy, strangers }) => strangers.map(stranger => ({ refusedBy, stranger })))
+  // An empty cluster beside records was most likely founded by mistake, and its clients miss their topics.
+  const isInItsPlace = ({ code }: Finding): boolean =>
+    code === 'OTHER_CLUSTER' && image.topicNames.every(name => INTERNAL_TOPICS.has(name))
+  return strangerFindings(all).map(found =>
+    ranked(isInItsPlace(found) ? 'BROKEN' : 'AT_RISK', 'quorum', null, found),
+  )
+}
+
+function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFacts): Ranked[] {
   const { controllerId, members, diverged, nodeId, term, newcomers = [] } = quorum
   const voters = members.filter(({ isVoter }) => isVoter)
   const needed = Math.floor(voters.length / 2) + 1
   const about = (state: State, found: Finding): Ranked => ranked(state, 'quorum', null, found)
+  if (voters.length === 0 && waitsFor != null)
+    return [
+      about('BROKEN', finding('NO_CLUSTER', `metadata node ${nodeId} belongs to no cluster: ${waitsFor}`)),
+    ]
   if (controllerId === null) {
     const what = `nothing can be changed, because there is no controller: partitions keep their leaders, and a leader that fails is not replaced`
     const why = `metadata node ${nodeId} is in term ${term}, and ${needed} of the ${voters.length} voters have not elected one`

@@ -72,6 +72,9 @@ export type FindingCode =
   | 'VOTERS_OUTDATED'
   | 'DIVERGED'
   | 'NO_BROKER'
+  | 'NO_CLUSTER'
+  | 'STRANGER'
+  | 'OTHER_CLUSTER'
 
 /** Time and version at which something came about, as far as they are known. */
 export type Origin = { readonly since?: number; readonly version?: number }

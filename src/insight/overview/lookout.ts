@@ -124,6 +124,7 @@ export class Lookout {
         quorum,
         configured: this.#configured,
         lostAt,
+        waitsFor: context.waitsFor?.() ?? null,
         brokers,
         round,
       }) as Omit<ClusterFindings, 'version'>),

@@ -1,3 +1,4 @@
+import type { Strangers } from '../../base/strangers.ts'
 import type { Consensus } from '../../consensus/consensus.ts'
 import type { Controller } from '../../controller/controller.ts'
 import type { StorageAsker } from '../../metadata-node/storage-requests.ts'
@@ -7,6 +8,9 @@ export type NodeParts = StorageAsker & {
   readonly nodeId: number
   readonly consensus: Consensus
   readonly controller: Controller
+  readonly strangers: Strangers
+  /** Returns what this node waits for before it is in a quorum. Null: it is in one. */
+  readonly waitsFor?: () => string | null
   /** REST address of a metadata node, if it is known. */
   readonly urlOf: (nodeId: number) => string | undefined
 }

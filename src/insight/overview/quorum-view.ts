@@ -64,6 +64,10 @@ export function quorumOverview(context: NodeParts): QuorumOverview {
       .filter(({ repair }) => repair)
       .map(({ broker }) => `broker ${broker.brokerId}`),
   ]
+  const refusals = [
+    { nodeId, strangers: context.strangers.recent },
+    ...members.map(({ id }) => ({ nodeId: id, strangers: [...(duties?.reports.of(id)?.strangers ?? [])] })),
+  ].filter(({ strangers }) => strangers.length > 0)
   return {
     nodeId,
     term,
@@ -72,5 +76,6 @@ export function quorumOverview(context: NodeParts): QuorumOverview {
     members,
     diverged,
     ...(newcomers.length > 0 && { newcomers: [...newcomers] }),
+    ...(refusals.length > 0 && { refusals }),
   }
 }

@@ -45,5 +45,6 @@ export async function heard(context: Context, said: Said): Promise<HeartbeatAnsw
     brokerStatus: broker.status,
     instructions: [...(mayStop ? ['SHUT_DOWN'] : []), ...(agrees ? behind : ['PULL_SNAPSHOT'])],
     expandIsr: isrs.hintsFor(brokerId),
+    ...(broker.incarnationId !== null && { metadataNodes: context.processes() }),
   }
 }

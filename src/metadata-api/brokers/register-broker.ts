@@ -1,5 +1,5 @@
 import { DmqError } from '../../base/errors.ts'
-import { hostFault, isEveryAddress } from '../../base/node-address.ts'
+import { hostFault, hostPort, isEveryAddress } from '../../base/node-address.ts'
 import { Answer } from '../../http/answer.ts'
 import { knownBroker } from '../../insight/overview/broker-view.ts'
 import type { BrokerRegistration } from '../../metadata/broker.ts'
@@ -14,11 +14,17 @@ export const handleRegisterBroker = metadataEndpoint(routes.registerBroker, asyn
   const { body } = call
   assertSameCluster(context, body)
   assertReachable(body)
-  const isNew = await context.controller.duties.brokers.register(
-    registrationOf(body),
-    { ...proofOf(body), ...replacedIn(call.headers) },
-    writeOf(context, call),
-  )
+  const isNew = await context.controller.duties.brokers
+    .register(registrationOf(body), { ...proofOf(body), ...replacedIn(call.headers) }, writeOf(context, call))
+    .catch(error => {
+      if (call.sender !== undefined && error instanceof DmqError && error.details?.isRunning === true)
+        context.strangers.refused(
+          call.sender,
+          `broker ${body.brokerId} answers at ${hostPort(String(error.details.host), Number(error.details.port))}, as another process`,
+        )
+      throw error
+    })
+  if (body.incarnationId != null) context.strangers.admitted(body.incarnationId)
   return new Answer(isNew ? 201 : 200, knownBroker(context, body.brokerId))
 })
 

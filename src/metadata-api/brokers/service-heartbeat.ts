@@ -19,7 +19,10 @@ function clockHeard({ controller }: Context, { serviceId, timestamp }: ServiceHe
   if (timestamp !== undefined) controller.dutiesOrNull?.clocks.heard('metadata node', serviceId, timestamp)
 }
 
-function ofMetadata(context: Context, { serviceId, metadataVersion = 0, stateHash }: ServiceHeartbeatBody) {
+function ofMetadata(
+  context: Context,
+  { serviceId, metadataVersion = 0, stateHash, strangers }: ServiceHeartbeatBody,
+) {
   const { reports } = context.controller.duties
   const { voters, learners } = context.consensus.status()
   if (![...voters, ...learners].some(({ id }) => id === serviceId))
@@ -27,7 +30,7 @@ function ofMetadata(context: Context, { serviceId, metadataVersion = 0, stateHas
       'INVALID_REQUEST',
       `body serviceId: metadata node ${serviceId} is no member of the quorum`,
     )
-  const { agrees } = reports.heard(serviceId, metadataVersion, stateHash ?? null)
+  const { agrees } = reports.heard(serviceId, metadataVersion, stateHash ?? null, strangers)
   return answer(context, agrees === false ? 'DIVERGED' : 'ONLINE', metadataVersion)
 }
 

@@ -21,3 +21,11 @@ export const handleDescribeController = metadataEndpoint(
     }
   },
 )
+
+export const handleListMetadataProcesses = metadataEndpoint(
+  routes.listMetadataProcesses,
+  ({ consensus, processes }) => ({
+    clusterId: consensus.configuration?.clusterId ?? null,
+    nodes: processes(),
+  }),
+)

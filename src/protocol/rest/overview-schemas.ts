@@ -2,6 +2,7 @@ import Type, { type Static } from 'typebox'
 import { closed, Id, Nullable, Text, Time, Version } from './fields.ts'
 import { FindingsSchema, PartitionState } from './history-schemas.ts'
 import { NameQuery } from './named-path.ts'
+import { StrangerList } from './node-schemas.ts'
 import { BrokerSchema, ClusterSummarySchema } from './schemas.ts'
 import { Servers } from './server-schemas.ts'
 
@@ -71,6 +72,7 @@ export const QuorumOverview = Type.Object({
       description: 'metadata nodes that ask to join the quorum',
     }),
   ),
+  refusals: Type.Optional(Type.Array(Type.Object({ nodeId: Id, strangers: StrangerList }))),
 })
 export type QuorumOverview = Static<typeof QuorumOverview>
 

@@ -4,6 +4,7 @@ import type { Reassignment } from '../../metadata/replication.ts'
 import { ConfigValue, closed, Id, MapOf, Nullable, open, Text, Time, Version } from './fields.ts'
 import { ExpandIsr } from './isr-schemas.ts'
 import { MinIsrNotes } from './move-schemas.ts'
+import { MetadataProcess } from './node-schemas.ts'
 import { read, wait } from './queries.ts'
 
 /**
@@ -184,6 +185,7 @@ export type StorageStatusQuery = Static<typeof StorageStatusQuery>
 export type StorageStatus = {
   readonly brokerId: number
   readonly incarnationId: string
+  readonly clusterId: string | null
   readonly metadataVersion: number
 }
 
@@ -373,6 +375,9 @@ export const HeartbeatAnswer = Type.Object({
   brokerStatus: Type.String(),
   instructions: Type.Array(Type.String()),
   expandIsr: ExpandIsr,
+  metadataNodes: Type.Optional(
+    Type.Array(MetadataProcess, { description: 'whose requests the storage node is to take' }),
+  ),
 })
 export type HeartbeatAnswer = Static<typeof HeartbeatAnswer>
 

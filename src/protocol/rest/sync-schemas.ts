@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { closed, Id, Nullable, open, Text, Time, Version } from './fields.ts'
+import { StrangerList } from './node-schemas.ts'
 import { read, wait } from './queries.ts'
 
 /** Bodies of synchronisation: requests to nodes, their reports, and the answers. */
@@ -44,6 +45,7 @@ export const ServiceHeartbeatBody = Type.Object(
     stateHash: Type.Optional(Text(64)),
     brokerEpoch: Type.Optional(Version),
     timestamp: Type.Optional(Time),
+    strangers: Type.Optional(StrangerList),
   },
   open,
 )

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { DmqError, remedied } from '../../base/errors.ts'
+import type { Sender } from '../../base/strangers.ts'
 import { bodyOf, problemOf } from '../../http/problem.ts'
 import type { OnClosing } from '../../io/closing.ts'
 import { isEncrypted, peerOf } from '../../io/tls/peer.ts'
@@ -11,7 +12,7 @@ import type { Caller, NodeKind, NodeName, Origin } from '../../security/caller.t
 import { anonymousAt, isPrivate, nodeAt, nodeText, plainAddress, REST } from '../../security/caller.ts'
 import { namesNode, nodeUri } from '../../security/certificate-names.ts'
 import { isOpen } from '../../security/mode.ts'
-import { CLAIM_HEADER, claimIn } from '../../security/node-claim.ts'
+import { CLAIM_HEADER, claimIn, senderOf } from '../../security/node-claim.ts'
 import { LoginBusy, LoginRefused } from '../../security/scram.ts'
 import type { Security } from '../../security/security.ts'
 import type { SecurityTable } from '../../security/security-table.ts'
@@ -24,6 +25,8 @@ import { cookieIn } from './login-cookie.ts'
 declare module 'fastify' {
   interface FastifyRequest {
     caller: Caller
+    /** {@link Call.sender} */
+    sender?: Sender
   }
   interface FastifyContextConfig {
     /** Absent for pages of the documentation, and where there is no such endpoint. */
@@ -47,6 +50,7 @@ export type CallersParts = Guard & {
 export function identifyCallers(app: FastifyInstance, parts: CallersParts): void {
   const { security } = parts
   app.decorateRequest('caller')
+  app.decorateRequest('sender')
   app.addHook('onRequest', (request, reply, done) => {
     const admit = (caller: Caller): void => {
       request.caller = caller
@@ -141,10 +145,11 @@ function byCertificate(raw: IncomingMessage, stranger: Caller, security: Securit
 /** A node proves the cluster key. Where TLS is required, its certificate must name it too. */
 function ofNode(
   header: string,
-  { raw: request, routeOptions }: FastifyRequest,
+  incoming: FastifyRequest,
   origin: Origin,
   { security, key }: CallersParts,
 ): Caller {
+  const { raw: request, routeOptions } = incoming
   const refused = (cause: string): DmqError => {
     security.audit.loginFailed(origin, 'node', null, cause)
     return new DmqError('UNAUTHENTICATED', `the node is refused: ${cause}`)
@@ -156,6 +161,7 @@ function ofNode(
 
   const fault = certificateFault(security, request, claim.node)
   if (fault !== null) throw refused(fault)
+  incoming.sender = senderOf(claim)
   const passedOn = claim.for
   if (passedOn === undefined) return nodeAt(origin, claim.node)
   if (claim.node.kind === 'storage' && (passedOn.mechanism === 'node' || !routeOptions.config.mayBePassedOn))

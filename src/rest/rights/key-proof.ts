@@ -1,6 +1,7 @@
 import { DmqError, remedied } from '../../base/errors.ts'
 import type { Clock } from '../../io/clock.ts'
 import { type ClusterKey, type ProofFault, proofFault } from '../../io/cluster-key.ts'
+import type { Route } from '../../protocol/rest/route.ts'
 import type { Security } from '../../security/security.ts'
 import type { Call } from '../endpoint.ts'
 
@@ -9,6 +10,8 @@ export type Guard = {
   readonly key: ClusterKey
   readonly clock: Pick<Clock, 'epoch' | 'monotonic'>
   readonly security: Security
+  /** Throws or rejects if a request is from a copy of a node, which has its key and its certificate too. */
+  readonly checkSender?: (route: Route, call: Call) => Promise<void> | undefined
 }
 
 type Proving = Pick<Call, 'method' | 'url' | 'headers' | 'rawBody'>

@@ -24,6 +24,11 @@ export class MetadataAddresses {
     return moved ?? this.#configured.get(nodeId) ?? this.#recorded(nodeId)
   }
 
+  /** Returns the address that the node gives as its own. The configuration file here may have a proxy or an alias. */
+  ownOf(nodeId: number): string | undefined {
+    return this.#announced.get(nodeId) ?? this.of(nodeId)
+  }
+
   /** A node that joined later need not be in the configuration file. */
   #recorded(nodeId: number): string | undefined {
     const member = membersOf(this.#node.consensus.configuration).find(({ id }) => id === nodeId)

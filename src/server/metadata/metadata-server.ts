@@ -18,10 +18,13 @@ import type { Service } from '../../io/services.ts'
 import { CONTROLLER_SESSION } from '../../io/session.ts'
 import type { World } from '../../io/world.ts'
 import { Image } from '../../metadata/image.ts'
+import { checkStorageSender } from '../../metadata-api/check-sender.ts'
 import type { Context, LookoutContext } from '../../metadata-api/context.ts'
 import { metadataApi, metadataSessionApi } from '../../metadata-api/metadata-api.ts'
 import { MetadataHeartbeats } from '../../metadata-node/heartbeats.ts'
 import { MetadataNode } from '../../metadata-node/metadata-node.ts'
+import { RecordHolders } from '../../metadata-node/record-holders.ts'
+import { membersOf } from '../../raft/voters.ts'
 import type { Readiness } from '../../rest/operations/endpoint.ts'
 import { admitsStream } from '../../rest/rights/callers.ts'
 import { watchClosings } from '../closed-connections.ts'
@@ -45,6 +48,7 @@ import { AuditShipper } from '../security/audit-shipper.ts'
 import { singleSignOnOf } from '../security/issuer-options.ts'
 import { NodeSecurity } from '../security/node-security.ts'
 import { listenForRest } from '../security/rest-tls.ts'
+import { loggedStrangers, strangerMetrics } from '../strangers.ts'
 import { VERSION } from '../version.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import { FoundingWatch } from './founding.ts'
@@ -75,6 +79,8 @@ type LeadershipListener = (leadership: Leadership) => void
 export type MetadataParts = World & {
   /** Called when the node cannot go on. */
   readonly fatal: (error: unknown) => void
+  /** Set where no disk is older than the cluster, so that an empty node need not ask the storage nodes before it founds it. */
+  readonly foundsAtOnce?: boolean
 }
 
 /** Parts of a metadata node that others in this process may use. */
@@ -84,7 +90,7 @@ export type MetadataServer = Server & Pick<Context, 'nodeId' | 'consensus' | 'me
 export async function startMetadataServer(
   options: Options,
   setup: NodeSetup,
-  { fatal, ...world }: MetadataParts,
+  { fatal, foundsAtOnce = false, ...world }: MetadataParts,
 ): Promise<MetadataServer> {
   const { clock, random, sockets } = world
   const { services, self, key, log, folder, lock } = setup
@@ -96,16 +102,32 @@ export async function startMetadataServer(
   const nodeSecurity = new NodeSecurity(options, setup, world, () => image())
   const { security, certificates } = nodeSecurity
   const singleSignOn = await singleSignOnOf(options)
-  const network = sockets.streams(self.id, self.url, key, PROTOCOL, nodeSecurity.dial)
+  const incarnationId = random.uuid()
+  const { directoryUuid } = setup.identity
+  const network = sockets.streams(self.id, self.url, key, PROTOCOL, nodeSecurity.dial, {
+    incarnationId,
+    directoryUuid,
+  })
+  const clusterId = (): string | null => node.consensus.configuration?.clusterId ?? null
+  const http = sockets.http(
+    nodeSecurity.httpOptions(() => ({ incarnationId, url: self.url, clusterId: clusterId() })),
+  )
+  const urls = foundsAtOnce ? [] : services.storage.map(({ url }) => url)
+  const holders = new RecordHolders({ clock, http, urls, isEmpty: () => clusterId() === null })
   const leaderships = new LeadershipWatch(clock)
   const listeners: LeadershipListener[] = [leadershipLogger(log), now => leaderships.changed(now)]
-  const node = await openNode(options, setup, { ...world, network }, { listeners, fatal })
+  const node: MetadataNode = await openNode(
+    options,
+    setup,
+    { ...world, network },
+    { listeners, fatal, holders },
+  )
   const { consensus, metadata } = node
   image = () => metadata.image
   nodeSecurity.refuseUnfitStart()
+  void holders.start()
 
   // Duties of the controller.
-  const http = sockets.http(nodeSecurity.http)
   const links = new BrokerLinks()
   const parts = { consensus, metadata, clock, random, key, http, links }
   const controller = new Controller(controllerOptions(options, self), {
@@ -116,8 +138,22 @@ export async function startMetadataServer(
 
   // Endpoints that others reach.
   const addresses = new MetadataAddresses(services.metadata, node)
+  const strangers = loggedStrangers(log, clock, () => void heartbeats.beat().catch(() => {}))
+  const admission = node.newAdmission(strangers)
   const context: Context = {
     ...parts,
+    strangers,
+    checkSender: (route, call) => checkStorageSender({ ...parts, strangers, holders }, route, call),
+    processes: () => [
+      { id: self.id, url: self.url, incarnationId },
+      ...[...new Set(membersOf(consensus.configuration).map(({ id }) => id))].flatMap(id => {
+        const url = id === self.id ? undefined : addresses.ownOf(id)
+        return url === undefined
+          ? []
+          : [{ id, url, incarnationId: admission.processOf(id)?.incarnationId ?? null }]
+      }),
+    ],
+    waitsFor: () => waitsFor(),
     nodeId: self.id,
     controller,
     security,
@@ -137,7 +173,11 @@ export async function startMetadataServer(
     log,
     network: sockets.sessions(key, CONTROLLER_SESSION),
   })
-  const streams = new RaftStreams(network, node, addresses)
+  const streams = new RaftStreams({ network, node, addresses, admission })
+  const heartbeats: MetadataHeartbeats = new MetadataHeartbeats({
+    ...context,
+    leadership: () => consensus.leadership,
+  })
 
   // The order matters: a session belongs to the controller of one term, and must end before the controller begins its next term.
   listeners.push(now => sessions.leadershipChanged(now))
@@ -176,6 +216,7 @@ export async function startMetadataServer(
     freeSpace: node.freeSpace,
     electionTimeoutMs: node.electionTimeoutMs,
     heldClusterId: options.heldClusterId,
+    recordHolder: () => holders.holder,
     faultOf: id => node.faultOf(id),
   }
   const waitsFor = (): string | null => outsideFault(facts)
@@ -211,7 +252,6 @@ export async function startMetadataServer(
   void tellIfAlone(app, self, services, log)
 
   const recovered = new RecoveredPartitions(context)
-  const heartbeats = new MetadataHeartbeats({ ...context, leadership: () => consensus.leadership })
   heartbeats.start()
   const founding = new FoundingWatch({ clock, log, fault: waitsFor })
   const ownAddress = new OwnAddressWatch({ clock, log, url: self.url, oneWay: () => node.oneWay() })
@@ -229,6 +269,7 @@ export async function startMetadataServer(
       nodeSecurity.watch.stop()
       lookout.survey.stop()
       founding.stop()
+      holders.stop()
       voter.stop()
       ownAddress.stop()
       heartbeats.stop()
@@ -255,6 +296,7 @@ export async function startMetadataServer(
 }
 
 type OpenParts = {
+  readonly holders: RecordHolders
   readonly listeners: readonly LeadershipListener[]
   readonly fatal: (error: unknown) => void
 }
@@ -264,7 +306,7 @@ function openNode(
   options: Options,
   setup: NodeSetup,
   world: World & { readonly network: Network },
-  { listeners, fatal }: OpenParts,
+  { listeners, fatal, holders }: OpenParts,
 ): Promise<MetadataNode> {
   const { services, self, log, folder, identity } = setup
   const others = services.metadata.filter(({ id }) => id !== self.id)
@@ -273,7 +315,7 @@ function openNode(
 
   return MetadataNode.open(
     {
-      raft: raftOptions(options, setup, world.random),
+      raft: { ...raftOptions(options, setup, world.random), mayFound: () => holders.mayFound },
       folder,
       targets: others.map(({ id, host, port }) => ({ nodeId: id, host, port })),
       freeBytesMin: options.freeBytesMin!,
@@ -334,6 +376,7 @@ async function apiOf(
   queueMetrics(scrape, () => (controller.dutiesOrNull === null ? [] : context.lookout.survey.peek().queues))
   serverMetrics(scrape, context.lookout)
   securityMetrics(scrape, nodeSecurity)
+  strangerMetrics(scrape, context.strangers)
   if (mirror !== undefined) mirrorMetrics(scrape, mirror)
   const onClosing = watchClosings(log, clock, scrape)
   return {

@@ -1,6 +1,7 @@
 import { counted } from '../../base/counted.ts'
 import type { Consensus } from '../../consensus/consensus.ts'
 import type { FreeSpaceWatch } from '../../io/free-space-watch.ts'
+import type { RecordHolder } from '../../metadata-node/record-holders.ts'
 import type { Status } from '../../raft/status.ts'
 import { type Configuration, membersOf } from '../../raft/voters.ts'
 import type { Readiness } from '../../rest/operations/endpoint.ts'
@@ -10,6 +11,8 @@ export type ReadinessFacts = {
   readonly freeSpace: Pick<FreeSpaceWatch, 'isLow' | 'freeBytes'>
   readonly electionTimeoutMs: number
   readonly heldClusterId?: string | null
+  /** Returns a storage node elsewhere that holds the records of a cluster. */
+  readonly recordHolder?: () => RecordHolder | null
   /** Returns why there is no connection to a metadata node. Null: there is one, or it is not known. */
   readonly faultOf: (nodeId: number) => string | null
 }
@@ -52,13 +55,26 @@ export function removedText({ index }: Configuration): string {
 }
 
 /** Returns what a node waits for that is not in the quorum yet. Null: it is, or the reason is not known. */
-export function outsideFault({ consensus, faultOf, heldClusterId }: ReadinessFacts): string | null {
+export function outsideFault({
+  consensus,
+  faultOf,
+  heldClusterId,
+  recordHolder,
+}: ReadinessFacts): string | null {
   const status = consensus.status()
   if (status.joining !== null) return status.joining
-  if (status.role !== 'FOUNDING' || heldClusterId == null) return foundingFault(status, faultOf)
+  if (status.role !== 'FOUNDING') return foundingFault(status, faultOf)
+  if (heldClusterId != null) return heldText(`its machine holds records of cluster ${heldClusterId}`)
+  const holder = recordHolder?.() ?? null
+  const held =
+    holder && heldText(`storage node ${holder.brokerId} holds records of cluster ${holder.clusterId}`)
+  return foundingFault(status, faultOf) ?? held
+}
+
+function heldText(fact: string): string {
   return (
-    `this node is empty, and its machine holds records of cluster ${heldClusterId}: it founds no new cluster, and ` +
-    'waits for the controller of that one. If a majority of its voters is lost, use dmq recover'
+    `this node is empty, and ${fact}: it founds no new cluster, and waits for the controller of that one. ` +
+    'If a majority of its voters is lost, use dmq recover with the metadata-copy of each storage node'
   )
 }
 

@@ -24,7 +24,7 @@ import {
   principalMapper,
 } from '../../security/certificate-names.ts'
 import { modeText } from '../../security/mode.ts'
-import { claimsOf } from '../../security/node-claim.ts'
+import { claimsOf, type ProcessClaim } from '../../security/node-claim.ts'
 import { Security } from '../../security/security.ts'
 import type { SecurityTable } from '../../security/security-table.ts'
 import type { Log } from '../log/logger.ts'
@@ -42,8 +42,6 @@ export class NodeSecurity {
   readonly certificates: Certificates | null
   /** For streams to other nodes; null: plain connections. */
   readonly dial: Dial | null
-  /** For requests to other nodes. */
-  readonly http: HttpOptions
   /** Null: the node takes no tokens of an issuer. */
   readonly loadBearerVerifier: ReturnType<typeof bearerLoader>
   readonly #setup: NodeSetup
@@ -99,8 +97,13 @@ export class NodeSecurity {
         isExpected: (names, { kind, id }) => namesNode(names, kind, id),
         mayBePlain: () => this.security.mode.tls !== 'required',
       })
-    this.http = { dial: this.dial, identify: claimsOf(node, key) }
     this.refuseUnfitStart()
+  }
+
+  /** Returns the options for requests to other nodes. */
+  httpOptions(processOf: () => ProcessClaim): HttpOptions {
+    const { self, identity, key } = this.#setup
+    return { dial: this.dial, identify: claimsOf({ kind: identity.kind, id: self.id }, key, processOf) }
   }
 
   /** Throws {@link FatalError}. To be called again when the metadata on the disk is read. */

@@ -29,6 +29,7 @@ import { ThreadedFormats } from '../../registry/threaded-formats.ts'
 import { admitsStream } from '../../rest/rights/callers.ts'
 import { AUDIT_TOPIC } from '../../security/audit-event.ts'
 import type { Security } from '../../security/security.ts'
+import { checkSender } from '../../storage-api/check-sender.ts'
 import type { StorageContext } from '../../storage-api/context.ts'
 import { storageApi, storageSessionApi } from '../../storage-api/storage-api.ts'
 import { MetadataCopy } from '../../storage-node/copy/metadata-copy.ts'
@@ -55,6 +56,7 @@ import type { Server } from '../process.ts'
 import { AuditShipper } from '../security/audit-shipper.ts'
 import { NodeSecurity } from '../security/node-security.ts'
 import { listenForRest } from '../security/rest-tls.ts'
+import { loggedStrangers, strangerMetrics } from '../strangers.ts'
 import { VERSION } from '../version.ts'
 import { createInternalTopic } from './internal-topics.ts'
 import { kafkaListeners } from './kafka-listeners.ts'
@@ -134,8 +136,21 @@ export async function startStorageServer(
     fatal,
   })
 
-  const http = sockets.http(nodeSecurity.http)
-  const node = newStorageNode(options, setup, { ...parts, records, registration, http, copy, dial })
+  const http = sockets.http(
+    nodeSecurity.httpOptions(() => ({
+      incarnationId: node.incarnationId,
+      url: node.url,
+      clusterId: node.clusterId,
+    })),
+  )
+  const node: StorageNode = newStorageNode(options, setup, {
+    ...parts,
+    records,
+    registration,
+    http,
+    copy,
+    dial,
+  })
   await node.load()
   nodeSecurity.refuseUnfitStart()
   const nameOf: TopicNames = topicId => node.image.topicById(topicId)?.name
@@ -161,6 +176,7 @@ export async function startStorageServer(
   const scrape = storageMetrics(self.id, node, requests)
   const onClosing = watchClosings(log, clock, scrape)
   securityMetrics(scrape, nodeSecurity)
+  strangerMetrics(scrape, node.strangers)
   recordsMetrics(scrape, records)
   partitionLogMetrics(scrape, broker)
   upkeepMetrics(scrape, { broker, records, health })
@@ -226,8 +242,9 @@ export async function startStorageServer(
     certificate: nodeSecurity.certificate,
     listeners: kafka.listeners.map((listener, i) => ({ ...listener, protocol: listeners[i]!.protocol })),
   })
-  const context = {
+  const context: StorageContext = {
     broker: node,
+    checkSender: (route, call) => checkSender(node, broker, route, call),
     key,
     clock,
     security,
@@ -341,6 +358,7 @@ function newStorageNode(
       disk,
       clock,
       events: brokerLogger(log, keySource(options.clusterKeyFile, options.clusterKey)),
+      strangers: loggedStrangers(log, clock),
       lastRegistration: registration,
       recordsWrite: () => records.writing,
     },

@@ -63,6 +63,7 @@ test('a broker with an incarnation is fenced until its heartbeats, with its epoc
     'currentVersion',
     'expandIsr',
     'instructions',
+    'metadataNodes',
     'timestamp',
   ])
   const { term } = await raftStatus(controller)

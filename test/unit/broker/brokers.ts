@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { asyncDisk } from '../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../harness/disks/memory-disk.ts'
+import { httpUrl } from '../../../src/base/node-address.ts'
+import { Strangers } from '../../../src/base/strangers.ts'
 import { Broker } from '../../../src/broker/broker.ts'
 import { KeptLogs } from '../../../src/broker/cleanup/kept-logs.ts'
 import { type HeldPartition, heldOf } from '../../../src/broker/held-partition.ts'
@@ -43,6 +45,7 @@ export class Brokers {
   readonly copiedAnew: number[] = []
   /** Awaited before the broker `to` gets an answer of another one. */
   answering: (to: number) => Promise<void> = async () => {}
+  readonly strangers = new Strangers(Date.now, () => {})
   /** {@link Place.recoveryEpoch} */
   recoveryEpoch = 0
   /** Set for the next change of the metadata if it goes back in time without a recovery. */
@@ -134,7 +137,15 @@ export class Brokers {
 
     return {
       brokerId,
-      incarnationId: `process of ${brokerId}`,
+      get incarnationId() {
+        // Null for a plain broker, which its peers then know it by.
+        return machine.image.broker(brokerId)!.incarnationId!
+      },
+      get url() {
+        const { host, port } = machine.image.broker(brokerId)!
+        return httpUrl(host, port)
+      },
+      strangers: this.strangers,
       clusterId: 'cluster',
       changedPartitions: {
         take: () => null,

@@ -2,7 +2,8 @@ import { onCluster, onGroup } from '../../../security/acl.ts'
 import { ChangesAnswer, ChangesBody } from '../change-schemas.ts'
 import { ChangeConfigsBody, ConfigsSchema } from '../config-schemas.ts'
 import { FeaturesSchema, UpdateFeaturesBody } from '../feature-schemas.ts'
-import { clusterRight, rights, textIn, writesBy } from '../needs.ts'
+import { ALL_NODES, clusterRight, rights, textIn, writesBy } from '../needs.ts'
+import { MetadataProcesses } from '../node-schemas.ts'
 import { metadataRoute } from '../route.ts'
 import { ClusterSchema, ClusterSummarySchema, ControllerSchema, ReadQuery, WriteQuery } from '../schemas.ts'
 
@@ -70,6 +71,17 @@ export const describeController = metadataRoute({
   schema: {
     summary: 'Who is the controller; and what the node asked is.',
     response: { 200: ControllerSchema },
+  },
+})
+
+export const listMetadataProcesses = metadataRoute({
+  name: 'listMetadataProcesses',
+  method: 'GET',
+  path: '/processes',
+  needs: ALL_NODES,
+  schema: {
+    summary: 'The processes that the node asked takes for the metadata nodes. Storage nodes obey no others.',
+    response: { 200: MetadataProcesses },
   },
 })
 
