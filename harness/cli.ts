@@ -19,7 +19,7 @@ type Setting = {
 }
 
 /** Commands that need a process: they run nodes, take the locks of their folders, or write secrets under its umask. */
-const OF_A_PROCESS = ['metadata', 'storage', 'server', 'up', 'log', 'recover', 'cert', 'login']
+const OF_A_PROCESS = ['metadata', 'storage', 'server', 'up', 'log', 'recover', 'clone', 'cert', 'login']
 
 const idleThreads: Worker[] = []
 

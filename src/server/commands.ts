@@ -9,6 +9,7 @@ import { cert } from './certificates/cert-command.ts'
 import { collectBuffersRarely, keepHeapTight, startObjectsYoung } from './heap-flags.ts'
 import { untilResolves } from './listening.ts'
 import { server } from './machine/server-command.ts'
+import type { NodeSetup } from './node-setup.ts'
 import { addNodeOptions, nodeSources } from './options/node-flags.ts'
 import type { Options } from './options/options.ts'
 import { readOptions } from './options/read-options.ts'
@@ -29,7 +30,7 @@ export function addServerCommands(program: Command): void {
     const { setUpNode } = await import('./node-setup.ts')
     keepHeapTight()
     const setup = setUpNode('metadata', options, nodeWorld)
-    await untilResolves(options.host ?? setup.self.host, setup.log)
+    await prepareAddress(options, setup)
     return startMetadataServer(options, setup, {
       ...nodeWorld,
       fatal: die,
@@ -44,7 +45,7 @@ export function addServerCommands(program: Command): void {
     startObjectsYoung()
     const { ThreadedRewriter } = await import('./storage/threaded-rewriter.ts')
     const setup = setUpNode('storage', options, nodeWorld)
-    await untilResolves(options.host ?? setup.self.host, setup.log)
+    await prepareAddress(options, setup)
     const { watchSaturation } = await import('./storage/saturation.ts')
     watchSaturation({ clock: nodeWorld.clock, log: setup.log })
     return startStorageServer(options, setup, { ...nodeWorld, fatal: die, rewriter: new ThreadedRewriter() })
@@ -67,6 +68,13 @@ export function addServerCommands(program: Command): void {
     .action(dump)
 
   recovery(program)
+  cloning(program)
+}
+
+async function prepareAddress({ host, tlsDir }: Options, setup: NodeSetup): Promise<void> {
+  const { claimAddress } = await import('./former-address.ts')
+  await untilResolves(host ?? setup.self.host, setup.log)
+  await claimAddress(setup, tlsDir)
 }
 
 type DumpFlags = { readonly logStore: string; readonly partition?: string; readonly records?: boolean }
@@ -129,6 +137,43 @@ function recovery(program: Command): void {
 
       if (json === true) printJson(JSON.stringify(recovery, null, 2))
       else printText(recoveryText(printableValue(recovery)))
+    })
+}
+
+type CloneFlags = {
+  readonly name: string
+  readonly fromVoter: number
+  readonly logStore: string
+  readonly yes?: boolean
+  readonly json?: boolean
+}
+
+function cloning(program: Command): void {
+  program
+    .command('clone')
+    .argument('<folders...>', 'the copied data directories on this machine, of a server or of single nodes')
+    .description(
+      'turn stopped copies of the volumes of a cluster into a separate cluster, with an id of its own',
+    )
+    .requiredOption('--name <name>', 'any name for the new cluster; give the same on every machine')
+    .option(
+      '--from-voter <id>',
+      'the voter whose metadata the new cluster begins with; give the same on every machine',
+      wholeNumber,
+      1,
+    )
+    .addOption(logStoreOption())
+    .option('--yes', 'do it; without this, only show what would be done')
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nExample, on each machine that has a copy:\n  dmq clone /var/lib/dmq --name drill --yes',
+    )
+    .action(async (folders: readonly string[], { yes, json, ...flags }: CloneFlags) => {
+      const { clone, cloneText } = await import('./offline/clone.ts')
+      const result = await clone(folders.map(withHome), { ...flags, dryRun: yes !== true })
+      if (json === true) printJson(JSON.stringify(result, null, 2))
+      else printText(cloneText(printableValue(result)))
     })
 }
 

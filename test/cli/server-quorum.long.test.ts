@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -39,11 +39,16 @@ async function machines(t: TestContext) {
     probe,
     url: (n: number) => `http://${nameOf(n)}:${metadata}`,
     server: (n: number) => running.get(n)!,
-    start(n: number, voters: number, { delayMs = 1_000, as = n } = {}) {
+    start(
+      n: number,
+      voters: number,
+      { delayMs = 1_000, as = n, first = 1, id = null as number | null } = {},
+    ) {
       const args = {
         'data-dir': folder(n),
         name: nameOf(n),
-        voters: Array.from({ length: voters }, (_, i) => nameOf(i + 1 === as ? n : i + 1)).join(),
+        voters: Array.from({ length: voters }, (_, i) => nameOf(i + 1 === as ? n : i + first)).join(),
+        ...(id !== null && { id }),
         'cluster-key': CLUSTER_KEY,
         'voter-replace-delay-ms': delayMs,
         'metadata-port': metadata,
@@ -231,5 +236,58 @@ test(
     for (const n of [4, 5]) start(n, 5)
     await inSync(4, 5)
     assert.deepEqual(await voters(), [1, 2, 9, 4, 5].map(diskOf))
+  },
+)
+
+test('a sole voter that has lost its volume waits for the records of a further server', onLinux, async t => {
+  const { start, stop, run, inSync, says, folder, unreadyFor } = await machines(t)
+  start(1, 1)
+  start(2, 1, { id: 2 })
+  await inSync(1, 2)
+  await run('topic', 'create', 'orders', '-r', '2')
+  await stop(1)
+  rmSync(folder(1), { recursive: true })
+
+  // The voter's list has no further server. It hears of this one because that one calls.
+  start(1, 1)
+  await says(/storage node 102 holds records of cluster.*dmq recover/)
+  await unreadyFor(1, /follows no controller|no controller is known/)
+})
+
+test(
+  'copies of three servers refuse to start, and run as a cluster of their own after dmq clone',
+  onLinux,
+  async t => {
+    const { start, inSync, folder, server, url } = await machines(t)
+    const [original, copy] = [
+      [1, 2, 3],
+      [11, 12, 13],
+    ]
+    const runAt = (servers: number[], ...words: string[]) =>
+      dmq(servers.map(url), ...words, '--timeout', '2m')
+    for (const n of original) start(n, 3)
+    await inSync(...original)
+    await runAt(original, 'topic', 'create', 'orders', '-r', '3')
+    await runAt(original, 'produce', 'orders', '--value', 'before')
+
+    for (const [i, n] of original.entries()) {
+      await until('the metadata is saved', async () =>
+        existsSync(join(folder(n), 'storage', 'metadata-copy')),
+      )
+      cpSync(folder(n), folder(copy[i]!), { recursive: true, filter: path => !/(lock|\.tmp)$/.test(path) })
+    }
+    start(11, 3, { first: 11 })
+    assert.equal(await server(11).ended(), 1)
+
+    for (const n of copy) {
+      const { code, err } = await runCommand(['clone', folder(n), '--name', 'drill', '--yes'])
+      assert.equal(code, 0, err)
+      start(n, 3, { first: 11 })
+    }
+    await inSync(...copy)
+    assert.match(await runAt(copy, 'consume', 'orders'), /^.* before\n$/)
+    await runAt(copy, 'topic', 'delete', 'orders')
+    assert.match(await runAt(original, 'consume', 'orders'), /^.* before\n$/)
+    assert.equal(await runAt(original, 'explain'), 'Everything is served.\n')
   },
 )

@@ -8,14 +8,13 @@ const HEAD_BYTES = 4_096
 
 /** Returns the cluster whose records a storage node of this server holds. Null: none does. */
 export function clusterOfRecords(slots: readonly StorageSlot[]): string | null {
-  return (
-    slots.map(({ folder }) => clusterOfCopy(join(folder, 'metadata-copy'))).find(id => id !== null) ?? null
-  )
+  return slots.map(({ folder }) => clusterOfStorageNode(folder)).find(id => id !== null) ?? null
 }
 
-function clusterOfCopy(path: string): string | null {
+/** Returns the cluster that the data directory of a storage node belongs to. Null: it has no metadata. */
+export function clusterOfStorageNode(folder: string): string | null {
   try {
-    const file = nodeDisk.open(path, 'existing')
+    const file = nodeDisk.open(join(folder, 'metadata-copy'), 'existing')
     try {
       const bytes = Buffer.alloc(HEAD_BYTES)
       const [part] = new PieceReader().take(bytes.subarray(0, file.read(bytes, 0)))

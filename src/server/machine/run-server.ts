@@ -16,7 +16,7 @@ import { refuseUnnamedNodes } from './node-certificates.ts'
 import { listenerArguments, listenersOf, refuseSharedPorts } from './node-ports.ts'
 import { placeOf } from './place.ts'
 import type { ServerFlags } from './server-command.ts'
-import { openServerFolder, ownKeyFile } from './server-folder.ts'
+import { movedNodes, openServerFolder, ownKeyFile } from './server-folder.ts'
 import { serveHealth } from './server-health.ts'
 import { storageSlots } from './storage-slots.ts'
 import { supervise } from './supervise.ts'
@@ -58,10 +58,9 @@ export async function runServer(flags: ServerFlags, sources: OptionSources): Pro
 
   const hasKey = options.clusterKey !== null || options.clusterKeyFile !== null
   if (hasKey || place.voters.length > 0) requireClusterKey(options.clusterKeyFile, options.clusterKey)
-  const services = await openServerFolder(folder, place, slots, {
-    metadata: flags.metadataPort,
-    storage: flags.storagePort,
-  })
+  const ports = { metadata: flags.metadataPort, storage: flags.storagePort }
+  await refuseCopies(folder, movedNodes(folder, place, slots, ports), options)
+  const services = await openServerFolder(folder, place, slots, ports)
   const key = hasKey || place.voters.length > 0 ? [] : ['--cluster-key-file', ownKeyFile(folder)]
 
   const start = (
@@ -117,6 +116,19 @@ export async function runServer(flags: ServerFlags, sources: OptionSources): Pro
         ...paired,
       ]),
   })
+}
+
+/** Each node checks this too, but too late for the other: the metadata node of a lone server is always at localhost, and would lead at once. */
+async function refuseCopies(
+  folder: string,
+  moved: ReturnType<typeof movedNodes>,
+  options: Options,
+): Promise<void> {
+  if (moved.length === 0) return
+  const { refuseCopy } = await import('../former-address.ts')
+  const keyFile = options.clusterKeyFile ?? (options.clusterKey === null ? ownKeyFile(folder) : null)
+  const credentials = { key: requireClusterKey(keyFile, options.clusterKey), tlsDir: options.tlsDir }
+  await Promise.all(moved.map(node => refuseCopy(node.folder, node.formerUrl, credentials)))
 }
 
 /**

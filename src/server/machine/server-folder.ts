@@ -34,6 +34,26 @@ export async function openServerFolder(
   return path
 }
 
+/** Returns the nodes of this server that had another address at its last start. */
+export function movedNodes(
+  folder: string,
+  place: Place,
+  slots: readonly StorageSlot[],
+  ports: RestPorts,
+): { readonly folder: string; readonly formerUrl: string }[] {
+  const path = join(folder, 'services.json')
+  if (!nodeDisk.exists(path)) return []
+  const [before, now] = [readServices(path), parseServices(servicesOf(place, slots, ports), 'dmq server')]
+  const nodes = [
+    { kind: 'metadata', id: place.id, folder: join(folder, 'metadata') } as const,
+    ...slots.map(({ id, folder }) => ({ kind: 'storage', id, folder }) as const),
+  ]
+  return nodes.flatMap(({ kind, id, folder }) => {
+    const [formerUrl, url] = [before, now].map(services => services[kind].find(one => one.id === id)?.url)
+    return formerUrl === undefined || formerUrl === url ? [] : [{ folder, formerUrl }]
+  })
+}
+
 /** Returns the path of the key of a server that is alone. It is made once. */
 export function ownKeyFile(folder: string): string {
   const path = join(folder, 'cluster.key')

@@ -20,6 +20,7 @@ import { OPEN } from '../../security/mode.ts'
 import { openIdentity } from '../identity.ts'
 import { modeKeptIn } from '../security/kept-mode.ts'
 import { divergenceOf } from './divergence.ts'
+import { forgetBrokers } from './forget-brokers.ts'
 import { newestCopy, type StorageCopy } from './newest-copy.ts'
 import { COPIES_NEEDED, divergedText, type Recovery } from './recovery-text.ts'
 import { type Place, type StoppedNode, withStoppedNode } from './stopped-node.ts'
@@ -38,6 +39,8 @@ export type RecoveryOptions = {
   readonly nodeId: number | null
   /** Set to change nothing, and only tell how far this log goes. The log that goes furthest loses least. */
   readonly dryRun: boolean
+  /** Set for a copy that is to run beside its original, as the cluster with this id. */
+  readonly cloneId?: string
 }
 
 /**
@@ -76,7 +79,7 @@ async function recoverNode(
   node: StoppedNode,
   store: SnapshotStore,
   given: StorageCopy | null,
-  { copies, withoutCopies, dryRun }: RecoveryOptions,
+  { copies, withoutCopies, dryRun, cloneId }: RecoveryOptions,
   kept: Mode | null,
 ): Promise<Recovery> {
   const { nodeId: id, directoryUuid: uuid } = node.identity
@@ -101,7 +104,7 @@ async function recoverNode(
   if (needsCopies) throw new FatalError(`nothing has been changed: ${COPIES_NEEDED}`)
   if (diverged !== null) throw new FatalError(divergedText(diverged, id))
 
-  const recoveryEpoch = await begin({ node, store, restored, before, known, metadata, copy })
+  const recoveryEpoch = await begin({ node, store, restored, before, known, metadata, copy, cloneId })
   return { ...told, recoveryEpoch, done: true }
 }
 
@@ -234,6 +237,7 @@ type Beginning = {
   readonly metadata: MetadataState
   /** Takes the place of the log. */
   readonly copy: StorageCopy | null
+  readonly cloneId: string | undefined
 }
 
 /**
@@ -243,18 +247,41 @@ type Beginning = {
  * The term comes first, with the vote for itself. If the process ends before the snapshot is there, the recovery begins anew; if it ends after that,
  * the next start of the node removes the log. Returns the recovery epoch.
  */
-async function begin({ node, store, restored, before, known, metadata, copy }: Beginning): Promise<number> {
+async function begin({
+  node,
+  store,
+  restored,
+  before,
+  known,
+  metadata,
+  copy,
+  cloneId,
+}: Beginning): Promise<number> {
   const { hardState, last } = restored
   const term = later(Math.max(hardState.term, lastTerm(restored)))
   const recoveryEpoch = later(Math.max(before.recoveryEpoch, copy?.head.recoveryEpoch ?? 0))
   if (copy !== null) takeOver(metadata, copy.image)
   const at = { index: Math.max(last, metadata.image.version) + 1, term }
+  if (cloneId !== undefined)
+    for (const command of forgetBrokers(metadata.image, nodeClock.epoch()))
+      metadata.apply(at.index++, command.type, Buffer.from(encodeCommand(command)))
   raiseEpochs(metadata, at.index)
 
   const nothing = { resetTo: null, truncateFrom: null, firstIndex: 0, records: [], state: null }
-  const state = encodeHardState({ ...hardState, clusterId: before.clusterId, term, votedFor: known.id })
+  const clusterId = cloneId ?? before.clusterId
+  const state = encodeHardState({ ...hardState, clusterId, term, votedFor: known.id })
   await node.log.append({ ...nothing, state })
-  const alone = { ...before, index: at.index, recoveryEpoch, voters: [known], outgoing: null, learners: [] }
+  // The address in the log is that of the original.
+  const voter = cloneId === undefined ? known : { id: known.id, uuid: known.uuid }
+  const alone = {
+    ...before,
+    index: at.index,
+    clusterId,
+    recoveryEpoch,
+    voters: [voter],
+    outgoing: null,
+    learners: [],
+  }
   await store.write(at, encodeSnapshotHead(at, alone), metadata.capture(), async () => {}, 'received')
   await node.log.append({ ...nothing, resetTo: at.index })
   return recoveryEpoch

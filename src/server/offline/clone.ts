@@ -1,0 +1,214 @@
+// `dmq clone`. Snapshots of volumes are taken at different moments, so the Raft logs in them contradict each other. The clone therefore
+// begins as after `dmq recover`: one voter keeps its metadata, and the longest log of each partition leads. The machines need not
+// reach each other, since each derives the same cluster id from the old one and a name.
+
+import { hash } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { FatalError } from '../../base/errors.ts'
+import { decodeHardState } from '../../consensus/entry-codec.ts'
+import { LockFile } from '../../io/lock-file.ts'
+import { nodeClock } from '../../io/node-clock.ts'
+import { nodeDisk } from '../../io/node-disk.ts'
+import { nodeRandom } from '../../io/node-random.ts'
+import { apply } from '../../metadata/metadata.ts'
+import { CopyFile } from '../../storage-node/copy/copy-file.ts'
+import { LEARNED_URLS_FILE } from '../../storage-node/learned-urls.ts'
+import { ADDRESS_FILE } from '../former-address.ts'
+import { clusterOfStorageNode } from '../machine/held-records.ts'
+import { MODE_FILE } from '../security/kept-mode.ts'
+import { CLONE_FILE, type CopiedNode, copiedNodesIn } from './cloned-nodes.ts'
+import { giveToOwner } from './folder-owner.ts'
+import { forgetBrokers } from './forget-brokers.ts'
+import { recover } from './recover.ts'
+import { withStoppedNode } from './stopped-node.ts'
+
+export type CloneOptions = {
+  readonly name: string
+  /** Id of the metadata node whose metadata the clone begins with. */
+  readonly fromVoter: number
+  readonly logStore: string
+  readonly dryRun: boolean
+}
+
+type Step = 'keepsMetadata' | 'startsEmpty' | 'keepsRecords' | 'wasCloned'
+
+export type Cloned = {
+  readonly originalClusterId: string
+  readonly clusterId: string
+  readonly fromVoter: number
+  readonly nodes: readonly { readonly folder: string; readonly step: Step }[]
+  readonly done: boolean
+}
+
+/** What a data directory notes of its cloning. It is written before anything else changes. */
+type Note = { readonly name: string; readonly originalClusterId: string; readonly isDone: boolean }
+
+const SET_ASIDE = 'before-clone'
+/** The node that holds the lock needs its file, and an empty node must not start in a weaker security mode. */
+const STAYS = [SET_ASIDE, CLONE_FILE, 'lock', 'lock.held', MODE_FILE]
+
+/** Turns the copied data directories on this machine into nodes of a new cluster. It can be repeated. Throws {@link FatalError}. */
+export async function clone(folders: readonly string[], options: CloneOptions): Promise<Cloned> {
+  const { name, fromVoter, dryRun } = options
+  if (name.trim() === '') throw new FatalError('--name is empty; expected any name, such as drill')
+  const nodes = copiedNodesIn(folders)
+  const originalClusterId = await originalOf(nodes, options)
+  const clusterId = cloneIdOf(originalClusterId, name)
+  const steps = nodes.map(node => ({ folder: node.folder, step: stepOf(node, options) }))
+  const result = { originalClusterId, clusterId, fromVoter, nodes: steps, done: !dryRun }
+
+  const foldersWith = (step: Step): string[] =>
+    steps.filter(one => one.step === step).map(({ folder }) => folder)
+  const copies = foldersWith('keepsRecords')
+    .filter(folder => clusterOfStorageNode(folder) === originalClusterId)
+    .map(folder => join(folder, 'metadata-copy'))
+  const recovery = { copies, withoutCopies: copies.length === 0, nodeId: null, cloneId: clusterId }
+  const change = async (step: Step, work: (folder: string) => Promise<unknown>): Promise<void> => {
+    for (const folder of foldersWith(step)) await noting(folder, { name, originalClusterId }, work)
+  }
+
+  // It refuses a voter that cannot begin a cluster, while nothing has changed yet.
+  for (const folder of foldersWith('keepsMetadata'))
+    await recover(
+      nodeDisk,
+      nodeRandom,
+      { folder, logStore: options.logStore },
+      { ...recovery, copies: [], dryRun: true },
+    )
+  if (dryRun) return result
+
+  await change('keepsMetadata', folder => recoverAsClone(folder, options.logStore, recovery))
+  await change('startsEmpty', folder => whileLocked(folder, async () => setContentsAside(folder)))
+  await change('keepsRecords', folder => whileLocked(folder, () => renameCluster(folder, clusterId)))
+  // A server would take the names in this file for a sign that it is a copy.
+  for (const folder of folders)
+    if (['metadata', 'storage'].some(node => existsSync(join(folder, node, CLONE_FILE))))
+      rmSync(join(folder, 'services.json'), { force: true })
+  return result
+}
+
+function cloneIdOf(originalClusterId: string, name: string): string {
+  const digest = hash('sha256', `${originalClusterId} ${name}`)
+  return digest.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, '$1-$2-8$3-a$4-$5')
+}
+
+/** Returns the cluster that all these nodes are copies of. Also makes sure that none of them runs. */
+async function originalOf(nodes: readonly CopiedNode[], { name, logStore }: CloneOptions): Promise<string> {
+  const found = new Map<string, string>()
+  for (const { folder, identity } of nodes) {
+    const note = noteIn(folder, name)
+    const clusterId =
+      identity?.kind === 'metadata' && note === null
+        ? await withStoppedNode(
+            nodeDisk,
+            { folder, logStore },
+            async ({ log }) => log.state && decodeHardState(log.state).clusterId,
+          )
+        : await whileLocked(folder, async () => note?.originalClusterId ?? clusterOfStorageNode(folder))
+    if (clusterId !== null) found.set(clusterId, folder)
+  }
+  if (found.size === 1) return found.keys().next().value!
+  const each = Array.from(found, ([clusterId, folder]) => `${folder} is of cluster ${clusterId}`).join(
+    ', and ',
+  )
+  throw new FatalError(
+    found.size === 0
+      ? 'these nodes belong to no cluster yet: there is nothing to clone'
+      : `${each}. Clone one cluster at a time`,
+  )
+}
+
+function stepOf({ folder, identity }: CopiedNode, { name, fromVoter }: CloneOptions): Step {
+  if (noteIn(folder, name)?.isDone === true) return 'wasCloned'
+  if (identity?.kind === 'storage') return 'keepsRecords'
+  return identity?.nodeId === fromVoter ? 'keepsMetadata' : 'startsEmpty'
+}
+
+/** Null: the directory was not cloned under this name. */
+function noteIn(folder: string, name: string): Note | null {
+  const path = join(folder, CLONE_FILE)
+  const note = existsSync(path) ? (JSON.parse(nodeDisk.readFile(path).toString()) as Note) : null
+  return note?.name === name ? note : null
+}
+
+async function noting(
+  folder: string,
+  note: Omit<Note, 'isDone'>,
+  work: (folder: string) => Promise<unknown>,
+): Promise<void> {
+  const write = (isDone: boolean): void =>
+    nodeDisk.replaceFile(join(folder, CLONE_FILE), Buffer.from(`${JSON.stringify({ ...note, isDone })}\n`))
+  try {
+    write(false)
+    await work(folder)
+    for (const name of [ADDRESS_FILE, LEARNED_URLS_FILE]) rmSync(join(folder, name), { force: true })
+    write(true)
+  } finally {
+    giveToOwner(folder)
+  }
+}
+
+/** If the log and the copies of the storage nodes have diverged, a clone does not ask: the original has both. It keeps the log. */
+async function recoverAsClone(
+  folder: string,
+  logStore: string,
+  recovery: Omit<Parameters<typeof recover>[3], 'dryRun'>,
+): Promise<void> {
+  const run = (more: Partial<Parameters<typeof recover>[3]>) =>
+    recover(nodeDisk, nodeRandom, { folder, logStore }, { ...recovery, dryRun: false, ...more })
+  const withoutCopies = { copies: [], withoutCopies: true }
+  // An earlier run may have come this far.
+  if ((await run({ ...withoutCopies, dryRun: true })).clusterId === recovery.cloneId) return
+  await run((await run({ dryRun: true })).diverged === null ? {} : withoutCopies)
+}
+
+async function whileLocked<T>(folder: string, work: () => Promise<T>): Promise<T> {
+  const lock = LockFile.acquire(nodeDisk, folder)
+  return work().finally(() => lock.release())
+}
+
+/** The directory itself may be a mount point, which cannot be renamed. */
+function setContentsAside(folder: string): void {
+  const aside = join(folder, SET_ASIDE)
+  mkdirSync(aside, { recursive: true })
+  for (const name of readdirSync(folder).filter(one => !STAYS.includes(one))) {
+    rmSync(join(aside, name), { recursive: true, force: true })
+    renameSync(join(folder, name), join(aside, name))
+  }
+  nodeDisk.syncFolder(aside)
+}
+
+/** The storage node replaces this metadata when it finds its controller, whose recovery epoch is later. */
+async function renameCluster(folder: string, clusterId: string): Promise<void> {
+  const file = new CopyFile(nodeDisk, folder, async () => {})
+  const found = await file.load()
+  if (found === null) return
+  const { head, image } = found
+  for (const command of forgetBrokers(image, nodeClock.epoch())) apply(image, command, image.version + 1)
+  await file.save({ ...head, clusterId, version: image.version, stateHash: image.stateHash }, image)
+}
+
+const STEP_TEXTS: Readonly<Record<Step, string>> = {
+  keepsMetadata: 'keeps its metadata, and is the first voter',
+  startsEmpty: `starts empty, and gets the metadata from the first voter. Its files move to ${SET_ASIDE}/`,
+  keepsRecords: 'keeps its records',
+  wasCloned: 'is part of the clone already',
+}
+
+export function cloneText({ originalClusterId, clusterId, fromVoter, nodes, done }: Cloned): string {
+  const next = done
+    ? [
+        `done. Run the same command on the other machines, and then start all of them under their new names. Metadata node ${fromVoter} must be among them`,
+        'servers join the quorum by themselves; add single metadata nodes with dmq quorum add',
+      ]
+    : [
+        'nothing has been changed. These must be copies: afterwards they cannot rejoin the original cluster',
+        'run the same command with --yes',
+      ]
+  return [
+    `the copy of cluster ${originalClusterId} ${done ? 'is now' : 'becomes'} cluster ${clusterId}`,
+    ...nodes.map(({ folder, step }) => `- ${folder} ${STEP_TEXTS[step]}`),
+    ...next,
+  ].join('\n')
+}

@@ -1,0 +1,31 @@
+import { registrationOf } from '../../metadata/broker.ts'
+import type { Command } from '../../metadata/command.ts'
+import type { Image } from '../../metadata/image.ts'
+
+/**
+ * Yields the commands after which the metadata of a clone no longer leads to the brokers of its original. Each must be applied
+ * before the next is taken. The brokers get their real addresses when they register.
+ */
+export function* forgetBrokers(image: Image, time: number): Generator<Command> {
+  for (const broker of image.brokers()) {
+    const { brokerId } = broker
+    yield {
+      type: 'RegisterBrokerCommand',
+      time,
+      ...registrationOf(broker),
+      // No name under this domain resolves (RFC 2606).
+      host: `broker-${brokerId}.invalid`,
+      listeners: [],
+      previousBrokerEpoch: broker.brokerEpoch,
+    }
+    const { brokerEpoch } = image.broker(brokerId)!
+    yield {
+      type: 'UpdateBrokerStatusCommand',
+      time,
+      brokerId,
+      brokerEpoch,
+      status: 'OFFLINE',
+      reason: 'it has not started since dmq clone',
+    }
+  }
+}
