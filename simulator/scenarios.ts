@@ -1,3 +1,4 @@
+import { CLONE_COUNTERS } from './clones/counters.ts'
 import { COPY_COUNTERS } from './copies/counters.ts'
 import { HOST_COUNTERS } from './hosts/counters.ts'
 import { JOIN_COUNTERS } from './joins/counters.ts'
@@ -10,6 +11,7 @@ export const SCENARIOS = {
   schemas: SCHEMA_COUNTERS,
   queues: QUEUE_COUNTERS,
   hosts: HOST_COUNTERS,
+  clones: CLONE_COUNTERS,
   joins: JOIN_COUNTERS,
 }
 

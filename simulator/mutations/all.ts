@@ -1,6 +1,7 @@
 import { ANSWERS_BUGS } from './answers.ts'
 import { BROKERS_BUGS } from './brokers.ts'
 import { CLIENTS_BUGS } from './clients.ts'
+import { CLONES_BUGS } from './clones.ts'
 import { COMMIT_BUGS } from './commit.ts'
 import { COPIES_BUGS } from './copies.ts'
 import { DURABILITY_BUGS } from './durability.ts'
@@ -34,4 +35,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...COPIES_BUGS,
   ...SCHEMAS_BUGS,
   ...QUEUES_BUGS,
+  ...CLONES_BUGS,
 ]

@@ -36,6 +36,7 @@ Usage: npm run simulate -- [OPTION ...]
   --schemas      storage nodes, each of which registers, deletes and reads schemas
   --queues       clients, and queues with workers of both kinds, dead letters, schedules and resets
   --hosts        storage nodes that share three machines; best with --brokers 6
+  --clones       storage nodes, and a copy of all volumes that runs beside the cluster with the same key
   --joins        metadata nodes that join by themselves: disks are lost and return, and the quorum grows
   --trace        tell the run, one line per event, with virtual time
   --workers W    processes (default: one for each core)
@@ -78,6 +79,7 @@ function parse(args: readonly string[]) {
       schemas: flag,
       queues: flag,
       hosts: flag,
+      clones: flag,
       joins: flag,
       workers: text,
       trace: flag,

@@ -1,5 +1,6 @@
 import { runBrokerSeed } from '../brokers/run.ts'
 import { runClientsSeed } from '../clients/run.ts'
+import { runClonesSeed } from '../clones/run.ts'
 import { runCopiesSeed } from '../copies/run.ts'
 import { runHostsSeed } from '../hosts/run.ts'
 import { runJoinsSeed } from '../joins/run.ts'
@@ -13,6 +14,7 @@ const RUNS = {
   schemas: runSchemasSeed,
   queues: runQueuesSeed,
   hosts: runHostsSeed,
+  clones: runClonesSeed,
 } satisfies Record<Exclude<Scenario, 'joins'>, unknown>
 
 /** One run, as the options describe it. */

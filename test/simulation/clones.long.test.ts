@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { runClonesSeed } from '../../simulator/clones/run.ts'
+
+/** For more: npm run simulate -- --brokers 4 --clones. */
+for (const seed of [1, 2, 3])
+  test(`clones: in seed ${seed}, all rules hold for a cluster whose copy runs beside it`, async () => {
+    const { failure, counts } = await runClonesSeed({ seed, nodes: null, brokers: 4, write: null })
+    assert.equal(
+      failure,
+      null,
+      `${failure?.text}\nreplay: npm run simulate -- --seed ${seed} --brokers 4 --clones --trace`,
+    )
+    assert.ok(counts.clonedControllersRefused! > 0)
+  })
