@@ -145,10 +145,14 @@ async function committedUpTo(kafka: Kafka, topic: string, last: number): Promise
   return numbers
 }
 
-describe('back to 1bce9ae, before the level is raised', { concurrency: true }, () => {
-  const { program, skip } = installed('1bce9ae')
+for (const [earlier, signal] of [
+  ['1bce9ae', 'SIGTERM'],
+  ['1bce9ae', 'SIGKILL'],
+  ['92e5dea', 'SIGKILL'],
+] as const)
+  describe(`back to ${earlier}, before the level is raised`, () => {
+    const { program, skip } = installed(earlier)
 
-  for (const signal of ['SIGTERM', 'SIGKILL'] as const)
     test(`it has all that this release has written, after ${signal}`, { skip }, async () => {
       await using cluster = await Cluster.prepare({ metadata: 3, storage: 1 })
       for (const node of cluster.metadata) node.ownArgs = ['--snapshot-bytes', '4096']
@@ -176,7 +180,7 @@ describe('back to 1bce9ae, before the level is raised', { concurrency: true }, (
       await assertRecords(cluster)
       for (const node of cluster.all) assert.doesNotMatch(node.output, /"event":"\w+\.diverged"/)
     })
-})
+  })
 
 describe('86b3d80 beside this release', { concurrency: true }, () => {
   const { program, skip } = installed('86b3d80')
