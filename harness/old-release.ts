@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before } from 'node:test'
@@ -24,7 +24,15 @@ export function unpack(commit: string): string | null {
 
 /** Installs the dependencies of an unpacked release. It may need packages that this one has dropped: its own lock file names them. */
 export function installIn(folder: string): void {
-  const install = ['ci', '--omit=dev', '--ignore-scripts', '--prefer-offline', '--no-audit']
+  // From 0.5 on, the packages that a release bundles are dev dependencies, and its sources need them.
+  const { dependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
+  const install = [
+    'ci',
+    'fastify' in dependencies ? '--omit=dev' : '--include=dev',
+    '--ignore-scripts',
+    '--prefer-offline',
+    '--no-audit',
+  ]
   execFileSync('npm', install, { cwd: folder })
 }
 

@@ -1,18 +1,26 @@
-// Lists known vulnerabilities in the packages that are installed with DMQ, as the npm registry knows them. Some registries have no
-// such list: the script says so, and does not fail.
+// Lists known vulnerabilities in the packages that are installed with DMQ or bundled into it, as the npm registry knows them. Some
+// registries have no such list: the script says so, and does not fail.
 import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { bundleProgram } from './bundle.ts'
+import { bundledPackages } from './bundled-packages.ts'
+import { type AuditReport, shippedVulnerabilities } from './vulnerabilities.ts'
 
-type Report = {
-  readonly message?: string
-  readonly metadata?: { readonly vulnerabilities: Readonly<Record<string, number>> }
-}
-
-const { stdout } = spawnSync('npm', ['audit', '--json', '--omit=dev'], { encoding: 'utf8' })
-const { message, metadata }: Report = JSON.parse(stdout || '{}')
-if (metadata === undefined) {
-  console.log(`audit: skipped, for the registry does not answer it (${message ?? 'no answer'})`)
+const { stdout } = spawnSync('npm', ['audit', '--json', '--include=dev'], {
+  encoding: 'utf8',
+  maxBuffer: 2 ** 26,
+})
+const report: AuditReport = JSON.parse(stdout || '{}')
+if (report.vulnerabilities === undefined) {
+  console.log(`audit: skipped, because the registry does not support it (${report.message ?? 'no response'})`)
 } else {
-  const { high = 0, critical = 0, total = 0 } = metadata.vulnerabilities
-  console.log(`audit: ${total} known holes, ${high} high and ${critical} critical; npm audit tells more`)
-  if (high + critical > 0) process.exitCode = 1
+  const lock = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
+    packages: Record<string, { dev?: boolean }>
+  }
+  const installed = Object.keys(lock.packages).filter(folder => lock.packages[folder]!.dev !== true)
+  const shipped = [...installed, ...bundledPackages(await bundleProgram(false))]
+  const found = shippedVulnerabilities(report, shipped)
+  console.log(`audit: ${found.length} of ${shipped.length} shipped packages have known vulnerabilities`)
+  for (const { name, severity } of found) console.log(`  ${name}: ${severity}`)
+  if (found.some(({ severity }) => severity === 'high' || severity === 'critical')) process.exitCode = 1
 }

@@ -1,8 +1,9 @@
-// npm run build: compiles src/ to dist/, which the published package runs.
+// npm run build: compiles src/ to dist/, which the server's package runs, and to the package of the queue library.
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { bundleProgram, bundleQueue, bundleTesting, writeConsole } from './bundle.ts'
+import { bundleProgram, bundleQueue, bundleTesting, QUEUE_FOLDERS, writeConsole } from './bundle.ts'
+import { bundledPackages, licencesOf } from './bundled-packages.ts'
 import { run } from './run.ts'
 
 const root = join(import.meta.dirname, '..')
@@ -11,20 +12,26 @@ const types = join(root, 'dist', 'types')
 rmSync(join(root, 'dist'), { recursive: true, force: true })
 const status = run('tsc', ['-p', 'tsconfig.build.json'])
 if (status !== 0) process.exit(status)
-await bundleProgram()
+const inputs = await bundleProgram()
+writeFileSync(join(root, 'dist', 'THIRD-PARTY-LICENSES.txt'), licencesOf(bundledPackages(inputs)))
+copyFileSync(join(root, 'LICENSE'), join(root, 'packages', 'dmq-queue', 'LICENSE'))
 await bundleTesting()
 await bundleQueue()
 await writeConsole()
 
 const DECLARED = [
-  { room: 'testing', folder: 'testing', names: ['index', 'global', 'types'] },
-  { room: 'queue-client', folder: 'queue', names: ['index', 'types', 'errors', 'verdicts'] },
+  { room: 'testing', folder: join(root, 'dist', 'testing'), names: ['index', 'global', 'types'] },
+  ...QUEUE_FOLDERS.map(folder => ({
+    room: 'queue-client',
+    folder,
+    names: ['index', 'types', 'errors', 'verdicts'],
+  })),
 ]
 // Both entry points of a library, `import` and `require`, have types of their own.
 for (const { room, folder, names } of DECLARED)
   for (const name of names) {
     const text = readFileSync(join(types, room, `${name}.d.ts`), 'utf8')
-    const target = join(root, 'dist', folder, name)
+    const target = join(folder, name)
     writeFileSync(`${target}.d.ts`, text)
     writeFileSync(`${target}.d.cts`, text.replaceAll(/('\.\/[\w-]+)\.ts'/g, "$1.cts'"))
   }

@@ -1,5 +1,5 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { type BuildOptions, build, type Plugin } from 'esbuild'
 import { bundleConsole } from '../src/server/console/bundle.ts'
 import { BUILT_CONSOLE } from '../src/server/console/files.ts'
@@ -9,12 +9,14 @@ const root = join(import.meta.dirname, '..')
 const source = (path: string): string => join(root, 'src', `${path}.ts`)
 
 /** Native binaries, which cannot lie in a bundle. */
-const NATIVE = ['@node-rs/crc32', 'koffi', 'lz4-napi', 'snappy']
+export const NATIVE = ['@node-rs/crc32', 'koffi', 'lz4-napi', 'snappy']
 
 const COMMON = {
   bundle: true,
   platform: 'node',
   logLevel: 'warning',
+  absWorkingDir: root,
+  metafile: true,
   // Only a node that runs from the sources loads esbuild.
   external: [...NATIVE, 'esbuild'],
 } satisfies BuildOptions
@@ -44,10 +46,11 @@ const REQUIRED_BUILTINS: Plugin = {
 
 /**
  * Bundles the program `dmq` into `dist/node`: a command then loads a few files instead of a thousand, and starts in less than half the time. The files lie as
- * deep as those of `src/`, because some of them find the rest of the package by a relative path.
+ * deep as those of `src/`, because some of them find the rest of the package by a relative path. Resolves with the files that it is made of.
  */
-export async function bundleProgram(): Promise<void> {
-  await build({
+export async function bundleProgram(write = true): Promise<string[]> {
+  const { metafile } = await build({
+    write,
     ...COMMON,
     format: 'esm',
     splitting: true,
@@ -66,6 +69,7 @@ export async function bundleProgram(): Promise<void> {
       'formats-thread': source('registry/formats-thread'),
     },
   })
+  return Object.keys(metafile.inputs)
 }
 
 /** Settings for CommonJS, where `import.meta` has other names. */
@@ -99,19 +103,32 @@ export async function bundleTesting(): Promise<void> {
     writeFileSync(join(outdir, `${name}.js`), `import './${name}.cjs'\n`)
 }
 
-/** Bundles `dmq/queue` for `import` and `require`. Resolves with the sources that it is made of. */
-export async function bundleQueue(outdir = join(root, 'dist', 'queue')): Promise<string[]> {
-  const entryPoints = [source('queue-client/index')]
+/** The queue library is a package of its own, and the export `dmq/queue`. */
+export const QUEUE_FOLDERS = [join(root, 'packages', 'dmq-queue', 'dist'), join(root, 'dist', 'queue')]
+
+/** Bundles the queue library for `import` and `require`. Resolves with the sources that it is made of. */
+export async function bundleQueue(folders = QUEUE_FOLDERS): Promise<string[]> {
   const common = {
     ...COMMON,
-    outdir,
-    entryPoints,
-    target: 'node22',
+    write: false as const,
+    outdir: folders[0]!,
+    entryPoints: [source('queue-client/index')],
+    target: 'node20',
     plugins: [leanRoutes(/\/src\/queue-client\//)],
   }
-  await build({ ...common, format: 'cjs', outExtension: COMMONJS.outExtension })
-  const { metafile } = await build({ ...common, format: 'esm', metafile: true, absWorkingDir: root })
-  return Object.keys(metafile.inputs)
+  const results = await Promise.all([
+    build({ ...common, format: 'esm' }),
+    build({ ...common, format: 'cjs', outExtension: COMMONJS.outExtension }),
+  ])
+  for (const folder of folders) {
+    mkdirSync(folder, { recursive: true })
+    for (const { path, text } of results.flatMap(({ outputFiles }) => outputFiles)) {
+      const file = join(folder, basename(path))
+      // `npm start` builds it too, perhaps while another command packs it.
+      if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text)
+    }
+  }
+  return Object.keys(results[0].metafile.inputs)
 }
 
 /** Bundles the console into `dist/console`, from where nodes serve it. */

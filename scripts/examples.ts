@@ -1,11 +1,14 @@
 // npm run examples: runs the projects of examples/ with this package, installed as users install it, on each Node version
-// that dmq/testing supports. Other versions of Node, and the packages that the examples need, come from the npm registry
+// that dmq/testing supports. Both libraries also run on Bun and Deno, and dmq-queue on Node 20. Other versions of Node, and the packages that the examples need, come from the npm registry
 // into a temporary folder. Its name has blanks and umlauts, as those of users may have.
+
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { execFile, spawnSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
+import { promisify } from 'node:util'
+import { startCluster } from '../src/testing/index.ts'
 
 const root = dirname(import.meta.dirname)
 const folder = mkdtempSync(join(tmpdir(), 'dmq examples für alle '))
@@ -14,6 +17,9 @@ process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
 /** The oldest and the newest supported version. The Node that runs this script is tested as well. */
 const OTHER_NODES = ['22.19.0', '26.15.1']
 const TOO_OLD = '20.20.2'
+/** The packages in which their makers publish the programs, for Linux on x64. */
+const BUN = { name: '@oven/bun-linux-x64', version: '1.5.0', command: ['bin/bun'] }
+const DENO = { name: '@deno/linux-x64-glibc', version: '2.9.6', command: ['deno', 'run', '-A'] }
 
 /** Jest loads ES modules only with this flag of Node. */
 const JEST = 'node --experimental-vm-modules node_modules/jest/bin/jest.js --runInBand'
@@ -55,7 +61,8 @@ function fetchNode(version: string): string {
 }
 
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-npm(['pack', '--pack-destination', folder], root)
+for (const packed of ['.', './packages/dmq-queue']) npm(['pack', packed, '--pack-destination', folder], root)
+const packedAs = (name: string): string => `${name}@file:${join(folder, `${name}-${version}.tgz`)}`
 cpSync(join(root, 'examples'), join(folder, 'examples'), {
   recursive: true,
   filter: path => !path.includes('node_modules'),
@@ -63,7 +70,10 @@ cpSync(join(root, 'examples'), join(folder, 'examples'), {
 const nodes = [['', dirname(process.execPath)], ...OTHER_NODES.map(one => [one, fetchNode(one)])] as const
 for (const name of readdirSync(join(folder, 'examples'))) {
   const project = join(folder, 'examples', name)
-  npm(['install', '--no-package-lock', `dmq@file:${join(folder, `dmq-${version}.tgz`)}`], project)
+  npm(
+    ['install', '--no-package-lock', packedAs('dmq'), ...(name === 'queue' ? [packedAs('dmq-queue')] : [])],
+    project,
+  )
   for (const [other, path] of nodes) {
     npm(['test'], project, path)
     console.log(`examples/${name} passes on Node ${other || process.versions.node}`)
@@ -87,3 +97,36 @@ for (const door of ['dmq/testing', 'dmq/testing/global'])
     assert.match(stderr, /dmq\/testing needs Node 22\.19 or later; this is Node 20/)
   }
 console.log(`Node ${TOO_OLD} is told which one it needs`)
+
+const runtimes = join(folder, 'runtimes')
+cpSync(join(root, 'scripts', 'runtimes'), runtimes, { recursive: true })
+writeFileSync(join(runtimes, 'package.json'), '{}')
+
+async function runWith([program, ...args]: readonly string[], file: string, url = ''): Promise<string> {
+  const env = { ...process.env, DMQ_URL: url, DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
+  return (await promisify(execFile)(program!, [...args, file], { cwd: runtimes, env, timeout: 300_000 }))
+    .stdout
+}
+
+const others = (`${process.platform}-${process.arch}` === 'linux-x64' ? [BUN, DENO] : []).map(
+  ({ name, version, command }) => {
+    const prefix = join(folder, version)
+    npm(['install', '--prefix', prefix, `${name}@${version}`], folder)
+    return [join(prefix, 'node_modules', name, command[0]!), ...command.slice(1)]
+  },
+)
+npm(['install', '--no-package-lock', packedAs('dmq-queue')], runtimes)
+assert.deepEqual(
+  readdirSync(join(runtimes, 'node_modules')).filter(name => !name.startsWith('.')),
+  ['dmq-queue'],
+)
+for (const command of [[tooOld], ...nodes.map(([, path]) => [join(path, 'node')]), ...others]) {
+  await using cluster = await startCluster({ queues: { jobs: { backoff: 'off' } } })
+  assert.equal(await runWith(command, 'queue.mjs', cluster.restUrl), 'six jobs have run\n')
+}
+console.log(
+  `dmq-queue runs on Node ${[TOO_OLD, process.versions.node, ...OTHER_NODES].join(', ')}${others.length > 0 ? ', Bun and Deno' : ''}`,
+)
+npm(['install', '--no-package-lock', packedAs('dmq')], runtimes)
+for (const command of others) assert.equal(await runWith(command, 'testing.mjs'), 'hello\n')
+if (others.length > 0) console.log('dmq/testing runs on Bun and Deno')

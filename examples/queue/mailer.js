@@ -1,4 +1,4 @@
-import { connect, Reject } from 'dmq/queue'
+import { connect, Reject } from 'dmq-queue'
 
 /** Welcomes new users, and reminds those who have not confirmed their address after three days. */
 export function startMailer(options, deliver) {

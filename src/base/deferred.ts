@@ -5,6 +5,14 @@ export type Deferred<T> = {
   readonly reject: (error: unknown) => void
 }
 
-export function deferred<T>(): Deferred<T> {
-  return Promise.withResolvers<T>()
+/** `Promise.withResolvers`, which the queue library cannot count on: Node 20 lacks it. */
+export const deferred: <T>() => Deferred<T> =
+  typeof Promise.withResolvers === 'function' ? () => Promise.withResolvers() : byConstructor
+
+function byConstructor<T>(): Deferred<T> {
+  let ends!: Omit<Deferred<T>, 'promise'>
+  const promise = new Promise<T>((resolve, reject) => {
+    ends = { resolve, reject }
+  })
+  return { promise, ...ends }
 }

@@ -1,10 +1,12 @@
+import { shareAcrossCopies } from './shared-class.ts'
+
 type Facts = {
   readonly mayBeStored?: boolean
   readonly outcomes?: readonly (string | QueueError)[]
   readonly cause?: unknown
 }
 
-/** Whatever `dmq/queue` throws or reports. `code` is one of the REST API, or one of the library's own. */
+/** Whatever the library throws or reports. `code` is one of the REST API, or one of the library's own. */
 export class QueueError extends Error {
   override name = 'QueueError'
   readonly code: string
@@ -20,6 +22,8 @@ export class QueueError extends Error {
     this.outcomes = outcomes
   }
 }
+
+shareAcrossCopies(QueueError, 'QueueError')
 
 export function invalid(message: string): QueueError {
   return new QueueError('INVALID_ARGUMENT', message)

@@ -1,5 +1,6 @@
 import { checked } from './checks.ts'
 import { invalid, textOf } from './errors.ts'
+import { shareAcrossCopies } from './shared-class.ts'
 import type { RetryOptions } from './types.ts'
 import { delayOf } from './when.ts'
 
@@ -21,7 +22,7 @@ export type Verdict =
       readonly counts?: boolean
     }
 
-/** Thrown by a handler: the job gets a dead letter with this reason, and no further attempt. */
+/** Thrown by a handler: the job goes to the dead-letter queue with this reason, without further attempts. */
 export class Reject extends Error {
   override name = 'Reject'
 
@@ -45,6 +46,9 @@ export class Retry extends Error {
     Object.defineProperty(this, VERDICT, { value: { type: 'release', delayMs, counts: options.counts } })
   }
 }
+
+shareAcrossCopies(Reject, 'Reject')
+shareAcrossCopies(Retry, 'Retry')
 
 /** Returns the verdict that a handler has chosen by what it threw. Null: it has just failed. */
 export function chosenVerdict(thrown: unknown): Verdict | null {

@@ -5,12 +5,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { bundleQueue } from '../../scripts/bundle.ts'
+import * as here from '../../src/queue-client/index.ts'
 import { chosenVerdict } from '../../src/queue-client/verdicts.ts'
 
-test('dmq/queue: its bundle has no dependency and nothing of the server, and another copy knows its Reject', async t => {
+test('dmq/queue: its bundle has no dependency and nothing of the server, and another copy knows its errors', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-queue-'))
   t.after(() => rmSync(folder, { recursive: true }))
-  const sources = await bundleQueue(folder)
+  const sources = await bundleQueue([folder])
   assert.deepEqual(
     sources.filter(source => !/^(src\/(queue-client|protocol|base)\/|lean-routes:)/.test(source)),
     [],
@@ -21,4 +22,12 @@ test('dmq/queue: its bundle has no dependency and nothing of the server, and ano
   const { Reject, ...others } = createRequire(import.meta.url)(file)
   assert.deepEqual(Object.keys(others), ['QueueError', 'Retry', 'connect'])
   assert.deepEqual(chosenVerdict(new Reject('no address')), { type: 'reject', reason: 'no address' })
+
+  assert.ok(new Reject('a') instanceof here.Reject && new here.Reject('a') instanceof Reject)
+  assert.ok(new others.Retry('a') instanceof here.Retry)
+  assert.ok(new others.QueueError('CLOSED', 'a') instanceof here.QueueError)
+  class Bounce extends here.Reject {}
+  assert.ok(new Bounce('a') instanceof Reject && new Bounce('a') instanceof Bounce)
+  assert.ok(!(new Reject('a') instanceof Bounce) && !(new Reject('a') instanceof here.Retry))
+  assert.ok(!((null as unknown) instanceof here.QueueError))
 })

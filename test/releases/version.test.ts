@@ -9,11 +9,12 @@ const read = (file: string) => readFileSync(join(PACKAGE_FOLDER, file), 'utf8')
 test('the lock file, the chart, the changelog, the manual and the examples have the version of the package', () => {
   const places: [string, RegExp][] = [
     ['package-lock.json', /"name": "dmq",\s+"version": "(.*)"/g],
+    ['packages/dmq-queue/package.json', /"version": "(.*)"/g],
     ['deploy/helm/dmq/Chart.yaml', /^(?:version|appVersion): (.*)/gm],
     ['CHANGELOG.md', /(?<!\n## [\s\S]*)\n## (.*)/g],
-    ...globSync(['docs/**/*.md', 'examples/*/package.json'], { cwd: PACKAGE_FOLDER }).map(
-      (file): [string, RegExp] => [file, /\bdmq[-:](\d+\.\d+\.\d+)/g],
-    ),
+    ...globSync(['README.md', '{docs,packages}/**/*.md', 'examples/*/package.json'], {
+      cwd: PACKAGE_FOLDER,
+    }).map((file): [string, RegExp] => [file, /\bdmq(?:-queue)?[-:](\d+\.\d+\.\d+)/g]),
   ]
   const found = places.flatMap(([file, pattern]) =>
     Array.from(read(file).matchAll(pattern), ([, version]) => ({ file, version })),

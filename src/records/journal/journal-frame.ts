@@ -181,5 +181,6 @@ const ZEROS = Buffer.alloc(ZEROS_BYTES)
 
 /** For up to {@link ZEROS_BYTES}. */
 export function isZero(part: Buffer, from: number, to: number): boolean {
-  return ZEROS.compare(part, from, to, 0, to - from) === 0
+  // Deno, on which `dmq/testing` runs too, refuses the offsets of `compare` if the other buffer is longer.
+  return ZEROS.subarray(0, to - from).equals(part.subarray(from, to))
 }

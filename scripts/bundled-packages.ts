@@ -1,0 +1,29 @@
+// Packages whose code lies inside `dist/`. They are not installed with DMQ, so neither their licences nor npm's audit would cover them.
+
+import { readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+
+const root = dirname(import.meta.dirname)
+/** The console has a bundle of its own. `dmq/testing` has no package that the program lacks. */
+const OF_CONSOLE = ['node_modules/preact']
+
+/** Returns the folders of the packages that these files of the program's bundle come from, as the lock file names them. */
+export function bundledPackages(inputs: readonly string[]): string[] {
+  const folders = inputs.flatMap(path => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [])
+  return [...new Set([...folders, ...OF_CONSOLE])].sort()
+}
+
+/** Returns the name, the version and the licence of each package, with the texts of its LICENSE and NOTICE files. */
+export function licencesOf(folders: readonly string[]): string {
+  const each = folders.map(folder => {
+    const read = (name: string): string => readFileSync(join(root, folder, name), 'utf8').trim()
+    const { name, version, license } = JSON.parse(read('package.json'))
+    const texts = readdirSync(join(root, folder), { withFileTypes: true })
+      .filter(file => file.isFile() && /^(licen[cs]e|notice|copying|copyright)/i.test(file.name))
+      .map(file => read(file.name))
+    if (typeof license !== 'string' && texts.length === 0)
+      throw new Error(`${folder} is bundled, and names no licence`)
+    return [`${name} ${version}${typeof license === 'string' ? ` (${license})` : ''}`, ...texts].join('\n\n')
+  })
+  return `${['The files in this folder contain code of the following packages.', ...each].join(`\n\n${'-'.repeat(80)}\n\n`)}\n`
+}

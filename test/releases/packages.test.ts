@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { root } from '../../harness/program.ts'
+import { bundleProgram, NATIVE } from '../../scripts/bundle.ts'
+import { bundledPackages, licencesOf } from '../../scripts/bundled-packages.ts'
+import { shippedVulnerabilities } from '../../scripts/vulnerabilities.ts'
+
+const manifestOf = (folder: string) => JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+
+test('packages: the server installs only what cannot be bundled, and the queue library nothing', () => {
+  const { dependencies, optionalDependencies } = manifestOf('.')
+  assert.deepEqual(Object.keys({ ...dependencies, ...optionalDependencies }).sort(), NATIVE)
+  assert.deepEqual(
+    Object.keys(manifestOf('packages/dmq-queue')).filter(key => /dependencies/i.test(key)),
+    [],
+  )
+})
+
+test('packages: what is bundled has its licence in the package, and is audited', async () => {
+  const bundled = bundledPackages(await bundleProgram(false))
+  const licences = licencesOf(bundled)
+  for (const name of ['fastify', '@aws-sdk/client-s3', 'preact', 'find-my-way'])
+    assert.match(licences, new RegExp(`^${name} \\d`, 'm'))
+  assert.match(licences, /Permission is hereby granted/)
+
+  const of = (name: string) => ({ name, severity: 'high', nodes: [`node_modules/${name}`] })
+  const report = { vulnerabilities: { fastify: of('fastify'), kafkajs: of('kafkajs') } }
+  assert.deepEqual(shippedVulnerabilities(report, bundled), [of('fastify')])
+})
