@@ -4,6 +4,7 @@ import { printable } from './base/printable.ts'
 import { addClusterCommands } from './cli/cli.ts'
 import { failureJson, usageError } from './cli/failure.ts'
 import { printJson, printText } from './cli/output.ts'
+import { groupCommands } from './command-groups.ts'
 import { RequestFailed } from './protocol/rest/request-failed.ts'
 import { addServerCommands, NODE_COMMANDS } from './server/commands.ts'
 import { EXIT, endWithReader, printFatal } from './server/process.ts'
@@ -12,7 +13,9 @@ import { VERSION } from './server/version.ts'
 /** Returns `dmq` with all its commands. With `asJson` it throws mistakes in the command line without printing them. */
 export function createProgram({ asJson = false } = {}): Command {
   const program = new Command('dmq')
-    .description('DMQ: a Kafka-style message queue whose control plane is a Raft quorum')
+    .description(
+      "DMQ: events and jobs in one system. It speaks Kafka's protocol, and has job queues with retries.",
+    )
     .version(VERSION)
     .showHelpAfterError('(add --help for what is possible)')
     .configureOutput(
@@ -21,6 +24,11 @@ export function createProgram({ asJson = false } = {}): Command {
     .exitOverride()
   addServerCommands(program)
   addClusterCommands(program)
+  groupCommands(program)
+  program.addHelpText(
+    'after',
+    '\nTo begin: dmq up starts a cluster on this machine, and suggests what to try.',
+  )
   return program
 }
 

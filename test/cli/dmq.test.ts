@@ -348,8 +348,7 @@ test('dmq up runs a cluster, keeps its data, names ports in use, and ends with i
     child.stdout.on('data', chunk => {
       out += chunk
     })
-    await until('the welcome', async () => out.includes('Five things to try'))
-    assert.doesNotMatch(out, /another takes over/, 'there is no other metadata node')
+    await until('the welcome', async () => out.includes('Things to try'))
     const key = join(folder, 'cluster.key')
     assert.ok(out.includes(`     export DMQ_BOOTSTRAP=${url} CLUSTER_KEY_FILE=${key}    # first\n`), out)
     return child

@@ -36,7 +36,7 @@ for (const flags of [[], ['--secure']])
     up.stdout.on('data', chunk => (printed += chunk))
     await until(
       () => `the cluster is ready: ${printed}`,
-      async () => printed.includes('Five things to try') && printed.includes('kcat'),
+      async () => printed.includes('Things to try') && printed.includes('kcat'),
     )
     const scheme = flags.includes('--secure') ? 'https' : 'http'
     assert.deepEqual(
@@ -44,9 +44,6 @@ for (const flags of [[], ['--secure']])
       new Set([scheme]),
     )
     assert.deepEqual(new Set(printed.match(/(?<=serves[\w ]* at )https?/g)), new Set([scheme]))
-    const pattern = /pgrep -f '(.*?)'\)/.exec(printed)![1]!
-    const found = await promisify(execFile)('pgrep', ['-f', pattern])
-    assert.match(found.stdout, /^\d+\n$/, 'the controller of this cluster, and no other process')
 
     const env = {
       ...process.env,
@@ -59,6 +56,14 @@ for (const flags of [[], ['--secure']])
       const script = blocks.join('\n').replaceAll(/:909([123])/g, (_, id) => `:${metadata[id - 1]}`)
       return (await promisify(execFile)('bash', ['-ec', script], { cwd, env })).stdout
     }
+
+    const proposed = printed
+      .slice(printed.indexOf('Things to try'), printed.indexOf('The console:'))
+      .match(/^ {5}.*/gm)!
+    assert.match(
+      await run(proposed.map(line => line.replaceAll(/\b(orders|emails)\b/g, 'proposed-$1'))),
+      /ada@example.com[^]*hello/,
+    )
 
     const shown = await run(whileRunning!)
     assert.equal(shown.match(/\{"sum":12\}/g)?.length, 4, 'both records are read, before and after the kill')

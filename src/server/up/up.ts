@@ -16,7 +16,6 @@ import type { MirrorAddress } from '../../mirror/address.ts'
 import { mirrorAddress } from '../../mirror/address.ts'
 import { callNode } from '../../protocol/rest/call.ts'
 import type { RestClient } from '../../protocol/rest/client.ts'
-import { requestOf, targetOf } from '../../protocol/rest/request.ts'
 import * as routes from '../../protocol/rest/routes.ts'
 import type { Child } from '../children.ts'
 import { hasEnded, MAIN, spawnNode, stopTogether } from '../children.ts'
@@ -46,8 +45,6 @@ const DMQ = `node ${shellWord(shortest(MAIN))}`
 
 const READY_TIMEOUT_MS = 300_000
 const POLL_MS = 25
-/** With fewer metadata nodes, those that are left when one is lost are no majority. */
-const FAILOVER_NODES_MIN = 3
 
 /** Adds `dmq up`: it runs a whole cluster on this machine, one process per node, and makes the files that the nodes need. */
 export function up(program: Command): void {
@@ -126,7 +123,6 @@ async function runCluster(given: UpOptions): Promise<void> {
     READY_TIMEOUT_MS,
     http,
   )
-  const { controllerId: controller } = await client.call(routes.describeController)
   await raiseLevel(client)
   if (options.secure)
     await equipAdmin(
@@ -135,7 +131,7 @@ async function runCluster(given: UpOptions): Promise<void> {
       services.storage.map(({ host }, i) => hostPort(host, options.kafkaPort + i)),
     )
   http.close()
-  process.stdout.write(`\n${welcome(services, controller, options, performance.now() - begun)}\n\n`)
+  process.stdout.write(`\n${welcome(services, options, performance.now() - begun)}\n\n`)
 }
 
 function layout({ metadata, storage, metadataPort, storagePort, host: given }: UpOptions): Services {
@@ -309,28 +305,28 @@ function answersReady(http: HttpClient, url: string): Promise<boolean> {
 
 function welcome(
   { metadata, storage }: Services,
-  controller: number,
   { folder, kafkaPort, secure = false }: UpOptions,
   tookMs: number,
 ): string {
-  const url = servedUrl(metadata.find(({ id }) => id === controller)?.url ?? metadata[0]!.url, secure)
   const first = servedUrl(metadata[0]!.url, secure)
   const replicas = Math.min(3, storage.length)
 
   return [
-    `The cluster is ready after ${(tookMs / 1_000).toFixed(1)} s. Metadata node ${controller} is the controller: ${url}`,
-    `The console: ${first}/console/`,
-    `Data is kept in ${folder} for the next start. Ctrl-C stops everything.`,
+    `The cluster is ready after ${(tookMs / 1_000).toFixed(1)} s. Its data stays in ${folder} for the next start. Ctrl-C stops everything.`,
     '',
-    'Five things to try in another terminal:',
+    'Things to try in another terminal:',
     ...elsewhere(metadata, folder, secure),
-    `  1. ${DMQ} topic create orders --partitions 6 --replication-factor ${replicas}`,
-    `  2. ${DMQ} topic describe orders`,
-    `  3. ${DMQ} quorum`,
-    metadata.length >= FAILOVER_NODES_MIN
-      ? `  4. kill -9 $(pgrep -f ${processPattern(controller, folder)})    # the controller; another takes over`
-      : `  4. ${DMQ} history`,
-    `  5. curl -s ${first}${targetOf(requestOf(routes.describeCluster))}    # and ${first}/docs in a browser`,
+    '  A job:',
+    `     ${DMQ} queue create emails`,
+    `     ${DMQ} queue send emails --value '{"to":"ada@example.com"}'`,
+    `     ${DMQ} queue receive emails --wait 5s --accept`,
+    '  A record:',
+    `     ${DMQ} topic create orders --partitions 6 --replication-factor ${replicas}`,
+    `     ${DMQ} produce orders --value hello`,
+    `     ${DMQ} consume orders`,
+    `  The console: ${first}/console/`,
+    '',
+    `The queue library connects to ${first}, and ${first}/docs describes the REST API.`,
     ...(secure ? secureLines(folder) : kafkaLines(hostPort(metadata[0]!.host, kafkaPort))),
   ].join('\n')
 }
@@ -338,8 +334,7 @@ function welcome(
 function secureLines(folder: string): string[] {
   const file = (name: string): string => shellWord(join(folder, name))
   return [
-    '',
-    `The cluster requires TLS and logins. Its CA is ${file('certs/ca.crt')}, and the password of admin is in ${file('login.json')}.`,
+    `The cluster requires TLS and authentication. Its CA is ${file('certs/ca.crt')}, and the password of admin is in ${file('login.json')}.`,
     `     echo hello | kcat -F ${file('kcat.conf')} -t orders -P    # for kafkajs: ${file('kafkajs.json')}; for Java: ${file('client.properties')}`,
     `     ${DMQ} user create billing --produce 'bills.*' --consume orders    # an application, with its settings`,
   ]
@@ -347,8 +342,7 @@ function secureLines(folder: string): string[] {
 
 function kafkaLines(address: string): string[] {
   return [
-    '',
-    `Kafka's clients connect to ${address}. With the topic of above:`,
+    `Kafka clients connect to ${address}:`,
     `     echo hello | kcat -b ${address} -t orders -P; kcat -b ${address} -t orders -C -e`,
     `     new Kafka({ brokers: ['${address}'] })    // kafkajs`,
   ]
@@ -369,10 +363,4 @@ function elsewhere(metadata: readonly Service[], folder: string, isSecure: boole
     ...(isSecure ? [`CURL_HOME=${shellWord(resolve(folder))}`] : []),
   ]
   return variables.length === 0 ? [] : [`     export ${variables.join(' ')}    # first`]
-}
-
-/** Returns a pattern that finds one node of this cluster, and none of another on the same machine. */
-function processPattern(nodeId: number, folder: string): string {
-  const services = join(resolve(folder), 'services.json').replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&')
-  return `'${`dmq.mjs metadata --node-id ${nodeId} --services ${services} `.replaceAll("'", `'\\''`)}'`
 }
