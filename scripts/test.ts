@@ -3,7 +3,8 @@
 // npm test -- FILE ...: only these files. Cluster tests start real processes and often wait for them, so several files run at a time on
 // the two cores that they are made for. Those of the short suite share processes (`shared-processes.ts`).
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
-// speed. In the end it prints the slowest files: DMQ_TEST_SLOWEST says how many. With DMQ_TEST_SKIPS=fail, a skipped test fails the run.
+// speed. DMQ_TEST_SLOWEST=N prints the N slowest files in the end, and DMQ_TEST_REPORTER=spec every test of a suite.
+// With DMQ_TEST_SKIPS=fail, a skipped test fails the run.
 
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,8 +35,12 @@ const isLong = files.some(file => /\blong\b/.test(file))
 const { concurrency, timeoutMs } = isLong ? LONG_RUN : SHORT_RUN
 // The long tests have the time to run each command as a process, as users do.
 process.env.DMQ_TEST_COMMANDS ??= isLong ? 'process' : 'thread'
-const reporters = process.env.DMQ_TEST_SKIPS === 'fail' ? ['spec', './scripts/no-skips.ts'] : ['spec']
-printSlowestAtExit(Number(process.env.DMQ_TEST_SLOWEST ?? 10))
+const isWholeSuite = first === undefined || first === '--long'
+const reporters = [
+  process.env.DMQ_TEST_REPORTER ?? (isWholeSuite ? './scripts/brief-reporter.ts' : 'spec'),
+  ...(process.env.DMQ_TEST_SKIPS === 'fail' ? ['./scripts/no-skips.ts'] : []),
+]
+if (process.env.DMQ_TEST_SLOWEST !== undefined) printSlowestAtExit(Number(process.env.DMQ_TEST_SLOWEST))
 runAll([
   [
     'node',

@@ -37,7 +37,7 @@ export const SCHEMAS_BUGS: readonly Mutation[] = [
     ),
   ),
   open(
-    'test/schemas/moving.test.ts',
+    'test/schemas/moving.long.test.ts',
     mutation(
       'the highest id is forgotten with its schema',
       'changes.ts',

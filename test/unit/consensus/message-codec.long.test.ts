@@ -13,7 +13,7 @@ import { type Entry, type EntryId, FOUND_CLUSTER, type HardState } from '../../.
 import type { Envelope, Message } from '../../../src/raft/message.ts'
 import { encodeFounding } from '../../../src/raft/voters.ts'
 
-/** Replay a run, or make a longer one: SEED=17 RUNS=100000 node --test test/unit/consensus/message-codec.test.ts */
+/** Replay a run, or make a longer one: SEED=17 RUNS=100000 node --test test/unit/consensus/message-codec.long.test.ts */
 const run = { seed: Number(process.env.SEED ?? 1), numRuns: Number(process.env.RUNS ?? 1_000) }
 
 const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>

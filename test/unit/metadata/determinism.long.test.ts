@@ -12,7 +12,7 @@ import { overTheWire, viewOf } from './machine.ts'
  * The same commands in the same order give the same image on every node, in whatever way the node got them. Replay one
  * run:
  *
- *     SEED=17 node --test test/unit/metadata/determinism.test.ts
+ *     SEED=17 node --test test/unit/metadata/determinism.long.test.ts
  */
 const SEED = process.env.SEED === undefined ? null : Number(process.env.SEED)
 const RUNS = Number(process.env.RUNS ?? 90)
@@ -69,7 +69,7 @@ test('nodes that apply the same log agree at every index', () => {
 
 test('the histories reach every command type in every way', () => {
   if (SEED !== null) return
-  // A note of a rejection is never accepted here: idempotency.test.ts covers it.
+  // A note of a rejection is never accepted here: idempotency.long.test.ts covers it.
   for (const type of COMMAND_TYPES.filter(type => type !== 'NoteRejectionCommand')) {
     assert((seen.get(`${type} accepted`) ?? 0) >= LEAST, `${type} accepted`)
     if (!ALWAYS_CHANGES.includes(type)) assert((seen.get(`${type} ignored`) ?? 0) >= LEAST, `${type} ignored`)
@@ -224,7 +224,7 @@ function eachSeed(run: (seed: number) => void): void {
     try {
       run(seed)
     } catch (error) {
-      throw new Error(`replay with: SEED=${seed} node --test test/unit/metadata/determinism.test.ts`, {
+      throw new Error(`replay with: SEED=${seed} node --test test/unit/metadata/determinism.long.test.ts`, {
         cause: error,
       })
     }

@@ -12,7 +12,7 @@ import { History } from './history.ts'
 /**
  * Invariants: they hold after every command of a random history. Replay one run:
  *
- *     SEED=17 node --test test/unit/metadata/invariants.test.ts
+ *     SEED=17 node --test test/unit/metadata/invariants.long.test.ts
  */
 const SEED = process.env.SEED === undefined ? null : Number(process.env.SEED)
 const RUNS = Number(process.env.RUNS ?? 200)
@@ -456,7 +456,7 @@ function guarded(invariant: Invariant, seed: number): Check {
     try {
       check(steps, image)
     } catch (cause) {
-      const replay = `replay with: SEED=${seed} node --test test/unit/metadata/invariants.test.ts`
+      const replay = `replay with: SEED=${seed} node --test test/unit/metadata/invariants.long.test.ts`
       invariant.fault = new Error(replay, { cause })
     }
   }
