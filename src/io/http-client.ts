@@ -66,7 +66,7 @@ export class HttpClient {
   }
 
   async send({ timeoutMs, ...rest }: HttpRequest): Promise<HttpAnswer> {
-    const signal = AbortSignal.timeout(timeoutMs)
+    const signal = AbortSignal.timeout(Math.ceil(timeoutMs))
     try {
       const response = await this.#answer({ ...rest, signal })
       const { statusCode, headers } = response

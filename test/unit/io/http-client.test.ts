@@ -39,6 +39,11 @@ describe('one answer', () => {
     assert.deepEqual([headers['x-type'], body], ['none', null])
   })
 
+  test('may have a time limit that is not a whole number, as what is left of a longer one', async () => {
+    const url = await serving((_, response) => response.end())
+    assert.equal((await http.send({ method: 'GET', url, timeoutMs: timeoutMs + 0.5 })).status, 200)
+  })
+
   test('that does not come in time, or not to its end, is an error', async () => {
     const silent = await serving(() => {})
     const broken = await serving((_, response) =>
