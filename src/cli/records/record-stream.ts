@@ -34,6 +34,7 @@ export class RecordStream {
   readonly #http: HttpClient
   /** The offset from which reading goes on, by partition. Empty: no node has said yet where it begins. */
   readonly #next = new Map<number, number>()
+  #topicId: string | undefined
   #found = 0
   #heardAt = performance.now()
 
@@ -68,6 +69,9 @@ export class RecordStream {
       for await (const text of textLines(this.#http.stream({ url, idleMs: IDLE_MS }))) {
         const line = lineIn(routes.readRecords, text)
         if ('error' in line) return new RequestFailed(line.error.code, line.error.message)
+
+        if ('topicId' in line && line.topicId !== (this.#topicId ??= line.topicId))
+          return new RequestFailed('UNKNOWN_TOPIC_ID', `topic ${this.#topic} was deleted while it was read`)
 
         this.#heardAt = performance.now()
         if ('offset' in line) yield this.#passed(line)

@@ -122,6 +122,8 @@ export type ReadingLine = {
   readonly state: 'reading' | 'end' | 'limit' | 'bytes' | 'time'
   readonly read: number
   readonly next?: string
+  /** While reading: the topic that `next` is a place in. A later topic of the same name has another id. */
+  readonly topicId?: string
   /** Newest first: all that is newer than this time was looked at. */
   readonly backTo?: number
   /** Records that a sample has left out so far. */

@@ -56,6 +56,7 @@ export const handleReadRecords = storageEndpoint(
       partitions,
       from: fromOf(from, partitions),
       isLive,
+      isWhole: query.partition === undefined && partitions.length === asked.length,
       isWanted: filterOf(query),
       decode: query.decode
         ? decoderOf(

@@ -20,6 +20,8 @@ export type Search = {
   readonly from: From
   /** It goes on with what comes. */
   readonly isLive: boolean
+  /** The partitions are all that the topic has, so a live search takes in new ones. */
+  readonly isWhole?: boolean
   readonly isWanted: (record: TopicRecord) => boolean
   readonly decode?: Decode | undefined
   /** Left out: the line has the whole record. */
@@ -108,6 +110,7 @@ export class RecordSearch {
     return {
       state,
       read: this.#read,
+      ...(state === 'reading' && { topicId: this.#reader!.topicId! }),
       next: Array.from(next, ([partition, offset]) => `${partition}:${offset}`).join(','),
     }
   }
@@ -120,7 +123,7 @@ export class RecordSearch {
     yield* reader.read()
     if (!isLive) return
     this.#began ??= this.#clock.monotonic()
-    yield* reader.follow()
+    yield* reader.follow(this.#search.isWhole)
   }
 
   #readerOf(ranges: readonly Range[]): TopicReader {

@@ -29,8 +29,8 @@ const CHUNK_BYTES = 256 * 1024
 export class TopicReader {
   readonly #client: LeaderClient
   readonly #topic: string
-  readonly #topicId: string | undefined
-  readonly #cursors: readonly PartitionCursor[]
+  readonly topicId: string | undefined
+  readonly #cursors: PartitionCursor[]
   readonly #decode: Decode | undefined
   #isGone = false
 
@@ -38,7 +38,7 @@ export class TopicReader {
     this.#decode = decode
     this.#client = client
     this.#topic = topic
-    this.#topicId = this.#idNow
+    this.topicId = this.#idNow
     this.#cursors = ranges.map(range => new PartitionCursor(range))
   }
 
@@ -144,13 +144,14 @@ export class TopicReader {
     return Math.max(HELD_BYTES / this.#cursors.length, (HELD_BYTES - held) / 2)
   }
 
-  /** Returns new records as they come, for ever. */
-  async *follow(): AsyncGenerator<TopicRecord[]> {
+  /** Returns new records as they come, for ever. `isWhole`: also those of partitions that the topic gets later. */
+  async *follow(isWhole = false): AsyncGenerator<TopicRecord[]> {
     for (const cursor of this.#cursors) cursor.end = Number.POSITIVE_INFINITY
     const asked = new Set<Promise<void>>()
     // A request may fail while nobody waits for it, or after the reader has gone.
     const failures: unknown[] = []
     for (;;) {
+      if (isWhole) this.#addNewPartitions()
       for (const asking of this.#ask(WAIT_MS)) {
         const over: Promise<void> = asking
           .catch(error => void failures.push(error))
@@ -162,6 +163,12 @@ export class TopicReader {
       if (this.#isGone) throw this.#gone()
       yield await this.#oldest()
     }
+  }
+
+  #addNewPartitions(): void {
+    const count = this.#client.broker.place.image.topic(this.#topic)?.rows.length ?? 0
+    for (let partition = this.#cursors.length; partition < count; partition++)
+      this.#cursors.push(new PartitionCursor({ partition, start: 0, end: Number.POSITIVE_INFINITY }))
   }
 
   /** Sends one request to each leader, for all partitions that need more. */
@@ -203,7 +210,7 @@ export class TopicReader {
     })
 
     // Another topic may have the name now, and its offsets mean something else.
-    if (this.#idNow !== this.#topicId) this.#isGone = true
+    if (this.#idNow !== this.topicId) this.#isGone = true
     if (this.#isGone) return false
 
     const found = answer?.topics[0]?.partitions ?? []
