@@ -68,7 +68,9 @@ export function acknowledgeClaim(
 
   const isOwn = job.lock === lock
   // The work is done, however late. To run it again would help nobody.
-  const isLate = job.state === 'available' && (type === 'accept' || (type === 'reject' && isOwn))
+  const isSameJob = isOwn || partition.isOwnLock(lock)
+  const isLate =
+    job.state === 'available' && ((type === 'accept' && isSameJob) || (type === 'reject' && isOwn))
   if (isLate || (isOwn && job.state === 'acquired')) {
     partition.settle(offset, outcome, now)
     return true

@@ -102,7 +102,12 @@ export class SharePartition {
   hasHandedOut(offset: number, lock: number): boolean {
     const { next, locks } = this.state.progress
     if (offset >= next || lock > locks) return false
-    return offset < this.#takenOver.next || lock >= this.#takenOver.firstLock
+    return offset < this.#takenOver.next || this.isOwnLock(lock)
+  }
+
+  /** Returns whether this leader has given out the lock. An earlier one may be of a cluster that was restored since. */
+  isOwnLock(lock: number): boolean {
+    return lock >= this.#takenOver.firstLock
   }
 
   setRules(rules: ShareRules, now: number): void {

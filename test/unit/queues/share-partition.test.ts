@@ -346,4 +346,9 @@ for (const state of ['acquired', 'available'] as const)
     assert.equal(scene.job(1)?.state, state)
     // The snapshot has this acquisition, and so the same job.
     assert.equal(scene.say('early', 0, 'accept'), true)
+
+    scene.now += 1
+    scene.partition.takeOver({ leaderEpoch: 10, keptUpTo: 2 }, scene.now)
+    assert.equal(scene.say('survivor', 1, 'accept'), false, 'nor at the next leader')
+    assert.equal(scene.job(1)?.state, state)
   })
