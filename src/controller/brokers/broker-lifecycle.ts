@@ -67,6 +67,8 @@ export class BrokerLifecycle {
   readonly #losses: LossWatch
   /** Brokers whose OFFLINE is proposed and not yet decided. */
   readonly #fencing = new Set<number>()
+  /** By broker: the last process that has claimed the broker's own address while the broker answered there. */
+  readonly #copies = new Map<number, string | null>()
   #late = new Set<number>()
   #timer: Timer
 
@@ -172,11 +174,21 @@ export class BrokerLifecycle {
     const { brokerId, host, port, status } = before
     const isLive = this.sessions.isLive(brokerId, this.#now()) && status !== 'OFFLINE'
     const moves = host !== registration.host || port !== registration.port
-    if (before.incarnationId === null || (!isLive && !moves)) return
+    const isCopy = this.#copies.get(brokerId) === registration.incarnationId
+    if (before.incarnationId === null || (!isLive && !moves && !isCopy)) return
     const found = await liveIncarnation(this.#parts.http, before)
-    if (found === 'gone' || found === registration.incarnationId) return
+    if (found === registration.incarnationId) return
+    // Its original may only be restarting.
+    if (isCopy)
+      throw new DmqError(
+        'DUPLICATE_BROKER',
+        `this process calls itself broker ${brokerId} at ${host}:${port}, where another process has answered. Stop it, or give it a cluster of its own with dmq clone.`,
+        { brokerId, host, port, isRunning: true },
+      )
+    if (found === 'gone') return
     const isRunning = found === before.incarnationId
     if (!isLive && !isRunning) return
+    if (isRunning && !moves) this.#copies.set(brokerId, registration.incarnationId)
 
     const heard = isLive ? `was heard ${Math.round(this.heardAgeMs(brokerId) ?? 0)} ms ago` : 'still answers'
     throw new DmqError(

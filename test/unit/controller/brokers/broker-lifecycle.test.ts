@@ -30,6 +30,15 @@ describe('a broker starts', () => {
     const stage = await new Stage().withBrokers(1)
     await assert.rejects(stage.register(1, 'another'), isCode('DUPLICATE_BROKER'))
     stage.found.set(1, 'refused')
+    assert.equal(await stage.register(1, 'a third'), true)
+  })
+
+  test('a process that was refused at the address of the first is admitted only when it answers there itself', async () => {
+    const stage = await new Stage().withBrokers(1)
+    await assert.rejects(stage.register(1, 'another'), isCode('DUPLICATE_BROKER'))
+    stage.found.set(1, 'refused')
+    await assert.rejects(stage.register(1, 'another'), isCode('DUPLICATE_BROKER'))
+    stage.found.set(1, 'another')
     assert.equal(await stage.register(1, 'another'), true)
   })
 
