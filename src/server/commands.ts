@@ -73,6 +73,8 @@ export function addServerCommands(program: Command): void {
 
 async function prepareAddress({ host, tlsDir }: Options, setup: NodeSetup): Promise<void> {
   const { claimAddress } = await import('./former-address.ts')
+  const { endCloning } = await import('./offline/cloned-nodes.ts')
+  endCloning(setup.folder)
   await untilResolves(host ?? setup.self.host, setup.log)
   await claimAddress(setup, tlsDir)
 }

@@ -176,6 +176,19 @@ test('registration: the copy of a storage node is refused while its original ans
   await assertUnharmed(cluster)
 })
 
+test('registration: a copy that gives the address of its original does not take over when that one restarts', async () => {
+  await using cluster = await withOrders(1, 1)
+  const original = cluster.storage[0]!
+  const copy = { brokerId: 101, host: 'localhost', port: original.port, incarnationId: crypto.randomUUID() }
+  const register = async () => (await cluster.write('POST', '/brokers', copy)).body.error?.code
+  assert.equal(await register(), 'DUPLICATE_BROKER')
+  await original.end('SIGTERM')
+  assert.equal(await register(), 'DUPLICATE_BROKER')
+  original.start()
+  await cluster.ready()
+  await assertUnharmed(cluster)
+})
+
 test('move: a whole cluster starts at other addresses, and takes nobody for a stranger', async () => {
   await using cluster = await withOrders(3, 3)
   for (const node of cluster.all.toReversed()) await node.end('SIGTERM')
@@ -313,6 +326,15 @@ test('dmq clone: a drill with TLS and logins runs beside its original, and neith
   await inClone('topic', 'delete', 'orders')
   assert.deepEqual(valuesIn(await inOriginal('consume', 'orders')), ['before', 'after'])
   for (const node of cluster.all) assert.deepEqual(node.logged('stranger.refused'), [])
+
+  for (const node of drill.nodes) await node.end('SIGKILL')
+  const next = await clone(drill.home)
+  assert.equal(
+    next.originalClusterId,
+    planned.clusterId,
+    'a snapshot of the clone is cloned anew, under the same name',
+  )
+  assert.notEqual(next.clusterId, planned.clusterId)
 })
 
 test('dmq clone: refuses a running node, folders of two clusters, and a folder of no node', async () => {
@@ -330,5 +352,12 @@ test('dmq clone: refuses a running node, folders of two clusters, and a folder o
     await refusal(join(one.metadata[0]!.folder, 'raft')),
     /is not the data directory of a server or of a node/,
   )
+  assert.match(
+    await refusal(one.home, '--from-voter', '2'),
+    /--from-voter 2 is not a voter .* expected one of 1/,
+  )
   assert.ok(one.all.every(({ folder }) => !existsSync(join(folder, 'clone.json'))))
+
+  assert.equal((await runCommand(['clone', one.home, '--name', 'drill', '--yes'])).code, 0)
+  assert.match(await refusal(one.home, '--from-voter', '2'), /was cloned with --from-voter 1/)
 })

@@ -17,7 +17,7 @@ import { LEARNED_URLS_FILE } from '../../storage-node/learned-urls.ts'
 import { ADDRESS_FILE } from '../former-address.ts'
 import { clusterOfStorageNode } from '../machine/held-records.ts'
 import { MODE_FILE } from '../security/kept-mode.ts'
-import { CLONE_FILE, type CopiedNode, copiedNodesIn } from './cloned-nodes.ts'
+import { CLONE_FILE, type CloneNote, type CopiedNode, copiedNodesIn } from './cloned-nodes.ts'
 import { giveToOwner } from './folder-owner.ts'
 import { forgetBrokers } from './forget-brokers.ts'
 import { recover } from './recover.ts'
@@ -41,9 +41,6 @@ export type Cloned = {
   readonly done: boolean
 }
 
-/** What a data directory notes of its cloning. It is written before anything else changes. */
-type Note = { readonly name: string; readonly originalClusterId: string; readonly isDone: boolean }
-
 const SET_ASIDE = 'before-clone'
 /** The node that holds the lock needs its file, and an empty node must not start in a weaker security mode. */
 const STAYS = [SET_ASIDE, CLONE_FILE, 'lock', 'lock.held', MODE_FILE]
@@ -65,26 +62,40 @@ export async function clone(folders: readonly string[], options: CloneOptions): 
     .map(folder => join(folder, 'metadata-copy'))
   const recovery = { copies, withoutCopies: copies.length === 0, nodeId: null, cloneId: clusterId }
   const change = async (step: Step, work: (folder: string) => Promise<unknown>): Promise<void> => {
-    for (const folder of foldersWith(step)) await noting(folder, { name, originalClusterId }, work)
+    for (const folder of foldersWith(step)) await noting(folder, { name, originalClusterId, fromVoter }, work)
   }
 
-  // It refuses a voter that cannot begin a cluster, while nothing has changed yet.
-  for (const folder of foldersWith('keepsMetadata'))
-    await recover(
+  const plan = (folder: string) =>
+    recover(
       nodeDisk,
       nodeRandom,
       { folder, logStore: options.logStore },
       { ...recovery, copies: [], dryRun: true },
     )
+  // It refuses a voter that cannot begin a cluster, while nothing has changed yet.
+  for (const folder of foldersWith('keepsMetadata')) await plan(folder)
+  for (const folder of foldersWith('startsEmpty')) {
+    // A node that is no voter, or is half emptied, has nothing to say about that.
+    const voters = (await plan(folder).catch(() => null))?.voters
+    if (voters?.includes(fromVoter) === false)
+      throw new FatalError(
+        `--from-voter ${fromVoter} is not a voter of this cluster; expected one of ${voters.join(', ')}`,
+      )
+  }
   if (dryRun) return result
 
   await change('keepsMetadata', folder => recoverAsClone(folder, options.logStore, recovery))
   await change('startsEmpty', folder => whileLocked(folder, async () => setContentsAside(folder)))
   await change('keepsRecords', folder => whileLocked(folder, () => renameCluster(folder, clusterId)))
   // A server would take the names in this file for a sign that it is a copy.
-  for (const folder of folders)
-    if (['metadata', 'storage'].some(node => existsSync(join(folder, node, CLONE_FILE))))
-      rmSync(join(folder, 'services.json'), { force: true })
+  for (const folder of folders) {
+    const services = join(folder, 'services.json')
+    if (
+      existsSync(services) &&
+      ['metadata', 'storage'].some(node => existsSync(join(folder, node, CLONE_FILE)))
+    )
+      renameSync(services, `${services}.${SET_ASIDE}`)
+  }
   return result
 }
 
@@ -120,21 +131,26 @@ async function originalOf(nodes: readonly CopiedNode[], { name, logStore }: Clon
 }
 
 function stepOf({ folder, identity }: CopiedNode, { name, fromVoter }: CloneOptions): Step {
-  if (noteIn(folder, name)?.isDone === true) return 'wasCloned'
+  const note = noteIn(folder, name)
+  if (note !== null && note.fromVoter !== fromVoter && identity?.kind !== 'storage')
+    throw new FatalError(
+      `${folder} was cloned with --from-voter ${note.fromVoter}. Give that again, or begin with fresh copies of the snapshots`,
+    )
+  if (note?.isDone === true) return 'wasCloned'
   if (identity?.kind === 'storage') return 'keepsRecords'
   return identity?.nodeId === fromVoter ? 'keepsMetadata' : 'startsEmpty'
 }
 
 /** Null: the directory was not cloned under this name. */
-function noteIn(folder: string, name: string): Note | null {
+function noteIn(folder: string, name: string): CloneNote | null {
   const path = join(folder, CLONE_FILE)
-  const note = existsSync(path) ? (JSON.parse(nodeDisk.readFile(path).toString()) as Note) : null
+  const note = existsSync(path) ? (JSON.parse(nodeDisk.readFile(path).toString()) as CloneNote) : null
   return note?.name === name ? note : null
 }
 
 async function noting(
   folder: string,
-  note: Omit<Note, 'isDone'>,
+  note: Omit<CloneNote, 'isDone'>,
   work: (folder: string) => Promise<unknown>,
 ): Promise<void> {
   const write = (isDone: boolean): void =>

@@ -1,12 +1,21 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
 import { FatalError } from '../../base/errors.ts'
+import { shellWord } from '../../base/shell-word.ts'
 import { nodeDisk } from '../../io/node-disk.ts'
 import { type Identity, readIdentity } from '../identity.ts'
 import { readLastNodes } from '../machine/last-nodes.ts'
 
 /** The file in which a data directory notes that it was cloned, so that the command can be repeated. */
 export const CLONE_FILE = 'clone.json'
+
+/** What a data directory notes of its cloning, from before anything else changes until its node starts. */
+export type CloneNote = {
+  readonly name: string
+  readonly originalClusterId: string
+  readonly fromVoter: number
+  readonly isDone: boolean
+}
 
 /** `identity` null: its contents were set aside by an earlier run. */
 export type CopiedNode = { readonly folder: string; readonly identity: Identity | null }
@@ -29,6 +38,11 @@ function nodeFoldersIn(folder: string): string[] {
   const inner = readdirSync(folder)
     .filter(name => !name.includes('.'))
     .map(name => join(folder, name))
+    .concat(
+      readLastNodes(folder)
+        ?.nodes.map(node => node.folder)
+        .filter(one => one.startsWith(folder + sep)) ?? [],
+    )
     .filter(isOfNode)
   if (inner.length > 0) return inner
   throw new FatalError(
@@ -46,11 +60,19 @@ function refuseLeftOutDisks(folder: string, found: ReadonlySet<string>): void {
   const ids = [...found].flatMap(one =>
     existsSync(join(one, 'identity.json')) ? readIdentity(nodeDisk, join(one, 'identity.json')).nodeId : [],
   )
-  const missing = readLastNodes(folder)?.nodes.find(
-    node => !ids.includes(node.id) && !node.folder.startsWith(folder + sep),
-  )
+  const missing = readLastNodes(folder)?.nodes.find(node => !ids.includes(node.id))
   if (missing !== undefined)
     throw new FatalError(
       `the server of ${folder} had storage node ${missing.id} on another disk, in ${missing.folder}. Name the copy of that directory too`,
     )
+}
+
+/** Called when a node starts. A later snapshot of its directory is of the clone, and can be cloned in turn. Throws {@link FatalError}. */
+export function endCloning(folder: string): void {
+  const path = join(folder, CLONE_FILE)
+  if (!existsSync(path)) return
+  const { name, isDone } = JSON.parse(nodeDisk.readFile(path).toString()) as CloneNote
+  if (!isDone)
+    throw new FatalError(`${folder}: dmq clone --name ${shellWord(name)} was interrupted. Run it again`)
+  nodeDisk.remove(path)
 }
