@@ -1,5 +1,5 @@
 // Installs the last commit in both ways, locally and globally, into empty folders outside the clone. Then it writes and reads a record
-// with `dmq up`, and with `dmq/testing`.
+// with `dmq up`, and with `dmq/testing`. It also runs the samples of the README in a fresh clone.
 
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
@@ -11,6 +11,7 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { freePorts } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'
+import { tryReadme } from './readme-samples.ts'
 
 const root = dirname(import.meta.dirname)
 const home = mkdtempSync(join(tmpdir(), 'dmq-installs-'))
@@ -62,6 +63,7 @@ const clone = join(home, 'clone')
 await run(home, 'git', 'clone', '--quiet', root, clone)
 // Two commands at once in a fresh clone: one waits for the other's install.
 await Promise.all([run(clone, 'npm', 'pack'), run(clone, 'npm', 'start', '--', '--help')])
+await tryReadme(clone)
 const [packed] = globSync(join(clone, 'dmq-*.tgz'))
 const commit = (await run(root, 'git', 'rev-parse', 'HEAD')).trim()
 
