@@ -37,7 +37,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: So many metadata nodes are silent that the loss of one more stops all writes.
-          runbook: Start the missing metadata nodes; dmq quorum tells which they are. One that is gone for good is replaced with dmq quorum replace.
+          runbook: Start the missing metadata nodes; dmq quorum tells which they are. One that is gone permanently is replaced with dmq quorum replace.
       - alert: DmqTwoVoters
         expr: max(dmq_raft_voters) == 2
         for: 2m
@@ -114,7 +114,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Nodes with the same version of the metadata have different metadata.
-          runbook: Compare dmq_metadata_state_hash of the nodes. A storage node mends itself by a full pull; of a metadata node keep the data directory, then remove it, empty it and add it again.
+          runbook: Compare dmq_metadata_state_hash of the nodes. A storage node fixes itself by a full pull; of a metadata node keep the data directory, then remove it, empty it and add it again.
   - name: dmq-disk
     rules:
       - alert: DmqDiskLow
@@ -195,7 +195,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} brokers are fenced."
-          runbook: dmq broker list names them and says why; start them, or decommission them if they are gone for good.
+          runbook: dmq broker list names them and says why; start them, or decommission them if they are gone permanently.
       - alert: DmqDiskMissing
         expr: max(dmq_brokers_disk_missing) > 0
         for: 1m
@@ -253,7 +253,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Storage node {{ $labels.instance }} has damaged records that no other replica has given back.
-          runbook: Its log names the partitions (records.lost). Start the replicas that are away. dmq topic damage shows what is lost for good.
+          runbook: Its log names the partitions (records.lost). Start the replicas that are away. dmq topic damage shows what is lost permanently.
       - alert: DmqTransactionLost
         expr: dmq_transactions_lost > 0
         for: 15m
@@ -325,7 +325,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The queue {{ $labels.queue }} has {{ $value }} dead jobs.
-          runbook: dmq queue jobs {{ $labels.queue }} --state dead shows why. Mend that, and run dmq queue redrive {{ $labels.queue }}.
+          runbook: dmq queue jobs {{ $labels.queue }} --state dead shows why. Fix that, and run dmq queue redrive {{ $labels.queue }}.
       - alert: DmqQueueLettersUnwritten
         expr: max by (queue) (dmq_queue_jobs{state="dying"}) > 0
         for: 10m

@@ -65,12 +65,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     ],
   },
   {
-    what: 'A batch that cannot be decompressed, or whose compressed records have wrong offset deltas, gets `INVALID_RECORD` with the reason. Uncompressed records with wrong deltas are numbered anew',
+    what: 'A batch that cannot be decompressed, or whose compressed records have wrong offset deltas, gets `INVALID_RECORD` with the reason. Uncompressed records with wrong deltas are numbered again',
     why: 'Kafka fails with `UNKNOWN_SERVER_ERROR`. It stores wrong deltas of uncompressed records, and consumers then see wrong offsets',
     where: [{ when: 'Kafka fails', steps: /^(content of|broken) batches, / }],
   },
   {
-    what: 'Bytes behind a batch that are no batch are refused',
+    what: 'Bytes behind a batch that are not a batch are refused',
     why: 'Kafka drops them without a word',
     where: [{ steps: /^broken batches.*: bytes behind the batch$/ }],
   },
@@ -253,7 +253,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     what: 'To name a topic for dead letters needs WRITE on that topic',
-    why: 'Kafka asks only for ALTER_CONFIGS on the group. That would let its holder write to any topic that takes letters',
+    why: 'Kafka asks only for ALTER_CONFIGS on the group. That would let its holder write to any topic that takes dead letters',
     where: [
       { steps: /^configs of share groups .*topic\.name=(dlq\.)?letters$/, paths: /errorCode$/ },
       { steps: /^configs of share groups .*: as set$/, paths: /\[errors\.deadletterqueue\.topic\.name\]/ },
@@ -261,7 +261,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     needsRights: true,
   },
   {
-    what: 'With rights, a share session gets `UNKNOWN_TOPIC_ID` for a topic that does not exist, and AlterShareGroupOffsets does not tell the id of a topic that it refuses',
+    what: 'With ACLs, a share session gets `UNKNOWN_TOPIC_ID` for a topic that does not exist, and AlterShareGroupOffsets does not tell the id of a topic that it refuses',
     why: 'Kafka fails with `UNKNOWN_SERVER_ERROR` for the whole request, and tells the id',
     where: [
       { when: 'Kafka fails', steps: /Share(Fetch|Acknowledge) \d: an unknown topic$/ },

@@ -134,3 +134,36 @@ test('only broker/ reaches past the face of a partition into its replica, its lo
   for (const file of files.filter(name => roomOf(name) !== 'broker'))
     assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)
 })
+
+/** Words that users of Kafka and BullMQ do not search for, each with the one that they do. */
+const DIALECT: readonly (readonly [RegExp, string])[] = [
+  [/\bmend(s|ed)?\b/i, 'fix, or repair'],
+  [/\banew\b/, 'again'],
+  [/\bso many\b/, 'maximum number of'],
+  [/\bfor good\b/, 'permanently'],
+  [/\bnobody leads\b/i, 'has no leader'],
+  [/\bfree places?\b/, 'concurrency slot'],
+  [/\b(a|its|their|the) letters?\b(?! of the)/i, 'dead letter, or dead-letter queue'],
+  [/(?<!there )\bis no (address|voter|member|JSON|host|list|number|offset)\b/i, 'is not a ...'],
+  [/(?<!set |[`.])\brights\b(?![`=:])/i, 'permissions, or ACLs'],
+  [/\bpartition lacks\b/, 'consumer lag'],
+]
+
+/** Returns the sentences in the strings and the markup of a source file. */
+function sentencesIn(source: string): string[] {
+  const code = source.replaceAll(/\/\*[\s\S]*?\*\/|^\s*\/\/.*|\$\{[^{}]*\}/gm, '')
+  return (code.match(/'[^'\n]*'|`[^`\n]*`|>[^<>{}=[\]]+</g) ?? []).filter(text => /\w \w+ \w/.test(text))
+}
+
+test('what users read has the words of the field', () => {
+  const pages = globSync(['README.md', 'docs/*.md', 'docs/{using,operating,reference}/*.md'], { cwd: root })
+  const found = [...files, ...pages].flatMap(file => {
+    const text = readFileSync(join(root, file), 'utf8')
+    return (file.endsWith('.md') ? text.split('\n') : sentencesIn(text)).flatMap(sentence =>
+      DIALECT.filter(([word]) => word.test(sentence)).map(
+        ([, better]) => `${file}: say "${better}" in ${sentence}`,
+      ),
+    )
+  })
+  assert.deepEqual(found, [])
+})

@@ -12,7 +12,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   [/^$/, 'the file ends too early'],
   [/^(\/[/*]|#)/, 'JSON has no comments'],
   [/^['‘’“”„]/, 'texts stand in plain double quotes'],
-  [/^[\s\u200b]/, 'a blank that is no plain space, as from a web page or a word processor'],
+  [/^[\s\u200b]/, 'a blank that is not a plain space, as from a web page or a word processor'],
 ]
 
 /**

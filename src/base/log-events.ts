@@ -31,13 +31,13 @@ export const LOG_EVENTS = {
     'both',
     'A login has failed. The line has the cause, which the client is not told.',
   ),
-  'audit.refused': event('warn', 'both', 'A caller lacks a right. The line names the rule that has decided.'),
-  'audit.unstored': event('error, info', 'both', 'Events cannot be stored in the audit log, or can again.'),
-  'audit.wouldRefuse': event(
+  'audit.refused': event(
     'warn',
     'both',
-    'The same while rights are only logged: the request was served.',
+    'A caller lacks a permission. The line names the ACL that has decided.',
   ),
+  'audit.unstored': event('error, info', 'both', 'Events cannot be stored in the audit log, or can again.'),
+  'audit.wouldRefuse': event('warn', 'both', 'The same while ACLs are only logged: the request was served.'),
   'certificate.expired': event(
     'error',
     'both',
@@ -267,7 +267,7 @@ export const LOG_EVENTS = {
     'Dead letters cannot be written. Their jobs are kept until they can. Said once a minute at most.',
   ),
   'quorum.changed': event('info', 'metadata', 'The voters or learners of the quorum have changed.'),
-  'quorum.removed': event('warn', 'metadata', 'This node is no member of the quorum any more.'),
+  'quorum.removed': event('warn', 'metadata', 'This node is not a member of the quorum any more.'),
   'quota.changed': event('info', 'metadata', 'A quota of clients has changed.'),
   'records.damaged': event(
     'error',
@@ -326,7 +326,7 @@ export const LOG_EVENTS = {
   'replication.stale': event(
     'warn',
     'storage',
-    'A replica has missed tombstones that its leader has removed, as on an old disk. It is copied anew.',
+    'A replica has missed tombstones that its leader has removed, as on an old disk. It is copied again.',
   ),
   'session.closed': event('debug', 'metadata', 'The session of a broker has ended.'),
   'session.opened': event('debug', 'metadata', 'A broker has opened its session.'),
@@ -354,7 +354,7 @@ export const LOG_EVENTS = {
   'sync.damaged': event(
     'warn',
     'storage',
-    'The copy of the metadata on the disk is damaged, and is fetched anew.',
+    'The copy of the metadata on the disk is damaged, and is fetched again.',
   ),
   'sync.diverged': event(
     'error',

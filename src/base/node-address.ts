@@ -39,7 +39,7 @@ export function hostFault(host: string): string | null {
     return 'stands for every address of a machine: others cannot reach a node there. Name the machine; --host makes a node listen everywhere'
   if (/^[^:]+:\d*$/.test(plain)) return 'has a port, which has a field of its own'
   const url = URL.parse(httpUrl(plain, 1))
-  return url === null || url.pathname !== '/' || url.username !== '' ? 'is no host' : null
+  return url === null || url.pathname !== '/' || url.username !== '' ? 'is not a host' : null
 }
 
 /** The address in a URL such as `http://host:9091`; null: it is not of this form. */

@@ -26,7 +26,7 @@ export function duration(text: string): number {
 /** Adds the name of a group or a transactional id as an argument. {@link typedName} returns it. */
 export function withName(command: Command, argument: string): Command {
   return command
-    .argument(argument, 'after --, if it begins with a dash')
+    .argument(argument, 'the name; put -- before it if it begins with a dash')
     .option('--escaped', 'the name has escapes as in JSON, such as \\n and \\u0000, as lists show it')
 }
 

@@ -7,7 +7,7 @@ export function partitionName(text: string): TopicPartition {
   const match = /^(.+)-(\d{1,9})$/.exec(text.trim())
   if (match === null)
     throw new InvalidArgumentError(
-      `${JSON.stringify(text)} is no partition; topic and number are expected, as orders-3.`,
+      `${JSON.stringify(text)} is not a partition; topic and number are expected, as orders-3.`,
     )
   return { topic: match[1]!, partition: Number(match[2]) }
 }
@@ -20,6 +20,8 @@ export function partitionNames(text: string, before: readonly TopicPartition[] =
 /** `101,102,103` */
 export function brokerList(text: string): number[] {
   if (!/^\s*\d{1,10}(\s*,\s*\d{1,10})*\s*$/.test(text))
-    throw new InvalidArgumentError(`${JSON.stringify(text)} is no list of brokers; 101,102,103 is expected.`)
+    throw new InvalidArgumentError(
+      `${JSON.stringify(text)} is not a list of brokers; 101,102,103 is expected.`,
+    )
   return text.split(',').map(Number)
 }

@@ -21,7 +21,7 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
   },
   TLS_REQUIRED: () =>
     'Run dmq login with --ca-file. On a server, give its certificates instead: --tls-dir /etc/dmq.',
-  WOULD_CUT_OFF: () => 'Mend that and wait a minute, or add --force.',
+  WOULD_CUT_OFF: () => 'Fix that and wait a minute, or add --force.',
   NOT_CONTROLLER: () => 'Can it be reached from here? -b names the nodes to ask.',
 }
 

@@ -34,7 +34,7 @@ export function clusterOptions(command: Command): Command {
   return tlsOptions(command)
     .option(
       '-b, --bootstrap <urls>',
-      'metadata nodes to ask, with commas (DMQ_BOOTSTRAP)',
+      'comma-separated URLs of metadata nodes (DMQ_BOOTSTRAP)',
       process.env.DMQ_BOOTSTRAP || DEFAULT_BOOTSTRAP,
     )
     .option(
@@ -44,7 +44,7 @@ export function clusterOptions(command: Command): Command {
     )
     .option(
       '--timeout <ms>',
-      'how long to try, over a failover as well: 30s, or milliseconds',
+      'how long to retry, also through a failover: 30s, or milliseconds',
       duration,
       10_000,
     )
@@ -55,7 +55,7 @@ export function tlsOptions(command: Command): Command {
   return command
     .option(
       '--ca-file <file>',
-      'use TLS, and trust the issuers in this file (DMQ_CA_FILE)',
+      'use TLS, and trust the CA certificates in this file (DMQ_CA_FILE)',
       process.env.DMQ_CA_FILE || undefined,
     )
     .option(
@@ -149,6 +149,6 @@ export function nodeUrl(text: string): string | null {
 /** Reports a wrong address. The option's own check cannot do it: it never sees the value of DMQ_BOOTSTRAP. */
 function noAddress(command: Command, text: string): never {
   return command.error(
-    `error: -b, --bootstrap (DMQ_BOOTSTRAP): ${JSON.stringify(text)} is no address of a metadata node; http://host:9091 or host:9091 is expected, several with commas.`,
+    `error: -b, --bootstrap (DMQ_BOOTSTRAP): ${JSON.stringify(text)} is not the address of a metadata node; http://host:9091 or host:9091 is expected, several with commas.`,
   )
 }

@@ -275,7 +275,7 @@ function checkConfiguration(entry: Entry): void {
   try {
     configurationOf(entry)
   } catch (error) {
-    throw new MalformedBytes(`entry ${entry.index} is no configuration: ${messageOf(error)}`)
+    throw new MalformedBytes(`entry ${entry.index} is not a configuration: ${messageOf(error)}`)
   }
 }
 

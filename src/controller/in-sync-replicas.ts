@@ -200,7 +200,7 @@ function newerThan(broker: Broker | undefined, metadataVersion: number): string 
   if (broker === undefined || broker.incarnationId === null || broker.brokerEpoch <= metadataVersion)
     return null
   const { brokerId, brokerEpoch } = broker
-  return `broker ${brokerId} registered anew at version ${brokerEpoch}, and the leader has metadata of version ${metadataVersion}; pull it`
+  return `broker ${brokerId} registered again at version ${brokerEpoch}, and the leader has metadata of version ${metadataVersion}; pull it`
 }
 
 function removal({ topicId, id: partition }: Partition, report: IsrReport): Judged {
@@ -220,7 +220,7 @@ function firstChanges(judged: readonly Judged[]): Judged[] {
     if (changed.has(name))
       return refused(
         'INVALID_UPDATE_VERSION',
-        `partition ${name}: another report of this batch changes it; report this one anew`,
+        `partition ${name}: another report of this batch changes it; report this one again`,
       )
 
     changed.add(name)
@@ -238,7 +238,7 @@ function agreesOr(agrees: boolean, { leader, leaderEpoch }: Partition, report: I
 /** Answer to a repeated report when the partition is not yet, or no longer, as reported. The result of the first report holds. */
 const OVERTAKEN = refused(
   'INVALID_UPDATE_VERSION',
-  'this report was taken before, and the partition is not as it says; look again, then report anew',
+  'this report was taken before, and the partition is not as it says; look again, then report again',
 )
 
 function appliedOr(rejection: Rejection | null): IsrReportResult {

@@ -137,9 +137,9 @@ function letterOf(own: Header[], record: KeyAndValue | string | undefined, bytes
   const headers = [...original.filter(one => !isLetterHeader(one)), ...own]
   const whole = { key, value, headers }
   if (contentBytes(whole) <= bytesMax) return whole
-  const why = `with its value of ${value?.length ?? 0} bytes the letter would exceed max.message.bytes`
+  const why = `with its value of ${value?.length ?? 0} bytes the dead letter would exceed max.message.bytes`
   const withoutValue = { key, value: null, headers: [...headers, header('omitted', why)] }
   return contentBytes(withoutValue) <= bytesMax
     ? withoutValue
-    : bare('with its key and headers the letter would exceed max.message.bytes')
+    : bare('with its key and headers the dead letter would exceed max.message.bytes')
 }

@@ -89,7 +89,7 @@ function commandText(command: Command, done: Done): string {
     case 'RebalanceCommand':
       return command.wanted ? 'the load is to be evened out' : 'the load is no longer evened out'
     case 'RaiseLeaderEpochsCommand':
-      return 'leader epochs begin anew: the metadata was recovered'
+      return 'leader epochs restart: the metadata was recovered'
     case 'ThrottleMovesCommand':
       return throttled(command)
     case 'ChangeClusterConfigCommand':

@@ -18,7 +18,7 @@ export function foreignPageFault(
   if (host !== undefined && !own.has(host) && !PROBE.test(url))
     return new DmqError(
       'FORBIDDEN',
-      `${JSON.stringify(host)} in the Host header is no name of this node. Use the one in services.json, or an address, or start the node with --allowed-hosts.`,
+      `${JSON.stringify(host)} in the Host header is not a name of this node. Use the one in services.json, or an address, or start the node with --allowed-hosts.`,
     )
 
   if (SAFE_METHODS.includes(method)) return undefined

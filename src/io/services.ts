@@ -46,7 +46,7 @@ export function readServices(path: string, warn: (text: string) => void = () => 
   }
 
   const places = linesOfJson(text)
-  if ('cause' in places) throw unreadable(`is no JSON (line ${places.line}: ${places.cause})`)
+  if ('cause' in places) throw unreadable(`is not valid JSON (line ${places.line}: ${places.cause})`)
   for (const { line, cause } of places.repeated)
     warn(`${path}: line ${line}: ${cause}, and only the later one counts`)
   try {

@@ -69,7 +69,7 @@ export class SessionNetwork implements SessionDialer {
     }
 
     if (!url.startsWith('http://') || !URL.canParse(url)) {
-      queueMicrotask(() => finish(`${JSON.stringify(url)} is no HTTP address`))
+      queueMicrotask(() => finish(`${JSON.stringify(url)} is not an HTTP address`))
       return { close: finish }
     }
 

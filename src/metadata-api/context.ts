@@ -66,5 +66,5 @@ export function assertVersion(
 ): void {
   if (ifVersion === undefined || ifVersion === image.version) return
   const fact = `the plan is about version ${ifVersion}, and the metadata has version ${image.version}; nothing was done.`
-  throw new DmqError('VERSION_CHANGED', ...remedied(fact, 'Make the plan anew.'))
+  throw new DmqError('VERSION_CHANGED', ...remedied(fact, 'Make the plan again.'))
 }

@@ -116,7 +116,7 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
     'The topic for dead letters. Without one, a record that dies is dropped.',
   'share.assignment.interval.ms': 'No effect: partitions are assigned at once.',
   'share.auto.offset.reset': 'Where the group begins in a partition that it has not read yet.',
-  'share.delivery.count.limit': 'A record dies when so many attempts have failed.',
+  'share.delivery.count.limit': 'The maximum number of delivery attempts of a record.',
   'share.heartbeat.interval.ms': 'The pause between the heartbeats of a member of this share group.',
   'share.isolation.level': 'read_committed: records of open and aborted transactions are not delivered.',
   'share.partition.max.record.locks': 'The most records of a partition that are acquired at a time.',

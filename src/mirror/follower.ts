@@ -185,7 +185,7 @@ export class Follower {
     if (recoveryEpoch !== this.#identity.recoveryEpoch || version <= image.version) return
     throw new MirrorRefusal(
       `it is at version ${version}, and the cluster at ${image.version}: the cluster was put back to an earlier state. Empty the ` +
-        'table mirror_state to have the mirror written anew.',
+        'table mirror_state to have the mirror written again.',
     )
   }
 

@@ -88,7 +88,12 @@ export class Attempt<Value> {
 
   giveBack(): void {
     if (this.#end(GIVE_BACK))
-      this.#abort.abort(new QueueError('WORKER_STOPPED', 'the worker has stopped, and its grace is over'))
+      this.#abort.abort(
+        new QueueError(
+          'WORKER_STOPPED',
+          'the worker has stopped, and its graceful shutdown timeout has passed',
+        ),
+      )
   }
 
   /** Returns false if there is a verdict already. */
@@ -104,11 +109,12 @@ export class Attempt<Value> {
 
 function jsonIn(content: Content): unknown {
   if (content === null) throw new Error('the record has no value; expected JSON')
-  if (typeof content !== 'string') throw new Error('the value is no JSON: it has bytes that are not UTF-8')
+  if (typeof content !== 'string')
+    throw new Error('the value is not valid JSON: it has bytes that are not UTF-8')
   try {
     return JSON.parse(content)
   } catch (error) {
-    throw new Error(`the value is no JSON: ${textOf(error)}`)
+    throw new Error(`the value is not valid JSON: ${textOf(error)}`)
   }
 }
 

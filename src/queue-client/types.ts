@@ -102,7 +102,7 @@ export type Handler<Value> = (job: Job<Value>) => unknown
 export type WorkOptions<Value = unknown> = {
   /** How many handlers run at a time. Default: 1. */
   readonly concurrency?: number | undefined
-  /** An attempt that takes longer has failed, and its place goes to the next job. Default: no limit. */
+  /** An attempt that takes longer has failed, and its slot goes to the next job. Default: no limit. */
   readonly timeoutMs?: number | undefined
   /** How long the jobs of a worker that has died stay locked. One that lives renews its locks. Default: the queue's, 30,000. */
   readonly lockMs?: number | undefined

@@ -81,7 +81,7 @@ export function readHead(
 ): { head: Buffer; checksum: number; firstPiece: number } {
   const fixed = readExactly(file, path, 0, FIXED_BYTES)
   const reader = new ByteReader(fixed)
-  if (!Buffer.from(reader.bytes(MAGIC.length)).equals(MAGIC)) throw damaged(path, 'it is no snapshot')
+  if (!Buffer.from(reader.bytes(MAGIC.length)).equals(MAGIC)) throw damaged(path, 'it is not a snapshot')
   const version = reader.u32()
   if (version !== SNAPSHOT_FORMAT) {
     const text = `${path}: snapshot format ${version}, this release reads format ${SNAPSHOT_FORMAT}`

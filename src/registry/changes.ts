@@ -29,7 +29,7 @@ export function deleteVersion(
   if (stored.deleted && !permanent)
     throw new DmqError(
       'SCHEMA_VERSION_SOFT_DELETED',
-      `version ${version} of ${quoted(subject)} is soft-deleted; permanent=true deletes it for good`,
+      `version ${version} of ${quoted(subject)} is soft-deleted; permanent=true deletes it permanently`,
     )
   if (!stored.deleted && permanent)
     throw new DmqError(
@@ -49,7 +49,7 @@ export function deleteSubject({ subjects }: State, { subject, permanent }: Delet
   if (live.length === 0 && !permanent)
     throw new DmqError(
       'SUBJECT_SOFT_DELETED',
-      `subject ${quoted(subject)} is soft-deleted; permanent=true deletes it for good`,
+      `subject ${quoted(subject)} is soft-deleted; permanent=true deletes it permanently`,
     )
   if (live.length > 0 && permanent)
     throw new DmqError('SUBJECT_NOT_SOFT_DELETED', `subject ${quoted(subject)} must be soft-deleted first`)

@@ -56,7 +56,7 @@ export class LeaderLog {
     if (confirms) await this.#confirm()
     else if (wanted === this.led().held.highWatermark) await this.#more(waitMs)
     const { topic, held } = this.led()
-    if (topic.id !== topicId) throw unavailable(`${SCHEMAS_TOPIC} was created anew`)
+    if (topic.id !== topicId) throw unavailable(`${SCHEMAS_TOPIC} was created again`)
     const { highWatermark: end, deleteHorizon } = held
     const offset = Math.max(wanted, held.start)
     if (offset >= end) return { records: [], next: end, end, deleteHorizon }

@@ -19,7 +19,7 @@ export function roleWarnings(table: SecurityTable, roles: Iterable<string>): str
     .filter(role => !isDefinedRole(table, role))
     .map(
       role =>
-        `the role ${role} is not built in (${[...BUILT_IN_ROLES.keys()].join(', ')}) and has no ACLs, so it gives no rights. dmq role create makes a role`,
+        `the role ${role} is not built in (${[...BUILT_IN_ROLES.keys()].join(', ')}) and has no ACLs, so it gives no permissions. dmq role create makes a role`,
     )
 }
 

@@ -161,7 +161,7 @@ export class Authenticator {
 
   byIssuer(origin: Origin, mechanism: string, { name, roles, expiresAt }: Vouched): Caller {
     if (userNameFault(name) !== null)
-      throw new LoginRefused('the subject of its token is no legal name of a user')
+      throw new LoginRefused('the subject of its token is not a legal name of a user')
     return this.#admitted({ ...userAt(origin, name, mechanism), roles, expiresAt, vouchedBy: 'issuer' })
   }
 

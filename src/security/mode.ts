@@ -23,5 +23,5 @@ export function settingsOf({ tls, login, rights }: Settings): Settings {
 }
 
 export function modeText({ tls, login, rights }: Settings): string {
-  return `TLS is ${tls}, login is ${login}, rights are ${rights}`
+  return `TLS is ${tls}, login is ${login}, ACLs are ${rights}`
 }

@@ -110,7 +110,7 @@ function recovery(program: Command): void {
     .command('recover')
     .argument('<folder>', 'the data directory of the voter', withHome)
     .description(
-      'make a stopped voter, whose majority is lost for good, a cluster of its own; tells first what that means',
+      'restart the quorum from one stopped voter, after its majority is lost permanently; previews the effect first',
     )
     .addOption(logStoreOption())
     .option('--copy <file>', 'metadata-copy of a storage node; may be given several times', several, [])

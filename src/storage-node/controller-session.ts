@@ -58,7 +58,7 @@ export class ControllerSession {
   follow(url: string, hello: Hello): void {
     const now = this.#dialled
     if (now?.url === url && now.hello.brokerEpoch === hello.brokerEpoch) return
-    if (now !== null) this.close('this storage node follows another controller, or registered anew')
+    if (now !== null) this.close('this storage node follows another controller, or registered again')
     if (this.#parts.clock.monotonic() >= this.#retryAt) this.#dial(url, hello)
   }
 

@@ -36,7 +36,7 @@ export async function finish(copy: Copy): Promise<void> {
     found = await settle(copy)
   }
   if (textOf(found) !== '')
-    throw new FatalError(`no topic is opened: ${textOf(found)}. Mend that, and run this again`)
+    throw new FatalError(`no topic is opened: ${textOf(found)}. Fix that, and run this again`)
   if (!target.isCluster) return
 
   await inParallel(copy.topics, TOPICS_AT_ONCE, ({ topic }) =>

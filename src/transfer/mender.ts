@@ -46,7 +46,7 @@ export class Mender {
     for (const copy of copies.filter(({ isWhole, needsLook }) => isWhole || needsLook)) {
       const place = placeAtTarget(copy)
       if (this.#unmended.has(nameOf(place)) || !repair.isDamaged(place)) continue
-      const subject = { key: `${copy.topic} ${copy.partition} mend`, text: `${nameOf(copy)} is not mended` }
+      const subject = { key: `${copy.topic} ${copy.partition} mend`, text: `${nameOf(copy)} is not fixed` }
       const left = await this.#outages.attempt(subject, () =>
         repair.mend(place, range => this.#refetch(copy, range)),
       )

@@ -178,7 +178,7 @@ export class PartitionCopy implements CopiedPlace {
 
   diverged(from: number): void {
     this.stop(
-      `the source has lost or replaced records that are in the copy, from offset ${from} or earlier. The copy stays; copy the topic anew under another name`,
+      `the source has lost or replaced records that are in the copy, from offset ${from} or earlier. The copy stays; copy the topic again under another name`,
     )
   }
 
@@ -324,7 +324,7 @@ export class PartitionCopy implements CopiedPlace {
     if (found !== null && found.digest !== check.digest) this.diverged(check.offset)
     if (found !== null && timeOf(first) > (this.#rules.until ?? Number.POSITIVE_INFINITY))
       this.stop(
-        'the copy has later records than --until allows. Copy it anew, under another name with --rename',
+        'the copy has later records than --until allows. Copy it again, under another name with --rename',
       )
     return this.fault === null
   }

@@ -244,7 +244,7 @@ function conflictOf(
   if (before?.origin === null && into === SCHEMAS_TOPIC)
     return `the target has a schema registry with ids of its own, and the records of the source need theirs. Copy into a cluster without ${into}, or import the schemas in the mode IMPORT. After a --finish, this is as it should be`
   if (before?.origin === null)
-    return `the target has a topic ${into} that is no copy, or has been promoted, as by an earlier --finish. --rename gives it another name. After a --finish that was cut off, dmq topic promote opens the rest`
+    return `the target has a topic ${into} that is not a copy, or has been promoted, as by an earlier --finish. --rename gives it another name. After a --finish that was cut off, dmq topic promote opens the rest`
   if ((before?.origin ?? known?.topic.origin ?? origin) !== origin)
     return `${into} at the target is the copy of another topic, or of one that was deleted. It stays; --rename gives this one another name`
   const wasThere = known?.partitions.some(({ end }) => end !== null) === true

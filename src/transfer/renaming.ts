@@ -29,7 +29,7 @@ export function renamedTopicConfig(renamed: Renamed, name: string, given: Config
   return {
     config,
     notes: [
-      `it is no schedule at the target, or it would write to ${target}. Rename that too, or set ${SCHEDULE_TARGET} later`,
+      `it is not a schedule at the target, or it would write to ${target}. Rename that too, or set ${SCHEDULE_TARGET} later`,
     ],
   }
 }

@@ -173,7 +173,7 @@ export class ScheduleCopy {
 }
 
 function anew({ into }: PartitionCopy): string {
-  return `To copy it anew, run at the target: dmq topic delete ${into}. Then run this again`
+  return `To copy it again, run at the target: dmq topic delete ${into}. Then run this again`
 }
 
 function isSchedule({ facts }: PlannedTopic): boolean {

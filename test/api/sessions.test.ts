@@ -151,7 +151,7 @@ test('an address where nobody listens is told as refused; one that is none, and 
   })
   assert.equal((await dial('http://localhost:1').closed).refused, true)
   for (const address of ['nowhere', 'https://localhost:1', 'http://'])
-    assert.match((await dial(address).closed).reason, /is no HTTP address/)
+    assert.match((await dial(address).closed).reason, /is not an HTTP address/)
 })
 
 test('what does not fit into a frame is not sent, be it a request or an answer', async t => {
@@ -221,7 +221,7 @@ const MALFORMED: readonly [string, Buffer, RegExp][] = [
   ['an empty frame', frame(Buffer.alloc(0)), /malformed/],
   ['a request without an id', frame(Buffer.from([1, 0])), /malformed/],
   ['a name longer than the frame', frame(Buffer.from([1, 0, 0, 0, 0, 200, 65])), /malformed/],
-  ['a body that is no JSON', frame(Buffer.from([1, 0, 0, 0, 0, 1, 65, 123])), /malformed/],
+  ['a body that is not valid JSON', frame(Buffer.from([1, 0, 0, 0, 0, 1, 65, 123])), /malformed/],
   ['an answer without a status', frame(Buffer.from([2, 0, 0, 0, 0])), /malformed/],
   [
     'a frame over the limit',

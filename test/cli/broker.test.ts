@@ -159,7 +159,7 @@ test('with --json every error is one line of JSON, in the shape of REST, and the
     [['topic', 'create', 'x', '-p', 'many'], 2, 'USAGE', /argument 'many' is invalid/],
     [['topic', 'alter', 'x'], 2, 'USAGE', /^nothing to change/],
     [['topics'], 2, 'USAGE', /^unknown command 'topics'/],
-    [['quorum', 'add', '4', '--url', 'junk'], 2, 'USAGE', /"junk" is no address/],
+    [['quorum', 'add', '4', '--url', 'junk'], 2, 'USAGE', /"junk" is not a valid address/],
   ]
   for (const [args, expected, code, message] of cases) {
     const result = await run(...args, '--json')

@@ -90,8 +90,11 @@ test('an address may be host and port; what is none, or no number there is, is r
   const { port } = new URL(cluster.metadata[0]!.url)
   assert.equal((await run('topic', 'list', '-b', `localhost:${port}`)).code, 0)
   const cases: [string[], RegExp][] = [
-    [['topic', 'list', '-b', 'nonsense'], /"nonsense" is no address of a metadata node; http:\/\/host:9091/],
-    [['topic', 'list', '-b', 'localhost:9091,ftp://x'], /"ftp:\/\/x" is no address/],
+    [
+      ['topic', 'list', '-b', 'nonsense'],
+      /"nonsense" is not the address of a metadata node; http:\/\/host:9091/,
+    ],
+    [['topic', 'list', '-b', 'localhost:9091,ftp://x'], /"ftp:\/\/x" is not a valid address/],
     [['history', '-n', '0'], /1 to 1000 is expected/],
     [['history', '-n', '5000'], /1 to 1000 is expected/],
     [['history', '--from', '5', '--to', '3'], /--from 5 is after --to 3/],
@@ -142,7 +145,7 @@ test('a feature that is not known is answered with those that are', async () => 
 test('a change of members that names nobody is refused before anything is done', async () => {
   const nowhere = ['--url', 'http://localhost:1', '--timeout', '400']
   const replaced = await run('quorum', 'replace', '9', '4', ...nowhere)
-  assert.match(replaced.err, /node 9 is no voter; the voters are 1, 2, 3\n/)
+  assert.match(replaced.err, /node 9 is not a voter; the voters are 1, 2, 3\n/)
   assert.match((await run('quorum', 'remove', '9')).err, /node 9 is no member .* the voters are 1, 2, 3\n/)
   assert.match((await run('quorum', 'add', '4', ...nowhere)).err, /no answer from .*tried for 400 ms/)
 })

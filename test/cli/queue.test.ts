@@ -93,7 +93,7 @@ describe('dmq queue', () => {
     await queue('create', 'lines')
     const send = (input: string) => run(input, 'queue', 'send', 'lines')
     assert.equal((await send('\ufeff{"n":1}\r\n  \r\n{"n":2}\r\n\r\n')).out, '2 jobs sent to lines\n')
-    assert.match((await send('[\n  {"n":1}\n]\n')).err, /line 1: it is no JSON.*0 records written/)
+    assert.match((await send('[\n  {"n":1}\n]\n')).err, /line 1: it is not valid JSON.*0 records written/)
   })
 
   test('times and ids that cannot be meant are refused with their cause', async () => {

@@ -86,7 +86,7 @@ async function machines(t: TestContext) {
 }
 
 test(
-  'one server grows to three, and mends a lost volume, its return, and a lost majority',
+  'one server grows to three, and fixes a lost volume, its return, and a lost majority',
   onLinux,
   async t => {
     const { start, stop, run, inSync, says, voters, diskOf, folder, server, unreadyFor, probe, url } =

@@ -135,7 +135,7 @@ describe('in a cluster of three and three, whose sessions last a minute', () => 
     const { brokerEpoch } = await brokerAt(cluster, 101)
     await node.end('SIGKILL')
     node.start()
-    await until('it is registered anew, and ONLINE', async () => {
+    await until('it is registered again, and ONLINE', async () => {
       const broker = await brokerAt(cluster, 101)
       return broker.brokerEpoch > brokerEpoch && broker.status === 'ONLINE'
     })

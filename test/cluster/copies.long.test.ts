@@ -332,7 +332,7 @@ test('dmq clone: a drill with TLS and logins runs beside its original, and neith
   assert.equal(
     next.originalClusterId,
     planned.clusterId,
-    'a snapshot of the clone is cloned anew, under the same name',
+    'a snapshot of the clone is cloned again, under the same name',
   )
   assert.notEqual(next.clusterId, planned.clusterId)
 })

@@ -97,7 +97,7 @@ describe('unmodified clients in a secure cluster', () => {
   }
 
   test(
-    'kafka-configs makes a user with a quota, and kafka-acls gives, lists and takes its rights',
+    'kafka-configs makes a user with a quota, and kafka-acls gives, lists and takes its permissions',
     unlessInstalled(APACHE_KAFKA),
     async () => {
       const tool = (name: string, args: string) =>

@@ -64,7 +64,7 @@ describe('the console of a secure cluster', unlessInstalled(CHROMIUM), () => {
       ),
     )
     await visit.logIn(viewer)
-    await visit.sees(/You lack the right to read these records/)
+    await visit.sees(/You lack the permission to read these records/)
     const pages = {
       'topics/salaries/partitions': /Last write/,
       'topics/salaries/settings': /retention/,
@@ -110,7 +110,7 @@ describe('the console of a secure cluster', unlessInstalled(CHROMIUM), () => {
 
     await using other = await open('audit')
     await other.logIn(viewer)
-    await other.sees(/You lack the right to read the audit log/)
+    await other.sees(/You lack the permission to read the audit log/)
   })
 
   test('an administrator makes a user, who sees what its rights allow, as they come and go', async () => {

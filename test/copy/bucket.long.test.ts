@@ -145,7 +145,7 @@ describe('dmq copy with a bucket', unlessInstalled(SEAWEEDFS), () => {
   test('a wrong bucket, key or endpoint is named, with what to do', async () => {
     const verify = (place: string, env = {}) => refusedCopy(`--from ${place} --verify`, env)
     assert.match(await verify('s3://no-such-bucket/prod'), /NoSuchBucket.*Create the bucket first/)
-    assert.match(await verify('s3://backups/nothing'), /s3:\/\/backups\/nothing is no backup/)
+    assert.match(await verify('s3://backups/nothing'), /s3:\/\/backups\/nothing is not a backup/)
     assert.match(
       await verify(PLACE, { AWS_SECRET_ACCESS_KEY: 'wrong' }),
       /SignatureDoesNotMatch.*AWS_SECRET_ACCESS_KEY/,

@@ -94,7 +94,7 @@ test('a cluster is deleted and comes back from its backup, with its groups; also
     '-1',
   )
 
-  assert.match(await refusedCopy(restore), /has a topic \w+ that is no copy/)
+  assert.match(await refusedCopy(restore), /has a topic \w+ that is not a copy/)
   await copy(`${restore} --topic orders --rename orders=then --until ${new Date(time).toISOString()}`)
   assert.deepEqual(
     [await contentOf(target, 'then'), (await contentOf(target, 'orders')).length],

@@ -24,7 +24,10 @@ describe('a backup of scheduled jobs', () => {
 
     const restore = `--from ${backup} --to ${cluster.url} --finish --topic bills.scheduled`
     await copy(`${restore} --topic bills --rename bills=then --rename bills.scheduled=then.scheduled`)
-    assert.match(await copy(`${restore} --rename bills.scheduled=alone`), /it is no schedule at the target/)
+    assert.match(
+      await copy(`${restore} --rename bills.scheduled=alone`),
+      /it is not a schedule at the target/,
+    )
     await cluster.nodes.ages.advance(25 * HOUR_MS, () => {})
     for (const name of ['bills', 'then'])
       await until(`no job waits for ${name}`, async () => (await queues.describe(name)).schedule?.count === 0)

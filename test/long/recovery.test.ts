@@ -37,7 +37,7 @@ test('two of three voters are lost for good: the third is made a cluster of its 
   assert.deepEqual([done.nodeId, done.done], [1, true])
   // The epoch is in seconds since 1970: greater than that of any recovery before, even one that a backup does not
   // contain.
-  assert.ok(done.recoveryEpoch >= began, `${done.recoveryEpoch} is no time after ${began}`)
+  assert.ok(done.recoveryEpoch >= began, `${done.recoveryEpoch} is not a time after ${began}`)
 
   one!.start()
   assert.equal(

@@ -55,7 +55,7 @@ test('work: a second queue on a topic gets every job too, also the scheduled one
   assert.deepEqual(await statesOf(topic), ['now available 0', 'later available 0'])
 })
 
-test('work: takes only as many jobs as it has free places', async () => {
+test('work: takes only as many jobs as it has free concurrency slots', async () => {
   const queue = scene.connect().queue<number>(await scene.newQueue())
   await queue.sendMany([0, 1, 2, 3, 4].map(value => ({ value })))
   const ends: (() => void)[] = []
@@ -128,11 +128,11 @@ test('work: a value that is no JSON, or that parse refuses, is rejected with the
   const reasons = (await cluster.deadLetters(queue.name)).map(({ reason }) => reason).join('\n')
   assert.match(
     reasons,
-    /^the value is no JSON: .*\n.*not UTF-8\nthe record has no value.*\nexpected a number$/,
+    /^the value is not valid JSON: .*\n.*not UTF-8\nthe record has no value.*\nexpected a number$/,
   )
 })
 
-test('work: a handler that never returns is released at the timeout, and its place goes to the next job', async () => {
+test('work: a handler that never returns is released at the timeout, and its slot goes to the next job', async () => {
   const queue = scene.connect().queue<string>(await scene.newQueue({ attempts: 1 }))
   await queue.sendMany([{ value: 'hangs' }, { value: 'next' }])
   const signals: AbortSignal[] = []

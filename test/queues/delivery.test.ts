@@ -103,9 +103,9 @@ describe('jobs over HTTP', () => {
         'strict/acknowledge',
         { accept: [b, a!.replace('.0.0.', '.0.1.')] },
         400,
-        /is no receipt of the queue "strict"/,
+        /is not a receipt of the queue "strict"/,
       ],
-      ['other/acknowledge', { accept: [a] }, 400, /is no receipt of the queue "other"/],
+      ['other/acknowledge', { accept: [a] }, 400, /is not a receipt of the queue "other"/],
       ['strict/acknowledge', { accept: [a], reject: [{ receipt: a }] }, 400, /two outcomes/],
       ['strict/acknowledge', { accept: Array(1_001).fill(a) }, 400, /1000/],
       [

@@ -46,6 +46,8 @@ describe('what Apache Kafka has answered to the written cases', () => {
 
 test('the page on compatibility has every difference that the referee lets pass', () => {
   const page = readFileSync(join(root, 'docs/reference/kafka-compatibility.md'), 'utf8')
-  const table = /\| DMQ \| why \|\n\|---\|---\|\n((\|.*\n)+)/.exec(page)![1]
-  assert.equal(table, KNOWN_DIFFERENCES.map(({ what, why }) => `| ${what} | ${why} |\n`).join(''))
+  const rows = [...page.matchAll(/\| DMQ \| why \|\n\|---\|---\|\n((?:\|.*\n)+)/g)].flatMap(([, table]) =>
+    table!.trimEnd().split('\n'),
+  )
+  assert.deepEqual(rows.sort(), KNOWN_DIFFERENCES.map(({ what, why }) => `| ${what} | ${why} |`).sort())
 })

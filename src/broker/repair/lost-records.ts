@@ -151,7 +151,7 @@ async function drain(batches: AsyncIterable<Buffer>): Promise<void> {
 }
 
 function awayText(brokerId: number): string {
-  return `broker ${brokerId} may have them, and is away. Start it. If it is gone for good: dmq broker remove ${brokerId} --force`
+  return `broker ${brokerId} may have them, and is away. Start it. If it is gone permanently: dmq broker remove ${brokerId} --force`
 }
 
 function undecided({ message }: DamagedRecords): DmqError {
@@ -164,6 +164,6 @@ function undecided({ message }: DamagedRecords): DmqError {
 function notRewritten(): DmqError {
   return new DmqError(
     'RECORDS_UNREADABLE',
-    'a damaged segment could not be written anew: the disk has no room for it, or a compaction or a repair is under way. Try again',
+    'a damaged segment could not be written again: the disk has no room for it, or a compaction or a repair is under way. Try again',
   )
 }

@@ -185,7 +185,7 @@ export class ReplicaFetcher implements Fetcher {
     const session = this.#session
     if (session === null) return this.#dial()
     if (this.#dialled!.hello.brokerEpoch !== this.#parts.hello().brokerEpoch)
-      return this.#dialled!.close('this storage node registered anew')
+      return this.#dialled!.close('this storage node registered again')
     const named = this.#take()
     if (named.length === 0 && (this.#asked > 0 || this.#settling.size > 0)) return
     if (this.isIdle) return
@@ -302,7 +302,7 @@ export class ReplicaFetcher implements Fetcher {
     if (isDamaged)
       return this.#askAgain(
         followed,
-        'this replica has missed deletions and must be copied anew, which waits until the damaged records of the leader are repaired or given up',
+        'this replica has missed deletions and must be copied again, which waits until the damaged records of the leader are repaired or given up',
       )
     this.#parts.events.copiedAnew({ topicId: held.topicId, partition: held.id, end: held.end, deleteHorizon })
     // Not at its start: a transaction may be open from before that.

@@ -10,13 +10,13 @@ import { aclsOf, aclsText, principalOf, ruleOptions } from '../security/rule-opt
 import { inSession } from '../session.ts'
 
 export function acl(program: Command): void {
-  const group = program.command('acl').description('say who may do what')
+  const group = program.command('acl').description('manage ACLs: who may do what')
 
   adminOptions(group.command('list'))
     .alias('ls')
     .argument('[principal]', 'a user, or Role:NAME', principalOf)
-    .option('--topic <topic>', 'only the rules that apply to this topic')
-    .option('--group <group>', 'only the rules that apply to this group')
+    .option('--topic <topic>', 'only the ACLs that apply to this topic')
+    .option('--group <group>', 'only the ACLs that apply to this group')
     .description('list ACLs')
     .addHelpText('after', '\nExamples:\n  dmq acl list billing\n  dmq acl list --topic orders')
     .action(
@@ -48,7 +48,7 @@ export function acl(program: Command): void {
 
   ruleOptions(adminOptions(group.command('remove')))
     .argument('<principal>', 'as it was added', principalOf)
-    .option('--all', 'all rules of the principal')
+    .option('--all', 'all ACLs of the principal')
     .description(
       'remove ACLs, named as they were added; its own groups and transactional ids stay unless they are named',
     )
@@ -65,7 +65,7 @@ export function acl(program: Command): void {
         if (acls.length === 0)
           throw new RequestFailed(
             'NOT_FOUND',
-            `there is no such rule; dmq acl list ${shellWord(principal)} shows those that are`,
+            `there is no such ACL; dmq acl list ${shellWord(principal)} shows those that are`,
           )
         print(acls, () => `Removed:\n${aclsText(acls)}`)
       })

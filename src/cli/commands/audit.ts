@@ -44,7 +44,7 @@ export function audit(program: Command): void {
     .addOption(new Option('--type <type>', 'of this type').choices(AUDIT_TYPES))
     .option('--contains <text>', 'with this text anywhere')
     .option('--since <when>', 'an age such as 2d, or a time as 2026-12-24T18:00:00Z', startOf)
-    .option('-n, --limit <n>', 'only the newest so many', wholeNumber, 1_000)
+    .option('-n, --limit <n>', 'maximum number of the newest events', wholeNumber, 1_000)
     .option('-f, --follow', 'print events as they come, until Ctrl-C')
     .addHelpText('after', EXAMPLES)
     .action((_flags: object, command: Command) => {

@@ -28,7 +28,7 @@ export function brokerDrain(group: Command): void {
       name: 'drain',
       begin: routes.drain,
       show: routes.describeDrain,
-      what: 'take leaderships and new replicas away from a broker, before work on it',
+      what: 'move partition leadership off a broker and give it no new replicas, before maintenance',
     },
     {
       name: 'decommission',
@@ -41,8 +41,8 @@ export function brokerDrain(group: Command): void {
     clusterOptions(group.command(name))
       .argument('<id>', 'broker id', wholeNumber)
       .description(what)
-      .option('--wait', 'wait until it is done, showing how far it is')
-      .option('--status', 'change nothing: show how far it is')
+      .option('--wait', 'wait until it is done, and show its progress')
+      .option('--status', 'only show its progress')
       .addHelpText('after', `\nExamples:\n  dmq broker ${name} 102 --wait\n  dmq broker ${name} 102 --status`)
       .action(
         async (
@@ -84,7 +84,7 @@ export function brokerDrain(group: Command): void {
 
   clusterOptions(group.command('remove'))
     .argument('<id>', 'broker id', wholeNumber)
-    .description('remove a broker for good')
+    .description('remove a broker permanently')
     .option('--force', 'give up the replicas it holds; only while it is OFFLINE')
     .addHelpText('after', '\nExamples:\n  dmq broker remove 102\n  dmq broker remove 102 --force')
     .action(async (id: number, { force }: { force?: boolean }, command: Command) => {

@@ -13,7 +13,7 @@ type Changes = Record<string, string | null>
 export function config(program: Command): void {
   const group = program
     .command('config')
-    .description('show and change what holds for all storage nodes, for one, or for a consumer group')
+    .description('show and change dynamic configs: cluster-wide, of one broker, or of a group')
 
   withOwner(group.command('list'))
     .alias('ls')
@@ -27,7 +27,7 @@ export function config(program: Command): void {
 
   withOwner(group.command('set'))
     .argument('<configs...>', "such as log.retention.ms=1d, by Kafka's names for brokers", entry)
-    .description('set configs, which count at once. Topics that have a config of their own keep it')
+    .description('set configs, which take effect at once. Topics that have a config of their own keep it')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq config set log.retention.ms=1d\n  dmq config set num.partitions=6 group.min.session.timeout.ms=1000',
@@ -36,7 +36,7 @@ export function config(program: Command): void {
 
   withOwner(group.command('remove'))
     .argument('<names...>', 'such as log.retention.ms', name)
-    .description('let configs have their defaults again')
+    .description('reset configs to their defaults')
     .addHelpText('after', '\nExample:\n  dmq config remove log.retention.ms')
     .action(change)
 }

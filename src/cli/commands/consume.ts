@@ -32,11 +32,11 @@ export function consume(program: Command): void {
       '--from <place>',
       'earliest, latest, an offset, -10 for the ten newest, or a time as 2026-12-24T18:00:00Z or in epoch milliseconds (default: earliest; with --follow: latest)',
     )
-    .option('-p, --partition <n>', 'this one alone', wholeNumber)
-    .option('-n, --limit <n>', 'end after so many', wholeNumber)
+    .option('-p, --partition <n>', 'only this partition', wholeNumber)
+    .option('-n, --limit <n>', 'maximum number of records', wholeNumber)
     .option('--contains <text>', 'only records with this text in key, value or a header')
     .option('--where <comparisons>', 'only records whose value is JSON and matches; see below')
-    .option('-f, --follow', 'go on with what comes, until Ctrl-C')
+    .option('-f, --follow', 'keep printing new records, until Ctrl-C')
     .addOption(
       new Option(
         '--newest-first',
@@ -44,7 +44,7 @@ export function consume(program: Command): void {
       ).conflicts(['from', 'follow']),
     )
     .option('--decode', 'show keys and values that have a schema as JSON; --contains and --where search that')
-    .option('--values', 'print values alone, one in each line')
+    .option('--values', 'print only values, one per line')
     .addHelpText('after', EXPLANATION)
     .action(async (topic: string, options: ConsumeOptions, command: Command) => {
       const { json = false, values = false } = command.optsWithGlobals<ConsumeOptions>()

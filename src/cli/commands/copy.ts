@@ -99,7 +99,9 @@ export function copy(program: Command): void {
     .addOption(
       new Option('--dry-run', 'say what would be copied, and what cannot be').conflicts(['follow', 'finish']),
     )
-    .addOption(new Option('--follow', 'go on with what comes, until Ctrl-C').conflicts(['finish', 'until']))
+    .addOption(
+      new Option('--follow', 'keep printing new records, until Ctrl-C').conflicts(['finish', 'until']),
+    )
     .option('--finish', 'copy the rest, check that nothing is left, and open the topics')
     .addOption(new Option('--verify', 'read a backup through, and copy nothing').conflicts('to'))
     .option(
@@ -108,12 +110,12 @@ export function copy(program: Command): void {
       ageIn,
     )
     .option('--keep-while-at-source', 'with --keep: delete no records that the source still has')
-    .option('--skip-damaged', 'go on without the damaged records of a backup, and name their offsets')
-    .option('--skip-lost', 'go on, though the source has deleted records before they were copied')
-    .option('--accept-retention', "go on, though the target's retention will delete records")
-    .option('--bytes-per-second <n>', 'at most so many, such as 50MB', rateIn)
+    .option('--skip-damaged', 'skip the damaged records of a backup, and print their offsets')
+    .option('--skip-lost', 'continue although the source has deleted records before they were copied')
+    .option('--accept-retention', "continue although the target's retention will delete records")
+    .option('--bytes-per-second <n>', 'maximum rate, such as 50MB', rateIn)
     .option('--metrics <host:port>', 'with --follow: serve /metrics there', addressIn)
-    .option('--timeout <ms>', 'how long to try when nothing moves', duration, 30_000)
+    .option('--timeout <ms>', 'how long to retry without progress', duration, 30_000)
     .option('--json', 'print JSON')
     .addHelpText('after', EXAMPLES)
     .action(async (flags: CopyFlags, command: Command) => {

@@ -16,7 +16,7 @@ export function explain(program: Command): void {
   const group = program
     .command('explain')
     .description(
-      'say what is wrong with the cluster, a partition, a broker, a consumer group, a queue or the rights of a user, and why',
+      'say what is wrong with the cluster, a partition, a broker, a consumer group, a queue or the permissions of a user, and why',
     )
 
   clusterOptions(group.command('cluster', { isDefault: true }))
@@ -44,7 +44,7 @@ export function explain(program: Command): void {
 
   clusterOptions(group.command('partition'))
     .argument('<partition>', 'such as orders-3', partitionName)
-    .description('why a partition has no leader, is short of replicas, or is being moved')
+    .description('why a partition has no leader, is under-replicated, or is being reassigned')
     .addHelpText('after', '\nExample:\n  dmq explain partition orders-3')
     .action(async ({ topic, partition }: TopicPartition, _options: object, command: Command) => {
       await inSession(command, async session => {
@@ -57,7 +57,7 @@ export function explain(program: Command): void {
 
   clusterOptions(group.command('broker'))
     .argument('<id>', 'broker id', wholeNumber)
-    .description('why a broker is away, not drained, or not in sync')
+    .description('why a broker is offline, not drained, or not in sync')
     .addHelpText('after', '\nExample:\n  dmq explain broker 102')
     .action(async (id: number, _options: object, command: Command) => {
       await inSession(command, async session => {
@@ -69,7 +69,7 @@ export function explain(program: Command): void {
     })
 
   withName(clusterOptions(group.command('group')), '<group>')
-    .description('why a consumer group or a queue stands still, or lags behind')
+    .description('why a consumer group or a queue is stuck or lagging')
     .addHelpText('after', '\nExample:\n  dmq explain group billing')
     .action(async (_name: string, _options: object, command: Command) => {
       const groupId = typedName(command)
@@ -79,7 +79,7 @@ export function explain(program: Command): void {
     })
 
   clusterOptions(group.command('access <user>'))
-    .description('what a user may do, which rule decides that, and what would allow it')
+    .description('what a user may do, which ACL decides that, and what would allow it')
     .option('--topic <topic>', 'with this topic')
     .option('--group <group>', 'with this consumer group')
     .option('--transactional-id <id>', 'with this transactional id')

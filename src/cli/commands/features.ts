@@ -10,7 +10,7 @@ import { table } from '../table.ts'
 type Features = Static<typeof FeaturesSchema>
 
 export function features(program: Command): void {
-  const group = program.command('features').description('what the nodes of the cluster do alike, as levels')
+  const group = program.command('features').description('show and upgrade feature levels (metadata.version)')
 
   clusterOptions(group.command('list'))
     .alias('ls')

@@ -20,7 +20,7 @@ type ResetOptions = {
 export function group(program: Command): void {
   const group = program
     .command('group')
-    .description('consumer groups: who reads, and how far. For share groups, see dmq queue')
+    .description('consumer groups: members, offsets and lag. For share groups, see dmq queue')
 
   clusterOptions(group.command('list'))
     .alias('ls')
@@ -35,7 +35,7 @@ export function group(program: Command): void {
     })
 
   withName(clusterOptions(group.command('describe')), '<group>')
-    .description('show the members of a group, what each partition lacks, and for how long')
+    .description('show the members of a group, and its consumer lag in each partition')
     .addHelpText('after', '\nExample:\n  dmq group describe billing')
     .action(async (_name: string, _options: object, command: Command) => {
       const groupId = typedName(command)
@@ -48,7 +48,7 @@ export function group(program: Command): void {
   reset(group)
 
   withName(clusterOptions(group.command('delete')), '<group>')
-    .description('forget a group without members, and what it has committed')
+    .description('delete a group without members, and its committed offsets')
     .addHelpText('after', '\nExample:\n  dmq group delete billing')
     .action(async (_name: string, _options: object, command: Command) => {
       const groupId = typedName(command)
@@ -66,20 +66,21 @@ function reset(group: Command): void {
       'earliest, latest, an offset, or a time as 2026-12-24T18:00:00Z or in epoch milliseconds',
       placeOf,
     )
-    .option('--shift <n>', 'so many records on from there, or from what is committed; -10: ten back', shiftOf)
+    .option('--shift <n>', 'shift the offsets by this number of records; -10 goes ten back', shiftOf)
     .option(
       '--topic <topic...>',
       'these topics, or partitions as orders:0,3, if not all that the group has read',
     )
     .option('--yes', 'do it')
-    .description('show from where a group without members would go on, and set it with --yes')
+    .description('preview new committed offsets for a group without members, and reset them with --yes')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq group reset-offsets billing --to earliest\n  dmq group reset-offsets billing --to 2026-12-24T18:00:00Z --topic orders --yes\n  dmq group reset-offsets billing --shift -10 --yes',
     )
     .action(async (_name: string, { to, shift, topic, yes }: ResetOptions, command: Command) => {
       const groupId = typedName(command)
-      if (to === undefined && shift === undefined) command.error('error: --to or --shift says where to go on')
+      if (to === undefined && shift === undefined)
+        command.error('error: give --to or --shift, to say where the offsets should be')
 
       const body: ResetBody = {
         dryRun: yes !== true,
@@ -136,7 +137,7 @@ function groupText({ groupId, state, protocol, members, offsets, coordinator, la
     ['state', state],
     ['members', members.length],
     ['lag', lag ?? null],
-    ['shared out by', protocol || null],
+    ['assignor', protocol || null],
     ['coordinator', coordinator],
   ])
 

@@ -21,7 +21,7 @@ export function history(program: Command): void {
     .option('-B, --broker <id>', 'only what changed this broker, or its part in partitions', wholeNumber)
     .option('--from <version>', 'from this version on, all of it; else the newest', version)
     .option('--to <version>', 'up to this version', version)
-    .option('-n, --limit <n>', 'so many of the newest, at most 1000', pageSize, 50)
+    .option('-n, --limit <n>', 'number of the newest changes, up to 1000', pageSize, 50)
     .addHelpText(
       'after',
       '\nExamples:\n  dmq history\n  dmq history --topic orders\n  dmq history --broker 102 --from 640 --to 812 --json',

@@ -15,7 +15,10 @@ export function leader(program: Command): void {
   clusterOptions(group.command('elect'))
     .argument('[partitions...]', 'as orders-3', partitionNames)
     .description('elect the preferred leaders, of all partitions or of those named (orders-3)')
-    .option('--unclean', 'where nobody leads, let any live replica lead: records may be LOST')
+    .option(
+      '--unclean',
+      'unclean election: any live replica may lead a partition without a leader: records may be LOST',
+    )
     .option('--all', 'with --unclean: every partition without a leader')
     .addHelpText(
       'after',

@@ -29,7 +29,7 @@ export function login(program: Command): void {
       '--password-file <file>',
       'take the password from the first line of a file, and not from the terminal or a pipe',
     )
-    .option('--lifetime <ms>', 'how long the login holds, such as 30d (default: 12h)', text =>
+    .option('--lifetime <ms>', 'how long the login is valid, such as 30d (default: 12h)', text =>
       amount(text, 'ms'),
     )
     .addOption(

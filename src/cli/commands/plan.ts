@@ -18,7 +18,7 @@ const SHOWN = 20
 export function plan(program: Command): void {
   const group = program
     .command('plan')
-    .description('show what would happen if something were lost or done; nothing is done')
+    .description('preview the effect of a failure or a change, without changing anything')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq plan lose-broker 102\n  dmq plan lose-rack a\n  dmq plan create-topic orders -p 6 -r 3\n  dmq plan reassign orders-0=102,103',
@@ -73,7 +73,7 @@ function removeBroker(group: Command): void {
   clusterOptions(group.command('remove-broker'))
     .argument('<id>', 'broker id', wholeNumber)
     .option('--force', 'give up the replicas it holds; only of a broker that is OFFLINE')
-    .description('a broker is removed for good')
+    .description('a broker is removed permanently')
     .addHelpText('after', '\nExample:\n  dmq plan remove-broker 102 --force')
     .action(async (brokerId: number, { force }: { force?: boolean }, command: Command) => {
       const body: PlanBody = { action: 'remove-broker', brokerId, ...(force === true ? { force } : {}) }

@@ -44,8 +44,12 @@ export function produce(program: Command): void {
 /** Adds the options that say what is written, and when. */
 export function recordOptions(command: Command): Command {
   return timeOptions(clusterOptions(command))
-    .option('--id <id>', 'names a scheduled record, to replace, move or cancel it', wholeText)
-    .option('--value <text>', 'write this alone, and read no input', wholeText)
+    .option(
+      '--id <id>',
+      'the id of a delayed job or record, by which it is replaced, rescheduled or canceled',
+      wholeText,
+    )
+    .option('--value <text>', 'send this value, instead of reading the standard input', wholeText)
     .option(
       '-k, --key <text>',
       'the key of all records; with --key-separator, of the lines without one',
@@ -53,7 +57,11 @@ export function recordOptions(command: Command): Command {
     )
     .option('--key-separator <text>', 'each line begins with a key, up to this', separatorOf)
     .option('-H, --header <name=value>', 'a header; may be repeated', headerOf, [])
-    .option('-p, --partition <n>', 'else keys decide, as with all Kafka clients', wholeNumber)
+    .option(
+      '-p, --partition <n>',
+      'the partition (default: by the hash of the key, as Kafka clients do)',
+      wholeNumber,
+    )
     .option(
       '--keep-bytes',
       'keep a byte order mark at the start, and \\r at the ends of lines; take UTF-16 as bytes',
@@ -102,7 +110,7 @@ export async function writeRecords(
       : plainLines({ ...options, keepBytes: keepBytes || value !== undefined }, doubt)
   const expectsJson = noun === 'job' && options.text !== true
   if (expectsJson && value !== undefined && !isJson(value))
-    doubt('the value is no JSON. It is sent as it is, and workers of dmq/queue reject it')
+    doubt('the value is not valid JSON. It is sent as it is, and workers of dmq-queue reject it')
   const checked = expectsJson && value === undefined && !json ? jobLines(read) : read
   const encoded = await encodingLines(checked, session.verbatim, topic, options)
   const scheduled = isScheduled(options) ? new ScheduledLines(encoded, options) : null

@@ -39,16 +39,18 @@ export function jobCommands(group: Command): void {
   queueCommand(
     group,
     'receive',
-    'get jobs as a worker does, and print them; they are given back unless an option says what they come to',
+    'receive jobs as a worker does, and print them; they return to the queue unless you accept, release or reject them',
     'emails --wait 20s',
     'emails --max 10 --accept',
     "emails --reject 'no such customer'",
   )
-    .option('-n, --max <n>', 'at most so many jobs', wholeNumber, 1)
+    .option('-n, --max <n>', 'maximum number of jobs', wholeNumber, 1)
     .option('--wait <duration>', 'how long to wait for one, up to 60s', duration, 0)
-    .addOption(new Option('--accept', 'they are done').conflicts(['release', 'reject']))
-    .addOption(new Option('--release <reason>', 'this attempt has failed').conflicts('reject'))
-    .option('--reject <reason>', 'they are dead')
+    .addOption(new Option('--accept', 'complete them').conflicts(['release', 'reject']))
+    .addOption(
+      new Option('--release <reason>', 'fail this attempt, so that they are retried').conflicts('reject'),
+    )
+    .option('--reject <reason>', 'move them to the dead-letter queue')
     .action(
       onQueue<ReceiveFlags>(async (session, groupId, flags) => {
         const client = await storageClient(session, flags.wait)

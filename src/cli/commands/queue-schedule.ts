@@ -18,12 +18,12 @@ export function scheduleCommands(group: Command): void {
   queueCommand(
     group,
     'scheduled',
-    'list the jobs that are due next, or find one by its id',
+    'list the delayed jobs that are due next, or find one by its id',
     'emails',
     'emails remind-ada',
   )
     .argument('[id]')
-    .option('-n, --limit <n>', 'at most so many, up to 1000', wholeNumber, 100)
+    .option('-n, --limit <n>', 'maximum number of jobs, up to 1000', wholeNumber, 100)
     .action(
       onQueue<{ readonly limit: number }>(async (session, queue, { limit }, { args: [, id] }) => {
         const client = await storageClient(session)
@@ -36,7 +36,7 @@ export function scheduleCommands(group: Command): void {
       }),
     )
 
-  queueCommand(group, 'cancel', 'cancel a scheduled job, if it still waits', 'emails remind-ada')
+  queueCommand(group, 'cancel', 'cancel a delayed job that is not due yet', 'emails remind-ada')
     .argument('<id>')
     .action(
       onQueue(async (session, queue, _flags, { args: [, id] }) => {
@@ -51,7 +51,7 @@ export function scheduleCommands(group: Command): void {
     )
 
   timeOptions(
-    queueCommand(group, 'reschedule', 'give a scheduled job another time', 'emails remind-ada --delay 1h'),
+    queueCommand(group, 'reschedule', 'change the time of a delayed job', 'emails remind-ada --delay 1h'),
   )
     .argument('<id>')
     .action(

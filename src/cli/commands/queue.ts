@@ -7,7 +7,14 @@ import { RequestFailed } from '../../protocol/rest/request-failed.ts'
 import * as routes from '../../protocol/rest/routes.ts'
 import { duration, wholeNumber } from '../arguments.ts'
 import { onQueue, queueCommand } from '../queues/queue-access.ts'
-import { jobsText, lettersText, queuesText, queueText, redrivenText } from '../queues/queue-texts.ts'
+import {
+  jobsText,
+  lettersText,
+  queuesText,
+  queueText,
+  redrivenText,
+  STATES_MEAN,
+} from '../queues/queue-texts.ts'
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { jobCommands } from './queue-jobs.ts'
@@ -18,7 +25,9 @@ const UNCHANGED = 'nothing was changed; the same command with --yes does it'
 const STATES = ['available', 'running', 'waiting', 'blocked', 'dying', 'dead']
 
 export function queue(program: Command): void {
-  const group = program.command('queue').description('job queues: create, watch, pause and redrive them')
+  const group = program
+    .command('queue')
+    .description('job queues: create them, send jobs, and inspect, pause or redrive them')
   create(group)
   look(group)
   jobCommands(group)
@@ -39,7 +48,7 @@ function create(group: Command): void {
   queueCommand(
     group,
     'create',
-    'create a queue, or complete one and change the settings that are given',
+    'create a queue, or change the given settings of an existing one',
     'emails',
     'webhooks -p 6 --attempts 10 --backoff-max 1h --order key',
     'invoices --topic orders --from latest',
@@ -54,28 +63,32 @@ function create(group: Command): void {
       'of new topics (default: 3, or as many as there are brokers)',
       wholeNumber,
     )
-    .option('--topic <topic>', "the topic with its jobs, if that has not the queue's name")
+    .option('--topic <topic>', "the topic that holds its jobs (default: the queue's name)")
     .addOption(
-      new Option('--from <place>', 'latest: the records that the topic has now are no jobs').choices([
+      new Option('--from <place>', 'latest: skip the existing records of the topic').choices([
         'earliest',
         'latest',
       ]),
     )
-    .option('--attempts <n>', 'a job is dead after so many (default: 5)', wholeNumber)
+    .option(
+      '--attempts <n>',
+      'maximum attempts before a job goes to the dead-letter queue (default: 5)',
+      wholeNumber,
+    )
     .option(
       '--lock <duration>',
-      'a job comes again if its worker is silent for so long (default: 30s)',
+      'lock duration (visibility timeout): a job is redelivered if its worker is silent for this long (default: 30s)',
       duration,
     )
     .addOption(
-      new Option('--backoff <mode>', 'how the wait between attempts grows (default: exponential)').choices([
+      new Option('--backoff <mode>', 'how the retry delay grows (default: exponential)').choices([
         'off',
         'fixed',
         'exponential',
       ]),
     )
-    .option('--backoff-first <duration>', 'the first wait (default: 2s)', duration)
-    .option('--backoff-max <duration>', 'the longest wait (default: 1m)', duration)
+    .option('--backoff-first <duration>', 'the first retry delay (default: 2s)', duration)
+    .option('--backoff-max <duration>', 'the maximum retry delay (default: 1m)', duration)
     .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
     .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configText, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configText, {})
@@ -126,27 +139,45 @@ function look(group: Command): void {
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('list queues, with their jobs by state')
-    .addHelpText('after', '\nExample:\n  dmq queue list')
+    .addHelpText('after', `\n${STATES_MEAN}\n\nExample:\n  dmq queue list`)
     .action((_options: object, command: Command) =>
       inSession(command, async ({ client, print, note }) => {
         const answer = await client.call(routes.listQueues)
         noteSilent(note, answer, 'queues')
         print(answer.queues, () => queuesText(answer.queues))
+        if (answer.queues.length > 0) explainStates(command)
       }),
     )
 
-  queueCommand(group, 'describe', 'show the settings, partitions and workers of a queue', 'emails').action(
-    onQueue(async ({ client, print }, groupId) => {
-      const view = await client.call(routes.describeQueue, { params: { groupId } })
-      print(view, () => queueText(view))
-    }),
-  )
+  queueCommand(group, 'describe', 'show the settings, partitions and workers of a queue', 'emails')
+    .action(
+      onQueue(async ({ client, print }, groupId) => {
+        const view = await client.call(routes.describeQueue, { params: { groupId } })
+        print(view, () => queueText(view))
+      }),
+    )
+    .hook('postAction', explainStates)
 
-  queueCommand(group, 'jobs', 'list unfinished or dead jobs; it locks none', 'emails', 'emails --state dead')
-    .addOption(new Option('--state <state>', 'only these; dead: those with a letter').choices(STATES))
+  queueCommand(
+    group,
+    'jobs',
+    'list unfinished or dead jobs, without locking them',
+    'emails',
+    'emails --state dead',
+  )
+    .addOption(
+      new Option(
+        '--state <state>',
+        'only jobs in this state; waiting: in a retry delay; dead: in the dead-letter queue',
+      ).choices(STATES),
+    )
     .option('-p, --partition <n>', 'only in this partition', wholeNumber)
-    .option('--from <offset>', 'from this offset on; for dead jobs, that of their letters', wholeNumber)
-    .option('-n, --limit <n>', 'at most so many, up to 1000', wholeNumber, 100)
+    .option(
+      '--from <offset>',
+      'the first offset; for dead jobs, an offset in the dead-letter queue',
+      wholeNumber,
+    )
+    .option('-n, --limit <n>', 'maximum number of jobs, up to 1000', wholeNumber, 100)
     .action(
       onQueue<JobsFlags>(async ({ client, print, note }, groupId, { state, partition, from, limit }) => {
         const [params, query] = [{ groupId }, { partition, from, limit }]
@@ -164,8 +195,8 @@ function look(group: Command): void {
 
 function pause(group: Command): void {
   for (const [verb, route, description] of [
-    ['pause', routes.pauseQueue, 'hand out no more jobs; running ones go on, and new ones are taken'],
-    ['resume', routes.resumeQueue, 'hand out the jobs of a paused queue again'],
+    ['pause', routes.pauseQueue, 'stop delivering jobs; running jobs finish, and sends are still accepted'],
+    ['resume', routes.resumeQueue, 'resume delivering the jobs of a paused queue'],
   ] as const)
     queueCommand(group, verb, description, 'emails').action(
       onQueue(async ({ client, print }, groupId) => {
@@ -176,8 +207,17 @@ function pause(group: Command): void {
 }
 
 function redrive(group: Command): void {
-  queueCommand(group, 'redrive', 'give the dead jobs all their attempts again', 'emails', 'emails --append')
-    .option('--append', 'where the record of a job is deleted, send its letter as a new job')
+  queueCommand(
+    group,
+    'redrive',
+    'retry the jobs in the dead-letter queue, each with all its attempts',
+    'emails',
+    'emails --append',
+  )
+    .option(
+      '--append',
+      'if retention has deleted the original record of a job, send its dead letter as a new job',
+    )
     .action(
       onQueue<{ readonly append?: boolean }>(async ({ client, print }, groupId, { append }) => {
         const sums = await redriveAll(next =>
@@ -198,11 +238,11 @@ function purge(group: Command): void {
   queueCommand(
     group,
     'purge',
-    'drop all unfinished and scheduled jobs, with --yes',
+    'delete all unfinished and delayed jobs, with --yes',
     'emails --yes',
     'emails --dead --yes',
   )
-    .option('--dead', 'drop the dead jobs instead')
+    .option('--dead', 'delete the dead jobs instead')
     .option('--yes', 'do it')
     .action(
       onQueue<{ readonly dead?: boolean; readonly yes?: boolean }>(
@@ -248,4 +288,9 @@ function remove(group: Command): void {
         },
       ),
     )
+}
+
+/** On the standard error output, so that programs which read the table get only its rows. */
+function explainStates(command: Command): void {
+  if (command.opts().json !== true) process.stderr.write(`\n${STATES_MEAN}\n`)
 }

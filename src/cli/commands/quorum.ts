@@ -70,7 +70,7 @@ export function quorum(program: Command): void {
     )
 
   withKey(group.command('transfer [id]'))
-    .description('hand leadership to a voter, or to the one that is furthest')
+    .description('transfer leadership to a voter (default: the most up-to-date one)')
     .addHelpText('after', '\nExample:\n  dmq quorum transfer 2')
     .action((id: string | undefined, _: unknown, command: Command) =>
       withMembers(command, members => transfer(members, id === undefined ? null : nodeId(id))),
@@ -79,7 +79,9 @@ export function quorum(program: Command): void {
 
 function restUrl(text: string): string {
   if (/^https?:\/\//.test(text) && URL.canParse(text)) return text
-  throw new InvalidArgumentError(`${JSON.stringify(text)} is no address; http://host4:9094 is expected.`)
+  throw new InvalidArgumentError(
+    `${JSON.stringify(text)} is not a valid address; http://host4:9094 is expected.`,
+  )
 }
 
 function nodeId(text: string): number {
@@ -187,7 +189,10 @@ async function ensure(
 
 function assertVoter({ voters }: QuorumView, id: number): void {
   if (voters.some(voter => voter.id === id)) return
-  throw new RequestFailed('MEMBERSHIP_CHANGE_REFUSED', `node ${id} is no voter; ${idsText(voters, 'voter')}`)
+  throw new RequestFailed(
+    'MEMBERSHIP_CHANGE_REFUSED',
+    `node ${id} is not a voter; ${idsText(voters, 'voter')}`,
+  )
 }
 
 /** Returns a text such as `the voters are 1, 2, 3`. */
@@ -236,7 +241,7 @@ async function caughtUp({ leaderView }: Members, id: number): Promise<void> {
     const { learners, lastLogIndex } = await leaderView()
     const learner = learners.find(member => member.id === id)
     if (learner === undefined)
-      throw new RequestFailed('MEMBERSHIP_CHANGE_REFUSED', `node ${id} is no learner any more`)
+      throw new RequestFailed('MEMBERSHIP_CHANGE_REFUSED', `node ${id} is not a learner any more`)
 
     const match = learner.matchIndex ?? 0
     // The node must have answered: in a short log, a node that has nothing yet lacks little as well.
@@ -265,7 +270,7 @@ async function remove(members: Members, id: number): Promise<void> {
     const others = learners.length === 0 ? '' : `, ${idsText(learners, 'learner')}`
     throw new RequestFailed(
       'MEMBERSHIP_CHANGE_REFUSED',
-      `node ${id} is no member of the quorum; ${idsText(voters, 'voter')}${others}`,
+      `node ${id} is not a member of the quorum; ${idsText(voters, 'voter')}${others}`,
     )
   }
   await members.client.call(routes.removeMember, { params: { id } })

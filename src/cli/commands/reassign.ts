@@ -36,7 +36,7 @@ export function reassign(program: Command): void {
 
   clusterOptions(group.command('start'))
     .argument('<moves...>', 'as orders-3=101,102,104', moves)
-    .description('begin moves: PARTITION=BROKERS, the preferred leader first')
+    .description('start reassignments: PARTITION=BROKERS, the preferred leader first')
     .addHelpText('after', '\nExample:\n  dmq reassign start orders-3=101,102,104 orders-4=102,104,101')
     .action(async (body: PlannedMove[], _options: object, command: Command) => {
       await inSession(command, async session => {
@@ -50,7 +50,7 @@ export function reassign(program: Command): void {
 
   clusterOptions(group.command('list'))
     .alias('ls')
-    .description('show the moves that are under way or wait for their turn, and what each waits for')
+    .description('list running and queued reassignments, and what each waits for')
     .addHelpText('after', '\nExample:\n  dmq reassign list')
     .action(async (_options: object, command: Command) => {
       await inSession(command, async ({ client, print }) => {
@@ -71,7 +71,7 @@ export function reassign(program: Command): void {
 
   clusterOptions(group.command('cancel'))
     .argument('<partitions...>', 'as orders-3', partitionNames)
-    .description('cancel moves: the replicas are those of before')
+    .description('cancel reassignments, and return to the previous replicas')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq reassign cancel orders-3\n  dmq reassign cancel orders-3 orders-4',
@@ -85,14 +85,14 @@ type Throttle = Static<typeof MoveThrottleState>
 type Limits = { reset?: boolean; bytesPerSecond?: number | 'none' }
 
 function throttle(group: Command): void {
-  const limit = new Argument('[n]', 'at most so many at a time; 0: begin no more').argParser(atATime)
+  const limit = new Argument('[n]', 'maximum concurrent reassignments; 0: start no more').argParser(atATime)
   clusterOptions(group.command('throttle'))
     .addArgument(limit)
     .description('show or change how many partitions are moved at a time, and how fast')
     .option('--reset', 'as many at a time as the metadata nodes are configured for (reassignment.max-moves)')
     .option(
       '--bytes-per-second <n>',
-      'at most so much each storage node takes, and gives, for moves; none: no limit',
+      'replication throttle for reassignments, per storage node and direction; none: no limit',
       rate,
     )
     .addHelpText(
@@ -192,7 +192,7 @@ export function moves(text: string, before: readonly PlannedMove[] = []): Planne
 function move(text: string): PlannedMove {
   const [name, brokers, ...rest] = text.split('=')
   if (brokers === undefined || rest.length > 0)
-    throw new InvalidArgumentError(`${JSON.stringify(text)} is no move; orders-3=101,102,104 is expected.`)
+    throw new InvalidArgumentError(`${JSON.stringify(text)} is not a move; orders-3=101,102,104 is expected.`)
   return { ...partitionName(name!), replicas: brokerList(brokers) }
 }
 

@@ -30,7 +30,7 @@ async function change({ client, print }: Session, revocation: Revocation, isUndo
 /** Adds `dmq user disable` and `dmq user enable`. */
 export function userRevocations(group: Command): void {
   adminOptions(group.command('disable <name>'))
-    .description('shut a user out, however it logs in; it keeps its secret, roles and ACLs')
+    .description('disable every way for a user to authenticate; it keeps its secret, roles and ACLs')
     .addHelpText('after', '\nExample:\n  dmq user disable billing')
     .action((id: string, _flags: object, command: Command) =>
       inSession(command, async session => {

@@ -13,7 +13,9 @@ import { addRules } from './acl.ts'
 import { userText } from './user.ts'
 
 export function role(program: Command): void {
-  const group = program.command('role').description('give rights to many users at once')
+  const group = program
+    .command('role')
+    .description('manage roles, which give permissions to many users at once')
 
   adminOptions(group.command('list'))
     .alias('ls')
@@ -32,7 +34,7 @@ export function role(program: Command): void {
     )
 
   ruleOptions(adminOptions(group.command('create <role>')))
-    .description('make a role by giving it rights, as dmq acl add Role:NAME does')
+    .description('create a role by giving it permissions, as dmq acl add Role:NAME does')
     .addHelpText('after', "\nExample:\n  dmq role create analysts --consume 'orders*' --group 'analysis-*'")
     .action((name: string, flags: RuleFlags, command: Command) => {
       const fault = roleNameFault(name)

@@ -19,7 +19,7 @@ export function schema(program: Command): void {
   clusterOptions(group.command('list'))
     .alias('ls')
     .description('list subjects, each with its latest version')
-    .option('--prefix <text>', 'only subjects that begin so')
+    .option('--prefix <text>', 'only subjects with this prefix')
     .option('--deleted', 'soft-deleted versions too')
     .addHelpText('after', '\nExample:\n  dmq schema list --prefix orders')
     .action((options: { prefix?: string; deleted?: boolean }, command: Command) =>
@@ -133,7 +133,7 @@ export function schema(program: Command): void {
 /** An unset variable in the place of a subject or a version would name the whole registry, or the whole subject. */
 function refuseEmptyNames(command: Command): void {
   const wrong = command.args.find(text => /^\.{0,2}$/.test(text))
-  if (wrong !== undefined) command.error(`error: ${JSON.stringify(wrong)} is no subject, version or file`)
+  if (wrong !== undefined) command.error(`error: ${JSON.stringify(wrong)} is not a subject, version or file`)
 }
 
 async function list(

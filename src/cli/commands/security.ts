@@ -11,7 +11,9 @@ import { certificateRevocations } from './revoke.ts'
 
 export function security(program: Command): void {
   const group = adminOptions(program.command('security'))
-    .description('show what the cluster demands, the certificates of its nodes, and who lacks TLS or a login')
+    .description(
+      'show the security mode, the certificates of the nodes, and clients without TLS or authentication',
+    )
     .addHelpText('after', '\nExamples:\n  dmq security\n  dmq security set rights logged')
     .action((_flags: object, command: Command) =>
       inSession(command, async ({ client, print }) => {

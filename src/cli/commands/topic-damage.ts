@@ -16,7 +16,7 @@ export function damage(group: Command): void {
   clusterOptions(group.command('damage'))
     .argument('<partition>', 'as orders-3', partitionName)
     .description('show damaged records that no replica can repair')
-    .option('--give-up', 'let consumers and new replicas go on behind them: these records are LOST')
+    .option('--give-up', 'let consumers and new replicas skip them: these records are LOST')
     .addHelpText('after', '\nExamples:\n  dmq topic damage orders-3\n  dmq topic damage orders-3 --give-up')
     .action((name: TopicPartition, { giveUp = false }: { giveUp?: boolean }, command: Command) =>
       inSession(command, async session => {

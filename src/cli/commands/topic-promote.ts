@@ -9,9 +9,7 @@ import { clusterOptions, inSession } from '../session.ts'
 
 export function promote(group: Command): void {
   clusterOptions(group.command('promote [names...]'))
-    .description(
-      'end the copying of topics as they are, and open them for producers: for when their source is lost',
-    )
+    .description('stop copying into topics and open them for producers, when their source is lost')
     .option('--all', 'all topics that are being copied')
     .addHelpText('after', '\nExample:\n  dmq topic promote --all')
     .action((names: string[], { all = false }: { all?: boolean }, command: Command) => {

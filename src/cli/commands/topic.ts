@@ -49,7 +49,7 @@ function create(group: Command): void {
     )
     .option('-a, --assignment <lists>', 'brokers of each partition instead, as 101:102,102:103', assignments)
     .option('-c, --config <key=value>', 'a config key; may be repeated', configEntry, {})
-    .option('--validate-only', 'check, create nothing')
+    .option('--validate-only', 'validate the request without creating the topic')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq topic create orders -p 6 -r 3\n  dmq topic create audit -r 3 -c retention.ms=-1 -c min.insync.replicas=2',
@@ -185,10 +185,7 @@ function alter(group: Command): void {
 function remove(group: Command): void {
   clusterOptions(group.command('delete <name>'))
     .description('delete a topic')
-    .option(
-      '--force',
-      'even one that storage nodes keep groups, transactions or schemas in: all of that is lost',
-    )
+    .option('--force', 'also delete an internal topic: its offsets, transactions or schemas are LOST')
     .addHelpText('after', '\nExample:\n  dmq topic delete orders')
     .action(async (name: string, { force }: { force?: boolean }, command: Command) => {
       await inSession(command, async ({ client, print }) => {

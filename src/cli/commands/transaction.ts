@@ -40,7 +40,7 @@ export function transaction(program: Command): void {
     })
 
   withName(clusterOptions(group.command('abort')), '<transactional id>')
-    .description('end an open transaction; its producer is fenced, and has to begin anew')
+    .description('abort an open transaction; its producer is fenced, and must restart')
     .addHelpText('after', '\nExample:\n  dmq transaction abort billing')
     .action(async (_name: string, _options: object, command: Command) => {
       const id = typedName(command)
@@ -61,9 +61,9 @@ function resolve(group: Command): void {
       'the first offset of the transaction, as dmq explain partition names it',
       offsetNumber,
     )
-    .description('decide a transaction whose outcome nobody knows, in one partition')
-    .option('--commit', 'its records count')
-    .addOption(new Option('--abort', 'its records do not count').conflicts('commit'))
+    .description('commit or abort a hanging transaction in one partition')
+    .option('--commit', 'commit its records')
+    .addOption(new Option('--abort', 'abort its records').conflicts('commit'))
     .addHelpText('after', '\nExample:\n  dmq transaction resolve orders-3 1200 --commit')
     .action(
       async (
@@ -87,7 +87,7 @@ function resolve(group: Command): void {
 
 function offsetNumber(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError(`${JSON.stringify(text)} is no offset; a whole number is expected.`)
+  throw new InvalidArgumentError(`${JSON.stringify(text)} is not an offset; a whole number is expected.`)
 }
 
 function opened(transactions: readonly TransactionView[]): readonly TransactionView[] {

@@ -39,7 +39,7 @@ export function user(program: Command): void {
   const group = program.command('user').description('create applications and people who log in')
 
   applicationOptions(passwordOptions(group.command('create <name>')))
-    .description('create a user with its rights; prints its secret once, with settings for clients')
+    .description('create a user with its permissions; prints its secret once, with settings for clients')
     .option(
       '--role <role>',
       'admin, operator, viewer, or one of your own',
@@ -67,7 +67,7 @@ export function user(program: Command): void {
     .description('give a user a new secret or password; its connections and tokens end')
     .option(
       '--keep-old',
-      'rotate: the old one stays good, with its connections, until dmq user retire-secret',
+      'rotate: the old one stays valid, with its connections, until dmq user retire-secret',
     )
     .addHelpText(
       'after',

@@ -85,7 +85,7 @@ function probe(group: Command, name: string, route: Probe, description: string):
       async (node: string, { timeout, json }: { timeout: number; json?: boolean }, command: Command) => {
         const url =
           nodeUrl(node) ??
-          command.error(`error: ${JSON.stringify(node)} is no address of a node; host:8081 is expected.`)
+          command.error(`error: ${JSON.stringify(node)} is not the address of a node; host:8081 is expected.`)
         const state = name.replace('-', ' ')
         const http = new HttpClient(credentialsFor(command.opts(), [url], savedLoginFor([url])).http)
         try {

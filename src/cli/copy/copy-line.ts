@@ -54,7 +54,7 @@ function mistakeInBuckets({ from, to = '', s3Endpoint }: CopyFlags): string | nu
     return 'a bucket takes no login in its URL, since others see the command line. Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY'
   const odd = buckets.find(end => bucketIn(end) === null)
   if (odd !== undefined)
-    return `${odd} is no bucket; expected s3://bucket/prefix. Another server than Amazon's is named by --s3-endpoint`
+    return `${odd} is not a bucket; expected s3://bucket/prefix. Another server than Amazon's is named by --s3-endpoint`
   if (s3Endpoint === undefined) return null
   if (buckets.length === 0) return '--s3-endpoint needs a bucket: s3://bucket/prefix'
   return /^https?:$/.test(URL.parse(s3Endpoint)?.protocol ?? '')

@@ -113,6 +113,6 @@ function ofSaved({ user, token, password = '' }: SavedLogin): string {
 function bearer(token: string, from: string): string {
   if (/^[\w.-]+$/.test(token)) return `Bearer ${token}`
   throw new FatalError(
-    `${from} is no token of dmq login: it has other characters than letters, digits, dots and dashes`,
+    `${from} is not a token of dmq login: it has other characters than letters, digits, dots and dashes`,
   )
 }

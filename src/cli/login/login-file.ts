@@ -62,7 +62,7 @@ export function readLogin(path: string): SavedLogin | null {
       return login
   } catch {}
   // The parser's own message would quote the secret.
-  throw new FatalError(`${path} is no login that dmq has written. Delete it, and run dmq login`)
+  throw new FatalError(`${path} is not a login that dmq has written. Delete it, and run dmq login`)
 }
 
 export function saveLogin(path: string, login: SavedLogin): void {

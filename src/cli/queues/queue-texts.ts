@@ -22,6 +22,10 @@ function age(ms: number): string | null {
   return ms === 0 ? null : `${Math.round(ms / 1_000)} s`
 }
 
+/** In BullMQ, a waiting job is ready to run. */
+export const STATES_MEAN =
+  'AVAILABLE jobs are ready to run. WAITING jobs are in a retry delay, or behind an earlier job with their key. SCHEDULED jobs are delayed.'
+
 export function queuesText(queues: readonly QueueRow[]): string {
   if (queues.length === 0) return 'there are no queues'
   return table(
@@ -133,9 +137,9 @@ export function redrivenText(queue: string, { reopened, appended, deleted, unusa
   return [
     `${counted(reopened + appended, 'job')} redriven${appended === 0 ? '' : `, ${appended} of them as new records`}`,
     deleted > 0 &&
-      `${stay(deleted)}: the records are deleted. To send the letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
+      `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
     unusable > 0 &&
-      `${stay(unusable)}: the records are deleted, and the letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --dead`,
+      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --dead`,
   ]
     .filter(Boolean)
     .join('\n')

@@ -87,7 +87,7 @@ export function jobLines(read: LineReader): LineReader {
     if (typeof value === 'string' && value.trim() === '') return null
     return typeof value === 'string' && isJson(value)
       ? record
-      : 'it is no JSON. Each line is one job, and jq -c writes JSON so. With --text, any line is a job'
+      : 'it is not valid JSON. Each line is one job, and jq -c writes JSON so. With --text, any line is a job'
   }
 }
 

@@ -16,11 +16,11 @@ function checked(read: number | string): number {
 
 export function timeOptions(command: Command): Command {
   return command
-    .option('--delay <duration>', 'it is due after this time, such as 90s or 3d', text =>
+    .option('--delay <duration>', 'deliver it after this delay, such as 90s or 3d', text =>
       checked(delayIn(text)),
     )
     .addOption(
-      new Option('--at <time>', 'it is due at this time, such as 2026-12-24T18:00:00Z')
+      new Option('--at <time>', 'deliver it at this time, such as 2026-12-24T18:00:00Z')
         .argParser(text => checked(dueTimeIn(text)))
         .conflicts('delay'),
     )
@@ -44,7 +44,8 @@ export class ScheduledLines {
       const record = read(line, isFirst)
       if (record === null || typeof record === 'string') return record
       const { key = null, value = null, headers = [] } = record
-      if (value === null) return 'a record without a value cannot be scheduled: in a schedule it cancels'
+      if (value === null)
+        return 'a record without a value cannot be delayed: in the topic of delayed jobs, a null value cancels'
       if (id !== undefined && this.lastId !== undefined)
         return '--id names one record, and this one would replace the first. Leave it out, and each gets its own'
       this.lastId = id ?? randomUUID()

@@ -49,7 +49,7 @@ export function ruleOptions(command: Command): Command {
     .option('--topic <topic>', 'with --operation: a topic', several)
     .option('--cluster', 'with --operation: the cluster')
     .option('--operation <names>', 'such as read,describe-configs; or all', operationsIn)
-    .option('--deny', 'the rules deny, and win over all that allow')
+    .option('--deny', 'create deny ACLs, which override all allow ACLs')
     .option('--host <address>', 'only for clients at this IP address, or in a network such as 10.0.0.0/8')
     .option('--literal', 'a * at the end of a name is a part of it')
 }

@@ -156,7 +156,7 @@ export function Tabs({
 export function NoRight({ to }: { readonly to: string }): VNode {
   return (
     <Empty>
-      <p>You lack the right to {to}. An administrator can give it.</p>
+      <p>You lack the permission to {to}. An administrator can grant it.</p>
     </Empty>
   )
 }

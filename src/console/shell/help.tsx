@@ -16,7 +16,7 @@ const KEYS = [
 
 export function Help({ close }: Closable): VNode {
   return (
-    <Dialog title="Keys and looks" close={close}>
+    <Dialog title="Shortcuts and appearance" close={close}>
       <dl class="keys">
         {KEYS.map(([key, what]) => (
           <div key={key}>
@@ -29,7 +29,7 @@ export function Help({ close }: Closable): VNode {
       </dl>
       <div class="row">
         <Choice
-          label="Keys of one letter"
+          label="Single-key shortcuts"
           value={useStore(letterKeys)}
           set={value => letterKeys.set(value as 'on')}
           choices={['on', 'off']}

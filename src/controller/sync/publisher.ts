@@ -164,7 +164,7 @@ export class Publisher {
   #forget(subscriber: Subscriber): void {
     this.#subscribers.delete(subscriber.broker.brokerId)
     subscriber.timer?.cancel()
-    const reason = 'it registered anew, was removed, or this node is not the controller any more'
+    const reason = 'it registered again, was removed, or this node is not the controller any more'
     for (const waiting of subscriber.whole.splice(0)) waiting.reject(new Error(reason))
   }
 

@@ -221,7 +221,7 @@ export class CoordinatorSide {
       const { topic, topicId, partition } = share
       const log = logs[i]
       if (log == null)
-        throw new DmqError('LEADER_NOT_AVAILABLE', `nobody leads ${topic}-${partition} now; try again`)
+        throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
       return isMoved(share) ? { topicId, partition, leaderEpoch: log.leaderEpoch, next: log.end } : []
     })
     check(group, await groups.reset(group, resets))

@@ -132,7 +132,7 @@ export class Queues {
     const { partitions } = await this.#ask(DESCRIBE_GROUP, { group, topic })
     return partitions.map(({ partition, end }) => {
       if (end !== null) return end
-      throw new DmqError('LEADER_NOT_AVAILABLE', `nobody leads ${topic}-${partition} now; try again`)
+      throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
     })
   }
 

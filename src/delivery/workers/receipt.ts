@@ -22,7 +22,7 @@ export function receiptIn(group: string, text: string): Receipt {
   if (topicId === undefined || checksum !== checksumOf(group, text.slice(0, text.lastIndexOf('.'))))
     throw new DmqError(
       'INVALID_REQUEST',
-      `${JSON.stringify(text)} is no receipt of the queue ${JSON.stringify(group)}. Send receipts as receive has returned them. Nothing of this request was done`,
+      `${JSON.stringify(text)} is not a receipt of the queue ${JSON.stringify(group)}. Send receipts as receive has returned them. Nothing of this request was done`,
     )
   return {
     topicId,

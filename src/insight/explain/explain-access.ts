@@ -44,7 +44,7 @@ export function explainAccess({ table, mode }: Pick<AccessParts, 'table' | 'mode
   })
 
   const notes = [
-    ...(mode.rights === 'enforced' ? [] : [`rights are ${mode.rights}, so nothing is refused yet`]),
+    ...(mode.rights === 'enforced' ? [] : [`ACLs are ${mode.rights}, so nothing is refused yet`]),
     ...(table.users.has(user) || principal === ANONYMOUS
       ? []
       : [`there is no user ${user}; only a certificate or the token of an issuer logs in by that name`]),

@@ -151,7 +151,7 @@ function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFa
   if (controllerId === null) {
     const what = `nothing can be changed, because there is no controller: partitions keep their leaders, and a leader that fails is not replaced`
     const why = `metadata node ${nodeId} is in term ${term}, and ${needed} of the ${voters.length} voters have not elected one`
-    const remedy = `start the other metadata nodes, or mend the network to them. If most are lost for good: dmq recover`
+    const remedy = `start the other metadata nodes, or fix the network to them. If most are lost permanently: dmq recover`
     const more = {
       ...(lostAt === null ? {} : { since: lostAt }),
       remedy,
@@ -167,7 +167,7 @@ function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFa
       finding('VOTER_AWAY', `metadata node ${id} does not answer: ${margin}`, {
         since: now - lastContactMs!,
         ...(joins(newcomers, [id]) ?? {
-          remedy: `start metadata node ${id}. If it is lost for good: dmq quorum replace`,
+          remedy: `start metadata node ${id}. If it is lost permanently: dmq quorum replace`,
         }),
       }),
     ),
@@ -182,7 +182,7 @@ function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFa
         `${node} is out of step: its metadata has another state hash than the controller's`,
         {
           remedy:
-            'a storage node fetches all metadata by itself. Stop a metadata node, keep a copy of its folder, and add it anew',
+            'a storage node fetches all metadata by itself. Stop a metadata node, keep a copy of its folder, and add it again',
         },
       ),
     ),

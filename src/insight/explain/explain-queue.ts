@@ -73,7 +73,7 @@ function stateText({ state, worker, until, deliveryCount, failure }: JobView, at
     waiting: `${attempt(deliveryCount + 1)} comes at ${timeText(until)}`,
     available: `it is available for ${attempt(deliveryCount + 1)}`,
     blocked: 'it waits for another job with its key',
-    dying: `it is dead after ${counted(deliveryCount, 'attempt')}, and its letter is not written yet`,
+    dying: `it is dead after ${counted(deliveryCount, 'attempt')}, and is not in the dead-letter queue yet`,
   }[state]
   return failure === null ? text : `${text}. Its last failure: ${failure}`
 }
@@ -152,7 +152,7 @@ function blockingKeys({ queue, lineHeads }: KnownQueue): Finding[] {
     const first = `offset ${head.offset} comes first: ${stateText(head, queue.settings?.attempts)}`
     return finding('KEY_BLOCKS', `${counted(longestLine!.jobs, 'job')} of ${nameOf(head)} wait for ${key}`, {
       because: [finding('OLDEST_JOB', first)],
-      remedy: 'jobs with one key run one at a time. Mend what holds up the first, or give them finer keys',
+      remedy: 'jobs with one key run one at a time. Fix what holds up the first, or give them finer keys',
     })
   })
 }
@@ -171,7 +171,7 @@ function letters({ queue, image }: KnownQueue): Finding[] {
 
 export function deadJobs(queue: QueueRow): Finding[] {
   if (!queue.dead) return []
-  const remedy = `${command('jobs', queue, ' --state dead')} shows why. When that is mended: ${command('redrive', queue)}. To drop them: ${command('purge', queue, ' --dead')}`
+  const remedy = `${command('jobs', queue, ' --state dead')} shows why. When that is fixed: ${command('redrive', queue)}. To drop them: ${command('purge', queue, ' --dead')}`
   return [
     finding('JOBS_DEAD', `a queue has dead jobs: ${queue.name} has ${counted(queue.dead, 'dead job')}`, {
       remedy,

@@ -25,5 +25,5 @@ export function whyDiskMissing(image: Image, broker: Broker): Finding | null {
 
 /** `name`: the partition that waits; `--all` for all of them. */
 export function diskRemedy(brokerIds: readonly number[], name: string): string {
-  return `start broker ${brokerIds.join(' or ')} with its disk mounted, and it leads again; if the disk is lost for good, dmq leader elect ${name} --unclean gives up its records`
+  return `start broker ${brokerIds.join(' or ')} with its disk mounted, and it leads again; if the disk is lost permanently, dmq leader elect ${name} --unclean gives up its records`
 }

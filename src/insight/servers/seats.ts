@@ -37,7 +37,7 @@ export function seatsOf({ status, wanted, urlOf, silentMs }: QuorumFacts): Seat[
       trouble: trouble && (status.newcomers.find(one => one.id === id)?.waitsFor ?? trouble),
     })
     const voter = voters.get(id)
-    if (voter === undefined) return seat('OUTSIDE', `metadata node ${id} is no voter`)
+    if (voter === undefined) return seat('OUTSIDE', `metadata node ${id} is not a voter`)
     if (!voter.known || voter.contactAgeMs! > silentMs)
       return seat('DOWN', `metadata node ${id} does not answer`)
     const lag = status.last.index - voter.match!

@@ -115,7 +115,7 @@ async function altered<R extends Named>(
     if (single !== undefined)
       return refusal(
         'INVALID_CONFIG',
-        `${single.name} is no list: nothing can be added to it, or taken away; set it`,
+        `${single.name} is not a list: nothing can be added to it, or taken away; set it`,
       )
     const target = targetOf(context, resource)
     if ('errorCode' in target) return target

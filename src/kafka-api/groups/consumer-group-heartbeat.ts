@@ -66,7 +66,7 @@ function faultOf(request: Request): readonly [code: number, message: string] | n
   if (pattern !== null && pattern !== '' && compiledPattern(pattern) === null)
     return [
       KAFKA_ERRORS.INVALID_REGULAR_EXPRESSION,
-      `${pattern} is no regular expression of RE2, or too large`,
+      `${pattern} is not a regular expression of RE2, or too large`,
     ]
   if (memberEpoch !== 0) return null
 

@@ -70,7 +70,7 @@ function coordinatorOf(key: string, broker: Broker, listener: string, { topic, s
     return failed(
       KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE,
       leader === null
-        ? `nobody leads the partition of ${topic} with it now`
+        ? `the partition of ${topic} with it has no leader now`
         : `broker ${leader} coordinates it, and has no listener ${listener}`,
     )
   return { key, nodeId: leader, ...address, errorCode: KAFKA_ERRORS.NONE, errorMessage: null }

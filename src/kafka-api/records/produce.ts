@@ -284,7 +284,7 @@ function faultOf(
     case 'outsideTransaction':
       return {
         errorCode: KAFKA_ERRORS.INVALID_TXN_STATE,
-        message: `producer ${producerId} has a transaction open in ${name}, and the batch is no part of it`,
+        message: `producer ${producerId} has a transaction open in ${name}, and the batch is not a part of it`,
       }
   }
 }

@@ -22,7 +22,7 @@ import { handler } from '../handler.ts'
 /** The answer of a Kafka without an authorizer, which consoles understand. */
 const DISABLED: Outcome = {
   errorCode: KAFKA_ERRORS.SECURITY_DISABLED,
-  errorMessage: 'rights are off in this cluster: dmq security set rights logged',
+  errorMessage: 'ACLs are off in this cluster: dmq security set rights logged',
 }
 /** In a filter: every value. */
 const ANY = 1

@@ -28,7 +28,7 @@ function ofMetadata(
   if (![...voters, ...learners].some(({ id }) => id === serviceId))
     throw new DmqError(
       'INVALID_REQUEST',
-      `body serviceId: metadata node ${serviceId} is no member of the quorum`,
+      `body serviceId: metadata node ${serviceId} is not a member of the quorum`,
     )
   const { agrees } = reports.heard(serviceId, metadataVersion, stateHash ?? null, strangers)
   return answer(context, agrees === false ? 'DIVERGED' : 'ONLINE', metadataVersion)

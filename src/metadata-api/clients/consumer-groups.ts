@@ -127,7 +127,7 @@ async function resetPlan(
     const name = nameOf({ topic, partition })
     const at = found.get(name)
     if (at === undefined)
-      throw new DmqError('LEADER_NOT_AVAILABLE', `nobody leads ${name} now; nothing was changed`)
+      throw new DmqError('LEADER_NOT_AVAILABLE', `${name} has no leader now; nothing was changed`)
 
     const known = before.get(name) ?? null
     const from = at.to ?? (typeof to === 'number' ? to : known)
@@ -171,7 +171,7 @@ function placeOf(to: string): Place {
   if (to === 'earliest' || to === 'latest') return to
   const time = timeIn(to)
   if (time === null)
-    throw new DmqError('INVALID_REQUEST', `${to} is no time; expected one as 2026-12-24T18:00:00Z`)
+    throw new DmqError('INVALID_REQUEST', `${to} is not a time; expected one as 2026-12-24T18:00:00Z`)
   return Math.max(0, time)
 }
 

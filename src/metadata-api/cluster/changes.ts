@@ -66,6 +66,6 @@ function decoded(segment: string): string {
   try {
     return decodeURIComponent(segment)
   } catch {
-    throw new DmqError('INVALID_REQUEST', `${segment.slice(0, 200)} is no segment of a URL`)
+    throw new DmqError('INVALID_REQUEST', `${segment.slice(0, 200)} is not a segment of a URL`)
   }
 }

@@ -12,6 +12,6 @@ export const handleShowSchedule = metadataEndpoint(routes.relayedShowSchedule, (
   const topic = image.topic(params.topic)
   if (topic === undefined) throw unknownTopic(params.topic)
   const { leader } = image.partition(topic.rows[0]!)
-  if (leader === null) throw new DmqError('LEADER_NOT_AVAILABLE', `nobody leads ${topic.name}-0 now`)
+  if (leader === null) throw new DmqError('LEADER_NOT_AVAILABLE', `${topic.name}-0 has no leader now`)
   return askStorage(context, leader, requestOf(routes.showSchedule, { params, query }), QUEUE_MS_MAX, caller)
 })

@@ -104,6 +104,6 @@ function refuseCuttingOff(context: Context, reports: readonly Reported[], steps:
   const fact = `this would cut off: ${cutOff.slice(0, NAMED_MAX).join('; ')}${more}.`
   throw new DmqError(
     'WOULD_CUT_OFF',
-    ...remedied(fact, 'Mend that, or send force.', { cutOff: cutOff.slice(0, 1_000) }),
+    ...remedied(fact, 'Fix that, or send force.', { cutOff: cutOff.slice(0, 1_000) }),
   )
 }

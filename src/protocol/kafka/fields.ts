@@ -168,7 +168,7 @@ export const text = new Field<string>(
 
       // A byte that is no UTF-8 is read as a character of three bytes.
       const value = reader.text(length)
-      if (!fits(value)) throw new MalformedMessage('a long text is no UTF-8')
+      if (!fits(value)) throw new MalformedMessage('a long text is not UTF-8')
       return notNull(value, shape)
     },
     write(writer, whole: string | null) {

@@ -141,7 +141,7 @@ export const CopiedSharesAnswer = Type.Object({
       'withMembers: left alone. notHere: ask another node, or again. unsupported: metadata.version is too low',
   }),
   readsOthers: Type.Optional(
-    Type.Boolean({ description: 'the group has begun in topics that are no copies' }),
+    Type.Boolean({ description: 'the group has begun in topics that are not copies' }),
   ),
 })
 export type CopiedSharesAnswer = Static<typeof CopiedSharesAnswer>

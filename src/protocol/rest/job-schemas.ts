@@ -27,7 +27,7 @@ const many = { maxItems: JOBS_MAX }
 
 const outcomes = {
   accept: Type.Optional(Type.Array(Receipt, { ...many, description: 'these jobs are done' })),
-  renew: Type.Optional(Type.Array(Receipt, { ...many, description: 'their locks begin anew' })),
+  renew: Type.Optional(Type.Array(Receipt, { ...many, description: 'their locks begin again' })),
   release: Type.Optional(
     Type.Array(
       Type.Object(

@@ -100,7 +100,7 @@ export type ReassignmentParams = Static<typeof ReassignmentParams>
 const MovesMax = Type.Integer({
   minimum: 0,
   maximum: 10_000,
-  description: 'at most so many partitions are moved at a time; 0: no more moves begin',
+  description: 'maximum concurrent reassignments; 0: no more start',
 })
 
 const MoveBytesPerSecond = Type.Integer({

@@ -6,6 +6,6 @@ export type AllocateProducerIdsBody = Static<typeof AllocateProducerIdsBody>
 
 export const ProducerIdBlock = Type.Object(
   { first: Version, count: Version },
-  { description: 'ids from first on, so many of them, which nobody else gets' },
+  { description: 'a range of ids from first on, which nobody else gets' },
 )
 export type ProducerIdBlock = Static<typeof ProducerIdBlock>

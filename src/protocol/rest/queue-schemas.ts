@@ -14,7 +14,7 @@ const Name = Type.String({ minLength: 1, maxLength: 1_000 })
 const Config = MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 })
 const From = oneOf(
   ['earliest', 'latest'],
-  'latest: the records that the topic has now are no jobs. Left out: earliest',
+  'latest: skip the existing records of the topic. Left out: earliest',
 )
 
 export const CreateQueueBody = Type.Object(
@@ -79,7 +79,7 @@ export const QueuePartition = Type.Object({
   start: Nullable(count('the first offset that is not done')),
   end: Nullable(count('null: no leader answers, and jobs that nobody has fetched yet are not counted')),
   unfinished: count('jobs that the group has met and not finished; they take memory'),
-  unfinishedMax: count('with so many of them, the partition hands out no new job'),
+  unfinishedMax: count('with this number of them, the partition hands out no new job'),
   longestLine: Nullable(
     Type.Object(
       { offset: count('of the job that they wait for'), jobs: Type.Integer() },
@@ -212,7 +212,7 @@ export const LetterView = Type.Object({
   job: Type.Object({ topic: Type.String(), partition: Type.Integer(), offset: Type.Integer() }),
   deliveryCount: Type.Integer(),
   reason: Type.String(),
-  omitted: Nullable(Type.String({ description: 'why the letter has no whole copy of its record' })),
+  omitted: Nullable(Type.String({ description: 'why the dead letter has no whole copy of its record' })),
   record: ShownRecord,
 })
 export type LetterView = Static<typeof LetterView>
@@ -237,7 +237,7 @@ export const RedriveBody = Type.Object(
   {
     append: Type.Optional(
       Type.Boolean({
-        description: 'true: where the record of a job is deleted, its letter is sent as a new job',
+        description: 'true: where the record of a job is deleted, its dead letter is sent as a new job',
       }),
     ),
     next: Type.Optional(RedrivePlace),
@@ -248,7 +248,7 @@ export const RedriveBody = Type.Object(
 export const CoordinatedRedriveBody = Type.Object({
   ...RedriveBody.properties,
   letterTopic: Type.String(),
-  topics: Type.Array(Type.String(), { description: 'those for which the caller has the rights' }),
+  topics: Type.Array(Type.String(), { description: 'those for which the caller has the permissions' }),
 })
 export type CoordinatedRedriveBody = Static<typeof CoordinatedRedriveBody>
 
@@ -276,7 +276,9 @@ export const Purged = Type.Object(
 )
 
 export const CoordinatedPurgeBody = Type.Object({
-  letterTopic: Type.Optional(Type.String({ description: 'its letters are purged, and no jobs' })),
+  letterTopic: Type.Optional(
+    Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
+  ),
   scheduleTopic: Type.Optional(Type.String()),
 })
 export type CoordinatedPurgeBody = Static<typeof CoordinatedPurgeBody>

@@ -46,7 +46,7 @@ function recordFault(record: Record<string, unknown>): string | null {
   if ('cut' in record) return 'it has only the beginning of a record; read that without contentMax'
   const unknown = Object.keys(record).find(name => !FIELDS.includes(name) && name !== 'decoded')
   if (unknown !== undefined)
-    return `${JSON.stringify(unknown.slice(0, 50))} is no field of a record; a record is expected, as ${EXAMPLE}`
+    return `${JSON.stringify(unknown.slice(0, 50))} is not a field of a record; a record is expected, as ${EXAMPLE}`
 
   const { key = null, value = null, headers = [], partition = 0, timestamp = 0, offset = 0 } = record
   return (
@@ -67,7 +67,7 @@ function contentFault(field: string, content: unknown): string | null {
 
   const padded = content.base64.replace(/\s/g, '')
   const digits = padded.length % 4 === 0 ? padded.replace(/={1,2}$/, '') : padded
-  return BASE64.test(digits) && digits.length % 4 !== 1 ? null : `${field}.base64 is no base64`
+  return BASE64.test(digits) && digits.length % 4 !== 1 ? null : `${field}.base64 is not base64`
 }
 
 /** UTF-8 has no bytes for half of a surrogate pair. */
@@ -85,7 +85,7 @@ function headersFault(headers: unknown): string | null {
       Object.keys(header).sort().join() !== 'name,value' ||
       typeof header.name !== 'string'
     )
-      return `headers[${i}] is no header; expected {"name":"n","value":"text"}`
+      return `headers[${i}] is not a header; expected {"name":"n","value":"text"}`
     const fault =
       textFault(`headers[${i}].name`, header.name) ?? contentFault(`headers[${i}].value`, header.value)
     if (fault !== null) return fault

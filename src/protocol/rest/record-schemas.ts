@@ -18,15 +18,15 @@ export const RecordsQuery = Type.Object(
       }),
     ),
     limit: Type.Optional(
-      Type.Integer({ minimum: 1, maximum: 1_000_000_000, description: 'ends after so many records' }),
+      Type.Integer({ minimum: 1, maximum: 1_000_000_000, description: 'maximum number of records' }),
     ),
     maxBytes: Type.Optional(
       Type.Integer({
         minimum: 1,
-        description: 'ends after so many bytes of keys, values and headers were read',
+        description: 'ends after this many bytes of keys, values and headers were read',
       }),
     ),
-    maxMs: Type.Optional(Type.Integer({ minimum: 1, description: 'ends after so many milliseconds' })),
+    maxMs: Type.Optional(Type.Integer({ minimum: 1, description: 'ends after this many milliseconds' })),
     filter: Type.Optional(
       Type.String({ maxLength: 1_000, description: 'only records with this text in key, value or a header' }),
     ),
@@ -52,13 +52,13 @@ export const RecordsQuery = Type.Object(
     contentMax: Type.Optional(
       Type.Integer({
         minimum: 16,
-        description: 'cuts a key, a value or the headers after so many bytes; the line then has `cut`',
+        description: 'cuts a key, a value or the headers after this many bytes; the line then has `cut`',
       }),
     ),
     perSecond: Type.Optional(
       Type.Integer({
         minimum: 1,
-        description: 'a sample of at most so many records a second; `leftOut` counts the others',
+        description: 'a sample of at most this many records a second; `leftOut` counts the others',
       }),
     ),
     live: Type.Optional(

@@ -44,7 +44,10 @@ function record(type: RecordType, value: JsonObject, at: Position): Encoded {
   const names = new Set(type.fields.map(({ name }) => name))
   const unknown = Object.keys(value).find(name => !names.has(name))
   if (unknown !== undefined && !at.isDefault)
-    return misfit(inside(at, `.${unknown}`), `is no field of ${type.name}, which has ${quoted([...names])}`)
+    return misfit(
+      inside(at, `.${unknown}`),
+      `is not a field of ${type.name}, which has ${quoted([...names])}`,
+    )
 
   const parts: Buffer[] = []
   for (const field of type.fields) {

@@ -82,7 +82,7 @@ function linkField(field: FieldDescriptorProto, scope: string, symbols: Symbols)
     states(field, 'defaultValue') &&
     !(isEnum && type.value.some(value => value.name === field.defaultValue))
   )
-    throw invalidSchema(`${name}: the default ${field.defaultValue} is no value of ${typeName.slice(1)}`)
+    throw invalidSchema(`${name}: the default ${field.defaultValue} is not a value of ${typeName.slice(1)}`)
 }
 
 /** The files whose names a file may use: its imports, and what these import as `public`. */
@@ -147,7 +147,7 @@ class Symbols {
   message(name: string, scope: string, user: string): [string, DescriptorProto] {
     const [full, type] = this.type(name, scope, user)
     if (type.$typeName !== 'google.protobuf.DescriptorProto')
-      throw invalidSchema(`${user}: ${name} is no message`)
+      throw invalidSchema(`${user}: ${name} is not a message`)
     return [full, type]
   }
 

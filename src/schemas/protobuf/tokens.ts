@@ -90,7 +90,7 @@ export class Tokens {
     while (this.peek().kind === 'string')
       for (const [plain, octal, hex, short, long, letter] of this.next().text.slice(1, -1).matchAll(ESCAPE)) {
         const point = short ?? long
-        if (letter !== undefined && !SHORT_ESCAPES.has(letter)) throw this.fault(`${plain} is no escape`)
+        if (letter !== undefined && !SHORT_ESCAPES.has(letter)) throw this.fault(`${plain} is not an escape`)
         if (letter !== undefined) parts.push(Buffer.of(SHORT_ESCAPES.get(letter)!))
         else if (point !== undefined)
           parts.push(Buffer.from(String.fromCodePoint(Number.parseInt(point, 16))))

@@ -34,7 +34,7 @@ export function cert(program: Command): void {
       .option('--json', 'print JSON')
       .addHelpText('after', `\nExample:\n  dmq cert ${example}`)
   const issuing = (...parts: Parameters<typeof command>): Command =>
-    command(...parts).option('--days <n>', 'how long they are good', days, CERTIFICATE_DAYS)
+    command(...parts).option('--days <n>', 'how long they are valid', days, CERTIFICATE_DAYS)
 
   issuing(
     'create',
@@ -42,8 +42,8 @@ export function cert(program: Command): void {
     'create host1 host2 host3',
   )
     .argument('[hosts...]', 'the machines of dmq server, in the order of their ids')
-    .option('--voters <n>', 'only so many of them have a metadata node (default: all)', wholeNumber)
-    .option('--storage-nodes <n>', 'each may run up to so many storage nodes (default: 1)', wholeNumber)
+    .option('--voters <n>', 'the number of them that run a metadata node (default: all)', wholeNumber)
+    .option('--storage-nodes <n>', 'maximum number of storage nodes on each (default: 1)', wholeNumber)
     .option(
       '--services <file>',
       'instead of hosts: a folder for each node of this services.json, without the cluster key',
@@ -70,7 +70,7 @@ export function cert(program: Command): void {
     .action((user: string, flags: Flags & { newKey?: boolean }) =>
       inFolder(flags, '', folder => folder.addClient(user, flags.days, flags.newKey)),
     )
-  issuing('renew', 'issue all certificates anew', 'renew')
+  issuing('renew', 'issue all certificates again', 'renew')
     .option('--new-keys', 'with new keys, as always after dmq cert new-ca')
     .action((flags: Flags & { newKeys?: boolean }) =>
       inFolder(flags, COPY, folder => folder.renew(flags.days, flags.newKeys)),
@@ -161,7 +161,7 @@ function holdersOf(
 function hostsIn(text: string): string[] {
   const hosts = text.split(/[\s,]+/).filter(host => host !== '')
   for (const host of hosts) {
-    const fault = hostFault(host) ?? (/^(\*\.)?[\w:[][\w.:\]-]*$/.test(host) ? null : 'is no host')
+    const fault = hostFault(host) ?? (/^(\*\.)?[\w:[][\w.:\]-]*$/.test(host) ? null : 'is not a host')
     if (fault !== null) throw new FatalError(`${JSON.stringify(host)} ${fault}`)
   }
   return hosts.map(host => plainHost(host).toLowerCase())

@@ -75,7 +75,8 @@ function furtherId(voters: readonly string[], name: string, given: number | null
   const isNumbered = voters.every((one, i) => numberIn(one) === i + 1 - shift)
   const id = given ?? (isNumbered ? numberIn(name) + shift : Number.NaN)
   if (id > voters.length && id < 2 ** 31 - STORAGE_IDS) return id
-  const cause = given === null ? 'and its name gives no id' : `and --id ${given} is no id of a further server`
+  const cause =
+    given === null ? 'and its name gives no id' : `and --id ${given} is not an id of a further server`
   throw new FatalError(
     `${name} is none of the voters ${voters.join(', ')}, ${cause}. Give --id ${voters.length + 1} or a higher one that no server has, or --name if it is a voter`,
   )

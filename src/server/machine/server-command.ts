@@ -40,7 +40,7 @@ export function server(program: Command): void {
     )
     .addOption(option('--name <name>', 'the name at which others reach this server (default: its host name)'))
     .addOption(
-      option('--id <n>', 'of a server that is no voter (default: from the number in its name)').argParser(
+      option('--id <n>', 'of a server that is not a voter (default: from the number in its name)').argParser(
         wholeNumber,
       ),
     )

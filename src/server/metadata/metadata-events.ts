@@ -159,7 +159,7 @@ export function controllerLogger(log: Log): ControllerEvents {
         'error',
         'sync.diverged',
         `${event.kind} node ${event.nodeId} disagrees: at version ${event.version} it has state hash ${event.stateHash}, ` +
-          `this controller has ${event.expected}. ${event.kind === 'storage' ? 'It is told to fetch the whole metadata.' : 'Stop it, keep a copy of its data directory, and add it anew.'}`,
+          `this controller has ${event.expected}. ${event.kind === 'storage' ? 'It is told to fetch the whole metadata.' : 'Stop it, keep a copy of its data directory, and add it again.'}`,
         event,
       ),
     clockOff: event => {

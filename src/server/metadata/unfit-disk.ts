@@ -8,12 +8,12 @@ const LEFT_BEHIND: readonly Refusal['reason'][] = ['replacedReceiver', 'fenced']
 const REMEDIES: Partial<Record<Refusal['reason'], string>> = {
   wipedReceiver:
     'Put the original data directory back. If it is lost, remove the node from the quorum (dmq quorum remove), start it, and add ' +
-    'it anew (dmq quorum add). While a majority of the metadata nodes runs on its own disks, no acknowledged data is lost.',
+    'it again (dmq quorum add). While a majority of the metadata nodes runs on its own disks, no acknowledged data is lost.',
   replacedReceiver:
     'It was replaced. Move the folder aside, and start the node with an empty one: it joins by itself.',
   rewoundReceiver:
     'It was put back from an older copy, and the node must not go on with it. Remove the node from the quorum (dmq quorum remove), ' +
-    'empty the folder, and add the node anew (dmq quorum add).',
+    'empty the folder, and add the node again (dmq quorum add).',
   rewoundQuorum:
     'The metadata nodes that lead were put back from older copies, and have lost what was acknowledged; this one still has it. Keep a ' +
     'copy of this folder. docs/operating/backup-and-recovery.md, "Backup and restore", tells how to go on from it, or from theirs.',

@@ -39,7 +39,7 @@ export class VoterSinceStart {
     this.#hasCaughtUp = votes && (this.#hasCaughtUp || isCaughtUp(status))
     if (this.#hasCaughtUp) return null
     if (votes) return `metadata node ${status.id} has not caught up with a controller since it started`
-    return `metadata node ${status.id} is no voter: ${waitsFor() ?? 'dmq quorum shows who is'}`
+    return `metadata node ${status.id} is not a voter: ${waitsFor() ?? 'dmq quorum shows who is'}`
   }
 
   /** The first probe may come when the quorum is lost already. */

@@ -24,7 +24,7 @@ export function securityMetrics(scrape: Exposition, { security, watch }: NodeSec
   scrape.gauges(
     {
       name: 'dmq_security_strict',
-      help: '1: TLS or a login is required, or rights are enforced.',
+      help: '1: TLS or a login is required, or ACLs are enforced.',
       labels: ['setting'],
     },
     tell => {

@@ -88,7 +88,7 @@ function whatCounts(recovery: Recovery): string[] {
 function warnings({ voters, lastEntry, copy, needsCopies }: Recovery): string[] {
   return [
     'nothing has been changed. Before you go on:',
-    `- the other voters must be gone for good: if a majority of ${voters.join(', ')} can be started, start it instead`,
+    `- the other voters must be gone permanently: if a majority of ${voters.join(', ')} can be started, start it instead`,
     '- run this on every voter that is left, and recover from the one whose last entry has the highest term, then index',
     ...(needsCopies ? [`- ${COPIES_NEEDED}`] : []),
     `- what the others acknowledged and ${copy === null ? `this log lacks (anything after entry ${lastEntry.index})` : 'the copy lacks'} is lost`,

@@ -37,7 +37,7 @@ function unknownText(key: string): string {
   const secret = garbledSecret(key)
   if (secret !== undefined) return `${secret}: expected a colon, a space and a text; put the text in quotes`
   if (/[^\S ]|\u200b/.test(key))
-    return `a blank that is no plain space stands in or beside the key ${shown(key.trim())}`
+    return `a blank that is not a plain space stands in or beside the key ${shown(key.trim())}`
   const byFlag = SPECS.find(({ flag, env }) => [flag, env].map(lettersOf).includes(lettersOf(key)))
   if (byFlag !== undefined) return `unknown key ${shown(key)}; in a file it is ${byFlag.key}`
   return `unknown key ${shown(key)}; known are ${SPECS.map(one => one.key).join(', ')}`

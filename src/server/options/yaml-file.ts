@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url)
 /** Causes by the parser's codes. Its own messages quote the file, which may hold secrets. */
 const CAUSES: Readonly<Record<string, string>> = {
   BAD_ALIAS: 'a value begins with * or &; put it in quotes',
-  BAD_DQ_ESCAPE: 'a backslash in double quotes is no known escape; use single quotes',
+  BAD_DQ_ESCAPE: 'a backslash in double quotes is not a known escape; use single quotes',
   BAD_INDENT: 'the line is not indented as its neighbours are, or a bracket is not closed',
   BAD_SCALAR_START: 'a value begins with a character that YAML reserves; put it in quotes',
   BLOCK_AS_IMPLICIT_KEY: 'a value holds a colon and a space; put it in quotes',

@@ -19,7 +19,7 @@ export type MemoryBudgets = {
   readonly requestBytes: number
   /** Memory that waits to be used again. */
   readonly idleBytes: number
-  /** Partitions in all fetch sessions. */
+  /** Total partitions fetch sessions. */
   readonly fetchedPartitions: number
   /** Groups, and as many transactional ids. */
   readonly coordinatedMax: number

@@ -88,7 +88,7 @@ export function brokerLogger(log: Log, keyFrom: string): BrokerEvents {
       log(
         'error',
         'sync.diverged',
-        `the metadata here is not what the cluster has at version ${event.version}: it is fetched anew as a whole`,
+        `the metadata here is not what the cluster has at version ${event.version}: it is fetched again as a whole`,
         event,
       ),
     copyDamaged: event =>

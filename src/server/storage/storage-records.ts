@@ -197,7 +197,7 @@ export function recordsLogger(log: Log, nameOf: TopicNames): RecordEvents & Repl
         'replication.stale',
         event,
         () =>
-          `ends at offset ${event.end}, and the leader has removed tombstones up to ${event.deleteHorizon}. It is copied anew, so that no deleted key comes back`,
+          `ends at offset ${event.end}, and the leader has removed tombstones up to ${event.deleteHorizon}. It is copied again, so that no deleted key comes back`,
       ),
     notCopied: event =>
       ofPartition(

@@ -62,8 +62,8 @@ export function up(program: Command): void {
       'mirror the metadata for SQL: sqlite:PATH or postgres://user:password@host/database',
     )
     .option('--host <address>', 'listen there and not at localhost, such as 0.0.0.0 in a container')
-    .option('--secure', 'with TLS, logins and rights; commands in this folder log in as the user admin')
-    .option('--fresh', 'forget the data of the last run')
+    .option('--secure', 'with TLS, authentication and ACLs; commands in this folder log in as the user admin')
+    .option('--fresh', 'delete the data of the last run')
     .addHelpText(
       'after',
       '\nExamples:\n  dmq up\n  dmq up --fresh --secure\n  dmq up --metadata 1 --storage 1\n  dmq up --mirror sqlite:.dmq/mirror.db',

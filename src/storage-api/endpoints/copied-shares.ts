@@ -61,7 +61,7 @@ function resetOf(image: Image, { topic: name, partition, next, jobs }: CopiedSha
   // This node may not know it yet.
   if (topic === undefined || row === undefined)
     throw new DmqError('COORDINATOR_NOT_AVAILABLE', `the coordinator does not know ${name}-${partition}`)
-  if (!topic.config[COPY_OF]) throw new DmqError('NO_COPY', `${name} is no copy, or has been promoted`)
+  if (!topic.config[COPY_OF]) throw new DmqError('NO_COPY', `${name} is not a copy, or has been promoted`)
 
   const refused = (why: string): DmqError =>
     new DmqError('INVALID_REQUEST', `the jobs of ${name}-${partition} are refused: ${why}`)

@@ -37,7 +37,7 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   const topic = context.broker.image.topic(params.topic)
   if (topic === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${params.topic} does not exist`)
   if (query.of === '' || topic.config[COPY_OF] !== query.of)
-    throw new DmqError('NO_COPY', `${topic.name} is no copy of that source, or has been promoted`)
+    throw new DmqError('NO_COPY', `${topic.name} is not a copy of that source, or has been promoted`)
 
   // A checksum would tell a short record.
   const mayRead = context.security.accessOf(caller).sees(onTopic('READ', topic.name))

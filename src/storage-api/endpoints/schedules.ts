@@ -58,7 +58,7 @@ export const handleMoveScheduledJob = storageEndpoint(
     if (result === MOVED.done) return { dueAt }
     throw new DmqError(
       'UNKNOWN_JOB',
-      `no job ${JSON.stringify(body.id.slice(0, 200))} waits in ${topic.name}: it was delivered or cancelled, or is on its way. Schedule it anew`,
+      `no job ${JSON.stringify(body.id.slice(0, 200))} waits in ${topic.name}: it was delivered or cancelled, or is on its way. Schedule it again`,
     )
   },
 )
@@ -82,12 +82,12 @@ function scheduleOf(context: StorageContext, name: string): Topic {
   if (scheduleTargetOf(topic) === null)
     throw new DmqError(
       'INVALID_TOPIC',
-      `${name} is no schedule: it has no ${SCHEDULE_TARGET}. The schedule of a queue with this name is ${scheduleNameOf(name)}`,
+      `${name} is not a schedule: it has no ${SCHEDULE_TARGET}. The schedule of a queue with this name is ${scheduleNameOf(name)}`,
     )
   if (topic.config[COPY_OF])
     throw new DmqError(
       'INVALID_TOPIC',
-      `${name} is being copied, and is no schedule until dmq topic promote ${name}`,
+      `${name} is being copied, and is not a schedule until dmq topic promote ${name}`,
     )
   return topic
 }

@@ -109,7 +109,7 @@ export class Redrive {
     const asked = { group: this.#group, topic, topics: [topic], readable: [], partition }
     const { jobs } = await this.#records.queues.jobs({ ...asked, state: 'available', from: 0, limit: 1 })
     if ((jobs[0]?.offset ?? end) < end || this.#records.client.leaderOf(topic, partition) === null)
-      this.#done.stalled = `the other letters in ${topic}-${partition} cannot be taken now`
+      this.#done.stalled = `the other dead letters in ${topic}-${partition} cannot be taken now`
     return false
   }
 
@@ -175,6 +175,6 @@ function recordIn(job: TakenJob): object {
 function notServed(topic: string): DmqError {
   return new DmqError(
     'COORDINATOR_NOT_AVAILABLE',
-    `the letters in ${topic} are not served now: a leader or a coordinator is missing. Try again`,
+    `the dead letters in ${topic} are not served now: a leader or a coordinator is missing. Try again`,
   )
 }

@@ -176,7 +176,7 @@ export async function send(
   const request = { transactionalId: null, acks: ALL, timeoutMs: COMMIT_MS, topics }
   const answer = leader === null ? null : await client.ask(leader, produce, 9, request)
   const outcome = answer?.topics[0]?.partitions[0]
-  if (outcome === undefined) return unavailable(`nobody leads partition ${index} of ${topic} now`)
+  if (outcome === undefined) return unavailable(`partition ${index} of ${topic} has no leader now`)
   const { errorCode, errorMessage, baseOffset } = outcome
   return errorCode === KAFKA_ERRORS.NONE
     ? { baseOffset }

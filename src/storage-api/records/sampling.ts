@@ -3,7 +3,7 @@ import type { ReadLine } from '../../protocol/rest/record-schemas.ts'
 
 const WINDOW_MS = 1_000
 
-/** Lets at most so many records a second pass. A line of progress says, once a second, how many were left out. */
+/** Lets at most this many records a second pass. A line of progress says, once a second, how many were left out. */
 export async function* sampled(
   all: AsyncIterable<readonly ReadLine[]>,
   perSecond: number,

@@ -219,10 +219,7 @@ export class TopicReader {
     for (const { partitionIndex, errorCode, records, abortedTransactions, logStartOffset } of found) {
       const cursor = byPartition.get(partitionIndex)!
       if (errorCode === KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)
-        throw new DmqError(
-          'TOPIC_AUTHORIZATION_FAILED',
-          `the right to read ${this.#topic} has been taken away`,
-        )
+        throw new DmqError('TOPIC_AUTHORIZATION_FAILED', `the permission to read ${this.#topic} was revoked`)
       cursor.isUnreadable = errorCode === KAFKA_ERRORS.KAFKA_STORAGE_ERROR
       // Older records were deleted meanwhile.
       if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE) cursor.next = Math.max(cursor.next, logStartOffset)

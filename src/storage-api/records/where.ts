@@ -56,7 +56,7 @@ function comparisonsIn(where: string): Comparison[] {
 function constantOf(text: string): Constant {
   const constant = parsed(text)
   if (constant === undefined || (typeof constant === 'object' && constant !== null))
-    throw refusal(`has ${text}, which is no number, "text" in double quotes, true, false or null`)
+    throw refusal(`has ${text}, which is not a number, "text" in double quotes, true, false or null`)
   return constant as Constant
 }
 

@@ -98,7 +98,7 @@ export class BackupRepair implements Repair {
       const range = { from: stretch.from.offset, to: stretch.next.offset }
       const found = stretch.damage === undefined ? stretch.batches : await refetch(range)
       if (typeof found === 'string')
-        left.push(`${nameOf(place)}: ${stretch.damage}, and is not mended: ${found}`)
+        left.push(`${nameOf(place)}: ${stretch.damage}, and is not fixed: ${found}`)
       else for (const batch of found) batches.push(batch)
       if (stretch.damage !== undefined && typeof found !== 'string')
         mended.push(`${nameOf(place)}: ${stretch.damage}. The ${rangeText(range)} are written again`)

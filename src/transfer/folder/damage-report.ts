@@ -13,7 +13,7 @@ export async function reportDamage(
 ): Promise<void> {
   try {
     await store.replaceFile(REPORT, Buffer.from(names.map(name => `${name}\n`).join('')))
-    tell('the next backup mends the damaged files, if its source still has their records')
+    tell('the next backup fixes the damaged files, if its source still has their records')
   } catch (error) {
     if (!(error instanceof Later || isExplained(error))) throw error
     tell(

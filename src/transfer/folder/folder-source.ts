@@ -28,7 +28,7 @@ export class FolderSource implements Source {
     const found = await readManifest(store)
     if (found === null)
       throw new FatalError(
-        `${store.locate('')} is no backup: it has no ${MANIFEST}. A cluster is named as kafka://host:9092`,
+        `${store.locate('')} is not a backup: it has no ${MANIFEST}. A cluster is named as kafka://host:9092`,
       )
     return new FolderSource(store, found)
   }

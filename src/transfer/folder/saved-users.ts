@@ -36,6 +36,6 @@ export async function readUsers(store: BackupStore): Promise<SavedUsers | null> 
     )
   if (format === FORMAT && checksum === crc32(JSON.stringify(users))) return users as SavedUsers
   throw new FatalError(
-    `${store.locate(NAME)} is damaged, or was edited. The next backup with --users-from writes it anew`,
+    `${store.locate(NAME)} is damaged, or was edited. The next backup with --users-from writes it again`,
   )
 }

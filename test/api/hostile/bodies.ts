@@ -26,7 +26,7 @@ const nested = (depth: number, open: string, inner: string, close: string) =>
 const DEEP_OBJECT = nested(20_000, '{"a":', '1', '}')
 const DEEP_ARRAY = nested(100_000, '[', '', ']')
 
-refused('a body that is no JSON object is 400 at every endpoint', async () => {
+refused('a body that is not valid JSON object is 400 at every endpoint', async () => {
   const bodies: (string | Uint8Array)[] = [
     '',
     ' ',

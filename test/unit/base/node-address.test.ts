@@ -17,10 +17,10 @@ test('what nobody can reach is refused where it is written, with the reason', ()
     '0.0.0.0': /every address of a machine/,
     '[::]': /every address of a machine/,
     'node:9091': /has a port/,
-    'a b': /is no host/,
-    'a/b': /is no host/,
-    'me@node': /is no host/,
-    '': /is no host/,
+    'a b': /is not a host/,
+    'a/b': /is not a host/,
+    'me@node': /is not a host/,
+    '': /is not a host/,
   }
   for (const [host, fault] of Object.entries(faults)) assert.match(hostFault(host) ?? 'nothing', fault, host)
   for (const url of [

@@ -65,7 +65,7 @@ test('moves copy no more than they may, of one leader and to one follower, and h
   assert.deepEqual(
     copied(),
     [1, 1],
-    'the leader that began anew may give more, and the follower takes no more',
+    'the leader that began again may give more, and the follower takes no more',
   )
 
   await brokers.start(3)
@@ -74,7 +74,7 @@ test('moves copy no more than they may, of one leader and to one follower, and h
   assert.deepEqual(
     copied(),
     [1, 2],
-    'the follower that began anew may take more, and one leader gives no more',
+    'the follower that began again may take more, and one leader gives no more',
   )
 
   limit(null)

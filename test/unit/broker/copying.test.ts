@@ -163,7 +163,7 @@ test('while the files of one partition are deleted, the others are copied', asyn
   removing = promise
   brokers.setStatus(2, 'ONLINE')
   await until(
-    () => 'it begins anew',
+    () => 'it begins again',
     () => brokers.held(2).isTruncating,
   )
   appendTo(brokers.held(1, 't', 1), Buffer.from(LARGE))

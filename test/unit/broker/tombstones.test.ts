@@ -193,7 +193,7 @@ test('compaction: a stale volume keeps its records while the leader has damaged 
   await restart(brokers, 2, volume)
   await until(
     () => 'the follower says why it waits',
-    () => brokers.faults.some(fault => fault.includes('must be copied anew')),
+    () => brokers.faults.some(fault => fault.includes('must be copied again')),
   )
   assert.deepEqual(await valuesOfGone(brokers, 2), ['old'])
 

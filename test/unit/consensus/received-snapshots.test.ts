@@ -29,7 +29,7 @@ function headWith(over: Record<string, unknown>): Buffer {
 }
 
 const BAD: Record<string, [why: RegExp, () => Promise<Sent>]> = {
-  'a head that is no JSON': [/entry 12 of term 1: .*JSON/, () => sent(Buffer.from('{'), PIECES)],
+  'a head that is not valid JSON': [/entry 12 of term 1: .*JSON/, () => sent(Buffer.from('{'), PIECES)],
   'the head of another entry': [/it is one of entry 13/, () => sent(headWith({ index: 13 }), PIECES)],
   'the head of another term': [/it is one of entry 12 of term 2/, () => sent(headWith({ term: 2 }), PIECES)],
   'a head without a configuration': [/entry 12 of term 1: /, () => sent(headWith({ voters: null }), PIECES)],

@@ -65,7 +65,7 @@ test('a voter that is silent, far behind or outside makes the other two needed, 
   for (const [third, state, text] of [
     [[voter(3, { contactAgeMs: 800 })], 'DOWN', 'it has 3 voters, and metadata node 3 is away'],
     [[voter(3, { match: 100 })], 'BEHIND', 'it has 3 voters, and metadata node 3 is behind'],
-    [[], 'BEHIND', 'it has 2 voters, and metadata node 3 is no voter'],
+    [[], 'BEHIND', 'it has 2 voters, and metadata node 3 is not a voter'],
   ] as const) {
     const view = judged(cluster(1, 2, 3, 4), [voter(1), voter(2), ...third])
     assert.deepEqual(states(view), ['UP, needed', 'UP, needed', state, 'UP'])

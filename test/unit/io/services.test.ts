@@ -220,11 +220,11 @@ function written(text: string): string {
 test('a file that is missing or no JSON is told in one line, with the flag that names another', () => {
   assertMistake(() => readServices(join(home, 'missing.json')), /ENOENT.*--services or DMQ_SERVICES/)
   for (const text of ['', '{', '[1,\n2', '{\n"metadataServices":\n[],\n}'])
-    assertMistake(() => readServices(written(text)), /is no JSON .*--services or DMQ_SERVICES/)
+    assertMistake(() => readServices(written(text)), /is not valid JSON .*--services or DMQ_SERVICES/)
 })
 
 test('a mistake in a file of several lines is told in one', () => {
-  assertMistake(() => readServices(written('{\n  "metadataServices": nothing\n}')), /is no JSON/)
+  assertMistake(() => readServices(written('{\n  "metadataServices": nothing\n}')), /is not valid JSON/)
 })
 
 test('what a url says besides host and port is a mistake', () => {
@@ -278,10 +278,13 @@ test('a file as editors save it, and as people type it, gives what the clean one
 
 test('what is no JSON, or no cluster, is told with its line and its cause', () => {
   const cases: [string | Buffer, RegExp][] = [
-    [CLEAN.replace('  "storage', '  // nodes\n  "storage'), /is no JSON \(line 3: JSON has no comments\)/],
+    [
+      CLEAN.replace('  "storage', '  // nodes\n  "storage'),
+      /is not valid JSON \(line 3: JSON has no comments\)/,
+    ],
     [CLEAN.replace('"2" }', '"2" },'), /line 5: no comma stands before \]/],
     [CLEAN.replace('"a"', '“a”'), /line 4: texts stand in plain double quotes/],
-    [CLEAN.replace('  "storage', '\u00a0 "storage'), /line 3: a blank that is no plain space/],
+    [CLEAN.replace('  "storage', '\u00a0 "storage'), /line 3: a blank that is not a plain space/],
     [CLEAN.replace('}],', '}]'), /line 3: expected a comma or \}/],
     [CLEAN.slice(0, -3), /line 6: the file ends too early/],
     ['', /line 1: the file ends too early/],

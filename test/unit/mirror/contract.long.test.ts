@@ -368,7 +368,7 @@ for (const [name, { open, skip }] of Object.entries(PLACES)) {
     )
 
     at(
-      'of before a recovery is written anew; from then on who does not know of it is refused',
+      'of before a recovery is written again; from then on who does not know of it is refused',
       async place => {
         const lost = new Source()
         lost.live(new History(14), 200)

@@ -181,7 +181,7 @@ test('what an outage left of a transfer is not taken for whole', async () => {
       if (!(error instanceof DamagedLog)) throw error
       damaged += 1
       next.discard(name)
-      assert.equal(await next.receive(name, 0, bytes), bytes.length, 'it is fetched anew')
+      assert.equal(await next.receive(name, 0, bytes), bytes.length, 'it is fetched again')
       assert.deepEqual([...next.received(name)], pieces('state 9'))
     }
     next.close()
@@ -287,7 +287,7 @@ test('a damaged snapshot is told and left out; what is damaged inside is found w
   assert.equal(next.damaged.length, 1)
   assert.match(
     next.damaged[0]!,
-    /0000000000000002-0000000000000002\.taken: the snapshot is damaged: it is no snapshot/,
+    /0000000000000002-0000000000000002\.taken: the snapshot is damaged: it is not a snapshot/,
   )
   assert.throws(() => stateOf(next, 3), /0000000000000003.*fails its checksum/)
   assert.equal(stateOf(next, 1), 'state 1')

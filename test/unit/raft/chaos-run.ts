@@ -174,7 +174,7 @@ export class ChaosRun {
     cluster.faults = NO_FAULTS
     cluster.run(MENDED_MS)
     const leader = cluster.untilLeader(LIVENESS_MS)
-    for (const id of ids()) assert(cluster.isUp(cluster.node(id)), 'whatever broke is mended')
+    for (const id of ids()) assert(cluster.isUp(cluster.node(id)), 'whatever broke is fixed')
 
     const text = 'after all faults'
     assert('entry' in cluster.propose(leader, text), 'a leader at peace takes proposals')

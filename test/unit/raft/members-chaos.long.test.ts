@@ -165,7 +165,7 @@ class MembersRun extends ChaosRun {
 
     if (known !== undefined) this.moves.wipes += 1
     this.#incarnation += 1
-    const uuid = known === undefined ? diskOf(id) : `${diskOf(id)} anew ${this.#incarnation}`
+    const uuid = known === undefined ? diskOf(id) : `${diskOf(id)} again ${this.#incarnation}`
     const { options } = leader
 
     return cluster.add({

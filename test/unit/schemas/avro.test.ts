@@ -113,7 +113,7 @@ test('a value that does not fit is refused by its field, and nothing is rounded 
   const cases: [string, RegExp][] = [
     ['{"items":[null,{"n":"7"}]}', /^items\[1\]\.n is "7"; expected int$/],
     ['{"items":[{"n":2147483648}]}', /^items\[0\]\.n is 2147483648/],
-    ['{"items":[],"prize":1}', /^prize is no field of Order/],
+    ['{"items":[],"prize":1}', /^prize is not a field of Order/],
     [
       '{"items":[],"price":1.005}',
       /^price is 1.005; expected null, or a decimal of at most 4 digits, 2 after/,

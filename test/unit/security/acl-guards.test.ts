@@ -74,7 +74,7 @@ test('warnings: name the roles without rights, and the principals that nobody ha
   scene.do({ type: 'ChangeUserCommand', action: 'create', name: 'ada', addRoles: ['later'] })
   const table = scene.image.security
   assert.deepEqual(roleWarnings(table, ['operator', 'analysts']), [])
-  assert.match(roleWarnings(table, ['operater']).join(), /operater .* gives no rights/)
+  assert.match(roleWarnings(table, ['operater']).join(), /operater .* gives no permissions/)
   const known = ['User:ada', 'User:*', 'User:ANONYMOUS', 'Role:viewer', 'Role:analysts', 'Role:later']
   assert.deepEqual(principalWarnings(table, known), [])
   assert.equal(principalWarnings(table, ['User:adda', 'Role:analyst', 'user:ada', 'User:adda']).length, 3)

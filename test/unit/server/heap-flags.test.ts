@@ -28,7 +28,7 @@ function starts(args: readonly string[]): { pid: number; flags: string[] }[] {
 }
 
 test('a node begins anew with the flags, in the same process; a command does not', {
-  skip: process.platform === 'win32' ? 'a process cannot begin anew on Windows' : false,
+  skip: process.platform === 'win32' ? 'a process cannot begin again on Windows' : false,
 }, () => {
   for (const kind of ['metadata', 'storage']) {
     const [first, second, ...more] = starts([dmq, kind, '--help'])

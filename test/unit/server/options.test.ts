@@ -313,7 +313,7 @@ test('old line ends are read, and a blank from a web page is named', () => {
   assert.equal(read({ yaml: 'log:\r  level: warn\r' }).options.logLevel, 'warn')
   assertMistake(
     { yaml: 'log\u00a0:\n  level: warn' },
-    /a blank that is no plain space stands in or beside the key log/,
+    /a blank that is not a plain space stands in or beside the key log/,
   )
 })
 

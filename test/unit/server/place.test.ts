@@ -26,7 +26,7 @@ test('a server without a sure id is refused, and told what to give', () => {
     ['a,b,c', 'd', null, /d is none of the voters a, b, c, and its name gives no id. Give --id 4/],
     ['n10,n20,n30', 'n4', null, /gives no id/],
     ['host1,host2,host3', 'other2', null, /gives no id/],
-    ['a,b,c', 'd', 3, /--id 3 is no id of a further server/],
+    ['a,b,c', 'd', 3, /--id 3 is not an id of a further server/],
     ['a,b,c', 'a', 2, /leave --id out/],
     ['a,b,a', 'a', null, /names a twice/],
     ['a.x,a.y', 'a', null, /may be a.x or a.y/],

@@ -58,8 +58,8 @@ test('a mistake is named, with what is expected', () => {
     ['total > 1 and x ~ 2', /from "x ~ 2" on;/],
     ['total == 1', /cannot be read/],
     ['totalexists', /cannot be read/],
-    ['id = c-7', /where has c-7, which is no number, "text" in double quotes,/],
-    ["id = 'c-7'", /where has 'c-7', which is no number/],
+    ['id = c-7', /where has c-7, which is not a number, "text" in double quotes,/],
+    ["id = 'c-7'", /where has 'c-7', which is not a number/],
     ['process.exit(1)', /cannot be read/],
   ]
   for (const [where, message] of faults) {

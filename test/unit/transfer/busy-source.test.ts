@@ -51,7 +51,7 @@ test('--finish: names all obstacles at once', async () => {
       'group g has offsets in an open transaction at the source',
       't-0 ends at offset 3 at the source, and at 2 in the copy',
       'group g is at 1 in t-0 at the source, and at 2 at the target',
-    ].join('; ')}. Mend that, and run this again`,
+    ].join('; ')}. Fix that, and run this again`,
   })
 })
 

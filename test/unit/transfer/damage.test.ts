@@ -93,7 +93,7 @@ test('backup: fails while it has damage that the source cannot replace, until --
   flip(disk, FILE, third - 1)
   source.start = 2
   const { faults } = await backUp(source.add(['e']), disk)
-  assert.match(faults.join(), /is not mended: the source no longer has the offsets 1 to 1. --skip-damaged/)
+  assert.match(faults.join(), /is not fixed: the source no longer has the offsets 1 to 1. --skip-damaged/)
   assert.deepEqual((await backUp(source, disk, { skipsDamaged: true })).faults, [])
   assert.deepEqual((await saved(disk)).records, ['0:a', '2:c', '3:d', '4:e'])
 })

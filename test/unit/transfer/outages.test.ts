@@ -38,7 +38,7 @@ test('--finish: copies a partition that was passed over and is back for the last
 test('--finish: refuses while a partition stays away', async () => {
   const source = Object.assign(new OneTopic().add(['a']), { looksAway: Number.POSITIVE_INFINITY })
   await assert.rejects(backUp(source, new MemoryDisk(), { timeoutMs: 0, mode: { kind: 'finish' } }), {
-    message: `no topic is opened: ${FAULT}. Mend that, and run this again`,
+    message: `no topic is opened: ${FAULT}. Fix that, and run this again`,
   })
 })
 

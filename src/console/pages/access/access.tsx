@@ -28,10 +28,10 @@ export function AccessPage(): VNode {
         )}
         {mayChange && <Opener label="Add ACL">{close => <AddAcl close={close} />}</Opener>}
       </Title>
-      <Facts of={{ TLS: mode?.tls ?? '?', Login: mode?.login ?? '?', Rights: mode?.rights ?? '?' }} />
+      <Facts of={{ TLS: mode?.tls ?? '?', Login: mode?.login ?? '?', ACLs: mode?.rights ?? '?' }} />
       {mode !== undefined && mode.rights !== 'enforced' && (
         <p class="notice">
-          Rights are not enforced: whoever reaches a port may read, write and delete everything.{' '}
+          ACLs are not enforced: whoever reaches a port may read, write and delete everything.{' '}
           <code>dmq security</code> shows the way to a secure cluster.
         </p>
       )}

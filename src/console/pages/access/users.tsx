@@ -125,7 +125,7 @@ function NewSecret({ name, close }: Closable & { readonly name: string }): VNode
       ) : (
         <ActionForm verb="Make a secret" command={dmq('user password', [name])} confirm={name} run={run}>
           <p>
-            The old one is no good from then on, and the connections of this user end. To change your own, use
+            The old one is invalid from then on, and the connections of this user end. To change your own, use
             the command.
           </p>
         </ActionForm>

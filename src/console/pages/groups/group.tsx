@@ -37,7 +37,7 @@ export function GroupPage({ group }: { readonly group: string }): VNode {
                   confirm={group}
                   run={() => write(routes.deleteGroup, ofGroup(group)).then(() => go('#/groups'))}
                 >
-                  <p>The cluster forgets how far this group has read.</p>
+                  <p>This deletes the committed offsets of the group.</p>
                 </ActionForm>
               </Dialog>
             )}

@@ -88,7 +88,7 @@ export function GroupList({ topic }: { readonly topic?: string }): VNode {
           </p>
           <p class="faint">
             A group shows when a consumer has joined it. If yours is missing, check its brokers, its topic and
-            its rights. Share groups are under <a href="#/queues">Queues</a>.
+            its permissions. Share groups are under <a href="#/queues">Queues</a>.
           </p>
         </Empty>
       )}

@@ -99,7 +99,7 @@ export function ResetOffsets({
         )}
         <div class="row">
           <Choice label="Topics" choices={topics} {...bind('topic')} />
-          <Choice label="Go on from" choices={KINDS} {...bind('kind')} />
+          <Choice label="Reset to" choices={KINDS} {...bind('kind')} />
           {kind === 'time' && <TimeField {...bind('time')} />}
           {kind === 'offset' && <Field label="Offset" kind="number" {...bind('offset')} />}
           {kind === 'shift' && <Field label="Records; negative: back" {...bind('shift')} />}

@@ -18,9 +18,9 @@ const STATES = {
   '': 'all states',
   available: 'available',
   running: 'running',
-  waiting: 'in backoff',
+  waiting: 'in retry delay',
   blocked: 'blocked by their key',
-  dying: 'dead, without a letter yet',
+  dying: 'dead, not in the dead-letter queue yet',
 }
 
 export function lineOf(content: Content | undefined): string {
@@ -115,7 +115,7 @@ export function Letters({ queue: { name, letterTopic } }: { readonly queue: Queu
         <Empty>
           <p>
             {letterTopic === null
-              ? 'This queue keeps no dead letters: a job that dies is dropped.'
+              ? 'This queue has no dead-letter queue: a job is dropped after its last attempt.'
               : 'No job is dead.'}
           </p>
         </Empty>

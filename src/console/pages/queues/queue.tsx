@@ -76,7 +76,7 @@ function Tab({ queue, tab }: OfQueue & { readonly tab: string }): VNode {
   if (queue.schedule !== null) return <Scheduled queue={queue.name} topic={queue.schedule.topic} />
   return (
     <Empty>
-      <p>This queue has no schedule that you may see. dmq queue create adds one.</p>
+      <p>This queue has no topic for delayed jobs that you may see. dmq queue create adds one.</p>
     </Empty>
   )
 }
@@ -115,7 +115,7 @@ function Partitions({ queue: { partitions, workers, settings } }: OfQueue): VNod
           { title: 'End', is: 'number wide', cell: one => count(one.end) },
           { title: 'Available', is: 'number', cell: one => count(one.available) },
           { title: 'Running', is: 'number', cell: one => count(one.running) },
-          { title: 'In backoff', is: 'number wide', cell: one => count(one.waiting) },
+          { title: 'In retry delay', is: 'number wide', cell: one => count(one.waiting) },
           { title: 'Blocked', is: 'number wide', cell: one => count(one.blocked) },
           { title: 'Oldest', is: 'number', cell: one => span(one.oldestAvailableMs) },
         ]}
@@ -154,7 +154,7 @@ function Pause({ queue, close }: OfQueue & Closable): VNode {
         <p>
           {resumes
             ? 'Workers get jobs again.'
-            : 'Workers get no more jobs. Those that run go on, and new ones are taken and kept.'}
+            : 'Workers get no more jobs. Running jobs finish, and sends are still accepted.'}
         </p>
       </ActionForm>
     </Dialog>
@@ -179,7 +179,7 @@ function Redrive({ queue: { name, dead }, close }: OfQueue & Closable): VNode {
           label="If retention has deleted the original of a job"
           value={append ? 'append' : 'keep'}
           set={chosen => setAppend(chosen === 'append')}
-          choices={{ keep: 'It stays dead', append: 'Send its letter as a new job' }}
+          choices={{ keep: 'It stays dead', append: 'Send its dead letter as a new job' }}
         />
         <p role="status">{sums && outcomeOf(sums)}</p>
       </ActionForm>
@@ -191,7 +191,8 @@ function outcomeOf({ reopened, appended, deleted, unusable, stalled, next }: Red
   return [
     `${some(reopened + appended, 'job')} redriven${next === null ? '' : ' so far'}.`,
     deleted > 0 && `Still dead, since their records are deleted: ${count(deleted)}.`,
-    unusable > 0 && `Still dead, since their letters have no copy that the topic takes: ${count(unusable)}.`,
+    unusable > 0 &&
+      `Still dead, since their dead letters have no copy that the topic accepts: ${count(unusable)}.`,
     stalled !== null && `It has ended early: ${printable(stalled)}.`,
   ]
     .filter(Boolean)

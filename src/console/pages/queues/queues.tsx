@@ -26,7 +26,7 @@ export function QueueMark({ queue }: { readonly queue: QueueRow }): VNode {
 export const FIGURES = {
   Available: ({ available }) => count(available),
   Running: ({ running }) => count(running),
-  Waiting: ({ waiting, blocked }) => count(waiting + blocked),
+  'Retry delay or blocked': ({ waiting, blocked }) => count(waiting + blocked),
   Scheduled: ({ schedule }) => (schedule === null ? '–' : count(schedule.count)),
   Dead: ({ dead, dying }) => count(dead === null ? null : dead + dying),
   Oldest: ({ oldestAvailableMs }) => span(oldestAvailableMs),

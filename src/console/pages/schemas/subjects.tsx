@@ -49,7 +49,7 @@ export function SubjectsPage(): VNode {
           <p>
             {subjectPrefix === ''
               ? 'No schema is registered. Serializers do that by themselves, or:'
-              : 'No subject begins so.'}
+              : 'No subject has this prefix.'}
           </p>
           {subjectPrefix === '' && <Command line={dmq('schema register', ['orders-value', 'order.avsc'])} />}
         </Empty>

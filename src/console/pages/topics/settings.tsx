@@ -140,7 +140,7 @@ function AddPartitions({ figures: { name, partitions }, close }: OfTopic): VNode
           It has {some(partitions, 'partition')}. They cannot be taken away again, and a key may go to another
           partition from then on.
         </p>
-        <Field label="Partitions in all" kind="number" {...bind('total')} />
+        <Field label="Total partitions" kind="number" {...bind('total')} />
       </ActionForm>
     </Dialog>
   )
@@ -161,7 +161,7 @@ function ChangeReplicas({ figures: { name, replicationFactor, bytes }, close }: 
         isReady={replicas !== `${replicationFactor}`}
         run={run}
       >
-        <p>Each replica more copies {size(bytes)}. The page of the brokers shows how far that is.</p>
+        <p>Each additional replica copies {size(bytes)}. The page of the brokers shows how far that is.</p>
         <Field label="Replicas of each partition" kind="number" {...bind('replicas')} />
       </ActionForm>
     </Dialog>

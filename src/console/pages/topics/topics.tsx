@@ -15,7 +15,7 @@ export function TopicMark({ leaderless, underMinIsr, underReplicated }: TopicFig
   if (leaderless > 0) return <Mark look="BROKEN">{leaderless} without a leader</Mark>
   if (underMinIsr > 0) return <Mark look="BROKEN">{underMinIsr} refusing writes</Mark>
   return underReplicated > 0 ? (
-    <Mark look="AT_RISK">{underReplicated} short of replicas</Mark>
+    <Mark look="AT_RISK">{underReplicated} under-replicated</Mark>
   ) : (
     <Mark look="SERVED" />
   )

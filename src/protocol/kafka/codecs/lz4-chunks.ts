@@ -34,7 +34,7 @@ export function* lz4Chunks(frame: Buffer): Generator<Chunk, void> {
     return frame.subarray(at - count, at)
   }
 
-  if (take(4).readUInt32LE() !== MAGIC) throw new Error('it is no LZ4 frame')
+  if (take(4).readUInt32LE() !== MAGIC) throw new Error('it is not LZ4 frame')
   const [flags, sizes] = take(2) as unknown as [number, number]
   if ((flags & OTHER_FLAGS) !== VERSION_1 || (sizes & 0xcf) !== 0x40)
     throw new Error('the frame has an unknown version, or unknown flags')

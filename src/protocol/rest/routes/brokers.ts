@@ -185,7 +185,7 @@ export const unregisterBroker = metadataRoute({
   needs: clusterRight('ALTER'),
   mayBePassedOn: true,
   schema: {
-    summary: 'Removes a broker for good; refused while it holds replicas.',
+    summary: 'Removes a broker permanently; refused while it holds replicas.',
     params: BrokerParams,
     querystring: DeleteQuery,
     response: { 204: { type: 'null', description: 'removed' } },

@@ -23,7 +23,7 @@ export const electLeaders = metadataRoute({
   mayBePassedOn: true,
   schema: {
     summary:
-      'Elects leaders: the preferred ones, or where nobody leads the live replica with the longest log (UNCLEAN: data may be lost).',
+      'Elects leaders: the preferred ones, or for a partition without a leader the live replica with the longest log (UNCLEAN: data may be lost).',
     body: ElectionsBody,
     querystring: WriteQuery,
     response: { 200: ElectionsAnswer },
@@ -77,7 +77,7 @@ export const alterReassignments = metadataRoute({
   mayBePassedOn: true,
   schema: {
     summary:
-      'Moves replicas, so many partitions at a time: those that are added first, the others go when these are in sync.',
+      'Moves replicas, a limited number of partitions at a time: those that are added first, the others go when these are in sync.',
     body: ReassignmentsBody,
     querystring: WriteQuery,
     response: { 200: ReassignmentsAnswer },

@@ -38,7 +38,7 @@ export const createQueue = metadataRoute({
   schema: {
     summary: 'Creates a queue: its topics, and its share group with the configs of a job queue.',
     description:
-      'It may be repeated: it adds what is missing, and changes only the settings that are given. It needs the rights for each topic that it creates or changes. When it has answered, every storage node serves the queue.',
+      'It may be repeated: it adds what is missing, and changes only the settings that are given. It needs the permissions for each topic that it creates or changes. When it has answered, every storage node serves the queue.',
     body: CreateQueueBody,
     querystring: WriteQuery,
     response: { 200: CreatedQueue, 201: CreatedQueue },
@@ -119,7 +119,7 @@ const LETTERS = {
   audit: 'use',
   schema: {
     summary: 'The dead letters of a queue that were not redriven yet, with their reasons.',
-    description: 'It needs READ on the topic of the letters too.',
+    description: 'It needs READ on the dead-letter queue too.',
     params: QueueParams,
     querystring: LettersQuery,
     response: { 200: LetterList },
@@ -160,7 +160,7 @@ export const redriveQueue = metadataRoute({
   schema: {
     summary: 'Gives dead jobs all their attempts again.',
     description:
-      'One request takes about a thousand letters. Repeat it with the `next` of its answer until that is null. Jobs that die after the first request stay dead. It needs READ on the topics of the queue and of its letters, and for `append` WRITE on the former.',
+      'One request takes about a thousand dead letters. Repeat it with the `next` of its answer until that is null. Jobs that die after the first request stay dead. It needs READ on the topics of the queue and of its dead letters, and for `append` WRITE on the former.',
     params: QueueParams,
     querystring: NameQuery,
     body: RedriveBody,
@@ -237,5 +237,5 @@ export const deleteCoordinatedQueue = storageRoute({
   method: 'DELETE',
   path: '/share-groups/:groupId',
   isIdempotent: true,
-  schema: { ...NAMED, summary: 'Forgets a share group, and how far its letters were redriven.' },
+  schema: { ...NAMED, summary: 'Forgets a share group, and how far its dead letters were redriven.' },
 })

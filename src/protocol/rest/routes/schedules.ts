@@ -51,7 +51,7 @@ const SHOW = {
           Type.Integer({
             minimum: 1,
             maximum: 1_000,
-            description: 'lists so many of the jobs that are due next',
+            description: 'lists this many of the jobs that are due next',
           }),
         ),
       },

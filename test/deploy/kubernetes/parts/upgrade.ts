@@ -43,7 +43,7 @@ async function loseVolume(release: Release): Promise<void> {
   const diskOfVoter = async () => (await release.dmq('quorum')).voters.find(({ id }: any) => id === 3)?.uuid
   const [before, { uid }] = [await diskOfVoter(), release.servers[2]!]
   await release.loseVolumes(2)
-  await release.server(2, 'is made anew', pod => pod.uid !== uid)
+  await release.server(2, 'is made again', pod => pod.uid !== uid)
   assert.equal(await release.mayEvict(1), false)
 
   await release.server(2, 'is ready', pod => pod.uid !== uid && pod.isReady)

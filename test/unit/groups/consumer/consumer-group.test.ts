@@ -83,7 +83,7 @@ test('a member that lost an answer says the epoch before, and is told all', () =
   assert.equal(a.epoch, 3)
   a.epoch = 1
   assert.equal(a.heartbeat(0), 'FENCED_MEMBER_EPOCH', 'it is from long ago')
-  assert.equal(a.heartbeat(0), 't 0 1 2 3', 'it begins anew')
+  assert.equal(a.heartbeat(0), 't 0 1 2 3', 'it begins again')
   a.epoch = 9
   assert.equal(a.heartbeat(0), 'FENCED_MEMBER_EPOCH', 'it is of another group')
 })
