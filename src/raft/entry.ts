@@ -1,3 +1,4 @@
+import { CHANGE_MEMBERS, FOUND_CLUSTER, NO_OP } from '../base/raft-entry-types.ts'
 /** A metadata node, as numbered in `services.json`. */
 export type NodeId = number
 /** An election period; at most one leader in each (Raft section 5.1). */
@@ -23,13 +24,7 @@ export type Entry = {
 /** An entry that a caller wants in the log; the leader assigns its index and term. */
 export type Proposal = { readonly type: string; readonly data: Uint8Array }
 
-/** Starts each leader's term, so that entries of older terms can commit (section 5.4.2; thesis 6.4). */
-export const NO_OP = 'NoOpCommand'
-/** Entry 1 of every cluster: its id, and its voters with the UUIDs of their data directories. */
-export const FOUND_CLUSTER = 'FoundClusterCommand'
-
-/** Changes who gets the log and who votes (section 6). */
-export const CHANGE_MEMBERS = 'ChangeMembersCommand'
+export { CHANGE_MEMBERS, FOUND_CLUSTER, NO_OP }
 
 /** True for Raft's own entries; the state machine never sees them. */
 export function isInternal(type: string): boolean {

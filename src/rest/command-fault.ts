@@ -1,6 +1,6 @@
 import { messageOf } from '../base/errors.ts'
+import { CHANGE_MEMBERS, FOUND_CLUSTER, NO_OP } from '../base/raft-entry-types.ts'
 import { decodeCommand } from '../metadata/command.ts'
-import { CHANGE_MEMBERS, FOUND_CLUSTER, NO_OP } from '../raft/entry.ts'
 
 /**
  * Returns what is wrong with a command that came as JSON; null if this node could read it from its log. A later check

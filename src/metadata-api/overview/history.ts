@@ -1,8 +1,8 @@
 import { historyPage } from '../../history/history-page.ts'
 import * as routes from '../../protocol/rest/routes.ts'
-import { historyFilter } from '../../rest/rights/visible.ts'
 import { onCluster, onTopic } from '../../security/acl.ts'
 import { awaitFreshness, metadataEndpoint } from '../context.ts'
+import { historyFilter } from './history-filter.ts'
 
 const LIMIT = 100
 
