@@ -4,8 +4,8 @@
 // Apache Kafka, which always checks. Each table also has the time of the check alone. Needs Java 17 and Maven.
 
 import { batchFor, type Load, writeLightly } from '../harness/kafka/light-producer.ts'
-import { BatchScan, Turn } from '../src/protocol/kafka/batch-content.ts'
-import { CODECS } from '../src/protocol/kafka/compression.ts'
+import { BatchScan, Turn } from '../src/shared/protocol/kafka/batch-content.ts'
+import { CODECS } from '../src/shared/protocol/kafka/compression.ts'
 import {
   BESIDE,
   createTopic,

@@ -10,11 +10,11 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Link } from '../harness/kafka/link.ts'
 import { numberIn } from '../harness/proc.ts'
 import { untilSteadily } from '../harness/until.ts'
-import { table } from '../src/cli/table.ts'
-import { fetch as fetchApi } from '../src/protocol/kafka/apis/fetch.ts'
-import { LATEST, listOffsets } from '../src/protocol/kafka/apis/list-offsets.ts'
-import { errorNameOf } from '../src/protocol/kafka/error-codes.ts'
-import { encodeRequest } from '../src/protocol/kafka/headers.ts'
+import { table } from '../src/clients/cli/table.ts'
+import { fetch as fetchApi } from '../src/shared/protocol/kafka/apis/fetch.ts'
+import { LATEST, listOffsets } from '../src/shared/protocol/kafka/apis/list-offsets.ts'
+import { errorNameOf } from '../src/shared/protocol/kafka/error-codes.ts'
+import { encodeRequest } from '../src/shared/protocol/kafka/headers.ts'
 import {
   addAborts,
   addGroups,

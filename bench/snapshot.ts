@@ -5,7 +5,7 @@
 // time between two turns of the event loop while changes go on, once with a snapshot being taken and once without.
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { MetadataNode } from '../src/metadata-node/metadata-node.ts'
+import type { MetadataNode } from '../src/metadata-node/node/metadata-node.ts'
 import { closeLoneNode, fill, LoopWatch, MIB, openLoneNode, propose } from './lib/lone-node.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'

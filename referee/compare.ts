@@ -1,4 +1,4 @@
-import { errorNameOf, KAFKA_ERRORS } from '../src/protocol/kafka/error-codes.ts'
+import { errorNameOf, KAFKA_ERRORS } from '../src/shared/protocol/kafka/error-codes.ts'
 import { type Circumstance, KNOWN_DIFFERENCES, type KnownDifference } from './differences.ts'
 import type { Fields } from './fields.ts'
 import type { Transcripts } from './play.ts'

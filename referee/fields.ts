@@ -1,5 +1,5 @@
-import { decompressed } from '../src/protocol/kafka/compression.ts'
-import { NO_UUID } from '../src/protocol/kafka/fields.ts'
+import { decompressed } from '../src/shared/protocol/kafka/compression.ts'
+import { NO_UUID } from '../src/shared/protocol/kafka/fields.ts'
 import {
   batchBytes,
   codecOf,
@@ -7,8 +7,8 @@ import {
   headerOf,
   isControl,
   isTransactional,
-} from '../src/protocol/kafka/record-batch.ts'
-import { recordsIn } from '../src/protocol/kafka/records.ts'
+} from '../src/shared/protocol/kafka/record-batch.ts'
+import { recordsIn } from '../src/shared/protocol/kafka/records.ts'
 
 /** An answer as its fields, by paths such as `topics[a].partitions[0].errorCode`. */
 export type Fields = Record<string, string | number | boolean | null>

@@ -1,4 +1,4 @@
-import type { AnyApi } from '../src/protocol/kafka/apis/api.ts'
+import type { AnyApi } from '../src/shared/protocol/kafka/apis/api.ts'
 import { Stage, type Step } from './stage.ts'
 import type { System } from './systems.ts'
 

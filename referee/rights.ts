@@ -1,4 +1,4 @@
-import type { Operation, ResourceType } from '../src/security/acl.ts'
+import type { Operation, ResourceType } from '../src/shared/security/acl.ts'
 
 /** An operation on all resources of a type. */
 export type Right = `${ResourceType}.${Operation}`

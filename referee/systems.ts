@@ -11,7 +11,7 @@ import {
   PERMISSIONS,
   RESOURCE_TYPES,
   type ResourceType,
-} from '../src/security/acl.ts'
+} from '../src/shared/security/acl.ts'
 import { Gate } from '../src/testing/gate.ts'
 import { PATIENCE_MS, until } from '../src/testing/until.ts'
 import { ADMIN, allUsers, passwordOf } from './rights.ts'

@@ -22,7 +22,7 @@ await writeConsole()
 const DECLARED = [
   { room: 'testing', folder: join(root, 'dist', 'testing'), names: ['index', 'global', 'types'] },
   ...QUEUE_FOLDERS.map(folder => ({
-    room: 'queue-client',
+    room: 'clients/queue-library',
     folder,
     names: ['index', 'types', 'errors', 'verdicts'],
   })),

@@ -56,7 +56,7 @@ export async function bundleProgram(write = true): Promise<string[]> {
     splitting: true,
     target: 'node24',
     banner: { js: REQUIRE },
-    plugins: [REQUIRED_BUILTINS, leanRoutes(/\/src\/(cli|transfer|server\/up)\//)],
+    plugins: [REQUIRED_BUILTINS, leanRoutes(/\/src\/(clients\/(cli|copy)|server\/up)\//)],
     outdir: join(root, 'dist', 'node'),
     entryPoints: {
       main: source('main'),
@@ -64,9 +64,9 @@ export async function bundleProgram(write = true): Promise<string[]> {
       program: source('program'),
       'heap-flags': source('server/heap-flags'),
       // Threads of their own. The files that start them look for them in their own folder.
-      'sqlite-worker': source('io/sqlite-worker'),
+      'sqlite-worker': source('shared/io/sqlite-worker'),
       'rewriter-thread': source('server/storage/rewriter-thread'),
-      'formats-thread': source('registry/formats-thread'),
+      'formats-thread': source('storage-node/registry/formats-thread'),
     },
   })
   return Object.keys(metafile.inputs)
@@ -97,7 +97,12 @@ export async function bundleTesting(): Promise<void> {
   // Small files load faster: a cluster starts 15 ms earlier. Names stay, so that stacks are readable.
   const small = { minifySyntax: true, minifyWhitespace: true }
   await build({ ...common, ...COMMONJS, ...small, entryPoints: sources('worker', 'serve') })
-  await build({ ...common, ...COMMONJS, ...small, entryPoints: [source('registry/formats-thread')] })
+  await build({
+    ...common,
+    ...COMMONJS,
+    ...small,
+    entryPoints: [source('storage-node/registry/formats-thread')],
+  })
   // The threads are the same for `import` and `require`.
   for (const name of ['worker', 'formats-thread'])
     writeFileSync(join(outdir, `${name}.js`), `import './${name}.cjs'\n`)
@@ -112,9 +117,9 @@ export async function bundleQueue(folders = QUEUE_FOLDERS): Promise<string[]> {
     ...COMMON,
     write: false as const,
     outdir: folders[0]!,
-    entryPoints: [source('queue-client/index')],
+    entryPoints: [source('clients/queue-library/index')],
     target: 'node20',
-    plugins: [leanRoutes(/\/src\/queue-client\//)],
+    plugins: [leanRoutes(/\/src\/clients\/queue-library\//)],
   }
   const results = await Promise.all([
     build({ ...common, format: 'esm' }),

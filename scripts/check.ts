@@ -5,5 +5,5 @@ const write = process.argv.includes('--write')
 runAll([
   ['biome', 'check', '--error-on-warnings', ...(write ? ['--write'] : [])],
   ['tsc', '-p', 'tsconfig.json'],
-  ['tsc', '-p', 'src/console/tsconfig.json'],
+  ['tsc', '-p', 'src/clients/console/tsconfig.json'],
 ])

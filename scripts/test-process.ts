@@ -3,8 +3,8 @@
 
 import { after } from 'node:test'
 import { isMainThread } from 'node:worker_threads'
-import { pool } from '../src/base/memory-pool.ts'
 import { makeExitSafe } from '../src/server/safe-exit.ts'
+import { pool } from '../src/shared/base/memory-pool.ts'
 import { noteTimesAtExit } from './test-times.ts'
 
 /** Time for the hooks of the test files, which stop whole clusters: they run after the hook below. */

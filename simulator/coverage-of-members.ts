@@ -1,4 +1,4 @@
-import type { Configuration, Voter } from '../src/raft/voters.ts'
+import type { Configuration, Voter } from '../src/metadata-node/raft/voters.ts'
 import type { Counter } from './coverage.ts'
 
 /** Returns what the step from one committed configuration to the next means for the members. */

@@ -1,4 +1,4 @@
-import { membersOf } from '../src/raft/voters.ts'
+import { membersOf } from '../src/metadata-node/raft/voters.ts'
 import type { Machine } from './cluster/machine.ts'
 import { isQuorum } from './invariants/quorums.ts'
 import { violated } from './invariants/violation.ts'

@@ -1,6 +1,6 @@
 import type { Chance } from '../harness/chance.ts'
-import type { SnapshotOptions } from '../src/consensus/snapshots.ts'
-import type { RaftOptions } from '../src/raft/options.ts'
+import type { SnapshotOptions } from '../src/metadata-node/consensus/snapshots.ts'
+import type { RaftOptions } from '../src/metadata-node/raft/options.ts'
 import { FAULT_KINDS, type FaultKind } from './nemesis/faults.ts'
 import type { DriveSpeed } from './world/drive.ts'
 import type { Latency } from './world/links.ts'

@@ -1,5 +1,5 @@
 import { Chance } from '../harness/chance.ts'
-import { membersOf } from '../src/raft/voters.ts'
+import { membersOf } from '../src/metadata-node/raft/voters.ts'
 import { Cluster } from './cluster/cluster.ts'
 import type { MetadataProcess } from './cluster/metadata-process.ts'
 import { type Counts, Coverage } from './coverage.ts'

@@ -1,8 +1,8 @@
 // A worker with dmq/queue, as a process. Arguments: the file for its history, and the URLs of the storage nodes.
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ReceivedJob } from '../src/protocol/rest/job-schemas.ts'
-import { connect, Reject } from '../src/queue-client/index.ts'
-import { Transport } from '../src/queue-client/transport.ts'
+import { connect, Reject } from '../src/clients/queue-library/index.ts'
+import { Transport } from '../src/clients/queue-library/transport.ts'
+import type { ReceivedJob } from '../src/shared/protocol/rest/job-schemas.ts'
 import { type JobEvent, LOCK_MS, note, outcomeOf, QUEUE, timeOf } from './job-history.ts'
 
 const [file, urls] = process.argv.slice(2) as [string, string]

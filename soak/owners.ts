@@ -1,4 +1,4 @@
-import type { GroupView } from '../src/protocol/rest/group-schemas.ts'
+import type { GroupView } from '../src/shared/protocol/rest/group-schemas.ts'
 
 /** Remembers which member of a group had each partition in each generation. */
 export class Owners {

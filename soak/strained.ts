@@ -1,8 +1,8 @@
 // Loaded into a storage node with `--import`. Its segments are on a slow disk, and it compacts all the time.
 import { setTimeout as pause } from 'node:timers/promises'
-import { BROKER_LIMITS } from '../src/broker/limits.ts'
-import { nodeAsyncDisk } from '../src/io/node-async-disk.ts'
-import { bytesOf } from '../src/records/segments/segment-file.ts'
+import { nodeAsyncDisk } from '../src/shared/io/node-async-disk.ts'
+import { BROKER_LIMITS } from '../src/storage-node/broker/limits.ts'
+import { bytesOf } from '../src/storage-node/records/segments/segment-file.ts'
 
 const BYTES_PER_MS = 10_000
 

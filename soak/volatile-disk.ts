@@ -1,8 +1,8 @@
 import { readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { Semaphore } from '../src/base/semaphore.ts'
-import { type AsyncDisk, type AsyncFile, inOnePiece } from '../src/io/async-disk.ts'
-import { nodeAsyncDisk } from '../src/io/node-async-disk.ts'
+import { Semaphore } from '../src/shared/base/semaphore.ts'
+import { type AsyncDisk, type AsyncFile, inOnePiece } from '../src/shared/io/async-disk.ts'
+import { nodeAsyncDisk } from '../src/shared/io/node-async-disk.ts'
 
 /**
  * Loaded into a storage node with `--import`. What the node writes to its records stays in its memory until it is synced, and so do new, changed and

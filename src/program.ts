@@ -1,14 +1,14 @@
 import { Command, CommanderError } from 'commander'
-import { messageOf } from './base/errors.ts'
-import { printable } from './base/printable.ts'
-import { addClusterCommands } from './cli/cli.ts'
-import { failureJson, usageError } from './cli/failure.ts'
-import { printJson, printText } from './cli/output.ts'
+import { addClusterCommands } from './clients/cli/cli.ts'
+import { failureJson, usageError } from './clients/cli/failure.ts'
+import { printJson, printText } from './clients/cli/output.ts'
 import { groupCommands } from './command-groups.ts'
-import { RequestFailed } from './protocol/rest/request-failed.ts'
 import { addServerCommands, NODE_COMMANDS } from './server/commands.ts'
 import { EXIT, endWithReader, printFatal } from './server/process.ts'
 import { VERSION } from './server/version.ts'
+import { messageOf } from './shared/base/errors.ts'
+import { printable } from './shared/base/printable.ts'
+import { RequestFailed } from './shared/protocol/rest/request-failed.ts'
 
 /** Returns `dmq` with all its commands. With `asJson` it throws mistakes in the command line without printing them. */
 export function createProgram({ asJson = false } = {}): Command {

@@ -8,23 +8,36 @@ const files = globSync('src/**/*.{ts,tsx}', { cwd: root }).sort()
 
 const architecture = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8')
 
-/** Rooms that each room may import besides itself. They come from the table of ARCHITECTURE.md, in which each room comes after the rooms that it imports. */
+/** By room, as `storage-node/broker`: the rooms of its own group that it may import. ARCHITECTURE.md has a table for each group. */
 const MAY_IMPORT = new Map<string, readonly string[]>()
-for (const [, room, imports] of architecture.matchAll(/^\| `([\w.-]+)\/?` \| .* \| (.*) \|$/gm)) {
-  const above = [...MAY_IMPORT.keys()]
-  const named =
-    imports === 'everything above' ? above : imports!.split(', ').filter(name => name !== 'nothing')
-  for (const name of named) assert.ok(above.includes(name), `ARCHITECTURE.md: ${room} may not import ${name}`)
-  MAY_IMPORT.set(room!, named)
+/** Rooms of pure values: no clock, no randomness, nothing asynchronous, no modules of Node. */
+const PURE: string[] = []
+const GROUPS = ['shared', 'metadata-node', 'storage-node', 'clients']
+for (const group of GROUPS) {
+  const table = architecture.split(`\n## ${group}\n`)[1]!.split('\n## ')[0]!
+  for (const [, name, what, imports] of table.matchAll(/^\| `([\w-]+)\/` \| (.*) \| (.*) \|$/gm)) {
+    const named = imports === 'nothing' ? [] : imports!.split(', ').map(one => `${group}/${one}`)
+    for (const one of named)
+      assert.ok(MAY_IMPORT.has(one), `ARCHITECTURE.md: ${name} must stand below ${one}`)
+    MAY_IMPORT.set(`${group}/${name}`, named)
+    if (what!.endsWith('Pure')) PURE.push(`${group}/${name}`)
+  }
 }
 
-/** Rooms of pure values: no clock, no randomness, nothing asynchronous, no modules of Node. */
-const PURE = ['raft', 'metadata', 'partition', 'groups', 'queues', 'transactions']
+function mayImport(room: string, other: string): boolean {
+  if (other === room) return true
+  if (!GROUPS.includes(room.split('/')[0]!)) return room !== 'server' || other !== 'testing'
+  if (other.startsWith('shared/') && !room.startsWith('shared/'))
+    return !PURE.includes(room) || /\/(base|metadata)$/.test(other)
+  return MAY_IMPORT.get(room)?.includes(other) === true
+}
+
 /** Harmless modules: checksums, encodings and path names do no input or output. */
 const NODE_EVERYWHERE = ['node:zlib', 'node:path', 'node:util', 'node:buffer']
 
 function roomOf(file: string): string {
-  return file.split('/')[1]!
+  const [, first, second] = file.split('/')
+  return GROUPS.includes(first!) ? `${first}/${second}` : first!
 }
 
 /** Returns the imports of a file. `valuesOnly` leaves out types, which do not exist at run time. */
@@ -37,11 +50,13 @@ function importsOf(file: string, valuesOnly = false): string[] {
 }
 
 test('every room imports only the rooms below it', () => {
+  const rooms = new Set(files.map(roomOf).filter(room => room.includes('/')))
+  assert.deepEqual([...rooms].sort(), [...MAY_IMPORT.keys()].sort())
+  assert.equal(PURE.length, 6)
   for (const file of files) {
-    const allowed = [roomOf(file), ...(MAY_IMPORT.get(roomOf(file)) ?? [])]
     for (const target of importsOf(file).filter(name => name.startsWith('.'))) {
       const imported = relative(root, join(root, dirname(file), target))
-      assert.ok(allowed.includes(roomOf(imported)), `${file} may not import ${imported}`)
+      assert.ok(mayImport(roomOf(file), roomOf(imported)), `${file} may not import ${imported}`)
     }
   }
 })
@@ -89,10 +104,11 @@ test('the value machines are pure', () => {
 test('files, sockets and clocks are reached through io alone', () => {
   const world = /^node:(?!zlib|path|util)/
   // The log in a database has its driver in the same folder. Only nodes with such a log load it.
-  const mayTouchTheWorld = /^src\/(io|server|testing|cli|queue-client|console|raft-log\/sql)\//
+  const mayTouchTheWorld =
+    /^src\/(shared\/io|server|testing|clients\/(cli|queue-library|console)|metadata-node\/raft-log\/sql)\//
   for (const file of files.filter(name => !mayTouchTheWorld.test(name))) {
     const isAllowed = (name: string) =>
-      NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && roomOf(file) === 'security')
+      NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && roomOf(file) === 'shared/security')
     const touched = importsOf(file, true).filter(name => world.test(name) && !isAllowed(name))
     assert.deepEqual(touched, [], `${file} imports ${touched}`)
     const code = readFileSync(join(root, file), 'utf8')
@@ -131,7 +147,7 @@ test('a module that test files share has no hooks or tests of its own: in a shar
 })
 
 test('only broker/ reaches past the face of a partition into its replica, its log and its producers', () => {
-  for (const file of files.filter(name => roomOf(name) !== 'broker'))
+  for (const file of files.filter(name => roomOf(name) !== 'storage-node/broker'))
     assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)
 })
 

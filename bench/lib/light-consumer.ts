@@ -1,9 +1,9 @@
 import { Link, partitionsByPort } from '../../harness/kafka/link.ts'
-import type { ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
-import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
-import { errorNameOf, KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { encodeRequest } from '../../src/protocol/kafka/headers.ts'
-import { batchBytes, headerOf } from '../../src/protocol/kafka/record-batch.ts'
+import type { ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
+import { fetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
+import { errorNameOf, KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { encodeRequest } from '../../src/shared/protocol/kafka/headers.ts'
+import { batchBytes, headerOf } from '../../src/shared/protocol/kafka/record-batch.ts'
 import type { Target } from './kafka-targets.ts'
 
 const VERSION = 11

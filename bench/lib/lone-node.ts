@@ -1,10 +1,10 @@
-import type { Network } from '../../src/io/network.ts'
-import { nodeClock } from '../../src/io/node-clock.ts'
-import { nodeDisk } from '../../src/io/node-disk.ts'
-import { type Command, encodeCommand } from '../../src/metadata/command.ts'
-import { MetadataNode, type MetadataNodeEvents } from '../../src/metadata-node/metadata-node.ts'
-import type { RaftOptions } from '../../src/raft/options.ts'
+import { MetadataNode, type MetadataNodeEvents } from '../../src/metadata-node/node/metadata-node.ts'
+import type { RaftOptions } from '../../src/metadata-node/raft/options.ts'
 import { keepHeapTight } from '../../src/server/heap-flags.ts'
+import type { Network } from '../../src/shared/io/network.ts'
+import { nodeClock } from '../../src/shared/io/node-clock.ts'
+import { nodeDisk } from '../../src/shared/io/node-disk.ts'
+import { type Command, encodeCommand } from '../../src/shared/metadata/command.ts'
 
 export const MIB = 1024 * 1024
 

@@ -1,4 +1,4 @@
-import { table } from '../../src/cli/table.ts'
+import { table } from '../../src/clients/cli/table.ts'
 import type { Target } from './kafka-targets.ts'
 import { median } from './stats.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
-import { findCoordinator } from '../../src/protocol/kafka/apis/find-coordinator.ts'
-import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
+import { findCoordinator } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
+import { offsetCommit } from '../../src/shared/protocol/kafka/apis/offset-commit.ts'
 import type { Cluster } from '../cluster.ts'
 import { RawClient } from '../kafka/raw-client.ts'
 import { kafkaPort, type Reachable } from '../kafka-cluster.ts'

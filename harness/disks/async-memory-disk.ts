@@ -1,6 +1,6 @@
-import type { AsyncDisk, AsyncFile } from '../../src/io/async-disk.ts'
-import { inOnePiece } from '../../src/io/async-disk.ts'
-import type { DiskFile } from '../../src/io/disk.ts'
+import type { AsyncDisk, AsyncFile } from '../../src/shared/io/async-disk.ts'
+import { inOnePiece } from '../../src/shared/io/async-disk.ts'
+import type { DiskFile } from '../../src/shared/io/disk.ts'
 import type { MemoryDisk } from './memory-disk.ts'
 
 /** A {@link MemoryDisk} that answers later, as a disk does that has a thread of its own. */

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path'
-import { type Deferred, deferred } from '../../src/base/deferred.ts'
-import type { Disk, DiskFile } from '../../src/io/disk.ts'
+import { type Deferred, deferred } from '../../src/shared/base/deferred.ts'
+import type { Disk, DiskFile } from '../../src/shared/io/disk.ts'
 
 /**
  * A disk in memory that can lose power.

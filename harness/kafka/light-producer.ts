@@ -1,13 +1,17 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
-import { inParallel } from '../../src/base/in-parallel.ts'
-import { initProducerId } from '../../src/protocol/kafka/apis/init-producer-id.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { recompressed } from '../../src/protocol/kafka/compression.ts'
-import { errorNameOf, KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { encodeRequest } from '../../src/protocol/kafka/headers.ts'
-import { checksumOf, type InTransaction, recordCountOf } from '../../src/protocol/kafka/record-batch.ts'
-import { batchWith } from '../../src/protocol/kafka/records.ts'
+import { inParallel } from '../../src/shared/base/in-parallel.ts'
+import { initProducerId } from '../../src/shared/protocol/kafka/apis/init-producer-id.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { recompressed } from '../../src/shared/protocol/kafka/compression.ts'
+import { errorNameOf, KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { encodeRequest } from '../../src/shared/protocol/kafka/headers.ts'
+import {
+  checksumOf,
+  type InTransaction,
+  recordCountOf,
+} from '../../src/shared/protocol/kafka/record-batch.ts'
+import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { until } from '../until.ts'
 import { Link, partitionsByPort } from './link.ts'
 

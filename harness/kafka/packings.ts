@@ -1,7 +1,7 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { compressFrameSync } from 'lz4-napi'
 import { compressSync } from 'snappy'
-import { XERIAL } from '../../src/protocol/kafka/codecs/snappy-chunks.ts'
+import { XERIAL } from '../../src/shared/protocol/kafka/codecs/snappy-chunks.ts'
 
 export type Pack = (records: Buffer) => Buffer
 

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
-import { SocketLink } from '../../src/io/foreign-socket.ts'
-import type { AnyApi, RequestOf, ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
-import { arrived, ClientConnection } from '../../src/protocol/kafka/client-connection.ts'
+import { SocketLink } from '../../src/shared/io/foreign-socket.ts'
+import type { AnyApi, RequestOf, ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
+import { arrived, ClientConnection } from '../../src/shared/protocol/kafka/client-connection.ts'
 
 /** One connection that speaks Kafka's protocol, as exactly, or as wrongly, as a test wants it. */
 export class RawClient extends ClientConnection {

@@ -1,9 +1,13 @@
 // Batches and requests that many tests, and many cases of the referee, send.
 
 import { gzipSync, zstdCompressSync } from 'node:zlib'
-import { LATEST } from '../../src/protocol/kafka/apis/list-offsets.ts'
-import { checksumOf, type InTransaction, TRANSACTIONAL } from '../../src/protocol/kafka/record-batch.ts'
-import { batchWith, type NewRecord } from '../../src/protocol/kafka/records.ts'
+import { LATEST } from '../../src/shared/protocol/kafka/apis/list-offsets.ts'
+import {
+  checksumOf,
+  type InTransaction,
+  TRANSACTIONAL,
+} from '../../src/shared/protocol/kafka/record-batch.ts'
+import { batchWith, type NewRecord } from '../../src/shared/protocol/kafka/records.ts'
 
 export type Topic = { readonly name: string; readonly topicId: string }
 

@@ -1,5 +1,5 @@
 import { createHash, createHmac, pbkdf2Sync, randomUUID } from 'node:crypto'
-import { saslAuthenticate, saslHandshake } from '../../src/protocol/kafka/apis/sasl.ts'
+import { saslAuthenticate, saslHandshake } from '../../src/shared/protocol/kafka/apis/sasl.ts'
 import type { RawClient } from './raw-client.ts'
 
 export type User = { readonly mechanism: string; readonly username: string; readonly password: string }

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import type { RequestOf, ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
+import type { RequestOf, ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import {
   ACKNOWLEDGE_TYPES,
   ACQUIRE_MODES,
@@ -8,12 +8,12 @@ import {
   shareAcknowledge,
   shareFetch,
   shareGroupHeartbeat,
-} from '../../src/protocol/kafka/apis/share-groups.ts'
-import type { ClientConnection } from '../../src/protocol/kafka/client-connection.ts'
-import { decompressed } from '../../src/protocol/kafka/compression.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { wholeBatches } from '../../src/protocol/kafka/fetched-batches.ts'
-import { type ReadRecord, recordsIn } from '../../src/protocol/kafka/records.ts'
+} from '../../src/shared/protocol/kafka/apis/share-groups.ts'
+import type { ClientConnection } from '../../src/shared/protocol/kafka/client-connection.ts'
+import { decompressed } from '../../src/shared/protocol/kafka/compression.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { wholeBatches } from '../../src/shared/protocol/kafka/fetched-batches.ts'
+import { type ReadRecord, recordsIn } from '../../src/shared/protocol/kafka/records.ts'
 
 type Connection = Pick<ClientConnection, 'ask'>
 export type Place = { readonly topicId: string; readonly partition: number }

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { findCoordinator } from '../../src/protocol/kafka/apis/find-coordinator.ts'
-import { metadata } from '../../src/protocol/kafka/apis/metadata.ts'
-import { errorNameOf, KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
+import { findCoordinator } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
+import { metadata } from '../../src/shared/protocol/kafka/apis/metadata.ts'
+import { errorNameOf, KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { NO_UUID } from '../../src/shared/protocol/kafka/fields.ts'
 import { within } from '../until.ts'
 import { RawClient } from './raw-client.ts'
 import {

@@ -1,8 +1,8 @@
 import { produce } from '../../harness/kafka/apis.ts'
 import { PACKINGS, type Pack } from '../../harness/kafka/packings.ts'
 import { produceRequest, TIME } from '../../harness/kafka/requests.ts'
-import { xxh32 } from '../../src/protocol/kafka/codecs/xxh32.ts'
-import { recordBytes, sealedBatch } from '../../src/protocol/kafka/records.ts'
+import { xxh32 } from '../../src/shared/protocol/kafka/codecs/xxh32.ts'
+import { recordBytes, sealedBatch } from '../../src/shared/protocol/kafka/records.ts'
 import type { Case } from '../play.ts'
 import { readAll } from './requests.ts'
 

@@ -9,8 +9,8 @@ import {
   RESOURCE,
 } from '../../harness/kafka/apis.ts'
 import { batch, NO_TOPIC, produceRequest, record, TIMEOUT_MS } from '../../harness/kafka/requests.ts'
-import { SHARE_CONFIG } from '../../src/metadata/share-config.ts'
-import { TOPIC_CONFIG } from '../../src/metadata/topic-config.ts'
+import { SHARE_CONFIG } from '../../src/shared/metadata/share-config.ts'
+import { TOPIC_CONFIG } from '../../src/shared/metadata/topic-config.ts'
 import { type Case, inVersions } from '../play.ts'
 import type { Stage } from '../stage.ts'
 

@@ -10,7 +10,7 @@ import {
   sealed,
   TIME,
 } from '../../harness/kafka/requests.ts'
-import { APPEND_TIME, CONTROL } from '../../src/protocol/kafka/record-batch.ts'
+import { APPEND_TIME, CONTROL } from '../../src/shared/protocol/kafka/record-batch.ts'
 import { type Case, inVersions } from '../play.ts'
 import { BATCH_CONTENT_CASES } from './batch-content.ts'
 import { newProducer, readAll, readEnd } from './requests.ts'

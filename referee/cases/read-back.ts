@@ -9,7 +9,7 @@ import {
   OPERATION,
   RESOURCE,
 } from '../../harness/kafka/apis.ts'
-import { SOURCE } from '../../src/protocol/kafka/apis/describe-configs.ts'
+import { SOURCE } from '../../src/shared/protocol/kafka/apis/describe-configs.ts'
 import type { Case } from '../play.ts'
 import type { Stage } from '../stage.ts'
 

@@ -6,7 +6,7 @@ import {
   TIMEOUT_MS,
   type Topic,
 } from '../../harness/kafka/requests.ts'
-import type { InTransaction } from '../../src/protocol/kafka/record-batch.ts'
+import type { InTransaction } from '../../src/shared/protocol/kafka/record-batch.ts'
 import type { Stage } from '../stage.ts'
 
 export function write(stage: Stage, topic: Topic, records: Buffer, index = 0) {

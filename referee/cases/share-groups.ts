@@ -25,7 +25,7 @@ import {
   offsetFetchRequest,
   TIMEOUT_MS,
 } from '../../harness/kafka/requests.ts'
-import type { ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
+import type { ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import { type Case, inVersions } from '../play.ts'
 import { newProducer } from './requests.ts'
 import { ACCEPT, PATIENT, ShareScene } from './share-scene.ts'

@@ -7,10 +7,10 @@ import {
   shareGroupHeartbeat,
 } from '../../harness/kafka/apis.ts'
 import { batch, type Topic } from '../../harness/kafka/requests.ts'
-import type { RequestOf, ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { wholeBatches } from '../../src/protocol/kafka/fetched-batches.ts'
-import { baseOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
+import type { RequestOf, ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { wholeBatches } from '../../src/shared/protocol/kafka/fetched-batches.ts'
+import { baseOffsetOf } from '../../src/shared/protocol/kafka/record-batch.ts'
 import type { Given, Stage } from '../stage.ts'
 import { write } from './requests.ts'
 

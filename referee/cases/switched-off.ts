@@ -13,7 +13,7 @@ import {
   updateFeatures,
 } from '../../harness/kafka/apis.ts'
 import { TIMEOUT_MS } from '../../harness/kafka/requests.ts'
-import type { AnyApi } from '../../src/protocol/kafka/apis/api.ts'
+import type { AnyApi } from '../../src/shared/protocol/kafka/apis/api.ts'
 import { type Case, inVersions } from '../play.ts'
 import type { Stage } from '../stage.ts'
 import { ShareScene } from './share-scene.ts'

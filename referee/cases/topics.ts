@@ -7,8 +7,8 @@ import {
   SOURCE,
 } from '../../harness/kafka/apis.ts'
 import { NO_TOPIC, TIMEOUT_MS } from '../../harness/kafka/requests.ts'
-import type { ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
-import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
+import type { ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
+import { NO_UUID } from '../../src/shared/protocol/kafka/fields.ts'
 import { inVersions } from '../play.ts'
 import type { Stage } from '../stage.ts'
 

@@ -8,7 +8,7 @@ import {
   syncGroup,
 } from '../../harness/kafka/apis.ts'
 import { commitTopics } from '../../harness/kafka/requests.ts'
-import type { ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
+import type { ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import { joinRequest } from '../cases/classic-groups.ts'
 import type { Stage } from '../stage.ts'
 import { kindOf, move, often, slip } from './sequence.ts'

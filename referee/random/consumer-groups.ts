@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { consumerGroupDescribe, consumerGroupHeartbeat, offsetCommit } from '../../harness/kafka/apis.ts'
 import { beat, commitTopics, joining } from '../../harness/kafka/requests.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { kindOf, move, often, slip } from './sequence.ts'
 
 type Owned = readonly { topicId: string; partitions: readonly number[] }[]

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import type { AnyApi, RequestOf } from '../../src/protocol/kafka/apis/api.ts'
+import type { AnyApi, RequestOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import type { Given, Stage } from '../stage.ts'
 
 /** What a cluster is asked to do, as plain data that can be printed and shrunk. */

@@ -10,7 +10,7 @@ import {
   RESOURCE,
 } from '../../harness/kafka/apis.ts'
 import { TIMEOUT_MS } from '../../harness/kafka/requests.ts'
-import type { ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
+import type { ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import { kindOf, move, often } from './sequence.ts'
 
 /** Good and bad values. */

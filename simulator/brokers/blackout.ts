@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import { countOf } from '../../src/metadata/replication.ts'
+import { countOf } from '../../src/shared/metadata/replication.ts'
 import { violated } from '../invariants/violation.ts'
 import type { RunOptions } from '../run.ts'
 import type { BrokerMachine } from './broker-machine.ts'

@@ -1,6 +1,6 @@
 import { asyncDisk } from '../../harness/disks/async-memory-disk.ts'
 import { systemError } from '../../harness/disks/memory-disk.ts'
-import type { AsyncDisk, AsyncFile } from '../../src/io/async-disk.ts'
+import type { AsyncDisk, AsyncFile } from '../../src/shared/io/async-disk.ts'
 import type { ProcessLife } from '../world/process-life.ts'
 import type { Timeline } from '../world/timeline.ts'
 import type { BrokerMachine } from './broker-machine.ts'

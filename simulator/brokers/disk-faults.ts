@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import type { Chance } from '../../harness/chance.ts'
 import { type Fault, type MemoryDisk, SECTOR_BYTES, systemError } from '../../harness/disks/memory-disk.ts'
-import { BATCH_HEADER_BYTES, batchBytes, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
-import { COPIES } from '../../src/records/checkpoint/checkpoint.ts'
+import { BATCH_HEADER_BYTES, batchBytes, lastOffsetOf } from '../../src/shared/protocol/kafka/record-batch.ts'
+import { COPIES } from '../../src/storage-node/records/checkpoint/checkpoint.ts'
 import type { BrokerMachine } from './broker-machine.ts'
 
 type Place = { readonly at: number; readonly bytes: number }

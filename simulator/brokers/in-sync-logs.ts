@@ -1,5 +1,5 @@
-import { membersOf } from '../../src/metadata/replication.ts'
-import type { Partition } from '../../src/metadata/table/partition-table.ts'
+import { membersOf } from '../../src/shared/metadata/replication.ts'
+import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import type { BrokerInvariants } from '../invariants/brokers.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import type { RecordInvariants } from '../invariants/brokers-records.ts'

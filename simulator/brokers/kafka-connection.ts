@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
-import { ClientConnection, type FrameLink } from '../../src/protocol/kafka/client-connection.ts'
-import { LENGTH_BYTES } from '../../src/protocol/kafka/headers.ts'
+import { ClientConnection, type FrameLink } from '../../src/shared/protocol/kafka/client-connection.ts'
+import { LENGTH_BYTES } from '../../src/shared/protocol/kafka/headers.ts'
 import { VirtualSocket } from '../world/virtual-socket.ts'
 import type { Caller, Site, Wire } from './wire.ts'
 

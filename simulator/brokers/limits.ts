@@ -1,9 +1,9 @@
 import type { Chance } from '../../harness/chance.ts'
-import { BROKER_LIMITS, type BrokerLimits } from '../../src/broker/limits.ts'
-import type { CoordinatorsOptions } from '../../src/coordinators/coordinators.ts'
-import type { RequestServerOptions } from '../../src/io/request-server.ts'
-import type { RecordsLimits } from '../../src/records/records-parts.ts'
-import { RECORDS_LIMITS } from '../../src/records/records-parts.ts'
+import type { RequestServerOptions } from '../../src/shared/io/request-server.ts'
+import { BROKER_LIMITS, type BrokerLimits } from '../../src/storage-node/broker/limits.ts'
+import type { CoordinatorsOptions } from '../../src/storage-node/coordinators/coordinators.ts'
+import type { RecordsLimits } from '../../src/storage-node/records/records-parts.ts'
+import { RECORDS_LIMITS } from '../../src/storage-node/records/records-parts.ts'
 
 /** Buffers, budgets, caps and delays of a storage node. They are so small that the light load of a run reaches them. */
 export type Limits = {

@@ -1,6 +1,6 @@
-import type { Image } from '../../src/metadata/image.ts'
-import type { SecurityClock } from '../../src/security/security.ts'
-import { Security } from '../../src/security/security.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
+import type { SecurityClock } from '../../src/shared/security/security.ts'
+import { Security } from '../../src/shared/security/security.ts'
 
 /** The parts of a context for logins and rights, in a cluster without certificates. */
 export function openSecurity(image: () => Image, clock: SecurityClock) {

@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { Image } from '../../src/metadata/image.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
 import { metadataUrl, nodeAt } from './addresses.ts'
 import type { BrokerCoverage } from './coverage.ts'
 import type { Answer } from './wire.ts'

@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { ControllerOptions } from '../../src/controller/controller.ts'
-import { FEATURES } from '../../src/metadata/features.ts'
+import type { ControllerOptions } from '../../src/metadata-node/controller/controller.ts'
+import { FEATURES } from '../../src/shared/metadata/features.ts'
 import type { FaultKind } from '../nemesis/faults.ts'
 import type { Plan } from '../plan.ts'
 import { FIRST_BROKER } from './addresses.ts'

@@ -1,10 +1,10 @@
-import { fetch, plainFetch } from '../../src/protocol/kafka/apis/fetch.ts'
-import { listOffsets } from '../../src/protocol/kafka/apis/list-offsets.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { encodeRequest, readResponse } from '../../src/protocol/kafka/headers.ts'
-import { batchBytes } from '../../src/protocol/kafka/record-batch.ts'
-import { batchWith } from '../../src/protocol/kafka/records.ts'
-import { WireReader } from '../../src/protocol/kafka/wire-reader.ts'
+import { fetch, plainFetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
+import { listOffsets } from '../../src/shared/protocol/kafka/apis/list-offsets.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { encodeRequest, readResponse } from '../../src/shared/protocol/kafka/headers.ts'
+import { batchBytes } from '../../src/shared/protocol/kafka/record-batch.ts'
+import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
+import { WireReader } from '../../src/shared/protocol/kafka/wire-reader.ts'
 
 const PRODUCE_VERSION = 9
 const FETCH_VERSION = 13

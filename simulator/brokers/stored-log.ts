@@ -1,8 +1,8 @@
-import type { EndMarker } from '../../src/protocol/kafka/end-marker.ts'
-import { readMarker } from '../../src/protocol/kafka/end-marker.ts'
-import { headerOf, isControl, isTransactional } from '../../src/protocol/kafka/record-batch.ts'
-import { recordsIn } from '../../src/protocol/kafka/records.ts'
-import type { PartitionLog } from '../../src/records/partition-log.ts'
+import type { EndMarker } from '../../src/shared/protocol/kafka/end-marker.ts'
+import { readMarker } from '../../src/shared/protocol/kafka/end-marker.ts'
+import { headerOf, isControl, isTransactional } from '../../src/shared/protocol/kafka/record-batch.ts'
+import { recordsIn } from '../../src/shared/protocol/kafka/records.ts'
+import type { PartitionLog } from '../../src/storage-node/records/partition-log.ts'
 
 /** A record, and the epoch of the leader that took it. */
 export type StoredRecord = {

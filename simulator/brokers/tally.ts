@@ -1,7 +1,7 @@
-import type { Broker } from '../../src/metadata/broker.ts'
-import type { Command } from '../../src/metadata/command.ts'
-import { bitOf, countOf } from '../../src/metadata/replication.ts'
-import type { Partition } from '../../src/metadata/table/partition-table.ts'
+import type { Broker } from '../../src/shared/metadata/broker.ts'
+import type { Command } from '../../src/shared/metadata/command.ts'
+import { bitOf, countOf } from '../../src/shared/metadata/replication.ts'
+import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import type { BrokerCounter } from './coverage.ts'
 
 /** Returns the rare paths that a partition has gone. */

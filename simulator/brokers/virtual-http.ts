@@ -1,5 +1,5 @@
-import type { Sender } from '../../src/base/strangers.ts'
-import type { HttpAnswer, HttpClient, HttpRequest } from '../../src/io/http-client.ts'
+import type { Sender } from '../../src/shared/base/strangers.ts'
+import type { HttpAnswer, HttpClient, HttpRequest } from '../../src/shared/io/http-client.ts'
 import { nodeAt } from './addresses.ts'
 import type { Caller, Wire } from './wire.ts'
 

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { type Deferred, deferred } from '../../src/base/deferred.ts'
-import { messageOf } from '../../src/base/errors.ts'
-import { pool } from '../../src/base/memory-pool.ts'
+import { type Deferred, deferred } from '../../src/shared/base/deferred.ts'
+import { messageOf } from '../../src/shared/base/errors.ts'
+import { pool } from '../../src/shared/base/memory-pool.ts'
 import type {
   Hello,
   Respond,
@@ -10,8 +10,8 @@ import type {
   SessionAnswer,
   SessionDialer,
   SessionEvents,
-} from '../../src/io/session.ts'
-import type { AcceptorEvents, SessionNetwork } from '../../src/io/session-network.ts'
+} from '../../src/shared/io/session.ts'
+import type { AcceptorEvents, SessionNetwork } from '../../src/shared/io/session-network.ts'
 import type { ProcessLife } from '../world/process-life.ts'
 import type { Planned } from '../world/timeline.ts'
 import { nodeAt } from './addresses.ts'

@@ -1,11 +1,11 @@
-import type { Image } from '../../src/metadata/image.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
 import {
   type Delta,
   type ImageHead,
   type KnownController,
   MetadataCopy,
   type Outcome,
-} from '../../src/storage-node/copy/metadata-copy.ts'
+} from '../../src/storage-node/node/copy/metadata-copy.ts'
 
 /** Metadata copy of a storage node. It reports each version that it comes to, and anything that must never happen. */
 export class WatchedCopy extends MetadataCopy {

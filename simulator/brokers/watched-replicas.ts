@@ -1,4 +1,4 @@
-import type { HeldPartition } from '../../src/broker/held-partition.ts'
+import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { type StoredLog, storedLog } from './stored-log.ts'
 

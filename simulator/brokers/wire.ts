@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { Sender } from '../../src/base/strangers.ts'
-import type { ClientSocket } from '../../src/io/request-client.ts'
+import type { Sender } from '../../src/shared/base/strangers.ts'
+import type { ClientSocket } from '../../src/shared/io/request-client.ts'
 import type { Links } from '../world/links.ts'
 import type { ProcessLife } from '../world/process-life.ts'
 import type { Timeline } from '../world/timeline.ts'

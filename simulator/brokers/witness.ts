@@ -1,4 +1,4 @@
-import type { Leadership } from '../../src/consensus/consensus.ts'
+import type { Leadership } from '../../src/metadata-node/consensus/consensus.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { Witness, type WitnessParts } from '../witness.ts'
 

@@ -1,4 +1,4 @@
-import type { KeyAndValue } from '../../src/protocol/kafka/records.ts'
+import type { KeyAndValue } from '../../src/shared/protocol/kafka/records.ts'
 
 export const CHANGELOG = 'changelog'
 const KEYS = 8

@@ -1,5 +1,5 @@
-import { GROUPS_TOPIC } from '../../src/metadata/internal-topics.ts'
-import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
+import { GROUPS_TOPIC } from '../../src/shared/metadata/internal-topics.ts'
+import { offsetCommit } from '../../src/shared/protocol/kafka/apis/offset-commit.ts'
 import type { OffsetInvariants } from '../invariants/groups-offsets.ts'
 import type { Read, Sink } from './consumer.ts'
 import { coordinatorOf, type KafkaClient } from './kafka-client.ts'

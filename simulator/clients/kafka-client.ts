@@ -1,9 +1,13 @@
 import type { Chance } from '../../harness/chance.ts'
-import { INTERNAL_PARTITIONS, INTERNAL_TOPICS, partitionOfId } from '../../src/metadata/internal-topics.ts'
-import type { AnyApi, RequestOf, ResponseOf } from '../../src/protocol/kafka/apis/api.ts'
-import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
-import { ConnectionClosed } from '../../src/protocol/kafka/client-connection.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import {
+  INTERNAL_PARTITIONS,
+  INTERNAL_TOPICS,
+  partitionOfId,
+} from '../../src/shared/metadata/internal-topics.ts'
+import type { AnyApi, RequestOf, ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
+import { fetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
+import { ConnectionClosed } from '../../src/shared/protocol/kafka/client-connection.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { KafkaConnections } from '../brokers/kafka-connection.ts'
 import type { Caller } from '../brokers/wire.ts'
 import type { BrokerWorld } from '../brokers/world.ts'

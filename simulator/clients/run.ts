@@ -1,6 +1,10 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { HeldPartition } from '../../src/broker/held-partition.ts'
-import { GROUPS_TOPIC, INTERNAL_PARTITIONS, TRANSACTIONS_TOPIC } from '../../src/metadata/internal-topics.ts'
+import {
+  GROUPS_TOPIC,
+  INTERNAL_PARTITIONS,
+  TRANSACTIONS_TOPIC,
+} from '../../src/shared/metadata/internal-topics.ts'
+import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { BrokerLiveness } from '../brokers/liveness.ts'
 import { type BrokerPlan, drawBrokerPlan, NEWEST } from '../brokers/plan.ts'
 import { BrokerRun } from '../brokers/run.ts'

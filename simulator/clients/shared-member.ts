@@ -1,6 +1,6 @@
-import { GROUPS_TOPIC } from '../../src/metadata/internal-topics.ts'
-import { consumerGroupHeartbeat } from '../../src/protocol/kafka/apis/consumer-group-heartbeat.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { GROUPS_TOPIC } from '../../src/shared/metadata/internal-topics.ts'
+import { consumerGroupHeartbeat } from '../../src/shared/protocol/kafka/apis/consumer-group-heartbeat.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { coordinatorOf, isPassing } from './kafka-client.ts'
 import type { Membership, MembershipParts, Share } from './membership.ts'
 

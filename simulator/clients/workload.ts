@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { KeyAndValue } from '../../src/protocol/kafka/records.ts'
+import type { KeyAndValue } from '../../src/shared/protocol/kafka/records.ts'
 import type { BrokerWorld } from '../brokers/world.ts'
 import { GroupInvariants } from '../invariants/groups.ts'
 import { OffsetInvariants } from '../invariants/groups-offsets.ts'

@@ -1,8 +1,8 @@
 import type { Chance } from '../../harness/chance.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import type { KeyAndValue } from '../../src/protocol/kafka/records.ts'
-import { batchWith } from '../../src/protocol/kafka/records.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import type { KeyAndValue } from '../../src/shared/protocol/kafka/records.ts'
+import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { violated } from '../invariants/violation.ts'
 import type { KafkaClient } from './kafka-client.ts'
 

@@ -1,4 +1,4 @@
-import type { Stranger } from '../../src/base/strangers.ts'
+import type { Stranger } from '../../src/shared/base/strangers.ts'
 import { isOfClone, nodeAt } from '../brokers/addresses.ts'
 import { BrokerRun } from '../brokers/run.ts'
 import { Violation } from '../invariants/violation.ts'

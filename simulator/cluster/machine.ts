@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import { FatalError } from '../../src/base/errors.ts'
+import { FatalError } from '../../src/shared/base/errors.ts'
 import type { Drive } from '../world/drive.ts'
 import type { MachineClock } from '../world/virtual-clock.ts'
 import type { MetadataProcess } from './metadata-process.ts'

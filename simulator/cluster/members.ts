@@ -1,5 +1,5 @@
-import type { Configuration } from '../../src/raft/voters.ts'
-import { membersOf } from '../../src/raft/voters.ts'
+import type { Configuration } from '../../src/metadata-node/raft/voters.ts'
+import { membersOf } from '../../src/metadata-node/raft/voters.ts'
 import type { DurableLog, StoredEntry } from '../invariants/durable-log.ts'
 import { same } from '../invariants/ledger.ts'
 

@@ -1,18 +1,18 @@
-import { isExplained, messageOf } from '../../src/base/errors.ts'
-import { type Clock, sleep } from '../../src/io/clock.ts'
-import type { DialForeign } from '../../src/io/foreign-socket.ts'
-import type { HttpRequest } from '../../src/io/http-client.ts'
-import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
-import { ClusterTarget } from '../../src/transfer/cluster-target.ts'
-import { Copy } from '../../src/transfer/copy.ts'
-import type { Target } from '../../src/transfer/ends.ts'
-import { DirectoryStore } from '../../src/transfer/folder/directory-store.ts'
-import { FolderTarget } from '../../src/transfer/folder/folder-target.ts'
-import { KafkaClient } from '../../src/transfer/kafka/client.ts'
-import { KafkaSource } from '../../src/transfer/kafka/kafka-source.ts'
-import { NO_LOGIN } from '../../src/transfer/kafka/login-settings.ts'
-import type { CopyOptions } from '../../src/transfer/options.ts'
-import { runCopy } from '../../src/transfer/run.ts'
+import { ClusterTarget } from '../../src/clients/copy/cluster-target.ts'
+import { Copy } from '../../src/clients/copy/copy.ts'
+import type { Target } from '../../src/clients/copy/ends.ts'
+import { DirectoryStore } from '../../src/clients/copy/folder/directory-store.ts'
+import { FolderTarget } from '../../src/clients/copy/folder/folder-target.ts'
+import { KafkaClient } from '../../src/clients/copy/kafka/client.ts'
+import { KafkaSource } from '../../src/clients/copy/kafka/kafka-source.ts'
+import { NO_LOGIN } from '../../src/clients/copy/kafka/login-settings.ts'
+import type { CopyOptions } from '../../src/clients/copy/options.ts'
+import { runCopy } from '../../src/clients/copy/run.ts'
+import { isExplained, messageOf } from '../../src/shared/base/errors.ts'
+import { type Clock, sleep } from '../../src/shared/io/clock.ts'
+import type { DialForeign } from '../../src/shared/io/foreign-socket.ts'
+import type { HttpRequest } from '../../src/shared/io/http-client.ts'
+import { fetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
 import { hostOf, KAFKA_PORT, metadataUrl, nodeAt } from '../brokers/addresses.ts'
 import { brokerDisk } from '../brokers/broker-disk.ts'
 import type { BrokerMachine } from '../brokers/broker-machine.ts'
@@ -34,7 +34,7 @@ export type CommandLine = Omit<CopyOptions, 'clock' | 'isFollowing'> & {
   readonly to: 'folder' | 'cluster'
 }
 
-/** One process of `dmq copy`, put together as `cli/copy/` does it, on the virtual clock, disk and wire. */
+/** One process of `dmq copy`, put together as `clients/cli/copy/` does it, on the virtual clock, disk and wire. */
 export class Command implements Caller {
   readonly nodeId = CLIENT
   readonly life = new ProcessLife()

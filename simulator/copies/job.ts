@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import { nameOf, type Place } from '../../src/transfer/ends.ts'
+import { nameOf, type Place } from '../../src/clients/copy/ends.ts'
 import { BrokerMachine } from '../brokers/broker-machine.ts'
 import { flipBit } from '../brokers/disk-faults.ts'
 import { CLIENT, type KafkaClient } from '../clients/kafka-client.ts'

@@ -1,5 +1,5 @@
-import type { Image } from '../../src/metadata/image.ts'
-import type { Place } from '../../src/transfer/ends.ts'
+import type { Place } from '../../src/clients/copy/ends.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { type CommittedRecords, outcomeOf } from '../invariants/brokers-outcomes.ts'

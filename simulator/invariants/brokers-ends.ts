@@ -1,4 +1,4 @@
-import type { HeldPartition } from '../../src/broker/held-partition.ts'
+import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { keyOf } from './brokers-names.ts'
 import type { RecordInvariants } from './brokers-records.ts'
 import { violated } from './violation.ts'

@@ -1,6 +1,6 @@
-import type { Command } from '../../src/metadata/command.ts'
-import type { Image } from '../../src/metadata/image.ts'
-import type { Partition } from '../../src/metadata/table/partition-table.ts'
+import type { Command } from '../../src/shared/metadata/command.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
+import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import { nameOf } from './brokers-names.ts'
 import { violated } from './violation.ts'
 

@@ -1,4 +1,4 @@
-import type { Command } from '../../src/metadata/command.ts'
+import type { Command } from '../../src/shared/metadata/command.ts'
 import type { BrokerProcess } from '../brokers/broker-process.ts'
 import { violated } from './violation.ts'
 

@@ -1,5 +1,5 @@
-import type { HeldPartition } from '../../src/broker/held-partition.ts'
-import { membersOf } from '../../src/metadata/replication.ts'
+import { membersOf } from '../../src/shared/metadata/replication.ts'
+import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { keyOf } from './brokers-names.ts'
 import { violated } from './violation.ts'
 

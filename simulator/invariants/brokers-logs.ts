@@ -3,9 +3,9 @@ import {
   lastOffsetOf,
   leaderEpochOf,
   maxTimestampOf,
-} from '../../src/protocol/kafka/record-batch.ts'
-import type { Gap } from '../../src/records/gaps.ts'
-import type { Aborted } from '../../src/records/producers/transactions.ts'
+} from '../../src/shared/protocol/kafka/record-batch.ts'
+import type { Gap } from '../../src/storage-node/records/gaps.ts'
+import type { Aborted } from '../../src/storage-node/records/producers/transactions.ts'
 import type { BrokerCounter } from '../brokers/coverage.ts'
 import { DELETED, type StoredLog, type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
 import type { OrderInvariants } from './brokers-order.ts'

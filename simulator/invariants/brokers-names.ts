@@ -1,6 +1,6 @@
-import type { Image } from '../../src/metadata/image.ts'
-import { membersOf } from '../../src/metadata/replication.ts'
-import type { Partition } from '../../src/metadata/table/partition-table.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
+import { membersOf } from '../../src/shared/metadata/replication.ts'
+import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 
 /** Returns a key that no other partition ever has. Names of topics come again. */
 export function keyOf({ topicId, id }: { readonly topicId: string; readonly id: number }): string {

@@ -1,5 +1,5 @@
-import type { HeldPartition } from '../../src/broker/held-partition.ts'
-import type { EndMarker } from '../../src/protocol/kafka/end-marker.ts'
+import type { EndMarker } from '../../src/shared/protocol/kafka/end-marker.ts'
+import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { DELETED, LOST, type StoredLog, type StoredRecord } from '../brokers/stored-log.ts'
 import { keyOf } from './brokers-names.ts'
 import { violated } from './violation.ts'

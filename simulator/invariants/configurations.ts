@@ -1,4 +1,4 @@
-import { type Configuration, electorsOf } from '../../src/raft/voters.ts'
+import { type Configuration, electorsOf } from '../../src/metadata-node/raft/voters.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import type { DurableLog } from './durable-log.ts'

@@ -1,20 +1,20 @@
 import type { MemoryDisk } from '../../harness/disks/memory-disk.ts'
-import { decodeEntry, decodeHardState } from '../../src/consensus/entry-codec.ts'
+import { decodeEntry, decodeHardState } from '../../src/metadata-node/consensus/entry-codec.ts'
 import {
   BEFORE_FIRST,
   BLANK_HARD_STATE,
   type EntryId,
   type HardState,
   isInternal,
-} from '../../src/raft/entry.ts'
-import { type Configuration, configurationOf } from '../../src/raft/voters.ts'
-import { type DecodedFrame, decodeFrame } from '../../src/raft-log/frame.ts'
+} from '../../src/metadata-node/raft/entry.ts'
+import { type Configuration, configurationOf } from '../../src/metadata-node/raft/voters.ts'
+import { type DecodedFrame, decodeFrame } from '../../src/metadata-node/raft-log/frame.ts'
 import {
   decodeSegmentHeader,
   isSegmentName,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
-} from '../../src/raft-log/segment.ts'
+} from '../../src/metadata-node/raft-log/segment.ts'
 
 /** An entry as it lies on the device. */
 export type StoredEntry = { readonly term: number; readonly type: string; readonly record: Buffer }

@@ -1,4 +1,4 @@
-import type { Configuration } from '../../src/raft/voters.ts'
+import type { Configuration } from '../../src/metadata-node/raft/voters.ts'
 import type { StoredEntry } from './durable-log.ts'
 
 /** A committed entry, the term of the node that knew it first, and the configuration under which it was committed. */

@@ -1,4 +1,4 @@
-import type { HardState } from '../../src/raft/entry.ts'
+import type { HardState } from '../../src/metadata-node/raft/entry.ts'
 import type { DurableLog, StoredEntry } from './durable-log.ts'
 import { same } from './ledger.ts'
 import { violated } from './violation.ts'

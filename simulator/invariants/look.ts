@@ -1,4 +1,4 @@
-import type { Status } from '../../src/raft/status.ts'
+import type { Status } from '../../src/metadata-node/raft/status.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import type { DurableLog } from './durable-log.ts'
 

@@ -1,5 +1,5 @@
-import { atLeastAsUpToDate } from '../../src/raft/entry.ts'
-import type { Envelope } from '../../src/raft/message.ts'
+import { atLeastAsUpToDate } from '../../src/metadata-node/raft/entry.ts'
+import type { Envelope } from '../../src/metadata-node/raft/message.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { violated } from './violation.ts'
 

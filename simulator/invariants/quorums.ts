@@ -1,6 +1,6 @@
-import type { Configuration, Voter } from '../../src/raft/voters.ts'
+import type { Configuration, Voter } from '../../src/metadata-node/raft/voters.ts'
 
-/** Counts quorums by the words of the paper, apart from `src/raft/quorum.ts`: a mistake there must not hide itself. */
+/** Counts quorums by the words of the paper, apart from `src/metadata-node/raft/quorum.ts`: a mistake there must not hide itself. */
 export function isQuorum({ voters, outgoing }: Configuration, has: (voter: Voter) => boolean): boolean {
   const most = (set: readonly Voter[]): boolean => set.filter(has).length * 2 > set.length
   return most(voters) && (outgoing === null || most(outgoing))

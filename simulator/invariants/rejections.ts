@@ -1,4 +1,4 @@
-import type { Envelope } from '../../src/raft/message.ts'
+import type { Envelope } from '../../src/metadata-node/raft/message.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { violated } from './violation.ts'
 

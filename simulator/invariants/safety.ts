@@ -1,4 +1,4 @@
-import type { HardState } from '../../src/raft/entry.ts'
+import type { HardState } from '../../src/metadata-node/raft/entry.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { AcknowledgementInvariants } from './acknowledgements.ts'

@@ -1,5 +1,5 @@
-import type { SchemaVersion } from '../../src/protocol/rest/registry-schemas.ts'
-import type { Subjects } from '../../src/registry/subjects.ts'
+import type { SchemaVersion } from '../../src/shared/protocol/rest/registry-schemas.ts'
+import type { Subjects } from '../../src/storage-node/registry/subjects.ts'
 import { violated } from './violation.ts'
 
 /** Holds what the registries of all nodes say against what any of them has answered before. */

@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { Configuration } from '../../src/raft/voters.ts'
+import type { Configuration } from '../../src/metadata-node/raft/voters.ts'
 import { Liveness } from '../liveness.ts'
 import type { FaultKind } from '../nemesis/faults.ts'
 import { drawPlan, type Plan } from '../plan.ts'

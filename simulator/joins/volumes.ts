@@ -1,5 +1,5 @@
-import { encodeEnvelope } from '../../src/consensus/message-codec.ts'
-import type { Configuration } from '../../src/raft/voters.ts'
+import { encodeEnvelope } from '../../src/metadata-node/consensus/message-codec.ts'
+import type { Configuration } from '../../src/metadata-node/raft/voters.ts'
 import type { Machine } from '../cluster/machine.ts'
 import type { FaultParts, MachineFaults } from '../nemesis/machine-faults.ts'
 import type { Drive } from '../world/drive.ts'

@@ -1,13 +1,13 @@
 import { type Mutation, open } from './mutation.ts'
 
-const LEADERSHIP = 'src/metadata/leadership.ts'
-const REASSIGNMENT = 'src/metadata/reassignment.ts'
-const UPDATE_ISR = 'src/metadata/commands/update-isr.ts'
-const REGISTER = 'src/metadata/commands/register-broker.ts'
-const LIFECYCLE = 'src/controller/brokers/broker-lifecycle.ts'
-const REPLICA = 'src/partition/replica.ts'
-const RECORDS = 'src/records/records.ts'
-const FETCHER = 'src/broker/replication/replica-fetcher.ts'
+const LEADERSHIP = 'src/shared/metadata/leadership.ts'
+const REASSIGNMENT = 'src/shared/metadata/reassignment.ts'
+const UPDATE_ISR = 'src/shared/metadata/commands/update-isr.ts'
+const REGISTER = 'src/shared/metadata/commands/register-broker.ts'
+const LIFECYCLE = 'src/metadata-node/controller/brokers/broker-lifecycle.ts'
+const REPLICA = 'src/storage-node/partition/replica.ts'
+const RECORDS = 'src/storage-node/records/records.ts'
+const FETCHER = 'src/storage-node/broker/replication/replica-fetcher.ts'
 
 function mutation(id: string, file: string, find: string, replace: string, brokers = 4): Mutation {
   return { id, bugClass: 'SYS', edits: [{ file, find, replace }], brokers }
@@ -18,7 +18,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   // Fencing and registration.
   mutation(
     'a broker that is fenced stays in its ISRs',
-    'src/metadata/commands/partitions-of-broker.ts',
+    'src/shared/metadata/commands/partitions-of-broker.ts',
     "active && loss === 'none' ? partition :",
     "loss === 'none' ? partition :",
   ),
@@ -30,33 +30,33 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   // A proof is gone for good once it was taken. Only a disk that is put back from a copy shows an old one.
   open(
-    'test/unit/metadata/commands/register-broker.test.ts',
+    'test/unit/shared/metadata/commands/register-broker.test.ts',
     mutation(
       'any proof of a clean stop will do, however old',
-      'src/metadata/commands/register-broker.ts',
+      'src/shared/metadata/commands/register-broker.ts',
       'command.previousBrokerEpoch !== before.brokerEpoch',
       'command.previousBrokerEpoch === null',
     ),
   ),
   // The controller asks twice before it gives such a verdict: in 300 seeds no old verdict met a new process.
   open(
-    'test/unit/metadata/commands/update-broker-status.test.ts',
+    'test/unit/shared/metadata/commands/update-broker-status.test.ts',
     mutation(
       'an old verdict fences the next process of the broker',
-      'src/metadata/commands/update-broker-status.ts',
+      'src/shared/metadata/commands/update-broker-status.ts',
       'if (before.brokerEpoch !== command.brokerEpoch) return',
       'if (before.brokerEpoch < 0) return',
     ),
   ),
   mutation(
     'a new controller fences for what it could not hear',
-    'src/controller/brokers/sessions.ts',
+    'src/metadata-node/controller/brokers/sessions.ts',
     'if (!this.#sessions.has(brokerId)) this.#begin(brokerId, now)',
     'if (!this.#sessions.has(brokerId)) this.#begin(brokerId, 0)',
   ),
   mutation(
     'a lost connection is taken for a dead process',
-    'src/controller/brokers/loss-watch.ts',
+    'src/metadata-node/controller/brokers/loss-watch.ts',
     "if (found === 'silent' || found === incarnationId) return null",
     'if (found === incarnationId) return null',
   ),
@@ -106,7 +106,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a move can be cancelled when only those that were added hold all records',
-    'src/metadata/commands/alter-replicas.ts',
+    'src/shared/metadata/commands/alter-replicas.ts',
     '  if (reason === null) return null\n',
     '  if (kept.length > 0) return null\n',
   ),
@@ -118,22 +118,22 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'more moves begin than there is room for',
-    'src/metadata/commands/move-slots.ts',
+    'src/shared/metadata/commands/move-slots.ts',
     'begun.leader === null ? this.#isOpen : this.#free > 0',
     'begun.replicas.length > 0',
   ),
   mutation(
     'the room for moves forgets those that go on',
-    'src/metadata/commands/move-slots.ts',
+    'src/shared/metadata/commands/move-slots.ts',
     'this.#free = limit - copyingMoves(image)',
     'this.#free = limit - Math.min(0, copyingMoves(image))',
   ),
   // Shows only if a broker is removed while a move waits for it: 300 seeds had no such case.
   open(
-    'test/unit/metadata/commands/waiting-moves.test.ts',
+    'test/unit/shared/metadata/commands/waiting-moves.test.ts',
     mutation(
       'moves that wait for a broker outlast its removal',
-      'src/metadata/commands/partitions-of-broker.ts',
+      'src/shared/metadata/commands/partitions-of-broker.ts',
       '    if (target.includes(brokerId)',
       '    if (row < 0 && target.includes(brokerId)',
     ),
@@ -141,19 +141,19 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   // Copies.
   mutation(
     'a delta is applied wherever it begins',
-    'src/storage-node/copy/metadata-copy.ts',
+    'src/storage-node/node/copy/metadata-copy.ts',
     'if (delta.fromVersion > this.image.version || delta.commands === undefined)',
     'if (delta.commands === undefined)',
   ),
   mutation(
     'a message of an older controller counts',
-    'src/storage-node/copy/metadata-copy.ts',
+    'src/storage-node/node/copy/metadata-copy.ts',
     'if (this.#controller !== null && heard.term < this.#controller.term) return false',
     '',
   ),
   mutation(
     'a storage node that is refused asks again at once',
-    'src/storage-node/storage-node.ts',
+    'src/storage-node/node/storage-node.ts',
     `    const controller = await this.#currentController()
     // This turn serves a controller that it has just found; no other turn is needed.
     this.#turnAgain = false
@@ -164,7 +164,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a process that may be registered without knowing is taken for another one',
-    'src/storage-node/last-registration.ts',
+    'src/storage-node/node/last-registration.ts',
     'brokerEpoch === null ? registration : null',
     'brokerEpoch === null ? { brokerEpoch } : null',
     5,
@@ -184,7 +184,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   // Shows only if an answer is lost, and a member lags, just before the metadata tells the outcome: 300 seeds had no such case.
   open(
-    'test/unit/partition/replica.test.ts',
+    'test/unit/storage-node/partition/replica.test.ts',
     mutation(
       'a proposal of unknown fate is forgotten',
       REPLICA,
@@ -217,7 +217,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   },
   mutation(
     'L37: a fetch counts as progress though the log parts from the leader',
-    'src/broker/replication/replica-session.ts',
+    'src/storage-node/broker/replication/replica-session.ts',
     'if (wanted.fetchOffset < held.start || divergence(held, wanted) !== null) return',
     'if (wanted.fetchOffset < held.start) return',
   ),
@@ -229,7 +229,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   // Needs a cut between two answers that are under way: the simulator has caught it, but not within 300 seeds.
   open(
-    'test/unit/broker/replicas.test.ts',
+    'test/unit/storage-node/broker/replicas.test.ts',
     mutation(
       'a late answer is taken for a gap of the leader',
       FETCHER,
@@ -240,38 +240,38 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a tombstone is removed, and an older record of its key stays',
-    'src/records/compaction/rewriter.ts',
+    'src/storage-node/records/compaction/rewriter.ts',
     'for (const { key, offset } of records)',
     'for (const { key, offset } of records.filter(({ value }) => value !== null))',
   ),
   // Needs a replica that is away during two compactions: the simulator has caught it, but not within 300 seeds.
   open(
-    'test/unit/broker/tombstones.test.ts',
+    'test/unit/storage-node/broker/tombstones.test.ts',
     mutation(
       'a tombstone is removed while another replica has an older record of its key',
-      'src/broker/cleanup/compactor.ts',
+      'src/storage-node/broker/cleanup/compactor.ts',
       'compactedElsewhere = await compactedEnds.ofOthers(held)',
       'compactedElsewhere = Infinity',
     ),
   ),
   mutation(
     'L16: a new segment is not in its folder yet when the journal lets go of its records',
-    'src/records/segments/open-files.ts',
+    'src/storage-node/records/segments/open-files.ts',
     '      await this.#parts.disk.syncFolder(folder)\n',
     '',
   ),
   mutation(
     'L27: a failed write counts as done',
-    'src/records/journal/journal-part.ts',
+    'src/storage-node/records/journal/journal-part.ts',
     'await this.file.writeDurably(memory, position)',
     'await this.file.writeDurably(memory, position).catch(() => {})',
   ),
   // Shows only if the power fails in the moment before the journal is flushed: the simulator has caught it, but not within 300 seeds.
   open(
-    'test/unit/records/journal-recovery.test.ts',
+    'test/unit/storage-node/records/journal-recovery.test.ts',
     mutation(
       'what the process before this one has failed to sync counts as durable',
-      'src/records/journal/journal-recovery.ts',
+      'src/storage-node/records/journal/journal-recovery.ts',
       '  if (state.newest !== null) await makeDurable(disk, state.newest)\n',
       '',
     ),
@@ -283,7 +283,7 @@ export const BROKERS_BUGS: readonly Mutation[] = [
     // Without the second edit, the journal knows no log for such a write.
     edits: [
       {
-        file: 'src/records/log-removals.ts',
+        file: 'src/storage-node/records/log-removals.ts',
         find: `    await flusher.flush(log)
     // A rewrite could join batches across the new end.
     log.segments.interruptRewrite()
@@ -309,13 +309,13 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   },
   mutation(
     'L24: replicas are deleted on the word of metadata that is older than the process',
-    'src/broker/replicas.ts',
+    'src/storage-node/broker/replicas.ts',
     'if (!serves || (row',
     'if ((row',
   ),
   mutation(
     'a broker leads by the metadata that it finds on its disk',
-    'src/storage-node/storage-node.ts',
+    'src/storage-node/node/storage-node.ts',
     'return epoch !== null && image.broker(brokerId)?.brokerEpoch === epoch && image.isActive(brokerId)',
     'return epoch !== undefined && image.isActive(brokerId)',
   ),
@@ -331,58 +331,58 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   },
   mutation(
     'the lag of a follower counts from its last fetch, however quiet the partition was',
-    'src/broker/held-partition.ts',
+    'src/storage-node/broker/held-partition.ts',
     '    replica.beforeAppend(this.#parts.clock.monotonic())\n',
     '',
   ),
   // Connections.
   mutation(
     'a request begins before the ones ahead of it are answered',
-    'src/io/request-order.ts',
+    'src/shared/io/request-order.ts',
     'this.#isFree && (next.mayOverlap || this.#unanswered === 0)',
     'this.#isFree',
   ),
   mutation(
     'batches overtake each other while producers are held back',
-    'src/kafka-api/records/produce.ts',
+    'src/storage-node/kafka-api/records/produce.ts',
     'if (capacity !== null) await capacity',
     'tookEffect(); if (capacity !== null) await capacity.then(() => new Promise(go => broker.clock.timer(20, () => go(0))))',
   ),
   // Ways to the disk.
   mutation(
     'a checkpoint names records that are not synced',
-    'src/records/checkpoint/checkpointer.ts',
+    'src/storage-node/records/checkpoint/checkpointer.ts',
     '      await files.sync()\n',
     '',
   ),
   mutation(
     'a batch that goes past the journal counts before it is synced',
-    'src/records/log/tail-flusher.ts',
+    'src/storage-node/records/log/tail-flusher.ts',
     '      await this.#openFiles.sync(log.segments.grown.paths)\n',
     '',
   ),
   mutation(
     'an entry overtakes the batches of its log that wait for a round',
-    'src/records/journal/bypass.ts',
+    'src/storage-node/records/journal/bypass.ts',
     ' ?? this.#held.get(log)',
     ' ?? (canBePlaced(entry) ? this.#held.get(log) : undefined)',
   ),
   mutation(
     'sectors of an older part are taken for frames',
-    'src/records/journal/sectors.ts',
+    'src/storage-node/records/journal/sectors.ts',
     'if (isOld) sectors.fill',
     'if (isOld && sequence < 0) sectors.fill',
   ),
   mutation(
     'memory is used again while an answer still needs it',
-    'src/records/partition-log.ts',
+    'src/storage-node/records/partition-log.ts',
     '    pool.hold(batch)\n',
     '',
   ),
   // Copies that must stay.
   mutation(
     'the controller gives up a move whose new replica is needed as a copy',
-    'src/metadata/commands/alter-replicas.ts',
+    'src/shared/metadata/commands/alter-replicas.ts',
     "(cause === 'MANUAL' ? MOVES_KEEP_COPIES : ALL_MOVES_KEEP_COPIES)",
     "(cause === 'MANUAL' ? MOVES_KEEP_COPIES : Infinity)",
     5,

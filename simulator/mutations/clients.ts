@@ -1,8 +1,8 @@
 import { type Mutation, open } from './mutation.ts'
 
-const GROUP_SHARD = 'src/coordinators/groups/group-shard.ts'
-const REWRITER = 'src/records/compaction/rewriter.ts'
-const TRANSACTION_SHARD = 'src/coordinators/transactions/transaction-shard.ts'
+const GROUP_SHARD = 'src/storage-node/coordinators/groups/group-shard.ts'
+const REWRITER = 'src/storage-node/records/compaction/rewriter.ts'
+const TRANSACTION_SHARD = 'src/storage-node/coordinators/transactions/transaction-shard.ts'
 
 function mutation(id: string, file: string, find: string, replace: string): Mutation {
   return { id, bugClass: 'CLI', edits: [{ file, find, replace }], brokers: 4, clients: true }
@@ -19,13 +19,13 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'members hear what they get before that is committed',
-    'src/coordinators/groups/group-members.ts',
+    'src/storage-node/coordinators/groups/group-members.ts',
     '(await write(kept, [groupRecord(kept.id, stored)])) ?? false',
     'write(kept, [groupRecord(kept.id, stored)]) !== null',
   ),
   mutation(
     'a new coordinator reads only what it knows to be committed',
-    'src/coordinators/runtime/coordinator-log.ts',
+    'src/storage-node/coordinators/runtime/coordinator-log.ts',
     `    const { end } = held
     if (!(await this.#isCommitted(end)))`,
     `    const end = held.highWatermark
@@ -33,22 +33,22 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a coordinator answers before it has read all',
-    'src/coordinators/runtime/coordinator-log.ts',
+    'src/storage-node/coordinators/runtime/coordinator-log.ts',
     'return this.#isLoaded && !this.#isOver',
     'return !this.#isOver',
   ),
   mutation(
     'a partition goes on before the member that has it gives it up',
-    'src/groups/consumer/holders.ts',
+    'src/storage-node/groups/consumer/holders.ts',
     'return holder === undefined || holder === memberId',
     'return holder !== null',
   ),
   // Shows only if a commit is held up until its member has given up the partition: three seeds of such groups had no such case.
   open(
-    'test/unit/groups/consumer/consumer-group.test.ts',
+    'test/unit/storage-node/groups/consumer/consumer-group.test.ts',
     mutation(
       'offsets are taken from members that have lost the partitions',
-      'src/groups/consumer/consumer-group.ts',
+      'src/storage-node/groups/consumer/consumer-group.ts',
       'if (generation !== member.holding.epoch && !isLate) return stale',
       'if (generation > member.holding.epoch) return stale',
     ),
@@ -56,14 +56,14 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   // Producers.
   mutation(
     'L56: what a producer has written is forgotten when another broker leads',
-    'src/records/partition-log.ts',
+    'src/storage-node/records/partition-log.ts',
     'if (!this.#content.epochs.begin({ epoch, start: this.end })) return\n',
     'if (!this.#content.epochs.begin({ epoch, start: this.end })) return\n    this.producers.clear()\n',
   ),
   // Transactions.
   mutation(
     'a producer that comes by the same id fences nobody',
-    'src/transactions/transaction.ts',
+    'src/storage-node/transactions/transaction.ts',
     'producerEpoch: known.producerEpoch + 1 }',
     'producerEpoch: known.producerEpoch }',
   ),
@@ -81,7 +81,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a marker counts before it is committed',
-    'src/coordinators/transactions/marker-writer.ts',
+    'src/storage-node/coordinators/transactions/marker-writer.ts',
     'return new Promise(resolve => held.whenCommitted(result.endOffset, resolve))',
     'return Promise.resolve(true)',
   ),
@@ -96,7 +96,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'test/kafka/transactions.long.test.ts',
     mutation(
       'a write that comes late begins a transaction that nobody ends',
-      'src/coordinators/transactions/write-check.ts',
+      'src/storage-node/coordinators/transactions/write-check.ts',
       'if (open?.epoch === writer.producerEpoch) return null',
       'if (open === undefined || open.epoch === writer.producerEpoch) return null',
     ),
@@ -112,14 +112,14 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
     'test/kafka/transactions.long.test.ts',
     mutation(
       'offsets are told that a transaction may still change',
-      'src/kafka-api/groups/offset-fetch.ts',
+      'src/storage-node/kafka-api/groups/offset-fetch.ts',
       'if (isStable && shard.isPending(groupId, where))',
       'if (isStable && partitionIndex < 0)',
     ),
   ),
   mutation(
     'consumers of what is committed read on into open transactions',
-    'src/kafka-api/records/isolation.ts',
+    'src/storage-node/kafka-api/records/isolation.ts',
     "isolationLevel === READ_COMMITTED ? 'lastStableOffset' : 'highWatermark'",
     "'highWatermark'",
   ),
@@ -138,7 +138,7 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
       },
       { file: REWRITER, find: 'next.mayHideMarker ||= isControl(batch)', replace: '' },
       {
-        file: 'src/records/compaction/compaction.ts',
+        file: 'src/storage-node/records/compaction/compaction.ts',
         find: '(keepsProducers || isControl(batch))',
         replace: '!isControl(batch)',
       },
@@ -146,13 +146,13 @@ export const CLIENTS_BUGS: readonly Mutation[] = [
   },
   mutation(
     'compaction removes the last batch of a live producer',
-    'src/records/compaction/compaction.ts',
+    'src/storage-node/records/compaction/compaction.ts',
     '(keepsProducers || isControl(batch))',
     'isControl(batch)',
   ),
   mutation(
     'a repair leaves transactions as they were known before',
-    'src/records/log/log-repairer.ts',
+    'src/storage-node/records/log/log-repairer.ts',
     'relearning?.apply()',
     '',
   ),

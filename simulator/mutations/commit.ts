@@ -23,14 +23,14 @@ export const COMMIT_BUGS: readonly Mutation[] = [
   mutation(
     'half of an even number is a majority',
     'T9',
-    'src/raft/quorum.ts',
+    'src/metadata-node/raft/quorum.ts',
     'Math.floor(voters / 2) + 1',
     'Math.floor((voters + 1) / 2)',
   ),
   mutation(
     'one voter less is enough to commit',
     'T9',
-    'src/raft/quorum.ts',
+    'src/metadata-node/raft/quorum.ts',
     'return descending[majority(voters.length) - 1]!',
     'return descending[Math.max(0, majority(voters.length) - 2)]!',
   ),

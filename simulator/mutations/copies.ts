@@ -1,6 +1,6 @@
 import type { Edit, Mutation } from './mutation.ts'
 
-const FINISH = 'src/transfer/finish.ts'
+const FINISH = 'src/clients/copy/finish.ts'
 
 function mutation(id: string, ...edits: Edit[]): Mutation {
   return { id, bugClass: 'COPY', edits, brokers: 4, scenario: 'copies' }
@@ -19,7 +19,7 @@ export const COPIES_BUGS: readonly Mutation[] = [
     { file: FINISH, find: 'behind: [behind, differing]', replace: 'behind: [behind]' },
   ),
   mutation('a compacted topic is whole at the end that it had when the run began', {
-    file: 'src/transfer/partition-copy.ts',
+    file: 'src/clients/copy/partition-copy.ts',
     find: 'this.#hasHoleSinceLook ||= this.isCompacted',
     replace: '',
   }),

@@ -36,14 +36,14 @@ export const ELECTIONS_BUGS: readonly Mutation[] = [
   mutation(
     'the longer log wins, whatever its last term',
     'T4',
-    'src/raft/entry.ts',
+    'src/metadata-node/raft/entry.ts',
     'return a.term !== b.term ? a.term > b.term : a.index >= b.index',
     'return a.index >= b.index',
   ),
   mutation(
     'the later last term wins, whatever the length',
     'T4',
-    'src/raft/entry.ts',
+    'src/metadata-node/raft/entry.ts',
     'return a.term !== b.term ? a.term > b.term : a.index >= b.index',
     'return a.term >= b.term',
   ),

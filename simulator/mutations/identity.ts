@@ -5,7 +5,7 @@ export const IDENTITY_BUGS: readonly Mutation[] = [
   mutation(
     'an empty disk joins under a recorded id',
     'T17',
-    'src/raft/admission.ts',
+    'src/metadata-node/raft/admission.ts',
     'if (toUuid === core.options.uuid) {\n    core.adoptCluster(clusterId)',
     'if (toUuid !== null) {\n    core.adoptCluster(clusterId)',
   ),
@@ -14,12 +14,12 @@ export const IDENTITY_BUGS: readonly Mutation[] = [
     bugClass: 'T17',
     edits: [
       {
-        file: 'src/raft/founding.ts',
+        file: 'src/metadata-node/raft/founding.ts',
         find: 'if (objection !== null) {',
         replace: 'if (objection !== null && answer.empty) {',
       },
       {
-        file: 'src/raft/founding.ts',
+        file: 'src/metadata-node/raft/founding.ts',
         find: 'if (answer.recordedUuid !== null && answer.recordedUuid !== core.options.uuid) {',
         replace: 'if (answer.recordedUuid === core.options.uuid) {',
       },

@@ -1,7 +1,7 @@
 import { type Mutation, mutation } from './mutation.ts'
 
-const NEWCOMERS = 'src/raft/newcomers.ts'
-const FOUNDING = 'src/raft/founding.ts'
+const NEWCOMERS = 'src/metadata-node/raft/newcomers.ts'
+const FOUNDING = 'src/metadata-node/raft/founding.ts'
 
 /** Bugs in how voters join by themselves. */
 export const JOINS_BUGS: readonly Mutation[] = [
@@ -29,14 +29,14 @@ export const JOINS_BUGS: readonly Mutation[] = [
   mutation(
     'what the new disk acknowledges counts for the old one',
     'JOIN',
-    'src/raft/replication.ts',
+    'src/metadata-node/raft/replication.ts',
     '(progress.of(id, uuid)?.match ?? 0)',
     'Math.max(0, ...[...progress].filter(one => one.id === id).map(one => one.match))',
   ),
   mutation(
     'an old disk is never told that it was replaced',
     'JOIN',
-    'src/raft/joining.ts',
+    'src/metadata-node/raft/joining.ts',
     'if (reply.isReplaced && core.clusterId !== null)',
     'if (core.clusterId === "")',
   ),

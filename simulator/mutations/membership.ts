@@ -1,9 +1,9 @@
 import { CORE, REPLICATION, RESTORE } from './files.ts'
 import { type Mutation, mutation, open } from './mutation.ts'
 
-const MEMBERSHIP = 'src/raft/membership.ts'
-const QUORUM = 'src/raft/quorum.ts'
-const ADMISSION = 'src/raft/admission.ts'
+const MEMBERSHIP = 'src/metadata-node/raft/membership.ts'
+const QUORUM = 'src/metadata-node/raft/quorum.ts'
+const ADMISSION = 'src/metadata-node/raft/admission.ts'
 
 /** Bugs in who is a member, and who counts. */
 export const MEMBERSHIP_BUGS: readonly Mutation[] = [
@@ -31,11 +31,11 @@ export const MEMBERSHIP_BUGS: readonly Mutation[] = [
   ),
   // The simulator needed 7,449 seeds to find it.
   open(
-    'test/unit/raft/golden.test.ts',
+    'test/unit/metadata-node/raft/golden.test.ts',
     mutation(
       'a learner that nobody can be elected without does not run',
       'T13',
-      'src/raft/election.ts',
+      'src/metadata-node/raft/election.ts',
       'core.role.calledUpon = true',
       'core.role.calledUpon = false',
     ),

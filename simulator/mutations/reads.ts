@@ -13,7 +13,7 @@ export const READS_BUGS: readonly Mutation[] = [
   mutation(
     'an answer to an earlier round of heartbeats confirms a read',
     'T24',
-    'src/raft/reads.ts',
+    'src/metadata-node/raft/reads.ts',
     'round: this.round + 1 })',
     'round: this.round })',
   ),
@@ -27,7 +27,7 @@ export const READS_BUGS: readonly Mutation[] = [
   mutation(
     'a follower reads before it has applied what it must',
     'I20',
-    'src/consensus/linearizable-reads.ts',
+    'src/metadata-node/consensus/linearizable-reads.ts',
     'if (index <= this.#applied) read.done.resolve(index)',
     'read.done.resolve(index)',
   ),

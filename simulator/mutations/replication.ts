@@ -46,7 +46,7 @@ export const REPLICATION_BUGS: readonly Mutation[] = [
         replace: '      return receiveFromFollower',
       },
       {
-        file: 'src/raft/followers.ts',
+        file: 'src/metadata-node/raft/followers.ts',
         find: 'one.id === id && one.session === session',
         replace: 'one.id === id && session >= 0',
       },

@@ -4,7 +4,7 @@ function mutation(id: string, file: string, find: string, replace: string): Muta
   return {
     id,
     bugClass: 'SCHEMAS',
-    edits: [{ file: `src/registry/${file}`, find, replace }],
+    edits: [{ file: `src/storage-node/registry/${file}`, find, replace }],
     brokers: 4,
     scenario: 'schemas',
   }
@@ -19,7 +19,7 @@ export const SCHEMAS_BUGS: readonly Mutation[] = [
     'if (confirms) this.led()',
   ),
   open(
-    'test/unit/registry/log.test.ts',
+    'test/unit/storage-node/registry/log.test.ts',
     mutation(
       'a change is appended behind one that is not committed yet',
       'leader-log.ts',
@@ -28,7 +28,7 @@ export const SCHEMAS_BUGS: readonly Mutation[] = [
     ),
   ),
   open(
-    'test/unit/registry/log.test.ts',
+    'test/unit/storage-node/registry/log.test.ts',
     mutation(
       'a node does not read anew when it has missed tombstones',
       'follower.ts',

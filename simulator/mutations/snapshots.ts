@@ -11,7 +11,7 @@ export const SNAPSHOTS_BUGS: readonly Mutation[] = [
     'if (core.log.lastIndex < id.index) {',
   ),
   open(
-    'test/unit/raft/snapshot.test.ts',
+    'test/unit/metadata-node/raft/snapshot.test.ts',
     mutation(
       'a snapshot voids a log that agrees with it and is longer',
       'T18',
@@ -44,7 +44,7 @@ export const SNAPSHOTS_BUGS: readonly Mutation[] = [
   mutation(
     'a snapshot is not durable when it gets its name',
     'T19',
-    'src/raft-log/snapshot-store.ts',
+    'src/metadata-node/raft-log/snapshot-store.ts',
     'const written = await writeSnapshot(file, head, pieces, pause)\n      await file.sync()',
     'const written = await writeSnapshot(file, head, pieces, pause)',
   ),

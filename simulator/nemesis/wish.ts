@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { Configuration } from '../../src/raft/voters.ts'
+import type { Configuration } from '../../src/metadata-node/raft/voters.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 
 const VOTERS_MAX = 7

@@ -1,4 +1,4 @@
-import type { KeptShare } from '../../src/coordinators/groups/share/share-groups.ts'
+import type { KeptShare } from '../../src/storage-node/coordinators/groups/share/share-groups.ts'
 import { violated } from '../invariants/violation.ts'
 import { JOBS } from './plan.ts'
 import type { Queue, QueuesRun } from './run.ts'

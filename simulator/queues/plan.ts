@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import { RETENTION_WAITS_FOR } from '../../src/metadata/topic-config.ts'
+import { RETENTION_WAITS_FOR } from '../../src/shared/metadata/topic-config.ts'
 import { COMPACTED } from '../brokers/operator.ts'
 
 /** A topic, and the queue on it. */

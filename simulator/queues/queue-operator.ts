@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { ShareReset } from '../../src/coordinators/groups/share/share-groups.ts'
+import type { ShareReset } from '../../src/storage-node/coordinators/groups/share/share-groups.ts'
 import type { BrokerProcess } from '../brokers/broker-process.ts'
 import { JOBS } from './plan.ts'
 import type { Queue, QueuesRun } from './run.ts'

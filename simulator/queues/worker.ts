@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { AcknowledgeBody, ReceivedJob } from '../../src/protocol/rest/job-schemas.ts'
+import type { AcknowledgeBody, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { Delivery, QueueInvariants } from '../invariants/queues.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Queue, QueuesRun } from './run.ts'

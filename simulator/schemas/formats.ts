@@ -1,4 +1,4 @@
-import { type FormatCalls, Formats } from '../../src/schemas/formats.ts'
+import { type FormatCalls, Formats } from '../../src/shared/schemas/formats.ts'
 
 const formats = new Formats()
 

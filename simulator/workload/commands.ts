@@ -1,8 +1,8 @@
-import type { Broker } from '../../src/metadata/broker.ts'
-import { type Command, encodeCommand } from '../../src/metadata/command.ts'
-import type { Image } from '../../src/metadata/image.ts'
-import type { Applied } from '../../src/metadata/metadata.ts'
-import type { Topic } from '../../src/metadata/topic.ts'
+import type { Broker } from '../../src/shared/metadata/broker.ts'
+import { type Command, encodeCommand } from '../../src/shared/metadata/command.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
+import type { Applied } from '../../src/shared/metadata/metadata.ts'
+import type { Topic } from '../../src/shared/metadata/topic.ts'
 import { violated } from '../invariants/violation.ts'
 import type { TopicInput, TopicOutput, TopicState } from './register.ts'
 

@@ -1,5 +1,5 @@
 import { checkLinearizability, type Operation } from '../../harness/linearizability.ts'
-import { decodeEntry } from '../../src/consensus/entry-codec.ts'
+import { decodeEntry } from '../../src/metadata-node/consensus/entry-codec.ts'
 import type { StoredEntry } from '../invariants/durable-log.ts'
 import { violated } from '../invariants/violation.ts'
 import { operationOf } from './commands.ts'

@@ -1,4 +1,4 @@
-import type { Image } from '../../src/metadata/image.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 
 /** Waits until the node shows every write that was acknowledged before, and reads. */

@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
 import { type Fate, MemoryDisk, type Operation, systemError } from '../../harness/disks/memory-disk.ts'
-import type { Disk } from '../../src/io/disk.ts'
+import type { Disk } from '../../src/shared/io/disk.ts'
 import { DurableLog, type DurableLogObserver } from '../invariants/durable-log.ts'
 import type { ProcessLife } from './process-life.ts'
 import type { Timeline } from './timeline.ts'

@@ -1,5 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { Clock, Timer } from '../../src/io/clock.ts'
+import type { Clock, Timer } from '../../src/shared/io/clock.ts'
 import type { ProcessLife } from './process-life.ts'
 import type { Timeline } from './timeline.ts'
 

@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { AcceptedStream } from '../../src/consensus/peers.ts'
-import type { Connection, ConnectionEvents } from '../../src/io/network.ts'
+import type { AcceptedStream } from '../../src/metadata-node/consensus/peers.ts'
+import type { Connection, ConnectionEvents } from '../../src/shared/io/network.ts'
 import type { Planned } from './timeline.ts'
 import type { Endpoint, VirtualNetwork } from './virtual-network.ts'
 

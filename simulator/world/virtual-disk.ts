@@ -1,5 +1,5 @@
 import type { MemoryDisk } from '../../harness/disks/memory-disk.ts'
-import type { Disk, DiskFile } from '../../src/io/disk.ts'
+import type { Disk, DiskFile } from '../../src/shared/io/disk.ts'
 
 /** Returns a function that changes what was read, or null to leave it. */
 type ReadFault = (path: string) => ((bytes: Buffer) => void) | null

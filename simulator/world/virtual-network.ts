@@ -1,6 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { AcceptedStream } from '../../src/consensus/peers.ts'
-import type { ConnectionEvents, Network, Target } from '../../src/io/network.ts'
+import type { AcceptedStream } from '../../src/metadata-node/consensus/peers.ts'
+import type { ConnectionEvents, Network, Target } from '../../src/shared/io/network.ts'
 import type { Links } from './links.ts'
 import type { ProcessLife } from './process-life.ts'
 import type { Timeline } from './timeline.ts'

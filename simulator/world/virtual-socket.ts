@@ -1,5 +1,5 @@
-import type { InPlaceReader } from '../../src/io/in-place-reads.ts'
-import type { ClientSocket } from '../../src/io/request-client.ts'
+import type { InPlaceReader } from '../../src/shared/io/in-place-reads.ts'
+import type { ClientSocket } from '../../src/shared/io/request-client.ts'
 
 export type VirtualSocketParts = {
   /** Runs something in the next turn of the process that has the socket. */

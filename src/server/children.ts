@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { stopThenGiveUp } from '../io/repeated-signals.ts'
+import { stopThenGiveUp } from '../shared/io/repeated-signals.ts'
 import { missingHeapFlags, withThreads } from './heap-flags.ts'
 import { EXIT, outlivesHangUp } from './process.ts'
 import { PACKAGE_FOLDER } from './version.ts'

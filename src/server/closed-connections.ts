@@ -1,6 +1,6 @@
-import { counted } from '../base/counted.ts'
-import type { Clock } from '../io/clock.ts'
-import { CLOSING_REASONS, type OnClosing } from '../io/closing.ts'
+import { counted } from '../shared/base/counted.ts'
+import type { Clock } from '../shared/io/clock.ts'
+import { CLOSING_REASONS, type OnClosing } from '../shared/io/closing.ts'
 import type { Log } from './log/logger.ts'
 import type { Exposition } from './metrics/exposition.ts'
 

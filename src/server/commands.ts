@@ -1,10 +1,10 @@
 import { type Command, Option } from 'commander'
-import { printableValue } from '../base/printable.ts'
-import { wholeNumber } from '../cli/arguments.ts'
-import { printJson, printText } from '../cli/output.ts'
-import { nodeDisk } from '../io/node-disk.ts'
-import { nodeWorld } from '../io/node-world.ts'
-import { withHome } from '../io/text-file.ts'
+import { wholeNumber } from '../clients/cli/arguments.ts'
+import { printJson, printText } from '../clients/cli/output.ts'
+import { printableValue } from '../shared/base/printable.ts'
+import { nodeDisk } from '../shared/io/node-disk.ts'
+import { nodeWorld } from '../shared/io/node-world.ts'
+import { withHome } from '../shared/io/text-file.ts'
 import { cert } from './certificates/cert-command.ts'
 import { collectBuffersRarely, keepHeapTight, startObjectsYoung } from './heap-flags.ts'
 import { untilResolves } from './listening.ts'
@@ -90,7 +90,7 @@ async function dump(folder: string, flags: DumpFlags): Promise<void> {
     return dumpLog(nodeDisk, { folder, logStore }, tell)
   }
   const { dumpRecords } = await import('./offline/records-dump.ts')
-  const { nodeAsyncDisk } = await import('../io/node-async-disk.ts')
+  const { nodeAsyncDisk } = await import('../shared/io/node-async-disk.ts')
   const what = { folder, partition: partition ?? null, withRecords: records === true }
   await dumpRecords({ disk: nodeDisk, asyncDisk: nodeAsyncDisk }, what, tell)
 }

@@ -1,6 +1,6 @@
-import { roleWarnings } from '../security/acl-principals.ts'
-import { groupRolesIn } from '../security/issuer-claims.ts'
-import type { SecurityTable } from '../security/security-table.ts'
+import { roleWarnings } from '../shared/security/acl-principals.ts'
+import { groupRolesIn } from '../shared/security/issuer-claims.ts'
+import type { SecurityTable } from '../shared/security/security-table.ts'
 
 /** How long a metadata node waits for the newest metadata before the check. */
 export const CATCH_UP_MS = 30_000

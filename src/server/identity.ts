@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { FatalError, messageOf } from '../base/errors.ts'
-import type { Disk } from '../io/disk.ts'
-import type { Random } from '../io/random.ts'
+import { FatalError, messageOf } from '../shared/base/errors.ts'
+import type { Disk } from '../shared/io/disk.ts'
+import type { Random } from '../shared/io/random.ts'
 
 /** Owner of a data directory. The UUID is made once. A wiped directory gets another one, and counts as another node. */
 export type Identity = {

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
-import { isLoopback } from '../io/ip-address.ts'
-import type { Service, Services } from '../io/services.ts'
+import { isLoopback } from '../shared/io/ip-address.ts'
+import type { Service, Services } from '../shared/io/services.ts'
 import type { Log } from './log/logger.ts'
 
 const RESOLVE_MS_MAX = 300_000

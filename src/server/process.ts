@@ -1,6 +1,6 @@
-import { FatalError, isExplained, messageOf } from '../base/errors.ts'
-import { printableLines } from '../base/printable.ts'
-import { stopThenGiveUp } from '../io/repeated-signals.ts'
+import { FatalError, isExplained, messageOf } from '../shared/base/errors.ts'
+import { printableLines } from '../shared/base/printable.ts'
+import { stopThenGiveUp } from '../shared/io/repeated-signals.ts'
 
 /** Exit codes of every `dmq` process and command. */
 export const EXIT = { ok: 0, failed: 1, usage: 2 } as const

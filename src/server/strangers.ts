@@ -1,5 +1,5 @@
-import { Strangers, strangerName } from '../base/strangers.ts'
-import type { Clock } from '../io/clock.ts'
+import { Strangers, strangerName } from '../shared/base/strangers.ts'
+import type { Clock } from '../shared/io/clock.ts'
 import type { Log } from './log/logger.ts'
 import type { Exposition } from './metrics/exposition.ts'
 

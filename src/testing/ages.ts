@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../io/clock.ts'
-import { nodeClock } from '../io/node-clock.ts'
+import type { Clock, Timer } from '../shared/io/clock.ts'
+import { nodeClock } from '../shared/io/node-clock.ts'
 
 type Waiting = { readonly at: number; readonly callback: () => unknown; timer: Timer }
 

@@ -1,4 +1,4 @@
-import { KAFKA_ERRORS } from '../protocol/kafka/error-codes.ts'
+import { KAFKA_ERRORS } from '../shared/protocol/kafka/error-codes.ts'
 import type { KafkaErrorName } from './types.ts'
 
 /** Errors of Kafka's protocol by their names: those that this release answers, and others that clients know how to take. */

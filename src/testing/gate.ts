@@ -1,10 +1,14 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Answer, CLOSE } from '../kafka-api/handler.ts'
-import { type KafkaGate, type SeenRequest as Request, SERVED_APIS } from '../kafka-api/kafka-api.ts'
-import type { AnyApi, RequestOf, ResponseOf } from '../protocol/kafka/apis/api.ts'
-import type { fetch } from '../protocol/kafka/apis/fetch.ts'
-import { metadata } from '../protocol/kafka/apis/metadata.ts'
-import { produce } from '../protocol/kafka/apis/produce.ts'
+import type { AnyApi, RequestOf, ResponseOf } from '../shared/protocol/kafka/apis/api.ts'
+import type { fetch } from '../shared/protocol/kafka/apis/fetch.ts'
+import { metadata } from '../shared/protocol/kafka/apis/metadata.ts'
+import { produce } from '../shared/protocol/kafka/apis/produce.ts'
+import { type Answer, CLOSE } from '../storage-node/kafka-api/handler.ts'
+import {
+  type KafkaGate,
+  type SeenRequest as Request,
+  SERVED_APIS,
+} from '../storage-node/kafka-api/kafka-api.ts'
 import { ERROR_CODES } from './error-codes.ts'
 import { Fetches } from './fetches.ts'
 import type { ApiName, Failure, KafkaErrorName, SeenRequest } from './types.ts'

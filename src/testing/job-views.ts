@@ -1,13 +1,13 @@
 // Jobs as a test sees them.
 
-import { bodyIn } from '../base/body-text.ts'
-import { printable } from '../base/printable.ts'
-import { isLetterHeader, LETTER_HEADERS } from '../protocol/kafka/dead-letter.ts'
-import { SCHEDULE_HEADERS } from '../protocol/kafka/scheduled-record.ts'
-import type { JobView, QueueView, ShownRecord } from '../protocol/rest/queue-schemas.ts'
-import { bytesOf } from '../protocol/rest/record-line.ts'
-import type { Content } from '../protocol/rest/record-schemas.ts'
-import type { ScheduleView } from '../protocol/rest/routes/schedules.ts'
+import { bodyIn } from '../shared/base/body-text.ts'
+import { printable } from '../shared/base/printable.ts'
+import { isLetterHeader, LETTER_HEADERS } from '../shared/protocol/kafka/dead-letter.ts'
+import { SCHEDULE_HEADERS } from '../shared/protocol/kafka/scheduled-record.ts'
+import type { JobView, QueueView, ShownRecord } from '../shared/protocol/rest/queue-schemas.ts'
+import { bytesOf } from '../shared/protocol/rest/record-line.ts'
+import type { Content } from '../shared/protocol/rest/record-schemas.ts'
+import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
 import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './types.ts'
 
 const SHOWN_MAX = 10

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { subscribe } from 'node:diagnostics_channel'
 import type { Server, Socket } from 'node:net'
-import type { Clock, Timer } from '../io/clock.ts'
+import type { Clock, Timer } from '../shared/io/clock.ts'
 import type { Network } from './network.ts'
 
 const lives = new AsyncLocalStorage<Life>()

@@ -1,4 +1,4 @@
-import { printable } from '../base/printable.ts'
+import { printable } from '../shared/base/printable.ts'
 import type { StoredRecord } from './types.ts'
 
 const SHOWN_MAX = 10

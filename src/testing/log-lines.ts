@@ -1,4 +1,4 @@
-import { printable } from '../base/printable.ts'
+import { printable } from '../shared/base/printable.ts'
 
 const KEPT = 5_000
 const TOLD = 20

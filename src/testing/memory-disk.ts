@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path'
-import type { AsyncDisk, AsyncFile } from '../io/async-disk.ts'
-import { inOnePiece } from '../io/async-disk.ts'
-import type { Disk, DiskFile } from '../io/disk.ts'
+import type { AsyncDisk, AsyncFile } from '../shared/io/async-disk.ts'
+import { inOnePiece } from '../shared/io/async-disk.ts'
+import type { Disk, DiskFile } from '../shared/io/disk.ts'
 
 const PAGE_BYTES = 64 * 1024
 const ZEROS = Buffer.alloc(PAGE_BYTES)

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os'
-import { hostFault, hostPort } from '../base/node-address.ts'
-import { KAFKA_LISTENER } from '../broker/listener.ts'
+import { hostFault, hostPort } from '../shared/base/node-address.ts'
+import { KAFKA_LISTENER } from '../storage-node/broker/listener.ts'
 import { HOST } from './free-ports.ts'
 import type { ClusterOptions } from './types.ts'
 

@@ -1,5 +1,5 @@
-import { CLUSTER_CONFIG } from '../metadata/cluster-config.ts'
 import { OPTIONS } from '../server/options/options.ts'
+import { CLUSTER_CONFIG } from '../shared/metadata/cluster-config.ts'
 
 type Config = Readonly<Record<string, string>>
 

@@ -3,8 +3,8 @@ import { type Answer, ask } from '../../harness/http.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { CLUSTER_KEY } from '../../harness/program.ts'
 import { until } from '../../harness/until.ts'
-import { ERRORS, type ErrorCode } from '../../src/base/errors.ts'
-import { authorize, ClusterKey } from '../../src/io/cluster-key.ts'
+import { ERRORS, type ErrorCode } from '../../src/shared/base/errors.ts'
+import { authorize, ClusterKey } from '../../src/shared/io/cluster-key.ts'
 
 /** Paths and checks that all tests of the REST API share. */
 export const METADATA = '/api/v1/metadata'

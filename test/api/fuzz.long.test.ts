@@ -4,8 +4,8 @@ import fc from 'fast-check'
 import { Cluster } from '../../harness/cluster.ts'
 import { type Answer, ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import type { Route } from '../../src/protocol/rest/route.ts'
-import * as routes from '../../src/protocol/rest/routes.ts'
+import type { Route } from '../../src/shared/protocol/rest/route.ts'
+import * as routes from '../../src/shared/protocol/rest/routes.ts'
 import { assertError, assertSound, RAFT, send, sendProved, settled, stateOf, unchanged } from './contract.ts'
 import {
   faultOf,

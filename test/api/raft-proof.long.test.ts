@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
-import { ClusterKey } from '../../src/io/cluster-key.ts'
+import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import {
   assertError,
   assertSound,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DmqError } from '../../src/base/errors.ts'
-import * as routes from '../../src/protocol/rest/routes.ts'
-import { endpointsOf } from '../../src/rest/endpoint.ts'
-import { SessionEndpoints } from '../../src/rest/session-endpoints.ts'
+import { DmqError } from '../../src/shared/base/errors.ts'
+import * as routes from '../../src/shared/protocol/rest/routes.ts'
+import { endpointsOf } from '../../src/shared/rest/endpoint.ts'
+import { SessionEndpoints } from '../../src/shared/rest/session-endpoints.ts'
 
 /** Requests on a session meet the same checks as over REST, and get the same answers. */
 const BODY = { brokerId: 101, timestamp: 1, metadataVersion: 2, brokerEpoch: 3 }

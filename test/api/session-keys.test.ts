@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { deferred } from '../../src/base/deferred.ts'
-import { ClusterKey } from '../../src/io/cluster-key.ts'
-import type { Hello, KeyFinding } from '../../src/io/session.ts'
-import { type Refused, SessionNetwork } from '../../src/io/session-network.ts'
+import { deferred } from '../../src/shared/base/deferred.ts'
+import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
+import type { Hello, KeyFinding } from '../../src/shared/io/session.ts'
+import { type Refused, SessionNetwork } from '../../src/shared/io/session-network.ts'
 
 /** Tests what a storage node learns about the controller's key, whether it is let in or not. */
 const key = new ClusterKey('one key of sufficient length')

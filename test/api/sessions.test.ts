@@ -4,16 +4,16 @@ import { createServer, type IncomingMessage, request } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { until } from '../../harness/until.ts'
-import { type Deferred, deferred } from '../../src/base/deferred.ts'
-import { ClusterKey } from '../../src/io/cluster-key.ts'
+import { type Deferred, deferred } from '../../src/shared/base/deferred.ts'
+import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
 import {
   bodyBytesMax,
   CONTROLLER_SESSION,
   type Hello,
   type Respond,
   type Session,
-} from '../../src/io/session.ts'
-import { type Refused, SessionNetwork } from '../../src/io/session-network.ts'
+} from '../../src/shared/io/session.ts'
+import { type Refused, SessionNetwork } from '../../src/shared/io/session-network.ts'
 
 /** Tests the sessions of storage nodes: the handshake, requests both ways, and bytes that nobody should send. */
 const key = new ClusterKey('one key of sufficient length')

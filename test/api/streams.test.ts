@@ -6,10 +6,10 @@ import { Duplex } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import fc from 'fast-check'
 import { until } from '../../harness/until.ts'
-import { PROTOCOL } from '../../src/consensus/message-codec.ts'
-import { ClusterKey } from '../../src/io/cluster-key.ts'
-import { FRAME_BYTES_MAX, FrameSocket } from '../../src/io/frame-socket.ts'
-import { NodeNetwork, type Protocols, STREAM_PATH } from '../../src/io/node-network.ts'
+import { PROTOCOL } from '../../src/metadata-node/consensus/message-codec.ts'
+import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
+import { FRAME_BYTES_MAX, FrameSocket } from '../../src/shared/io/frame-socket.ts'
+import { NodeNetwork, type Protocols, STREAM_PATH } from '../../src/shared/io/node-network.ts'
 
 /** Tests the streams between metadata nodes: frames on a socket, and the handshake before them. */
 class FakeSocket extends Duplex {

@@ -12,8 +12,8 @@ import { createTopic, kafkaPort, startKafkaCluster } from '../../harness/kafka-c
 import { answers } from '../../harness/node-process.ts'
 import { root } from '../../harness/program.ts'
 import { until } from '../../harness/until.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { sealedBatch } from '../../src/protocol/kafka/records.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { sealedBatch } from '../../src/shared/protocol/kafka/records.ts'
 
 /** Tests the commands that write and read records at a terminal. */
 let cluster: InnerCluster

@@ -88,7 +88,7 @@ test('drill: copies that do start are refused, logged and explained, also while 
   )
   await says(
     cluster,
-    /a stranger has the cluster key.*calls itself metadata node[^]*broker 103 refuses it[^]*dmq clone/,
+    /a stranger has the cluster key.*calls itself metadata node[\s\S]*broker 103 refuses it[\s\S]*dmq clone/,
   )
   assert.match(await (await fetch(`${leader.url}/metrics`)).text(), /^dmq_strangers [1-9]/m)
 
@@ -243,7 +243,7 @@ test('empty voter: founds no cluster beside a storage node with records, and dmq
   await voter.end('SIGKILL')
   voter.wipe()
   voter.start()
-  await says(cluster, /belongs to no cluster[^]*storage node 101 holds records of cluster.*dmq recover/)
+  await says(cluster, /belongs to no cluster[\s\S]*storage node 101 holds records of cluster.*dmq recover/)
   assert.equal((await ask('GET', `${voter.url}/health/ready`)).status, 503)
 
   await voter.end('SIGTERM')
@@ -268,7 +268,7 @@ test('empty voter: if it has founded a cluster while the storage node was down, 
   voter.start()
   await cluster.ready()
   storage.start()
-  await says(cluster, /^Storage node 101 belongs to another cluster[^]*dmq recover/)
+  await says(cluster, /^Storage node 101 belongs to another cluster[\s\S]*dmq recover/)
 })
 
 test('dmq clone: a drill with TLS and logins runs beside its original, and neither sees what the other does', async () => {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { until } from '../../harness/until.ts'
-import { History } from '../unit/metadata/history.ts'
 import {
   assertMirrors,
   contents,
@@ -13,7 +12,8 @@ import {
   sqlitePlace,
   stopAll,
   Watched,
-} from '../unit/mirror/world.ts'
+} from '../unit/metadata-node/mirror/world.ts'
+import { History } from '../unit/shared/metadata/history.ts'
 import { PostgresServer, postgresPrograms } from './postgres-server.ts'
 
 const programs = postgresPrograms()

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import postgres from 'postgres'
-import { postgresOptions } from '../../src/io/postgres-options.ts'
-import { postgresAddress } from '../../src/io/postgres-url.ts'
+import { postgresOptions } from '../../src/shared/io/postgres-options.ts'
+import { postgresAddress } from '../../src/shared/io/postgres-url.ts'
 import { PostgresServer, postgresPrograms } from './postgres-server.ts'
 
 const programs = postgresPrograms()

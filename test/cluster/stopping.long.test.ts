@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { CLUSTER_KEY } from '../../harness/program.ts'
 import { until } from '../../harness/until.ts'
-import { deferred } from '../../src/base/deferred.ts'
-import { ClusterKey } from '../../src/io/cluster-key.ts'
-import { REPLICATION_SESSION, type Session } from '../../src/io/session.ts'
-import { SessionNetwork } from '../../src/io/session-network.ts'
+import { deferred } from '../../src/shared/base/deferred.ts'
+import { ClusterKey } from '../../src/shared/io/cluster-key.ts'
+import { REPLICATION_SESSION, type Session } from '../../src/shared/io/session.ts'
+import { SessionNetwork } from '../../src/shared/io/session-network.ts'
 
 /** Opens a session as another storage node does. Null: the handshake has failed. */
 async function follow(url: string) {

@@ -6,9 +6,9 @@ import { Cluster } from '../../harness/cluster.ts'
 import { ask } from '../../harness/http.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { until } from '../../harness/until.ts'
-import { encodePieces } from '../../src/base/piece-stream.ts'
-import { writeImage } from '../../src/metadata/snapshot.ts'
-import { readImageStream } from '../../src/storage-node/copy/image-stream.ts'
+import { encodePieces } from '../../src/shared/base/piece-stream.ts'
+import { writeImage } from '../../src/shared/metadata/snapshot.ts'
+import { readImageStream } from '../../src/storage-node/node/copy/image-stream.ts'
 import { lossesOf } from './partitions.ts'
 
 /** Tests how metadata reaches storage nodes, and what they do when it cannot. */

@@ -10,7 +10,7 @@ import { batchesAt } from '../../harness/kafka/read-all.ts'
 import { kafkaPort, knownToAll, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { root } from '../../harness/program.ts'
 import { until } from '../../harness/until.ts'
-import { codecOf, lastOffsetOf } from '../../src/protocol/kafka/record-batch.ts'
+import { codecOf, lastOffsetOf } from '../../src/shared/protocol/kafka/record-batch.ts'
 
 /** Makes values long and alike: librdkafka compresses a batch only if that makes it smaller. */
 const PADDING = '-'.repeat(500)

@@ -8,7 +8,7 @@ import {
   INTERNAL_PARTITIONS,
   partitionOfId,
   TRANSACTIONS_TOPIC,
-} from '../../src/metadata/internal-topics.ts'
+} from '../../src/shared/metadata/internal-topics.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 
 describe("Apache Kafka's formatters", unlessInstalled(APACHE_KAFKA), () => {

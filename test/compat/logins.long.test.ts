@@ -10,7 +10,7 @@ import { logIn, type User } from '../../harness/kafka/sasl-client.ts'
 import { SecureCluster } from '../../harness/secure-cluster.ts'
 import { endWithUs } from '../../harness/server-process.ts'
 import { until } from '../../harness/until.ts'
-import { allowing } from '../../src/security/application-acls.ts'
+import { allowing } from '../../src/shared/security/application-acls.ts'
 import { CLIENT_SECRET, startIssuer } from '../security/issuer.ts'
 
 /** So short that Java renews its logins while it works. kafkajs would renew at every request with ten seconds. */

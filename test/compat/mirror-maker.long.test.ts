@@ -10,7 +10,7 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { APACHE_KAFKA, unlessInstalled } from '../../harness/installed.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { until } from '../../harness/until.ts'
-import { findCoordinator, GROUP, TRANSACTION } from '../../src/protocol/kafka/apis/find-coordinator.ts'
+import { findCoordinator, GROUP, TRANSACTION } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
 
 const CONFIG = {
   'cleanup.policy': 'compact,delete',

@@ -11,9 +11,9 @@ import { unlessInstalled } from '../../harness/installed.ts'
 import { patientClient } from '../../harness/kafka/kafkajs.ts'
 import { createTopic, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { ERRORS } from '../../src/base/errors.ts'
-import { CODECS, recompressed } from '../../src/protocol/kafka/compression.ts'
-import { sealedBatch } from '../../src/protocol/kafka/records.ts'
+import { ERRORS } from '../../src/shared/base/errors.ts'
+import { CODECS, recompressed } from '../../src/shared/protocol/kafka/compression.ts'
+import { sealedBatch } from '../../src/shared/protocol/kafka/records.ts'
 
 const VALUE = 4
 

@@ -6,7 +6,7 @@ import { WEED } from '../../harness/installed.ts'
 import { freePorts } from '../../harness/ports.ts'
 import { ForeignServer } from '../../harness/server-process.ts'
 import { until } from '../../harness/until.ts'
-import { S3Bucket } from '../../src/io/s3-bucket.ts'
+import { S3Bucket } from '../../src/shared/io/s3-bucket.ts'
 
 export const BUCKET = 'backups'
 

@@ -5,8 +5,8 @@ import { batchOfValues, sourceAt, targetAt } from '../../harness/copying.ts'
 import { ask } from '../../harness/http.ts'
 import { createTopic, kafkaPort, knownToAll, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import type { ClusterTarget } from '../../src/transfer/cluster-target.ts'
-import { Later } from '../../src/transfer/patience.ts'
+import type { ClusterTarget } from '../../src/clients/copy/cluster-target.ts'
+import { Later } from '../../src/clients/copy/patience.ts'
 
 /** Repeats a step for as long as a copy would. */
 function insist<T>(what: string, step: () => Promise<T>): Promise<T> {

@@ -34,12 +34,12 @@ import { createTopic, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { freePorts } from '../../harness/ports.ts'
 import { SecureCluster } from '../../harness/secure-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { nodeClock } from '../../src/io/node-clock.ts'
-import { covers } from '../../src/protocol/kafka/copied-batches.ts'
-import { PIECES, piecesBytes } from '../../src/protocol/rest/copy-schemas.ts'
+import { FolderSource } from '../../src/clients/copy/folder/folder-source.ts'
+import { nodeClock } from '../../src/shared/io/node-clock.ts'
+import { covers } from '../../src/shared/protocol/kafka/copied-batches.ts'
+import { PIECES, piecesBytes } from '../../src/shared/protocol/rest/copy-schemas.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
-import { FolderSource } from '../../src/transfer/folder/folder-source.ts'
-import { backUp, copied, OneTopic, storeOn } from '../unit/transfer/scene.ts'
+import { backUp, copied, OneTopic, storeOn } from '../unit/clients/copy/scene.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-copy-'))
 after(() => rmSync(home, { recursive: true }))

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { targetAt } from '../../harness/copying.ts'
-import { nodeClock } from '../../src/io/node-clock.ts'
+import type { ClusterTarget } from '../../src/clients/copy/cluster-target.ts'
+import { nodeClock } from '../../src/shared/io/node-clock.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
-import type { ClusterTarget } from '../../src/transfer/cluster-target.ts'
-import { copied, groupAt, newCopy, OneTopic } from '../unit/transfer/scene.ts'
+import { copied, groupAt, newCopy, OneTopic } from '../unit/clients/copy/scene.ts'
 
 describe('a copy into a cluster', () => {
   let cluster: Cluster

@@ -25,8 +25,8 @@ import { ShareConsumer, type SharedRecord, sharedRecords } from '../../harness/k
 import { kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import type { ForeignServer } from '../../harness/server-process.ts'
 import { until } from '../../harness/until.ts'
-import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
-import { covers } from '../../src/protocol/kafka/copied-batches.ts'
+import { offsetCommit } from '../../src/shared/protocol/kafka/apis/offset-commit.ts'
+import { covers } from '../../src/shared/protocol/kafka/copied-batches.ts'
 import { Member as GroupMember } from '../compat/member.ts'
 import { range, writeNumbers } from '../kafka/group-member.ts'
 

@@ -5,11 +5,11 @@ import { MemoryDisk } from '../../harness/disks/memory-disk.ts'
 import { patientClient } from '../../harness/kafka/kafkajs.ts'
 import { createTopic, kafkaPort, metadataVersionAt, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { nodeClock } from '../../src/io/node-clock.ts'
+import type { Target } from '../../src/clients/copy/ends.ts'
+import { GaveUp } from '../../src/clients/copy/patience.ts'
+import { nodeClock } from '../../src/shared/io/node-clock.ts'
 import { startCluster } from '../../src/testing/index.ts'
-import type { Target } from '../../src/transfer/ends.ts'
-import { GaveUp } from '../../src/transfer/patience.ts'
-import { folderOn, newCopy, saved } from '../unit/transfer/scene.ts'
+import { folderOn, newCopy, saved } from '../unit/clients/copy/scene.ts'
 
 test('a partition of the source loses its only broker during a copy: it is named, and the others arrive', async t => {
   await using cluster = await startKafkaCluster(2)

@@ -1,8 +1,8 @@
-import { brokerNameOf, CLUSTER_CONFIG } from '../../src/metadata/cluster-config.ts'
-import { purposeOf } from '../../src/metadata/config-purposes.ts'
-import { expectedBy } from '../../src/metadata/config-rule.ts'
-import { SHARE_CONFIG } from '../../src/metadata/share-config.ts'
-import { TOPIC_CONFIG } from '../../src/metadata/topic-config.ts'
+import { brokerNameOf, CLUSTER_CONFIG } from '../../src/shared/metadata/cluster-config.ts'
+import { purposeOf } from '../../src/shared/metadata/config-purposes.ts'
+import { expectedBy } from '../../src/shared/metadata/config-rule.ts'
+import { SHARE_CONFIG } from '../../src/shared/metadata/share-config.ts'
+import { TOPIC_CONFIG } from '../../src/shared/metadata/topic-config.ts'
 
 const shown = (value: string): string => (value === `${2n ** 63n - 1n}` ? '2^63 - 1' : value)
 

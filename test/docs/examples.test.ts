@@ -3,8 +3,8 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { type Command, CommanderError } from 'commander'
-import type { CopyFlags } from '../../src/cli/commands/copy.ts'
-import { mistakeIn } from '../../src/cli/copy/copy-line.ts'
+import type { CopyFlags } from '../../src/clients/cli/commands/copy.ts'
+import { mistakeIn } from '../../src/clients/cli/copy/copy-line.ts'
 import { createProgram } from '../../src/program.ts'
 
 const root = join(import.meta.dirname, '../..')

@@ -62,7 +62,7 @@ for (const flags of [[], ['--secure']])
       .match(/^ {5}.*/gm)!
     assert.match(
       await run(proposed.map(line => line.replaceAll(/\b(orders|emails)\b/g, 'proposed-$1'))),
-      /ada@example.com[^]*hello/,
+      /ada@example.com[\s\S]*hello/,
     )
 
     const shown = await run(whileRunning!)

@@ -3,10 +3,10 @@ import { test } from 'node:test'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { createTopic, kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { findCoordinator } from '../../src/protocol/kafka/apis/find-coordinator.ts'
-import { initProducerId } from '../../src/protocol/kafka/apis/init-producer-id.ts'
-import { offsetCommit } from '../../src/protocol/kafka/apis/offset-commit.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { findCoordinator } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
+import { initProducerId } from '../../src/shared/protocol/kafka/apis/init-producer-id.ts'
+import { offsetCommit } from '../../src/shared/protocol/kafka/apis/offset-commit.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 
 /** What the least memory allows. */
 const MOST = 16_667

@@ -4,7 +4,7 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { describeConfigs, RESOURCE, SOURCE } from '../../src/protocol/kafka/apis/describe-configs.ts'
+import { describeConfigs, RESOURCE, SOURCE } from '../../src/shared/protocol/kafka/apis/describe-configs.ts'
 
 const MIN_INSYNC = 'min.insync.replicas'
 

@@ -8,7 +8,7 @@ import { createTopic, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { main } from '../../harness/program.ts'
 import { endWithUs } from '../../harness/server-process.ts'
 import { until } from '../../harness/until.ts'
-import { textLines } from '../../src/cli/text-lines.ts'
+import { textLines } from '../../src/clients/cli/text-lines.ts'
 
 const MANY = 100
 

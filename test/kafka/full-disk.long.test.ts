@@ -8,9 +8,9 @@ import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { until } from '../../harness/until.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { batchWith } from '../../src/protocol/kafka/records.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 import { asRoot, mountSmallDisk } from '../cluster/small-disk.ts'
 
 const MIB = 1024 * 1024

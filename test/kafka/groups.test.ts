@@ -6,7 +6,7 @@ import { scrape } from '../../harness/exposition-format.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import type { GroupView } from '../../src/protocol/rest/group-schemas.ts'
+import type { GroupView } from '../../src/shared/protocol/rest/group-schemas.ts'
 import { documented } from '../api/metrics-page.ts'
 import { allRead, member, range, sorted, writeNumbers } from './group-member.ts'
 

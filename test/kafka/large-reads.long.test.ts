@@ -4,11 +4,11 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { createTopic, kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'
-import { fetch, plainFetch } from '../../src/protocol/kafka/apis/fetch.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { batchBytes, isSound } from '../../src/protocol/kafka/record-batch.ts'
-import { batchWith, recordsIn } from '../../src/protocol/kafka/records.ts'
+import { fetch, plainFetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { batchBytes, isSound } from '../../src/shared/protocol/kafka/record-batch.ts'
+import { batchWith, recordsIn } from '../../src/shared/protocol/kafka/records.ts'
 
 async function write(client: RawClient, values: readonly Buffer[]): Promise<void> {
   for (const value of values) {

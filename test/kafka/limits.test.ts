@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { sealedBatch } from '../../src/protocol/kafka/records.ts'
-import { assignedPartitions, writeAssignment } from '../../src/protocol/kafka/subscription.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { sealedBatch } from '../../src/shared/protocol/kafka/records.ts'
+import { assignedPartitions, writeAssignment } from '../../src/shared/protocol/kafka/subscription.ts'
 import { CLOSED, exchange, sent } from './hostile/exchange.ts'
 
 type Many = (item: unknown) => unknown[]

@@ -7,8 +7,8 @@ import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { createTopic } from '../../harness/kafka-cluster.ts'
 import { freePorts } from '../../harness/ports.ts'
 import { until } from '../../harness/until.ts'
-import { findCoordinator } from '../../src/protocol/kafka/apis/find-coordinator.ts'
-import { metadata } from '../../src/protocol/kafka/apis/metadata.ts'
+import { findCoordinator } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
+import { metadata } from '../../src/shared/protocol/kafka/apis/metadata.ts'
 
 const ALL_TOPICS = { topics: null, allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false }
 

@@ -3,9 +3,9 @@ import { after, before, describe, test } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { kafkaPort } from '../../harness/kafka-cluster.ts'
-import { createTopics } from '../../src/protocol/kafka/apis/create-topics.ts'
-import { metadata } from '../../src/protocol/kafka/apis/metadata.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { createTopics } from '../../src/shared/protocol/kafka/apis/create-topics.ts'
+import { metadata } from '../../src/shared/protocol/kafka/apis/metadata.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 
 describe('many changes in one request', () => {
   let cluster: InnerCluster

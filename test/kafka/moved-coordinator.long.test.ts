@@ -4,13 +4,17 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { kafkaPort } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { GROUPS_TOPIC, INTERNAL_PARTITIONS, partitionOfId } from '../../src/metadata/internal-topics.ts'
-import { describeGroups } from '../../src/protocol/kafka/apis/describe-groups.ts'
-import { findCoordinator, GROUP } from '../../src/protocol/kafka/apis/find-coordinator.ts'
-import { groupHeartbeat } from '../../src/protocol/kafka/apis/group-heartbeat.ts'
-import { joinGroup } from '../../src/protocol/kafka/apis/join-group.ts'
-import { syncGroup } from '../../src/protocol/kafka/apis/sync-group.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import {
+  GROUPS_TOPIC,
+  INTERNAL_PARTITIONS,
+  partitionOfId,
+} from '../../src/shared/metadata/internal-topics.ts'
+import { describeGroups } from '../../src/shared/protocol/kafka/apis/describe-groups.ts'
+import { findCoordinator, GROUP } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
+import { groupHeartbeat } from '../../src/shared/protocol/kafka/apis/group-heartbeat.ts'
+import { joinGroup } from '../../src/shared/protocol/kafka/apis/join-group.ts'
+import { syncGroup } from '../../src/shared/protocol/kafka/apis/sync-group.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 
 const { NONE, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS } = KAFKA_ERRORS
 const GROUP_ID = 'readers'

@@ -5,8 +5,8 @@ import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { batch, produceRequest, record } from '../../harness/kafka/requests.ts'
 import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 
 describe('configs of one broker, one group, and all brokers', () => {
   let cluster: InnerCluster

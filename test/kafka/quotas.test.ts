@@ -5,9 +5,9 @@ import {
   alterClientQuotas,
   describeClientQuotas,
   MATCH,
-} from '../../src/protocol/kafka/apis/client-quotas.ts'
-import { metadata } from '../../src/protocol/kafka/apis/metadata.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+} from '../../src/shared/protocol/kafka/apis/client-quotas.ts'
+import { metadata } from '../../src/shared/protocol/kafka/apis/metadata.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 
 let cluster: Cluster

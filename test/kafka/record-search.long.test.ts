@@ -10,7 +10,7 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { clientOf } from '../../harness/kafka/kafkajs.ts'
 import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { covers } from '../../src/protocol/kafka/copied-batches.ts'
+import { covers } from '../../src/shared/protocol/kafka/copied-batches.ts'
 
 /** Tests how records are searched over REST: filters, budgets, and how a search goes on. */
 let cluster: InnerCluster

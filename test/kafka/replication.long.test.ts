@@ -10,7 +10,11 @@ import { readAll } from '../../harness/kafka/read-all.ts'
 import { kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { until } from '../../harness/until.ts'
-import { GROUPS_TOPIC, INTERNAL_PARTITIONS, partitionOfId } from '../../src/metadata/internal-topics.ts'
+import {
+  GROUPS_TOPIC,
+  INTERNAL_PARTITIONS,
+  partitionOfId,
+} from '../../src/shared/metadata/internal-topics.ts'
 import { allRead, member, range, sorted, writeNumbers } from './group-member.ts'
 
 /** One cluster for all tests: each leaves it with all its nodes at work. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { type Owner, RawTransactions } from './raw-transactions.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
-import { FEATURES } from '../../src/metadata/features.ts'
+import { FEATURES } from '../../src/shared/metadata/features.ts'
 import { brokerAt, everyPartition, isWhole } from '../cluster/partitions.ts'
 
 const NEWEST = FEATURES['metadata.version'].max

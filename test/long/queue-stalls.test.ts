@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { Stalls } from '../../harness/stalls.ts'
-import { UNFINISHED_MAX } from '../../src/queues/share-partition.ts'
+import { UNFINISHED_MAX } from '../../src/storage-node/queues/share-partition.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
 
 const AT_ONCE = 1_000

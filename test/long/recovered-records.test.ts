@@ -7,10 +7,10 @@ import { readAll } from '../../harness/kafka/read-all.ts'
 import { createTopic, kafkaPort, metadataVersionAt, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { until } from '../../harness/until.ts'
-import { nodeDisk } from '../../src/io/node-disk.ts'
-import { produce } from '../../src/protocol/kafka/apis/produce.ts'
-import { batchWith } from '../../src/protocol/kafka/records.ts'
 import { newestCopy } from '../../src/server/offline/newest-copy.ts'
+import { nodeDisk } from '../../src/shared/io/node-disk.ts'
+import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
+import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
 
 /** A cluster with one topic of three replicas, whose records are counted. */
 class Counted {

@@ -5,10 +5,10 @@ import { after, before, test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { limitMs, Stalls } from '../../harness/stalls.ts'
-import { REGISTRY } from '../../src/metadata-api/clients/registry.ts'
-import { REVOCATIONS_AT_ONCE } from '../../src/protocol/rest/security-schemas.ts'
-import { USERS_AT_ONCE } from '../../src/protocol/rest/user-backup-schemas.ts'
-import { allowing } from '../../src/security/application-acls.ts'
+import { REGISTRY } from '../../src/metadata-node/rest-api/clients/registry.ts'
+import { REVOCATIONS_AT_ONCE } from '../../src/shared/protocol/rest/security-schemas.ts'
+import { USERS_AT_ONCE } from '../../src/shared/protocol/rest/user-backup-schemas.ts'
+import { allowing } from '../../src/shared/security/application-acls.ts'
 
 const BROKERS = [101, 102, 103, 104, 105, 106]
 const LARGE = 10_000

@@ -7,9 +7,9 @@ import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { Kafka, logLevel } from 'kafkajs'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { consumerGroupDescribe } from '../../src/protocol/kafka/apis/consumer-group-describe.ts'
-import { consumerGroupHeartbeat } from '../../src/protocol/kafka/apis/consumer-group-heartbeat.ts'
-import { describeProducers } from '../../src/protocol/kafka/apis/describe-producers.ts'
+import { consumerGroupDescribe } from '../../src/shared/protocol/kafka/apis/consumer-group-describe.ts'
+import { consumerGroupHeartbeat } from '../../src/shared/protocol/kafka/apis/consumer-group-heartbeat.ts'
+import { describeProducers } from '../../src/shared/protocol/kafka/apis/describe-producers.ts'
 import { startCluster } from '../../src/testing/index.ts'
 
 const SOURCE = new URL('../../src/testing/index.ts', import.meta.url)

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { answers } from '../../harness/node-process.ts'
 import { until } from '../../harness/until.ts'
-import { connect } from '../../src/queue-client/index.ts'
+import { connect } from '../../src/clients/queue-library/index.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 test('failover: while each broker is killed in turn, every job is stored once and runs once', async () => {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { within } from '../../harness/until.ts'
-import { RequestFailed } from '../../src/protocol/rest/request-failed.ts'
-import { Locks } from '../../src/queue-client/locks.ts'
-import type { Nodes } from '../../src/queue-client/nodes.ts'
+import { Locks } from '../../src/clients/queue-library/locks.ts'
+import type { Nodes } from '../../src/clients/queue-library/nodes.ts'
+import { RequestFailed } from '../../src/shared/protocol/rest/request-failed.ts'
 
 type Renewal = PromiseWithResolvers<{ body: { lost: string[] } }> & { readonly renew: string[] }
 

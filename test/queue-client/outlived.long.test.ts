@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
-import { partitionOfKey } from '../../src/protocol/kafka/partitioner.ts'
+import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 import { type Exchange, PATIENTLY, Scene } from './scene.ts'
 

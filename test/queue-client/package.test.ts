@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { bundleQueue } from '../../scripts/bundle.ts'
-import * as here from '../../src/queue-client/index.ts'
-import { chosenVerdict } from '../../src/queue-client/verdicts.ts'
+import * as here from '../../src/clients/queue-library/index.ts'
+import { chosenVerdict } from '../../src/clients/queue-library/verdicts.ts'
 
 test('dmq/queue: its bundle has no dependency and nothing of the server, and another copy knows its errors', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-queue-'))

@@ -7,7 +7,7 @@ import {
   type ConnectOptions,
   connect,
   type QueueError,
-} from '../../src/queue-client/index.ts'
+} from '../../src/clients/queue-library/index.ts'
 import {
   type Cluster,
   type ClusterOptions,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { pemIn, SecureCluster } from '../../harness/secure-cluster.ts'
 import { within } from '../../harness/until.ts'
-import { type ConnectOptions, connect } from '../../src/queue-client/index.ts'
+import { type ConnectOptions, connect } from '../../src/clients/queue-library/index.ts'
 import { failureOf, PATIENTLY, QUIETLY } from './scene.ts'
 
 test('dmq/queue with TLS: logs in by password, token and certificate, and says what is wrong otherwise', async () => {

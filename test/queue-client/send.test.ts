@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import { freePorts } from '../../harness/ports.ts'
 import { until } from '../../harness/until.ts'
-import { connect, QueueError } from '../../src/queue-client/index.ts'
+import { connect, QueueError } from '../../src/clients/queue-library/index.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { type Exchange, failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 

@@ -3,9 +3,9 @@ import { after, before, describe, test } from 'node:test'
 import { sampleOf, scrape } from '../../harness/exposition-format.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { explainQueue } from '../../src/insight/explain/explain-queue.ts'
-import { Image } from '../../src/metadata/image.ts'
-import type { QueuePartition } from '../../src/protocol/rest/queue-schemas.ts'
+import { explainQueue } from '../../src/metadata-node/insight/explain/explain-queue.ts'
+import { Image } from '../../src/shared/metadata/image.ts'
+import type { QueuePartition } from '../../src/shared/protocol/rest/queue-schemas.ts'
 import { HOUR_MS, QueueScene } from './queue-scene.ts'
 
 describe('explanations and metrics of queues', () => {

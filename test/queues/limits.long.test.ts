@@ -4,7 +4,7 @@ import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { batch } from '../../harness/kafka/requests.ts'
 import { type Acknowledgement, ShareConsumer } from '../../harness/kafka/share-consumer.ts'
 import { until } from '../../harness/until.ts'
-import type { NewRecord } from '../../src/protocol/kafka/records.ts'
+import type { NewRecord } from '../../src/shared/protocol/kafka/records.ts'
 import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 

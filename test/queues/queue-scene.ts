@@ -2,15 +2,15 @@ import assert from 'node:assert/strict'
 import { type Answer, ask } from '../../harness/http.ts'
 import type { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import type { AcknowledgeBody, ReceiveBody, ReceivedJob } from '../../src/protocol/rest/job-schemas.ts'
-import { linesIn } from '../../src/protocol/rest/lines.ts'
+import type { AcknowledgeBody, ReceiveBody, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import { linesIn } from '../../src/shared/protocol/rest/lines.ts'
 import type {
   CreatedQueue,
   CreateQueueBody,
   JobView,
   QueueView,
-} from '../../src/protocol/rest/queue-schemas.ts'
-import { readRecords } from '../../src/protocol/rest/routes.ts'
+} from '../../src/shared/protocol/rest/queue-schemas.ts'
+import { readRecords } from '../../src/shared/protocol/rest/routes.ts'
 
 export const HOUR_MS = 3_600_000
 

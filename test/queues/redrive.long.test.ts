@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
-import { redriveAll } from '../../src/protocol/rest/queue-counts.ts'
+import { redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
 import { QueueScene } from './queue-scene.ts'
 
 const JOBS = 2_500

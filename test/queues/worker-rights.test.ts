@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { receiptIn, receiptText } from '../../src/delivery/workers/receipt.ts'
+import { receiptIn, receiptText } from '../../src/storage-node/delivery/workers/receipt.ts'
 import { HOUR_MS, served } from './queue-scene.ts'
 
 const loginOf = (user: string) => ({ authorization: `Basic ${btoa(`${user}:secret`)}` })

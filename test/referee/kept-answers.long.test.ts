@@ -9,7 +9,7 @@ import { KNOWN_DIFFERENCES } from '../../referee/differences.ts'
 import { keptAnswers } from '../../referee/kept-answers.ts'
 import { playOn } from '../../referee/play.ts'
 import { startDmq } from '../../referee/systems.ts'
-import { LISTED_APIS } from '../../src/kafka-api/kafka-api.ts'
+import { LISTED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 
 describe('what Apache Kafka has answered to the written cases', () => {
   const kafka = keptAnswers()

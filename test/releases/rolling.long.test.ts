@@ -7,7 +7,7 @@ import { Cluster } from '../../harness/cluster.ts'
 import { ask } from '../../harness/http.ts'
 import { installed } from '../../harness/old-release.ts'
 import { until } from '../../harness/until.ts'
-import * as present from '../../src/queue-client/index.ts'
+import * as present from '../../src/clients/queue-library/index.ts'
 
 describe('a rolling upgrade from 0.4', () => {
   const { program, skip } = installed('92e5dea')

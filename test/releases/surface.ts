@@ -6,11 +6,11 @@ import type { Command } from 'commander'
 import { Cluster } from '../../harness/cluster.ts'
 import { readFrom } from '../../harness/http.ts'
 import { root } from '../../harness/program.ts'
-import { ERRORS } from '../../src/base/errors.ts'
-import { LOG_EVENTS } from '../../src/base/log-events.ts'
-import { SERVED_APIS } from '../../src/kafka-api/kafka-api.ts'
 import { createProgram } from '../../src/program.ts'
 import { OPTIONS } from '../../src/server/options/options.ts'
+import { ERRORS } from '../../src/shared/base/errors.ts'
+import { LOG_EVENTS } from '../../src/shared/base/log-events.ts'
+import { SERVED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 import { documented } from '../api/metrics-page.ts'
 
 type Schema = { [keyword: string]: any }
@@ -31,7 +31,7 @@ export async function surface(): Promise<string[]> {
   ])
   const libraries = [
     ...library('testing', 'testing', ['index', 'global', 'types']),
-    ...library('queue', 'queue-client', ['index', 'types']),
+    ...library('queue', 'clients/queue-library', ['index', 'types']),
   ]
   return [
     ...new Set([...served, ...commands, ...options, ...apis, ...events, ...errors, ...metrics, ...libraries]),

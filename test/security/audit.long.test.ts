@@ -6,8 +6,8 @@ import { batch, fetchRequest, produceRequest } from '../../harness/kafka/request
 import type { User } from '../../harness/kafka/sasl-client.ts'
 import { METADATA, SecureCluster } from '../../harness/secure-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { AUDIT_TOPIC, type AuditEvent } from '../../src/security/audit-event.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { AUDIT_TOPIC, type AuditEvent } from '../../src/shared/security/audit-event.ts'
 
 const named = (name: string) => ({ name, topicId: '00000000-0000-0000-0000-000000000000' })
 

@@ -11,12 +11,12 @@ import { RawClient } from '../../harness/kafka/raw-client.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { METADATA, SecureCluster } from '../../harness/secure-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { CertificateSet, certificatesIn } from '../../src/io/tls/certificate-set.ts'
-import { readTlsFolder } from '../../src/io/tls/certificates.ts'
 import { CertificateFolder } from '../../src/server/certificates/certificate-folder.ts'
 import { CertificateWatch } from '../../src/server/security/certificate-watch.ts'
 import { MODE_FILE } from '../../src/server/security/kept-mode.ts'
-import { FakeClock } from '../unit/consensus/fake-clock.ts'
+import { CertificateSet, certificatesIn } from '../../src/shared/io/tls/certificate-set.ts'
+import { readTlsFolder } from '../../src/shared/io/tls/certificates.ts'
+import { FakeClock } from '../unit/metadata-node/consensus/fake-clock.ts'
 
 const DAY_MS = 86_400_000
 const home = mkdtempSync(join(tmpdir(), 'dmq-certificates-'))

@@ -13,8 +13,8 @@ import { batch } from '../../harness/kafka/requests.ts'
 import { logIn, scramClient, type User } from '../../harness/kafka/sasl-client.ts'
 import { pemIn, SecureCluster } from '../../harness/secure-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { LISTED_APIS } from '../../src/kafka-api/kafka-api.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { LISTED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 import { AUDIENCE, startIssuer } from './issuer.ts'
 
 const {

@@ -3,8 +3,8 @@ import { after, before, describe, test } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { until } from '../../harness/until.ts'
-import { scheduleTopicConfig } from '../../src/metadata/schedule-topic.ts'
-import { allowing, applicationAcls } from '../../src/security/application-acls.ts'
+import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
+import { allowing, applicationAcls } from '../../src/shared/security/application-acls.ts'
 
 const ROLES = { admin: ['admin'], operator: ['operator'], viewer: ['viewer'] }
 const NAMES = [...Object.keys(ROLES), 'sender', 'worker', 'owner', 'stranger']

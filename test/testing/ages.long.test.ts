@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { type Consumer, Kafka, logLevel } from 'kafkajs'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { describeProducers } from '../../src/protocol/kafka/apis/describe-producers.ts'
+import { describeProducers } from '../../src/shared/protocol/kafka/apis/describe-producers.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 
 const DAY_MS = 86_400_000

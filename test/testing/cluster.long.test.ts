@@ -9,9 +9,9 @@ import { inspect, promisify } from 'node:util'
 import { Admin, Producer, stringSerializers } from '@platformatic/kafka'
 import { CompressionTypes, type ConsumerConfig, type EachMessageHandler, Kafka, logLevel } from 'kafkajs'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { fetch } from '../../src/protocol/kafka/apis/fetch.ts'
-import { KAFKA_ERRORS } from '../../src/protocol/kafka/error-codes.ts'
-import { NO_UUID } from '../../src/protocol/kafka/fields.ts'
+import { fetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
+import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+import { NO_UUID } from '../../src/shared/protocol/kafka/fields.ts'
 import {
   type ApiName,
   type Cluster,

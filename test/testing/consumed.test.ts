@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { type Consumer, type EachMessageHandler, Kafka, logLevel } from 'kafkajs'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { consumerGroupHeartbeat } from '../../src/protocol/kafka/apis/consumer-group-heartbeat.ts'
+import { consumerGroupHeartbeat } from '../../src/shared/protocol/kafka/apis/consumer-group-heartbeat.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 
 const WITHIN = { withinMs: 200 }

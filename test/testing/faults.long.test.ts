@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
-import { SERVED_APIS } from '../../src/kafka-api/kafka-api.ts'
+import { SERVED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 import { type Cluster, type Fault, startCluster } from '../../src/testing/index.ts'
 import type { ApiName } from '../../src/testing/types.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, beforeEach, test } from 'node:test'
 import { until } from '../../harness/until.ts'
-import { type Connection, connect, type Queue } from '../../src/queue-client/index.ts'
+import { type Connection, connect, type Queue } from '../../src/clients/queue-library/index.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 
 const MINUTE_MS = 60_000

@@ -1,8 +1,8 @@
 import type { NodeProcess } from '../../../harness/node-process.ts'
 import { freePorts } from '../../../harness/ports.ts'
 import { until } from '../../../harness/until.ts'
-import type { CreateQueueBody } from '../../../src/protocol/rest/queue-schemas.ts'
-import { type Connection, connect, type Queue } from '../../../src/queue-client/index.ts'
+import { type Connection, connect, type Queue } from '../../../src/clients/queue-library/index.ts'
+import type { CreateQueueBody } from '../../../src/shared/protocol/rest/queue-schemas.ts'
 import { type Group, LAST_SIGNAL, request, startDmq } from '../servers.ts'
 import type { BenchQueue, Value } from './jobs.ts'
 

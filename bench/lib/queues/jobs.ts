@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ServerProcess } from '../../../harness/server-process.ts'
 import { within } from '../../../harness/until.ts'
-import { inParallel } from '../../../src/base/in-parallel.ts'
+import { inParallel } from '../../../src/shared/base/in-parallel.ts'
 import { cpuSeconds } from '../machine.ts'
 import type { Figures } from '../rows.ts'
 import { percentile } from '../stats.ts'

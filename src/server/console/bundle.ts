@@ -3,7 +3,7 @@ import { basename, join } from 'node:path'
 import { PACKAGE_FOLDER } from '../version.ts'
 import { leanRoutes } from './lean-routes.ts'
 
-export const CONSOLE_SOURCES = join(PACKAGE_FOLDER, 'src', 'console')
+export const CONSOLE_SOURCES = join(PACKAGE_FOLDER, 'src', 'clients', 'console')
 
 /** Returns the files of the console, by name. It needs the sources and esbuild, which only a clone has. */
 export async function bundleConsole(): Promise<Map<string, Uint8Array>> {
@@ -18,7 +18,7 @@ export async function bundleConsole(): Promise<Map<string, Uint8Array>> {
     minify: true,
     format: 'esm',
     target: ['chrome123', 'firefox128', 'safari18'],
-    plugins: [leanRoutes(/\/src\/console\//)],
+    plugins: [leanRoutes(/\/src\/clients\/console\//)],
     logLevel: 'silent',
   })
   const files = new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]))

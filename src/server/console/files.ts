@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { extname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import type { PageFile, PageFiles } from '../../http/console-page.ts'
+import type { PageFile, PageFiles } from '../../shared/http/console-page.ts'
 import { PACKAGE_FOLDER } from '../version.ts'
 import { bundleConsole } from './bundle.ts'
 

@@ -1,6 +1,6 @@
 import type { Plugin } from 'esbuild'
-import type { Route } from '../../protocol/rest/route.ts'
-import * as routes from '../../protocol/rest/routes.ts'
+import type { Route } from '../../shared/protocol/rest/route.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
 
 const LEAN = 'lean-routes'
 

@@ -1,7 +1,7 @@
 import { pino } from 'pino'
-import { counted } from '../../base/counted.ts'
-import type { LogEvent } from '../../base/log-events.ts'
-import { printableLines } from '../../base/printable.ts'
+import { counted } from '../../shared/base/counted.ts'
+import type { LogEvent } from '../../shared/base/log-events.ts'
+import { printableLines } from '../../shared/base/printable.ts'
 import { readableLine } from './log-line.ts'
 import { LogOutput } from './log-output.ts'
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { PieceReader } from '../../base/piece-stream.ts'
-import { nodeDisk } from '../../io/node-disk.ts'
+import { PieceReader } from '../../shared/base/piece-stream.ts'
+import { nodeDisk } from '../../shared/io/node-disk.ts'
 import type { StorageSlot } from './storage-slots.ts'
 
 /** Far more than the head of a copy takes. */

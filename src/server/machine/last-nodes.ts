@@ -1,6 +1,6 @@
 import { join, relative, resolve, sep } from 'node:path'
-import { FatalError, messageOf } from '../../base/errors.ts'
-import { nodeDisk } from '../../io/node-disk.ts'
+import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { nodeDisk } from '../../shared/io/node-disk.ts'
 import { readIdentity } from '../identity.ts'
 import { STORAGE_IDS } from './place.ts'
 import type { StorageSlot } from './storage-slots.ts'

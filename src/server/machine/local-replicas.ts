@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import { nodeDisk } from '../../io/node-disk.ts'
-import { rowsThatWaitFor } from '../../metadata/commands/partitions-of-broker.ts'
-import { readCopy } from '../../storage-node/copy/copy-file.ts'
+import { nodeDisk } from '../../shared/io/node-disk.ts'
+import { rowsThatWaitFor } from '../../shared/metadata/commands/partitions-of-broker.ts'
+import { readCopy } from '../../storage-node/node/copy/copy-file.ts'
 import { isNewer, type StorageCopy } from '../offline/newest-copy.ts'
 import type { ReplicasOn } from './node-changes.ts'
 

@@ -1,8 +1,8 @@
-import { FatalError } from '../../base/errors.ts'
-import { certificatesIn } from '../../io/tls/certificate-set.ts'
-import { readTlsFolder } from '../../io/tls/certificates.ts'
-import { namesOf } from '../../io/tls/peer.ts'
-import { namesNode } from '../../security/certificate-names.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { certificatesIn } from '../../shared/io/tls/certificate-set.ts'
+import { readTlsFolder } from '../../shared/io/tls/certificates.ts'
+import { namesOf } from '../../shared/io/tls/peer.ts'
+import { namesNode } from '../../shared/security/certificate-names.ts'
 import type { StorageSlot } from './storage-slots.ts'
 
 /** Refuses a certificate that was made for fewer storage nodes. The further ones would end at every start, while the server goes on. */

@@ -1,6 +1,6 @@
-import { FatalError } from '../../base/errors.ts'
-import { hostFault, plainHost } from '../../base/node-address.ts'
-import { isIpAddress } from '../../io/ip-address.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { hostFault, plainHost } from '../../shared/base/node-address.ts'
+import { isIpAddress } from '../../shared/io/ip-address.ts'
 
 /** The place of a server in its cluster. */
 export type Place = {

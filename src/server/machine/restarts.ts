@@ -1,5 +1,5 @@
-import { messageOf } from '../../base/errors.ts'
-import type { Clock } from '../../io/clock.ts'
+import { messageOf } from '../../shared/base/errors.ts'
+import type { Clock } from '../../shared/io/clock.ts'
 import type { Log } from '../log/logger.ts'
 import type { StorageSlot } from './storage-slots.ts'
 

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { wholeNumber } from '../../cli/arguments.ts'
+import { wholeNumber } from '../../clients/cli/arguments.ts'
 import { addNodeOptions, nodeSources } from '../options/node-flags.ts'
 
 export type ServerFlags = {

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
-import { FatalError, messageOf } from '../../base/errors.ts'
-import { hostPort, type NodeAddress } from '../../base/node-address.ts'
+import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import { hostPort, type NodeAddress } from '../../shared/base/node-address.ts'
 import { type Probed, probe } from './probe.ts'
 
 /** Shorter than the timeouts of the chart's probes, so that a node that hangs is named. */

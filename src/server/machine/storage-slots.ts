@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
-import { counted } from '../../base/counted.ts'
-import { FatalError } from '../../base/errors.ts'
-import { withHome } from '../../io/text-file.ts'
+import { counted } from '../../shared/base/counted.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { withHome } from '../../shared/io/text-file.ts'
 import { checkedNodeCount, storageIdOf } from './place.ts'
 import type { ServerFlags } from './server-command.ts'
 

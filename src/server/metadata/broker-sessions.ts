@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Consensus, Leadership } from '../../consensus/consensus.ts'
-import type { BrokerLink, BrokerLinks } from '../../controller/brokers/broker-links.ts'
-import type { Hello, Session } from '../../io/session.ts'
-import type { Refused, SessionNetwork } from '../../io/session-network.ts'
-import type { MetadataState } from '../../metadata-node/metadata-state.ts'
-import type { SessionEndpoints } from '../../rest/session-endpoints.ts'
+import type { Consensus, Leadership } from '../../metadata-node/consensus/consensus.ts'
+import type { BrokerLink, BrokerLinks } from '../../metadata-node/controller/brokers/broker-links.ts'
+import type { MetadataState } from '../../metadata-node/node/metadata-state.ts'
+import type { Hello, Session } from '../../shared/io/session.ts'
+import type { Refused, SessionNetwork } from '../../shared/io/session-network.ts'
+import type { SessionEndpoints } from '../../shared/rest/session-endpoints.ts'
 import type { Log } from '../log/logger.ts'
 
 type Parts = {

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../io/clock.ts'
+import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { Log } from '../log/logger.ts'
 
 /** Nodes are started one after the other: a node that is missing for less than this is no news. */

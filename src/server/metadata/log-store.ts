@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { FatalError } from '../../base/errors.ts'
-import { rowCodec } from '../../consensus/entry-codec.ts'
-import { nodeClock } from '../../io/node-clock.ts'
-import { withHome } from '../../io/text-file.ts'
-import type { Log } from '../../raft-log/raft-log.ts'
-import { SqlLog } from '../../raft-log/sql/sql-log.ts'
+import { rowCodec } from '../../metadata-node/consensus/entry-codec.ts'
+import type { Log } from '../../metadata-node/raft-log/raft-log.ts'
+import { SqlLog } from '../../metadata-node/raft-log/sql/sql-log.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { nodeClock } from '../../shared/io/node-clock.ts'
+import { withHome } from '../../shared/io/text-file.ts'
 
 /**
  * Returns a function that opens the log in a database; null: the log is in segments. `store`: the option `log.store`. A path in it begins at the data
@@ -19,7 +19,7 @@ export function logStore(store: string, folder: string, nodeUuid: string): (() =
   switch (scheme) {
     case 'sqlite':
       return async () => {
-        const { SqliteTable } = await import('../../raft-log/sql/sqlite-table.ts')
+        const { SqliteTable } = await import('../../metadata-node/raft-log/sql/sqlite-table.ts')
         return SqlLog.open({
           ...open,
           table: new SqliteTable(resolve(folder, inFolder(folder, rest.join(':'))), nodeUuid),
@@ -28,7 +28,7 @@ export function logStore(store: string, folder: string, nodeUuid: string): (() =
     case 'postgres':
     case 'postgresql':
       return async () => {
-        const { PostgresTable } = await import('../../raft-log/sql/postgres-table.ts')
+        const { PostgresTable } = await import('../../metadata-node/raft-log/sql/postgres-table.ts')
         return SqlLog.open({ ...open, table: await PostgresTable.open(store, nodeUuid) })
       }
     default:

@@ -1,9 +1,9 @@
-import type { Consensus, Leadership } from '../../consensus/consensus.ts'
-import { nodeClock } from '../../io/node-clock.ts'
-import type { MetadataState } from '../../metadata-node/metadata-state.ts'
-import { isMirrorAddress, type MirrorAddress, mirrorAddress } from '../../mirror/address.ts'
-import type { MirrorEvents } from '../../mirror/events.ts'
-import type { Mirror } from '../../mirror/mirror.ts'
+import type { Consensus, Leadership } from '../../metadata-node/consensus/consensus.ts'
+import { isMirrorAddress, type MirrorAddress, mirrorAddress } from '../../metadata-node/mirror/address.ts'
+import type { MirrorEvents } from '../../metadata-node/mirror/events.ts'
+import type { Mirror } from '../../metadata-node/mirror/mirror.ts'
+import type { MetadataState } from '../../metadata-node/node/metadata-state.ts'
+import { nodeClock } from '../../shared/io/node-clock.ts'
 import type { Log } from '../log/logger.ts'
 import type { Options } from '../options/options.ts'
 
@@ -28,7 +28,7 @@ export async function prepareMirror(
   const address = addressOf(options, log)
   if (address === null) return null
 
-  const { Mirror } = await import('../../mirror/mirror.ts')
+  const { Mirror } = await import('../../metadata-node/mirror/mirror.ts')
   return ({ consensus, metadata }) => {
     const days = options.mirrorHistoryDays ?? 0
     const mirror = new Mirror(address, {

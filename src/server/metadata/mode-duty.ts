@@ -1,8 +1,8 @@
-import type { Controller } from '../../controller/controller.ts'
-import { ownWrite } from '../../controller/proposer.ts'
-import { CALLERS_ARE_KNOWN } from '../../metadata/features.ts'
-import type { MetadataState } from '../../metadata-node/metadata-state.ts'
-import { settingsOf } from '../../security/mode.ts'
+import type { Controller } from '../../metadata-node/controller/controller.ts'
+import { ownWrite } from '../../metadata-node/controller/proposer.ts'
+import type { MetadataState } from '../../metadata-node/node/metadata-state.ts'
+import { CALLERS_ARE_KNOWN } from '../../shared/metadata/features.ts'
+import { settingsOf } from '../../shared/security/mode.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 
 /**

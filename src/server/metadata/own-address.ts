@@ -1,6 +1,6 @@
-import { counted } from '../../base/counted.ts'
-import { withoutScheme } from '../../base/node-address.ts'
-import type { Clock, Timer } from '../../io/clock.ts'
+import { counted } from '../../shared/base/counted.ts'
+import { withoutScheme } from '../../shared/base/node-address.ts'
+import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { Log } from '../log/logger.ts'
 
 /** A node that starts reaches others some time before they reach it. */

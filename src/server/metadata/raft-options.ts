@@ -1,6 +1,6 @@
-import type { SnapshotOptions } from '../../consensus/snapshots.ts'
-import type { Random } from '../../io/random.ts'
-import type { RaftOptions } from '../../raft/options.ts'
+import type { SnapshotOptions } from '../../metadata-node/consensus/snapshots.ts'
+import type { RaftOptions } from '../../metadata-node/raft/options.ts'
+import type { Random } from '../../shared/io/random.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import type { Options } from '../options/options.ts'
 

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { PeerAdmission } from '../../consensus/peer-admission.ts'
-import type { FrameSocket } from '../../io/frame-socket.ts'
-import type { Accepted, NodeNetwork } from '../../io/node-network.ts'
-import type { MetadataNode } from '../../metadata-node/metadata-node.ts'
+import type { PeerAdmission } from '../../metadata-node/consensus/peer-admission.ts'
+import type { MetadataNode } from '../../metadata-node/node/metadata-node.ts'
+import type { FrameSocket } from '../../shared/io/frame-socket.ts'
+import type { Accepted, NodeNetwork } from '../../shared/io/node-network.ts'
 import type { MetadataAddresses } from './metadata-addresses.ts'
 
 /** Frames that wait while their sender is checked. Raft repeats what is dropped beyond that. */

@@ -1,10 +1,10 @@
-import { counted } from '../../base/counted.ts'
-import type { Consensus } from '../../consensus/consensus.ts'
-import type { FreeSpaceWatch } from '../../io/free-space-watch.ts'
-import type { RecordHolder } from '../../metadata-node/record-holders.ts'
-import type { Status } from '../../raft/status.ts'
-import { type Configuration, membersOf } from '../../raft/voters.ts'
-import type { Readiness } from '../../rest/operations/endpoint.ts'
+import type { Consensus } from '../../metadata-node/consensus/consensus.ts'
+import type { RecordHolder } from '../../metadata-node/node/record-holders.ts'
+import type { Status } from '../../metadata-node/raft/status.ts'
+import { type Configuration, membersOf } from '../../metadata-node/raft/voters.ts'
+import { counted } from '../../shared/base/counted.ts'
+import type { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
+import type { Readiness } from '../../shared/rest/operations/endpoint.ts'
 
 export type ReadinessFacts = {
   readonly consensus: Pick<Consensus, 'status' | 'leadership' | 'configuration' | 'diskIsSlow'>

@@ -1,7 +1,7 @@
-import type { Consensus } from '../../consensus/consensus.ts'
-import type { Clock, Timer } from '../../io/clock.ts'
-import type { Status } from '../../raft/status.ts'
-import { includes } from '../../raft/voters.ts'
+import type { Consensus } from '../../metadata-node/consensus/consensus.ts'
+import type { Status } from '../../metadata-node/raft/status.ts'
+import { includes } from '../../metadata-node/raft/voters.ts'
+import type { Clock, Timer } from '../../shared/io/clock.ts'
 
 const LOOK_MS = 500
 

@@ -1,4 +1,4 @@
-import type { Measures } from '../../consensus/measures.ts'
+import type { Measures } from '../../metadata-node/consensus/measures.ts'
 import type { Exposition } from './exposition.ts'
 
 /** Metrics of writes and reads on their way through the log, of the log itself, and of its snapshots. */

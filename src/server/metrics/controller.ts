@@ -1,4 +1,4 @@
-import type { Controller } from '../../controller/controller.ts'
+import type { Controller } from '../../metadata-node/controller/controller.ts'
 import type { Exposition } from './exposition.ts'
 
 type Watched = Pick<Controller, 'dutiesOrNull' | 'heartbeats' | 'pushCounts'>

@@ -1,5 +1,5 @@
-import type { Coordinators } from '../../coordinators/coordinators.ts'
-import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
+import type { Coordinators } from '../../storage-node/coordinators/coordinators.ts'
+import type { GroupCoordinator } from '../../storage-node/coordinators/groups/group-coordinator.ts'
 import type { Exposition } from './exposition.ts'
 
 export function coordinatorMetrics(exposition: Exposition, { groups, lostTransactions }: Coordinators): void {

@@ -1,5 +1,5 @@
-import { present } from '../../base/assert.ts'
-import type { Histogram } from '../../base/histogram.ts'
+import { present } from '../../shared/base/assert.ts'
+import type { Histogram } from '../../shared/base/histogram.ts'
 
 export type Labels = Readonly<Record<string, string | number>>
 

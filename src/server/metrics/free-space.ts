@@ -1,4 +1,4 @@
-import type { FreeSpaceWatch } from '../../io/free-space-watch.ts'
+import type { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
 import type { Exposition } from './exposition.ts'
 
 /** Metrics of the space on the disk of the log. */

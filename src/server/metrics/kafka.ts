@@ -1,7 +1,7 @@
-import type { RequestServer } from '../../io/request-server.ts'
-import type { KafkaApi } from '../../kafka-api/kafka-api.ts'
-import type { FetchSessions } from '../../kafka-api/records/fetch-sessions.ts'
-import type { Records } from '../../records/records.ts'
+import type { RequestServer } from '../../shared/io/request-server.ts'
+import type { KafkaApi } from '../../storage-node/kafka-api/kafka-api.ts'
+import type { FetchSessions } from '../../storage-node/kafka-api/records/fetch-sessions.ts'
+import type { Records } from '../../storage-node/records/records.ts'
 import type { Exposition } from './exposition.ts'
 
 type Watched = {

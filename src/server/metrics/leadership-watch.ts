@@ -1,5 +1,5 @@
-import type { Leadership } from '../../consensus/consensus.ts'
-import type { Clock } from '../../io/clock.ts'
+import type { Leadership } from '../../metadata-node/consensus/consensus.ts'
+import type { Clock } from '../../shared/io/clock.ts'
 
 /** Remembers the changes of leadership that this node has seen. */
 export class LeadershipWatch {

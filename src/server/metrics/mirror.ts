@@ -1,4 +1,4 @@
-import type { MirrorLag } from '../../mirror/follower.ts'
+import type { MirrorLag } from '../../metadata-node/mirror/follower.ts'
 import type { Exposition } from './exposition.ts'
 
 /** Metrics of the SQL mirror. `lag` returns null on a node that is not the controller: it mirrors nothing. */

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { constants, monitorEventLoopDelay, PerformanceObserver } from 'node:perf_hooks'
-import { Histogram } from '../../base/histogram.ts'
+import { Histogram } from '../../shared/base/histogram.ts'
 import type { Exposition } from './exposition.ts'
 
 const RESOLUTION_MS = 10

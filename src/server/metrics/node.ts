@@ -1,4 +1,4 @@
-import type { Readiness } from '../../rest/operations/endpoint.ts'
+import type { Readiness } from '../../shared/rest/operations/endpoint.ts'
 import type { Exposition } from './exposition.ts'
 
 /** Metrics that tell which process this is, and whether it is ready. */

@@ -1,5 +1,5 @@
-import type { Broker } from '../../broker/broker.ts'
-import type { LocalPartition } from '../../broker/local-partition.ts'
+import type { Broker } from '../../storage-node/broker/broker.ts'
+import type { LocalPartition } from '../../storage-node/broker/local-partition.ts'
 import type { Exposition, Labels } from './exposition.ts'
 
 type Watched = Pick<Broker, 'replicas' | 'place' | 'keptLogs' | 'writeFault'>

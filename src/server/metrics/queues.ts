@@ -1,8 +1,8 @@
-import type { Delivery } from '../../delivery/delivery.ts'
-import type { Scheduler } from '../../delivery/schedule/scheduler.ts'
-import type { Schedules } from '../../delivery/schedule/schedules.ts'
-import { isRedriveGroup } from '../../metadata/share-config.ts'
-import type { QueueRow } from '../../protocol/rest/queue-schemas.ts'
+import { isRedriveGroup } from '../../shared/metadata/share-config.ts'
+import type { QueueRow } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { Delivery } from '../../storage-node/delivery/delivery.ts'
+import type { Scheduler } from '../../storage-node/delivery/schedule/scheduler.ts'
+import type { Schedules } from '../../storage-node/delivery/schedule/schedules.ts'
 import type { Exposition } from './exposition.ts'
 
 /** The state of all queues. It comes from the survey, since a queue without workers has no leader that has loaded it. */

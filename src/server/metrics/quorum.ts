@@ -1,5 +1,5 @@
-import type { Consensus } from '../../consensus/consensus.ts'
-import type { RoleName, VoterStatus } from '../../raft/status.ts'
+import type { Consensus } from '../../metadata-node/consensus/consensus.ts'
+import type { RoleName, VoterStatus } from '../../metadata-node/raft/status.ts'
 import type { Exposition } from './exposition.ts'
 import type { LeadershipWatch } from './leadership-watch.ts'
 

@@ -1,4 +1,4 @@
-import type { Registry } from '../../registry/registry.ts'
+import type { Registry } from '../../storage-node/registry/registry.ts'
 import type { Exposition } from './exposition.ts'
 
 export function registryMetrics(exposition: Exposition, registry: Registry): void {

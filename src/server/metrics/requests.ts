@@ -1,4 +1,4 @@
-import type { RequestMeasures } from '../../http/request-measures.ts'
+import type { RequestMeasures } from '../../shared/http/request-measures.ts'
 import type { Exposition } from './exposition.ts'
 
 export function requestMetrics(exposition: Exposition, requests: RequestMeasures): void {

@@ -1,5 +1,5 @@
-import { AUDIT_KINDS } from '../../security/audit.ts'
-import { SECURE } from '../../security/mode.ts'
+import { AUDIT_KINDS } from '../../shared/security/audit.ts'
+import { SECURE } from '../../shared/security/mode.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { Exposition } from './exposition.ts'
 

@@ -1,4 +1,4 @@
-import type { Lookout } from '../../insight/overview/lookout.ts'
+import type { Lookout } from '../../metadata-node/insight/overview/lookout.ts'
 import type { Exposition } from './exposition.ts'
 
 const STATES = ['UP', 'BEHIND', 'DOWN'] as const

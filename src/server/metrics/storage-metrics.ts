@@ -1,5 +1,5 @@
-import type { RequestMeasures } from '../../http/request-measures.ts'
-import type { StorageNode } from '../../storage-node/storage-node.ts'
+import type { RequestMeasures } from '../../shared/http/request-measures.ts'
+import type { StorageNode } from '../../storage-node/node/storage-node.ts'
 import { VERSION } from '../version.ts'
 import { Exposition } from './exposition.ts'
 import { nodeMetrics } from './node.ts'

@@ -1,4 +1,4 @@
-import type { StorageNode } from '../../storage-node/storage-node.ts'
+import type { StorageNode } from '../../storage-node/node/storage-node.ts'
 import type { Exposition } from './exposition.ts'
 import { versionMetrics } from './metadata-image.ts'
 

@@ -1,5 +1,5 @@
-import type { Broker } from '../../broker/broker.ts'
-import type { Records } from '../../records/records.ts'
+import type { Broker } from '../../storage-node/broker/broker.ts'
+import type { Records } from '../../storage-node/records/records.ts'
 import type { RecordsHealth } from '../storage/records-health.ts'
 import type { Exposition } from './exposition.ts'
 

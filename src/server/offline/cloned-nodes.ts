@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
-import { FatalError } from '../../base/errors.ts'
-import { shellWord } from '../../base/shell-word.ts'
-import { nodeDisk } from '../../io/node-disk.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { shellWord } from '../../shared/base/shell-word.ts'
+import { nodeDisk } from '../../shared/io/node-disk.ts'
 import { type Identity, readIdentity } from '../identity.ts'
 import { readLastNodes } from '../machine/last-nodes.ts'
 

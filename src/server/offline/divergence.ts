@@ -1,4 +1,4 @@
-import type { Image } from '../../metadata/image.ts'
+import type { Image } from '../../shared/metadata/image.ts'
 import type { StorageCopy } from './newest-copy.ts'
 
 /** Topics that a log has and a copy of the metadata lacks, and the other way round. */

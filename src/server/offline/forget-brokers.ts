@@ -1,6 +1,6 @@
-import { registrationOf } from '../../metadata/broker.ts'
-import type { Command } from '../../metadata/command.ts'
-import type { Image } from '../../metadata/image.ts'
+import { registrationOf } from '../../shared/metadata/broker.ts'
+import type { Command } from '../../shared/metadata/command.ts'
+import type { Image } from '../../shared/metadata/image.ts'
 
 /**
  * Yields the commands after which the metadata of a clone no longer leads to the brokers of its original. Each must be applied

@@ -1,6 +1,6 @@
-import { decodeEntry, decodeHardState } from '../../consensus/entry-codec.ts'
-import type { Disk } from '../../io/disk.ts'
-import { forOutsiders } from '../../metadata/command.ts'
+import { decodeEntry, decodeHardState } from '../../metadata-node/consensus/entry-codec.ts'
+import type { Disk } from '../../shared/io/disk.ts'
+import { forOutsiders } from '../../shared/metadata/command.ts'
 import { type Place, withStoppedNode } from './stopped-node.ts'
 
 const READ_BYTES = 1024 * 1024

@@ -1,8 +1,8 @@
-import { FatalError, messageOf } from '../../base/errors.ts'
-import type { Disk } from '../../io/disk.ts'
-import type { Image } from '../../metadata/image.ts'
-import { readCopy } from '../../storage-node/copy/copy-file.ts'
-import type { ImageHead } from '../../storage-node/copy/metadata-copy.ts'
+import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import type { Disk } from '../../shared/io/disk.ts'
+import type { Image } from '../../shared/metadata/image.ts'
+import { readCopy } from '../../storage-node/node/copy/copy-file.ts'
+import type { ImageHead } from '../../storage-node/node/copy/metadata-copy.ts'
 
 /** The metadata as a storage node has it, in the file `metadata-copy` of its data directory. */
 export type StorageCopy = { readonly path: string; readonly head: ImageHead; readonly image: Image }

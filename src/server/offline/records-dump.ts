@@ -1,14 +1,20 @@
 import { join } from 'node:path'
-import { FatalError } from '../../base/errors.ts'
-import type { AsyncDisk } from '../../io/async-disk.ts'
-import type { Disk } from '../../io/disk.ts'
-import { LockFile } from '../../io/lock-file.ts'
-import { decompressed } from '../../protocol/kafka/compression.ts'
-import { codecOf, headerOf, isControl, isSound, isTransactional } from '../../protocol/kafka/record-batch.ts'
-import { recordsIn } from '../../protocol/kafka/records.ts'
-import type { LogOwner } from '../../records/records-parts.ts'
-import { type StoredBatch, storedBatches } from '../../records/stored-batches.ts'
-import { readCopy } from '../../storage-node/copy/copy-file.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import type { AsyncDisk } from '../../shared/io/async-disk.ts'
+import type { Disk } from '../../shared/io/disk.ts'
+import { LockFile } from '../../shared/io/lock-file.ts'
+import { decompressed } from '../../shared/protocol/kafka/compression.ts'
+import {
+  codecOf,
+  headerOf,
+  isControl,
+  isSound,
+  isTransactional,
+} from '../../shared/protocol/kafka/record-batch.ts'
+import { recordsIn } from '../../shared/protocol/kafka/records.ts'
+import { readCopy } from '../../storage-node/node/copy/copy-file.ts'
+import type { LogOwner } from '../../storage-node/records/records-parts.ts'
+import { type StoredBatch, storedBatches } from '../../storage-node/records/stored-batches.ts'
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 

@@ -1,6 +1,6 @@
-import { counted } from '../../base/counted.ts'
-import type { Mode } from '../../security/mode.ts'
-import { isOpen, modeText } from '../../security/mode.ts'
+import { counted } from '../../shared/base/counted.ts'
+import type { Mode } from '../../shared/security/mode.ts'
+import { isOpen, modeText } from '../../shared/security/mode.ts'
 import type { Divergence } from './divergence.ts'
 
 /** Result of a recovery in a data directory. */

@@ -1,7 +1,7 @@
-import { counted } from '../../base/counted.ts'
-import { FatalError, messageOf } from '../../base/errors.ts'
-import type { ClusterKey } from '../../io/cluster-key.ts'
-import { LOCAL_KEY_FILE, readClusterKey } from '../../io/cluster-key-file.ts'
+import { counted } from '../../shared/base/counted.ts'
+import { FatalError, messageOf } from '../../shared/base/errors.ts'
+import type { ClusterKey } from '../../shared/io/cluster-key.ts'
+import { LOCAL_KEY_FILE, readClusterKey } from '../../shared/io/cluster-key-file.ts'
 import type { Log } from '../log/logger.ts'
 import type { Options } from './options.ts'
 

@@ -1,4 +1,4 @@
-import { FEATURES } from '../../metadata/features.ts'
+import { FEATURES } from '../../shared/metadata/features.ts'
 
 /** One option: its sources, the values that it may have, and its purpose. Everything else is derived from this. */
 export type OptionSpec = {

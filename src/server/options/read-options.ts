@@ -1,5 +1,5 @@
-import { FatalError } from '../../base/errors.ts'
-import { keyFileIn } from '../../io/cluster-key-file.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { keyFileIn } from '../../shared/io/cluster-key-file.ts'
 import { optionsIn } from './file-options.ts'
 import { checkedOption, type Given } from './option-value.ts'
 import { OPTIONS, type OptionName, type OptionSpec, type Options } from './options.ts'

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import type { YAMLMap } from 'yaml'
-import { FatalError, lineOf } from '../../base/errors.ts'
-import { readTextFile } from '../../io/text-file.ts'
+import { FatalError, lineOf } from '../../shared/base/errors.ts'
+import { readTextFile } from '../../shared/io/text-file.ts'
 
 const require = createRequire(import.meta.url)
 

@@ -1,7 +1,7 @@
-import { messageOf } from '../../base/errors.ts'
-import { timeText } from '../../base/time-text.ts'
-import type { Clock, Timer } from '../../io/clock.ts'
-import type { Certificates } from '../../io/tls/certificates.ts'
+import { messageOf } from '../../shared/base/errors.ts'
+import { timeText } from '../../shared/base/time-text.ts'
+import type { Clock, Timer } from '../../shared/io/clock.ts'
+import type { Certificates } from '../../shared/io/tls/certificates.ts'
 import type { Log } from '../log/logger.ts'
 
 const LOOK_MS = 2_000

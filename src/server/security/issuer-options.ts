@@ -1,11 +1,11 @@
 // What a node makes of its options for an issuer of tokens.
 
-import { FatalError, lineOf } from '../../base/errors.ts'
-import { plainHost } from '../../base/node-address.ts'
-import { isLoopback } from '../../io/ip-address.ts'
-import type { SingleSignOn } from '../../metadata-api/security/single-sign-on.ts'
-import type { VerifyBearer } from '../../security/authenticator.ts'
-import { type ClaimRules, claimAt, groupRolesIn, identityIn } from '../../security/issuer-claims.ts'
+import type { SingleSignOn } from '../../metadata-node/rest-api/security/single-sign-on.ts'
+import { FatalError, lineOf } from '../../shared/base/errors.ts'
+import { plainHost } from '../../shared/base/node-address.ts'
+import { isLoopback } from '../../shared/io/ip-address.ts'
+import type { VerifyBearer } from '../../shared/security/authenticator.ts'
+import { type ClaimRules, claimAt, groupRolesIn, identityIn } from '../../shared/security/issuer-claims.ts'
 import { OPTIONS, type Options } from '../options/options.ts'
 
 function claimRulesOf({ oauthSubjectClaim, oauthGroupsClaim, oauthGroupRoles }: Options): ClaimRules {
@@ -28,7 +28,7 @@ export function bearerLoader(options: Options): (() => Promise<VerifyBearer>) | 
   let verifier: VerifyBearer | undefined
   let loading: Promise<VerifyBearer> | undefined
   const load = async (): Promise<VerifyBearer> => {
-    const { bearerVerifier } = await import('../../io/bearer-tokens.ts')
+    const { bearerVerifier } = await import('../../shared/io/bearer-tokens.ts')
     const verify = await bearerVerifier({
       keysUrl,
       issuer,
@@ -74,7 +74,7 @@ export async function singleSignOnOf(options: Options): Promise<SingleSignOn | n
   const ofTokens = claimRulesOf(options)
   const rules = { ...ofTokens, userClaim: oidcUserClaim ?? ofTokens.userClaim }
   const needed = [rules.userClaim, ...(rules.groupRoles.size > 0 ? [rules.groupsClaim] : [])]
-  const { OpenIdProvider } = await import('../../io/openid-provider.ts')
+  const { OpenIdProvider } = await import('../../shared/io/openid-provider.ts')
   const provider = new OpenIdProvider({
     issuer,
     clientId,

@@ -1,11 +1,11 @@
 import { join } from 'node:path'
 import { Check } from 'typebox/value'
-import { FatalError } from '../../base/errors.ts'
-import type { Disk } from '../../io/disk.ts'
-import { ModeView } from '../../protocol/rest/security-schemas.ts'
-import type { Mode } from '../../security/mode.ts'
-import { OPEN, SECURE } from '../../security/mode.ts'
-import type { SecurityTable } from '../../security/security-table.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import type { Disk } from '../../shared/io/disk.ts'
+import { ModeView } from '../../shared/protocol/rest/security-schemas.ts'
+import type { Mode } from '../../shared/security/mode.ts'
+import { OPEN, SECURE } from '../../shared/security/mode.ts'
+import type { SecurityTable } from '../../shared/security/security-table.ts'
 
 export const MODE_FILE = 'security-mode.json'
 

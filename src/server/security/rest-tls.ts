@@ -1,13 +1,13 @@
 import { lookup } from 'node:dns/promises'
 import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import type { NodeAddress } from '../../base/node-address.ts'
-import { listen } from '../../http/app.ts'
-import type { OnClosing } from '../../io/closing.ts'
-import { connectionsMax } from '../../io/descriptors.ts'
-import type { Certificates } from '../../io/tls/certificates.ts'
-import { TlsAcceptor } from '../../io/tls/tls-acceptor.ts'
-import { type TlsChoice, tlsPolicy } from '../../io/tls/tls-policy.ts'
+import type { NodeAddress } from '../../shared/base/node-address.ts'
+import { listen } from '../../shared/http/app.ts'
+import type { OnClosing } from '../../shared/io/closing.ts'
+import { connectionsMax } from '../../shared/io/descriptors.ts'
+import type { Certificates } from '../../shared/io/tls/certificates.ts'
+import { TlsAcceptor } from '../../shared/io/tls/tls-acceptor.ts'
+import { type TlsChoice, tlsPolicy } from '../../shared/io/tls/tls-policy.ts'
 
 type Parts = {
   readonly certificates: Certificates | null

@@ -1,4 +1,4 @@
-import { NAMED_IN_HEALTH } from '../../protocol/rest/storage-health.ts'
+import { NAMED_IN_HEALTH } from '../../shared/protocol/rest/storage-health.ts'
 
 /** The rate is that of the last hour. Retention deletes in steps, so a shorter time would mostly see the growth between two. */
 const SPAN_MS = 3_600_000

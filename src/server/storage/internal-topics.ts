@@ -1,14 +1,18 @@
-import { countHosts, hostIdOf, type OnHost } from '../../base/hosts.ts'
-import type { Service } from '../../io/services.ts'
-import { RECORDS_ARE_HELD } from '../../metadata/features.ts'
-import { INTERNAL_REPLICAS, internalMinIsr, internalPartitions } from '../../metadata/internal-topics.ts'
-import { SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../metadata/schemas-topic.ts'
-import { TAKES_DEAD_LETTERS } from '../../metadata/topic-config.ts'
-import { topicDefaults } from '../../metadata/topic-defaults.ts'
-import { requestOf } from '../../protocol/rest/request.ts'
-import * as routes from '../../protocol/rest/routes.ts'
-import { AUDIT_TOPIC } from '../../security/audit-event.ts'
-import type { StorageNode } from '../../storage-node/storage-node.ts'
+import { countHosts, hostIdOf, type OnHost } from '../../shared/base/hosts.ts'
+import type { Service } from '../../shared/io/services.ts'
+import { RECORDS_ARE_HELD } from '../../shared/metadata/features.ts'
+import {
+  INTERNAL_REPLICAS,
+  internalMinIsr,
+  internalPartitions,
+} from '../../shared/metadata/internal-topics.ts'
+import { SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
+import { TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
+import { topicDefaults } from '../../shared/metadata/topic-defaults.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
+import type { StorageNode } from '../../storage-node/node/storage-node.ts'
 
 /** Small, because records that are not needed any more are deleted by segments. */
 const INTERNAL_SEGMENT_BYTES = 4 * 1024 * 1024

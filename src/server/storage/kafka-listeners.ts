@@ -1,7 +1,7 @@
-import { FatalError } from '../../base/errors.ts'
-import { hostFault, type NodeAddress, plainHost } from '../../base/node-address.ts'
-import { KAFKA_LISTENER } from '../../broker/listener.ts'
-import type { Service } from '../../io/services.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { hostFault, type NodeAddress, plainHost } from '../../shared/base/node-address.ts'
+import type { Service } from '../../shared/io/services.ts'
+import { KAFKA_LISTENER } from '../../storage-node/broker/listener.ts'
 import type { Options } from '../options/options.ts'
 
 /** A port at which a storage node serves Kafka's clients. */

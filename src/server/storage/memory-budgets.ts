@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os'
-import type { RecordsLimits } from '../../records/records-parts.ts'
+import type { RecordsLimits } from '../../storage-node/records/records-parts.ts'
 
 const MIB = 1024 * 1024
 export const MEMORY_BYTES_DEFAULT = 512 * MIB

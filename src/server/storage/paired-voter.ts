@@ -1,6 +1,6 @@
-import { FatalError } from '../../base/errors.ts'
-import { addressOf } from '../../base/node-address.ts'
-import * as routes from '../../protocol/rest/routes.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { addressOf } from '../../shared/base/node-address.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
 import { probe } from '../machine/probe.ts'
 
 /** Shorter than the wait of the server's health port, so that the node that hangs is the one that is named. */

@@ -1,10 +1,10 @@
-import type { Clock } from '../../io/clock.ts'
-import { type ClusterKey, proverOf } from '../../io/cluster-key.ts'
-import type { HttpClient } from '../../io/http-client.ts'
-import type { Service } from '../../io/services.ts'
-import { callNode } from '../../protocol/rest/call.ts'
-import type { QuorumView } from '../../protocol/rest/raft-schemas.ts'
-import * as routes from '../../protocol/rest/routes.ts'
+import type { Clock } from '../../shared/io/clock.ts'
+import { type ClusterKey, proverOf } from '../../shared/io/cluster-key.ts'
+import type { HttpClient } from '../../shared/io/http-client.ts'
+import type { Service } from '../../shared/io/services.ts'
+import { callNode } from '../../shared/protocol/rest/call.ts'
+import type { QuorumView } from '../../shared/protocol/rest/raft-schemas.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
 
 const QUORUM_MS = 5_000
 

@@ -1,7 +1,7 @@
-import type { Broker } from '../../broker/broker.ts'
-import type { Clock } from '../../io/clock.ts'
-import type { Disk } from '../../io/disk.ts'
-import { FreeSpaceWatch } from '../../io/free-space-watch.ts'
+import type { Clock } from '../../shared/io/clock.ts'
+import type { Disk } from '../../shared/io/disk.ts'
+import { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
+import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { Log } from '../log/logger.ts'
 
 export type SpaceParts = { readonly disk: Disk; readonly clock: Clock; readonly log: Log }

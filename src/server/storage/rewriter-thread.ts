@@ -1,4 +1,4 @@
-import { answerCalls } from '../../io/thread.ts'
-import { RecordRewriter } from '../../records/compaction/rewriter.ts'
+import { answerCalls } from '../../shared/io/thread.ts'
+import { RecordRewriter } from '../../storage-node/records/compaction/rewriter.ts'
 
 answerCalls(new RecordRewriter())

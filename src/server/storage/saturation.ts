@@ -1,5 +1,5 @@
 import { availableParallelism, cpus } from 'node:os'
-import type { Clock } from '../../io/clock.ts'
+import type { Clock } from '../../shared/io/clock.ts'
 import type { Log } from '../log/logger.ts'
 
 const LOOK_MS = 60_000

@@ -1,9 +1,9 @@
-import { counted } from '../../base/counted.ts'
-import { withoutScheme } from '../../base/node-address.ts'
-import { statusEvent } from '../../controller/command-events.ts'
-import type { LedShare } from '../../delivery/led-share.ts'
-import type { Clock } from '../../io/clock.ts'
-import type { BrokerEvents } from '../../storage-node/events.ts'
+import { statusEvent } from '../../metadata-node/controller/command-events.ts'
+import { counted } from '../../shared/base/counted.ts'
+import { withoutScheme } from '../../shared/base/node-address.ts'
+import type { Clock } from '../../shared/io/clock.ts'
+import type { LedShare } from '../../storage-node/delivery/led-share.ts'
+import type { BrokerEvents } from '../../storage-node/node/events.ts'
 import type { Log } from '../log/logger.ts'
 
 /** Logs the events of a storage node, a line for each. `keyFrom`: the source of its cluster key. */

@@ -1,5 +1,10 @@
-import { Thread } from '../../io/thread.ts'
-import type { Learned, OldBatch, PassFacts, Rewriter } from '../../records/compaction/rewriter.ts'
+import { Thread } from '../../shared/io/thread.ts'
+import type {
+  Learned,
+  OldBatch,
+  PassFacts,
+  Rewriter,
+} from '../../storage-node/records/compaction/rewriter.ts'
 
 /** Rewrites the batches of compacted topics without the records that are not needed any more. Does it in a thread of its own. */
 export class ThreadedRewriter implements Rewriter {

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { FatalError } from '../../base/errors.ts'
-import { LockFile } from '../../io/lock-file.ts'
-import { nodeDisk } from '../../io/node-disk.ts'
-import type { Service, Services } from '../../io/services.ts'
-import { readServices } from '../../io/services.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import { LockFile } from '../../shared/io/lock-file.ts'
+import { nodeDisk } from '../../shared/io/node-disk.ts'
+import type { Service, Services } from '../../shared/io/services.ts'
+import { readServices } from '../../shared/io/services.ts'
 
 /** The folder of `dmq up`. It may hold other people's files, so only what DMQ has made there is replaced or deleted. */
 

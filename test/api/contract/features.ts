@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FEATURES } from '../../../src/metadata/features.ts'
+import { FEATURES } from '../../../src/shared/metadata/features.ts'
 import { assertError, settled, unchanged } from '../contract.ts'
 import { at, cluster, controller, follower, write } from './shared-cluster.ts'
 

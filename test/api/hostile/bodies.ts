@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { ask } from '../../../harness/http.ts'
 import type { NodeProcess } from '../../../harness/node-process.ts'
-import type { ErrorCode } from '../../../src/base/errors.ts'
+import type { ErrorCode } from '../../../src/shared/base/errors.ts'
 import { assertError, METADATA, RAFT, STORAGE, send } from '../contract.ts'
 import { exchange, requestText } from '../raw-http.ts'
 import { BROKER, MIB, metadata, refused, storage, TOPIC } from './shared-cluster.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { STREAM_PATH } from '../../../src/io/node-network.ts'
+import { STREAM_PATH } from '../../../src/shared/io/node-network.ts'
 import { assertError, METADATA, RAFT, send } from '../contract.ts'
 import { exchange, type RawAnswer, requestText } from '../raw-http.ts'
 import { cluster, metadata, refused } from './shared-cluster.ts'

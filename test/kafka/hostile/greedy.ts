@@ -1,4 +1,4 @@
-import { recordBytes } from '../../../src/protocol/kafka/records.ts'
+import { recordBytes } from '../../../src/shared/protocol/kafka/records.ts'
 import { batchOf, OPENED_BOMB, SNAPPY_CRUMBS } from './batches.ts'
 import { accepted, exchange, type Sent, sent } from './exchange.ts'
 

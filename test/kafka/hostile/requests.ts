@@ -1,6 +1,6 @@
 import { serialize } from 'node:v8'
 import type { Chance } from '../../../harness/chance.ts'
-import type { Api } from '../../../src/protocol/kafka/apis/api.ts'
+import type { Api } from '../../../src/shared/protocol/kafka/apis/api.ts'
 import {
   bool,
   bytes,
@@ -13,8 +13,8 @@ import {
   NO_UUID,
   text,
   uuid,
-} from '../../../src/protocol/kafka/fields.ts'
-import { writeAssignment } from '../../../src/protocol/kafka/subscription.ts'
+} from '../../../src/shared/protocol/kafka/fields.ts'
+import { writeAssignment } from '../../../src/shared/protocol/kafka/subscription.ts'
 import { lyingBatch } from './batches.ts'
 import { damaged } from './frames.ts'
 import { HOSTILE_FRACTIONS, HOSTILE_TEXTS, hostileNumbers, PLAUSIBLE } from './values.ts'

@@ -3,10 +3,10 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, test } from 'node:test'
-import { LockFile } from '../../../src/io/lock-file.ts'
-import { nodeDisk } from '../../../src/io/node-disk.ts'
-import { parseServices } from '../../../src/io/services.ts'
 import { prepareFolder } from '../../../src/server/up/cluster-folder.ts'
+import { LockFile } from '../../../src/shared/io/lock-file.ts'
+import { nodeDisk } from '../../../src/shared/io/node-disk.ts'
+import { parseServices } from '../../../src/shared/io/services.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-up-'))
 after(() => rmSync(home, { recursive: true }))

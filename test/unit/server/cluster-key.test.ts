@@ -4,9 +4,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { authorize, ClusterKey } from '../../../src/io/cluster-key.ts'
-import { readClusterKey } from '../../../src/io/cluster-key-file.ts'
 import { reloadClusterKey, warnOfCommentProofs } from '../../../src/server/options/cluster-key.ts'
+import { authorize, ClusterKey } from '../../../src/shared/io/cluster-key.ts'
+import { readClusterKey } from '../../../src/shared/io/cluster-key-file.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'dmq-key-'))
 after(() => rmSync(home, { recursive: true }))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FoundingWatch } from '../../../src/server/metadata/founding.ts'
-import { FakeClock } from '../consensus/fake-clock.ts'
+import { FakeClock } from '../metadata-node/consensus/fake-clock.ts'
 
 test('the log tells each reason once, even if two take turns, until the cluster is founded', async () => {
   const clock = new FakeClock()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Leadership } from '../../../src/consensus/consensus.ts'
+import type { Leadership } from '../../../src/metadata-node/consensus/consensus.ts'
 import { leadershipLogger } from '../../../src/server/metadata/metadata-events.ts'
 
 /** Returns the log lines for these changes, with their levels. */

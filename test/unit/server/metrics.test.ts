@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { parseExposition, sampleOf } from '../../../harness/exposition-format.ts'
-import { Histogram } from '../../../src/base/histogram.ts'
 import { Exposition } from '../../../src/server/metrics/exposition.ts'
 import { LeadershipWatch } from '../../../src/server/metrics/leadership-watch.ts'
 import { mirrorMetrics } from '../../../src/server/metrics/mirror.ts'
 import { sessionLinkMetrics } from '../../../src/server/metrics/session-links.ts'
+import { Histogram } from '../../../src/shared/base/histogram.ts'
 import { documented } from '../../api/metrics-page.ts'
-import { FakeClock } from '../consensus/fake-clock.ts'
+import { FakeClock } from '../metadata-node/consensus/fake-clock.ts'
 
 describe('a histogram', () => {
   test('counts each value in the first bucket that holds it', () => {

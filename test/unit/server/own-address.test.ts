@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OwnAddressWatch } from '../../../src/server/metadata/own-address.ts'
-import { FakeClock } from '../consensus/fake-clock.ts'
+import { FakeClock } from '../metadata-node/consensus/fake-clock.ts'
 
 test('a node that others do not reach at its address says so once, as soon as that lasts', async () => {
   const clock = new FakeClock()

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { QuorumHealth } from '../../../src/raft/quorum-health.ts'
-import type { Status } from '../../../src/raft/status.ts'
-import type { Configuration } from '../../../src/raft/voters.ts'
+import type { QuorumHealth } from '../../../src/metadata-node/raft/quorum-health.ts'
+import type { Status } from '../../../src/metadata-node/raft/status.ts'
+import type { Configuration } from '../../../src/metadata-node/raft/voters.ts'
 import { membersLogger } from '../../../src/server/metadata/metadata-events.ts'
 import { readiness } from '../../../src/server/metadata/readiness.ts'
 

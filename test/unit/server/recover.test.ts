@@ -4,13 +4,13 @@ import { chownSync, globSync, mkdtempSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { nodeDisk } from '../../../src/io/node-disk.ts'
-import { nodeRandom } from '../../../src/io/node-random.ts'
-import { SnapshotStore } from '../../../src/raft-log/snapshot-store.ts'
+import { SnapshotStore } from '../../../src/metadata-node/raft-log/snapshot-store.ts'
 import { type RecoveryOptions, recover } from '../../../src/server/offline/recover.ts'
 import { recoveryText } from '../../../src/server/offline/recovery-text.ts'
-import { CopyFile } from '../../../src/storage-node/copy/copy-file.ts'
-import { Machine } from '../metadata/machine.ts'
+import { nodeDisk } from '../../../src/shared/io/node-disk.ts'
+import { nodeRandom } from '../../../src/shared/io/node-random.ts'
+import { CopyFile } from '../../../src/storage-node/node/copy/copy-file.ts'
+import { Machine } from '../shared/metadata/machine.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'dmq-recover-'))
 

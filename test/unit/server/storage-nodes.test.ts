@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempDisposableSync, renameSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { Service } from '../../../src/io/services.ts'
 import { readLastNodes, writeLastNodes } from '../../../src/server/machine/last-nodes.ts'
 import { memoryShare } from '../../../src/server/machine/memory-share.ts'
 import { refuseUnfitNodes } from '../../../src/server/machine/node-changes.ts'
@@ -12,8 +11,9 @@ import { Restarts } from '../../../src/server/machine/restarts.ts'
 import { type StorageSlot, storageSlots } from '../../../src/server/machine/storage-slots.ts'
 import { createInternalTopic } from '../../../src/server/storage/internal-topics.ts'
 import { watchSaturation } from '../../../src/server/storage/saturation.ts'
-import type { StorageNode } from '../../../src/storage-node/storage-node.ts'
-import { Machine, plainBroker, raised } from '../metadata/machine.ts'
+import type { Service } from '../../../src/shared/io/services.ts'
+import type { StorageNode } from '../../../src/storage-node/node/storage-node.ts'
+import { Machine, plainBroker, raised } from '../shared/metadata/machine.ts'
 
 const MIB = 1024 * 1024
 const PORTS = { metadataPort: 9091, storagePort: 8081, outsidePort: 9093 }

@@ -3,11 +3,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { nodeAsyncDisk } from '../../../src/io/node-async-disk.ts'
-import { nodeClock } from '../../../src/io/node-clock.ts'
 import { recoverRecords } from '../../../src/server/storage/storage-records.ts'
-import { batchOf } from '../records/batches.ts'
-import { durable } from '../records/store.ts'
+import { nodeAsyncDisk } from '../../../src/shared/io/node-async-disk.ts'
+import { nodeClock } from '../../../src/shared/io/node-clock.ts'
+import { batchOf } from '../storage-node/records/batches.ts'
+import { durable } from '../storage-node/records/store.ts'
 
 test('damage is told while the journal still shows it: the process may end before anybody else hears of it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-damage-'))

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { stamp } from '../../../src/protocol/kafka/record-batch.ts'
-import { batchWith } from '../../../src/protocol/kafka/records.ts'
-import { RecordRewriter, type Rewriter } from '../../../src/records/compaction/rewriter.ts'
 import { ThreadedRewriter } from '../../../src/server/storage/threaded-rewriter.ts'
+import { stamp } from '../../../src/shared/protocol/kafka/record-batch.ts'
+import { batchWith } from '../../../src/shared/protocol/kafka/records.ts'
+import { RecordRewriter, type Rewriter } from '../../../src/storage-node/records/compaction/rewriter.ts'
 
 const batches = ['a', 'b', 'a', 'c'].map((key, offset) => {
   const bytes = batchWith([{ key: Buffer.from(key), value: Buffer.from(`${offset}`) }], { timestamp: 1 })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import '../../../soak/volatile-disk.ts'
-import { nodeAsyncDisk as disk } from '../../../src/io/node-async-disk.ts'
+import { nodeAsyncDisk as disk } from '../../../src/shared/io/node-async-disk.ts'
 
 function newFolder(t: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-volatile-'))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { SERVED_APIS } from '../../../src/kafka-api/kafka-api.ts'
+import { SERVED_APIS } from '../../../src/storage-node/kafka-api/kafka-api.ts'
 import { ERROR_CODES } from '../../../src/testing/error-codes.ts'
 
 const src = join(import.meta.dirname, '..', '..', '..', 'src')

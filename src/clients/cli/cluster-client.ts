@@ -1,0 +1,31 @@
+import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
+import { nodeClock } from '../../shared/io/node-clock.ts'
+import type { Transport } from '../../shared/protocol/rest/call.ts'
+import { RestClient } from '../../shared/protocol/rest/client.ts'
+import type { RequestFailed } from '../../shared/protocol/rest/request-failed.ts'
+import { inOurWords } from './remedies.ts'
+
+const ANSWER_MS_MIN = 5_000
+
+/** Returns a client that tries for `timeoutMs`, and whose errors give advice for this command line. */
+export function clusterClient(urls: readonly string[], timeoutMs: number, http: Transport): RestClient {
+  return new RestClient(urls, {
+    http,
+    timeoutMs: Math.max(ANSWER_MS_MIN, timeoutMs),
+    retry: { forMs: timeoutMs, clock: nodeClock },
+    reword: withAdvice,
+  })
+}
+
+export function withAdvice(failure: RequestFailed, url: string): RequestFailed {
+  const { code, message, details, cause } = failure
+  if (isUntrusted(cause))
+    return failure.reworded({
+      message: `the certificate of ${url} is not trusted (${networkErrorText(cause)}). Give the ca.crt of the cluster with --ca-file, and a host that its certificate names`,
+    })
+  if (speaksNoTls(cause))
+    return failure.reworded({
+      message: `${url} speaks no TLS. Start that node with --tls-dir, or leave out --ca-file`,
+    })
+  return failure.reworded(inOurWords({ code, message, details }))
+}

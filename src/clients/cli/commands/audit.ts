@@ -1,0 +1,112 @@
+import { type Command, Option } from 'commander'
+import { printable } from '../../../shared/base/printable.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import {
+  AUDIT_TOPIC,
+  AUDIT_TYPES,
+  type AuditEvent,
+  type AuditFilter,
+  eventText,
+  whereOf,
+} from '../../../shared/security/audit-event.ts'
+import { amount, wholeNumber } from '../arguments.ts'
+import { printJson, printText } from '../output.ts'
+import { RecordStream } from '../records/record-stream.ts'
+import { clusterOptions, inSession, type Session } from '../session.ts'
+
+type Flags = AuditFilter & {
+  readonly since?: string
+  readonly contains?: string
+  readonly limit: number
+  readonly follow?: boolean
+  readonly json?: boolean
+}
+
+const ALL = 1_000_000_000
+/** An event is stored twice only if the confirmation of its batch was lost, so its copy is never far behind. */
+const IDS_MAX = 50_000
+
+const EXAMPLES = `
+Examples:
+  dmq audit --group billing --type change     # who has reset or deleted this group?
+  dmq audit --topic payroll --type read       # who has read this topic?
+  dmq audit --user billing --since 2d         # what was done with this user's secret?
+  dmq audit --follow --json`
+
+export function audit(program: Command): void {
+  clusterOptions(program.command('audit'))
+    .description('search the audit log: who did or was refused what, when, and from where')
+    .option('--user <name>', 'of this user')
+    .addOption(new Option('--topic <name>', 'about this topic').conflicts('group'))
+    .option('--group <name>', 'about this group')
+    .option('--address <ip>', 'from this address')
+    .option('--credential <text>', 'by this secret, token or key, as events name it')
+    .addOption(new Option('--type <type>', 'of this type').choices(AUDIT_TYPES))
+    .option('--contains <text>', 'with this text anywhere')
+    .option('--since <when>', 'an age such as 2d, or a time as 2026-12-24T18:00:00Z', startOf)
+    .option('-n, --limit <n>', 'maximum number of the newest events', wholeNumber, 1_000)
+    .option('-f, --follow', 'print events as they come, until Ctrl-C')
+    .addHelpText('after', EXAMPLES)
+    .action((_flags: object, command: Command) => {
+      const flags = command.optsWithGlobals<Flags>()
+      return inSession(command, session => search(session, flags).catch(explainAbsence))
+    })
+}
+
+function startOf(text: string): string {
+  return /^\d+ ?[a-z]+$/i.test(text.trim()) ? new Date(Date.now() - amount(text, 'ms')).toISOString() : text
+}
+
+async function search(session: Session, flags: Flags): Promise<void> {
+  const show = (event: AuditEvent): void =>
+    flags.json ? printJson(JSON.stringify(event)) : printText(lineOf(event))
+  const newest: AuditEvent[] = []
+  let count = 0
+  for await (const event of eventsOf(session, flags))
+    if (flags.follow) show(event)
+    else newest[count++ % Math.max(1, flags.limit)] = event
+
+  // Each node brings its events by itself, so the log has them only roughly in order.
+  for (const event of newest.sort((a, b) => a.time.localeCompare(b.time))) show(event)
+  if (count === 0 && !flags.follow) session.note('NO_RECORDS', 'no event matches')
+  if (count > newest.length)
+    session.note('LIMIT', `these are the newest ${newest.length} of ${count} events; --limit shows more`)
+}
+
+async function* eventsOf(session: Session, flags: Flags): AsyncGenerator<AuditEvent> {
+  const { since, contains, follow } = flags
+  const where = whereOf(flags)
+  const query = {
+    limit: ALL,
+    ...(since && { from: since }),
+    ...(contains && { filter: contains }),
+    ...(where && { where }),
+    ...(follow && { live: true }),
+  }
+  const seen = new Set<string>()
+  for await (const { value } of new RecordStream(session, AUDIT_TOPIC, query).records()) {
+    if (typeof value !== 'string') continue
+    const event = JSON.parse(value) as AuditEvent
+    if (seen.has(event.id)) continue
+    if (seen.add(event.id).size > IDS_MAX) seen.delete(seen.values().next().value!)
+    yield event
+  }
+}
+
+function lineOf(event: AuditEvent): string {
+  const { time, node, principal, address, mechanism, credential } = event
+  const login = [mechanism, credential].filter(Boolean).join(', ')
+  const who =
+    address === undefined
+      ? (principal ?? node)
+      : `${principal ?? 'somebody'} from ${address}${login && ` (${login})`}`
+  return printable(`${time}  ${who}  ${eventText(event)}`)
+}
+
+function explainAbsence(error: unknown): never {
+  if (!(error instanceof RequestFailed && error.code === 'UNKNOWN_TOPIC')) throw error
+  throw new RequestFailed(
+    error.code,
+    'this cluster has no audit log. It needs metadata.version 17 (dmq features), and a mode that is not open (dmq security)',
+  )
+}

@@ -1,0 +1,168 @@
+import { type Command, InvalidArgumentError } from 'commander'
+import { printable } from '../../../shared/base/printable.ts'
+import { timeIn } from '../../../shared/base/time-text.ts'
+import type {
+  GroupList,
+  GroupView,
+  ResetAnswer,
+  ResetBody,
+} from '../../../shared/protocol/rest/group-schemas.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { typedName, withName } from '../arguments.ts'
+import { clusterOptions, inSession } from '../session.ts'
+import { noteSilent } from '../silent-brokers.ts'
+import { sheet, table } from '../table.ts'
+
+const SECOND_MS = 1_000
+
+type ResetOptions = {
+  readonly to?: string | number
+  readonly shift?: number
+  readonly topic?: readonly string[]
+  readonly yes?: boolean
+}
+
+export function group(program: Command): void {
+  const group = program
+    .command('group')
+    .description('consumer groups: members, offsets and lag. For share groups, see dmq queue')
+
+  clusterOptions(group.command('list'))
+    .alias('ls')
+    .description('list consumer groups')
+    .addHelpText('after', '\nExample:\n  dmq group list')
+    .action(async (_options: object, command: Command) => {
+      await inSession(command, async ({ client, print, note }) => {
+        const answer = await client.call(routes.listGroups)
+        noteSilent(note, answer, 'groups')
+        print(answer.groups, () => listText(answer))
+      })
+    })
+
+  withName(clusterOptions(group.command('describe')), '<group>')
+    .description('show the members of a group, and its consumer lag in each partition')
+    .addHelpText('after', '\nExample:\n  dmq group describe billing')
+    .action(async (_name: string, _options: object, command: Command) => {
+      const groupId = typedName(command)
+      await inSession(command, async ({ client, print }) => {
+        const view = await client.call(routes.describeGroup, { params: { groupId } })
+        print(view, () => groupText(view))
+      })
+    })
+
+  reset(group)
+
+  withName(clusterOptions(group.command('delete')), '<group>')
+    .description('delete a group without members, and its committed offsets')
+    .addHelpText('after', '\nExample:\n  dmq group delete billing')
+    .action(async (_name: string, _options: object, command: Command) => {
+      const groupId = typedName(command)
+      await inSession(command, async ({ client, print }) => {
+        await client.call(routes.deleteGroup, { params: { groupId } })
+        print({ deleted: groupId }, () => `group ${printable(groupId)} is deleted`)
+      })
+    })
+}
+
+function reset(group: Command): void {
+  withName(clusterOptions(group.command('reset-offsets')), '<group>')
+    .option(
+      '--to <place>',
+      'earliest, latest, an offset, or a time as 2026-12-24T18:00:00Z or in epoch milliseconds',
+      placeOf,
+    )
+    .option('--shift <n>', 'shift the offsets by this number of records; -10 goes ten back', shiftOf)
+    .option(
+      '--topic <topic...>',
+      'these topics, or partitions as orders:0,3, if not all that the group has read',
+    )
+    .option('--yes', 'do it')
+    .description('preview new committed offsets for a group without members, and reset them with --yes')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  dmq group reset-offsets billing --to earliest\n  dmq group reset-offsets billing --to 2026-12-24T18:00:00Z --topic orders --yes\n  dmq group reset-offsets billing --shift -10 --yes',
+    )
+    .action(async (_name: string, { to, shift, topic, yes }: ResetOptions, command: Command) => {
+      const groupId = typedName(command)
+      if (to === undefined && shift === undefined)
+        command.error('error: give --to or --shift, to say where the offsets should be')
+
+      const body: ResetBody = {
+        dryRun: yes !== true,
+        ...(to === undefined ? {} : { to }),
+        ...(shift === undefined ? {} : { shift }),
+        ...(topic === undefined ? {} : { topics: [...topic] }),
+      }
+
+      await inSession(command, async ({ client, print }) => {
+        const answer = await client.call(routes.resetGroup, { params: { groupId }, body })
+        const note = yes === true ? '' : '\n\nnothing was changed; the same command with --yes does it'
+        print(answer.offsets, () => `${resetText(answer)}${note}`)
+      })
+    })
+}
+
+function placeOf(given: string): string | number {
+  const text = given.trim()
+  if (/^(earliest|latest)$/i.test(text)) return text.toLowerCase()
+  if (/^\d{1,15}$/.test(text)) return Number(text)
+  const time = timeIn(text)
+  if (time === null)
+    throw new InvalidArgumentError('expected earliest, latest, an offset, or a time as 2026-12-24T18:00:00Z')
+  return new Date(time).toISOString()
+}
+
+function shiftOf(text: string): number {
+  if (/^[+-]?\d{1,15}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('expected a number of records, as 10 or -10')
+}
+
+function listText({ groups }: GroupList): string {
+  if (groups.length === 0) return 'there are no consumer groups'
+  const rows = groups.map(({ groupId, state, members, coordinator }) => [
+    groupId,
+    state,
+    members,
+    coordinator,
+  ])
+  return table(['GROUP', 'STATE', 'MEMBERS', 'COORDINATOR'], rows)
+}
+
+function groupText({ groupId, state, protocol, members, offsets, coordinator, lag }: GroupView): string {
+  const owners = new Map<string, string>(
+    members.flatMap(({ memberId, assignment }) =>
+      assignment.flatMap(({ topic, partitions }) =>
+        partitions.map(each => [`${topic}-${each}`, memberId] as const),
+      ),
+    ),
+  )
+
+  const head = sheet([
+    ['group', groupId],
+    ['state', state],
+    ['members', members.length],
+    ['lag', lag ?? null],
+    ['assignor', protocol || null],
+    ['coordinator', coordinator],
+  ])
+
+  const rows = offsets.map(({ topic, partition, offset, end, lag, lagMs }) => {
+    const name = `${topic}-${partition}`
+    return [
+      name,
+      offset,
+      end,
+      lag,
+      lagMs === null ? null : `${Math.round(lagMs / SECOND_MS)} s`,
+      owners.get(name) ?? null,
+    ]
+  })
+
+  if (rows.length === 0) return `${head}\n\nit has committed nothing`
+  return `${head}\n\n${table(['PARTITION', 'COMMITTED', 'END', 'LAG', 'BEHIND', 'MEMBER'], rows)}`
+}
+
+function resetText({ offsets }: ResetAnswer): string {
+  const rows = offsets.map(({ topic, partition, before, after }) => [`${topic}-${partition}`, before, after])
+  return table(['PARTITION', 'BEFORE', 'AFTER'], rows)
+}

@@ -1,0 +1,131 @@
+// `dmq copy --users-from` and `--with-users`: users, roles and ACLs go into a backup, and out of it.
+
+import { isDeepStrictEqual } from 'node:util'
+import { counted } from '../../../shared/base/counted.ts'
+import { FatalError } from '../../../shared/base/errors.ts'
+import { timeText } from '../../../shared/base/time-text.ts'
+import { HttpClient } from '../../../shared/io/http-client.ts'
+import { nodeClock } from '../../../shared/io/node-clock.ts'
+import type { RestClient } from '../../../shared/protocol/rest/client.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { ACLS_AT_ONCE, REVOCATIONS_AT_ONCE } from '../../../shared/protocol/rest/security-schemas.ts'
+import { USERS_AT_ONCE, type UserBackup } from '../../../shared/protocol/rest/user-backup-schemas.ts'
+import { aclKey, aclText } from '../../../shared/security/acl.ts'
+import { hostFault } from '../../../shared/security/acl-host.ts'
+import { revocationKey } from '../../../shared/security/revocation.ts'
+import type { BackupStore } from '../../copy/folder/backup-store.ts'
+import { readUsers, refuseOtherCluster, writeUsers } from '../../copy/folder/saved-users.ts'
+import { listed } from '../../copy/listed.ts'
+import { Patience, type Timing } from '../../copy/patience.ts'
+import { clusterClient } from '../cluster-client.ts'
+import type { CopyFlags } from '../commands/copy.ts'
+import { credentialsFor } from '../login/credentials.ts'
+import { savedLoginFor } from '../login/login-file.ts'
+import type { Ends } from './copy-ends.ts'
+import { nodesIn } from './copy-line.ts'
+
+/** Copies users when the records are copied. Resolves with a line for the result. */
+export type UserCopy = () => Promise<string>
+
+/** Null: the command line asks for no users. */
+export async function userCopyOf(
+  { from, to }: Ends['stores'],
+  flags: CopyFlags,
+  tell: (note: string) => void,
+): Promise<UserCopy | null> {
+  if (flags.usersFrom !== undefined)
+    return backupOfUsers(flags.usersFrom, to!, flags, { clock: nodeClock, timeoutMs: flags.timeout })
+  return flags.withUsers ? restoreOfUsers(from!, flags.to!, flags, tell) : null
+}
+
+function clientOf(nodes: string, flags: CopyFlags): RestClient {
+  const urls = nodesIn(nodes)!
+  return clusterClient(
+    urls,
+    flags.timeout,
+    new HttpClient(credentialsFor(flags, urls, savedLoginFor(urls)).http),
+  )
+}
+
+const amountOf = ({ users, acls }: UserBackup): string =>
+  `${counted(users.length, 'user')} and ${counted(acls.length, 'ACL')}`
+
+/** Asks the source at once, so that a wrong login shows before hours of copying. */
+async function backupOfUsers(
+  nodes: string,
+  store: BackupStore,
+  flags: CopyFlags,
+  timing: Timing,
+): Promise<UserCopy> {
+  const client = clientOf(nodes, flags)
+  async function checkedUsers(): Promise<UserBackup> {
+    const found = await client.call(routes.backUpUsers)
+    await new Patience(timing).insist(() => refuseOtherCluster(store, found))
+    return found
+  }
+  await checkedUsers()
+  return async () => {
+    const found = await checkedUsers()
+    await new Patience(timing).insist(() => writeUsers(store, { ...found, savedAt: timing.clock.epoch() }))
+    return `saved ${amountOf(found)}`
+  }
+}
+
+/** Reads the backup's users and asks the target at once, so that nothing is restored if they cannot be. */
+async function restoreOfUsers(
+  store: BackupStore,
+  nodes: string,
+  flags: CopyFlags,
+  tell: (note: string) => void,
+): Promise<UserCopy> {
+  const saved = await readUsers(store)
+  if (saved === null)
+    throw new FatalError(
+      `${store.locate('')} has no users: it was made without --users-from. Leave out --with-users`,
+    )
+  const client = clientOf(nodes, flags)
+  const before = await client.call(routes.backUpUsers)
+  if (saved.isEnforced && !before.isEnforced)
+    tell(
+      'the source required logins and enforced its ACLs, and the target does not. dmq security shows its mode',
+    )
+  // The administrator of the new cluster may have a name that the old one had shut out.
+  const own = new Set(before.users.map(({ name }) => name))
+  const revocations = saved.revocations.filter(({ type, id }) => type === 'certificate' || !own.has(id))
+  // Earlier releases stored rules for hosts that no client can match. They did nothing, and the target refuses them.
+  const acls = saved.acls.filter(({ host }) => hostFault(host) === null)
+  const unmatchable = saved.acls.filter(({ host }) => hostFault(host) !== null)
+  if (unmatchable.length > 0)
+    tell(
+      `these ACLs are left out, because no client can match their host: ${listed(unmatchable.map(aclText))}`,
+    )
+
+  return async () => {
+    // Users come last, so that none can log in before all that shuts it out is there.
+    for (const add of chunksOf(revocations, REVOCATIONS_AT_ONCE))
+      await client.call(routes.changeRevocations, { body: { add } })
+    for (const some of chunksOf(acls, ACLS_AT_ONCE.rules))
+      await client.call(routes.addAcls, { body: { acls: some } })
+    for (const some of chunksOf(saved.users, USERS_AT_ONCE))
+      await client.call(routes.restoreUsers, { body: { users: some } })
+
+    const now = await client.call(routes.backUpUsers)
+    const users = new Map(now.users.map(user => [user.name, user]))
+    const there = new Set([...now.acls.map(aclKey), ...now.revocations.map(revocationKey)])
+    const wanted = [...acls.map(aclKey), ...revocations.map(revocationKey)]
+    if (saved.users.some(({ name }) => !users.has(name)) || wanted.some(key => !there.has(key)))
+      throw new FatalError(
+        'users, ACLs or revocations were removed at the target during the restore. Run this again',
+      )
+    const kept = saved.users
+      .filter(user => !isDeepStrictEqual(user, users.get(user.name)))
+      .map(({ name }) => name)
+    if (kept.length > 0)
+      tell(`the target had these users already, and they keep their secrets and roles: ${listed(kept)}`)
+    return `restored ${amountOf({ ...saved, acls, users: saved.users.filter(({ name }) => !kept.includes(name)) })}, as of ${timeText(saved.savedAt)}`
+  }
+}
+
+function* chunksOf<T>(all: readonly T[], size: number): Generator<readonly T[]> {
+  for (let at = 0; at < all.length; at += size) yield all.slice(at, at + size)
+}

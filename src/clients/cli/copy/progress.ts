@@ -1,0 +1,103 @@
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import { counted } from '../../../shared/base/counted.ts'
+import { durationText } from '../../../shared/base/duration.ts'
+import { FatalError, messageOf } from '../../../shared/base/errors.ts'
+import { sizeText } from '../../../shared/base/size-text.ts'
+import type { Copy } from '../../copy/copy.ts'
+
+const TELL_MS = 1_000
+const ERASE = '\r\u001b[K'
+
+/** `lag`: offsets that are still to be copied. `lagMs`: the age of the newest copied record of a partition that is behind, at most. */
+export function progressOf({ totals, partitions, faults }: Copy) {
+  const behind = partitions.filter(({ lag, fault }) => lag > 0 && fault === null)
+  const lagMs = behind.reduce(
+    (most, { newest }) => Math.max(most, newest === null ? 0 : Date.now() - newest),
+    0,
+  )
+  return { ...totals, lag: behind.reduce((sum, { lag }) => sum + lag, 0), lagMs, stopped: faults.length }
+}
+
+/** Keeps one line on a terminal up to date. Elsewhere it prints a line only when asked to. */
+export class ProgressLine {
+  readonly #timer: NodeJS.Timeout | undefined
+  readonly #copy: Copy
+  #logged = ''
+
+  constructor(copy: Copy) {
+    this.#copy = copy
+    if (!process.stderr.isTTY) return
+    let before = progressOf(copy)
+    this.#timer = setInterval(() => {
+      const now = progressOf(copy)
+      const records = now.records - before.records
+      const left =
+        records > 0 && now.lag > 0
+          ? `, about ${durationText(TELL_MS * Math.ceil(now.lag / records))} left`
+          : ''
+      process.stderr.write(
+        `${ERASE}${sizeText(now.bytes)}, ${sizeText(now.bytes - before.bytes)}/s, ${counted(now.lag, 'record')} behind${left}`,
+      )
+      before = now
+    }, TELL_MS).unref()
+  }
+
+  /** Without a terminal, prints the progress if it has changed. */
+  log(): void {
+    if (this.#timer !== undefined) return
+    const { records, bytes, lag } = progressOf(this.#copy)
+    const line = `dmq: ${counted(records, 'record')} (${sizeText(bytes)}) so far, ${counted(lag, 'record')} behind\n`
+    if (line !== this.#logged) process.stderr.write(line)
+    this.#logged = line
+  }
+
+  /** Makes space for another line. */
+  hide(): void {
+    if (this.#timer !== undefined) process.stderr.write(ERASE)
+  }
+
+  end(): void {
+    this.hide()
+    clearInterval(this.#timer)
+  }
+}
+
+/** Serves `/metrics` for Prometheus. `lookedAt`: when a round last got through, in epoch milliseconds. */
+export async function serveMetrics(
+  copy: Copy,
+  { hostname, port }: URL,
+  lookedAt: () => number,
+): Promise<Server> {
+  const server = createServer(({ url }, response) => {
+    if (url !== '/metrics') return void response.writeHead(404).end()
+    const { records, bytes, lag, lagMs, stopped } = progressOf(copy)
+    const rows = [
+      ['records_total', 'counter', 'Records that this run has copied.', records],
+      ['bytes_total', 'counter', 'Their bytes.', bytes],
+      ['lag_records', 'gauge', 'Offsets that were still to be copied at the last look.', lag],
+      [
+        'lag_seconds',
+        'gauge',
+        'Age of the newest copied record of a partition that is behind, at most.',
+        lagMs / 1_000,
+      ],
+      ['stopped', 'gauge', 'Topics and partitions that are copied no further.', stopped],
+      [
+        'last_round_timestamp_seconds',
+        'gauge',
+        'When a round of copying last got through.',
+        lookedAt() / 1_000,
+      ],
+    ] as const
+    const text = rows.map(
+      ([name, type, help, value]) =>
+        `# HELP dmq_copy_${name} ${help}\n# TYPE dmq_copy_${name} ${type}\ndmq_copy_${name} ${value}\n`,
+    )
+    response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(text.join(''))
+  })
+  await once(server.listen(Number(port), hostname.replace(/^\[|\]$/g, '')), 'listening').catch(error => {
+    throw new FatalError(`--metrics: ${messageOf(error)}`)
+  })
+  return server
+}

@@ -1,0 +1,152 @@
+import { counted } from '../../../shared/base/counted.ts'
+import { durationText } from '../../../shared/base/duration.ts'
+import { shellWord } from '../../../shared/base/shell-word.ts'
+import { timeText } from '../../../shared/base/time-text.ts'
+import type {
+  JobView,
+  LetterView,
+  QueueRow,
+  QueueView,
+  Redriven,
+} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import { sheet, table } from '../table.ts'
+
+const CELL_LENGTH = 60
+
+export function contentText(content: Content): string | null {
+  return content === null || typeof content === 'string' ? content : `base64:${content.base64}`
+}
+
+/** Returns the beginning of a content, for a column. */
+export function cell(content: Content | undefined, length = CELL_LENGTH): string | null {
+  const text = contentText(content ?? null)
+  return text === null || text.length <= length ? text : `${text.slice(0, length - 1).toWellFormed()}…`
+}
+
+function age(ms: number): string | null {
+  return ms === 0 ? null : `${Math.round(ms / 1_000)} s`
+}
+
+/** In BullMQ, a waiting job is ready to run. */
+export const STATES_MEAN =
+  'AVAILABLE jobs are ready to run. WAITING jobs are in a retry delay, or behind an earlier job with their key. SCHEDULED jobs are delayed.'
+
+export function queuesText(queues: readonly QueueRow[]): string {
+  if (queues.length === 0) return 'there are no queues'
+  return table(
+    ['QUEUE', 'STATE', 'AVAILABLE', 'RUNNING', 'WAITING', 'SCHEDULED', 'DEAD', 'OLDEST'],
+    queues.map(queue => [
+      queue.name,
+      stateOf(queue),
+      queue.available,
+      queue.running,
+      queue.waiting + queue.blocked,
+      queue.schedule?.count ?? null,
+      queue.dead === null ? null : queue.dead + queue.dying,
+      age(queue.oldestAvailableMs),
+    ]),
+  )
+}
+
+function stateOf({ isPaused, isComplete }: QueueRow): string {
+  return isPaused ? 'paused' : isComplete ? 'active' : 'partly unknown'
+}
+
+export function queueText(queue: QueueView): string {
+  const { schedule, letterTopic, workers, partitions } = queue
+  const next = schedule?.nextDueAt == null ? '' : `, the next at ${timeText(schedule.nextDueAt)}`
+  const head = sheet([
+    ['queue', queue.name],
+    ['state', stateOf(queue)],
+    ['unfinished', queue.lag],
+    ['scheduled', schedule && `${schedule.count ?? '?'} in ${schedule.topic}${next}`],
+    ['dead', letterTopic && `${queue.dead ?? '?'} in ${letterTopic}`],
+    ...(queue.deleted === 0
+      ? []
+      : [['lost', `${counted(queue.deleted, 'job')} deleted unfinished`] as const]),
+    ...settingsOf(queue),
+    ['coordinator', queue.coordinator],
+  ])
+  const jobs = table(
+    ['PARTITION', 'START', 'END', 'AVAILABLE', 'RUNNING', 'WAITING', 'BLOCKED', 'DYING', 'OLDEST'],
+    partitions.map(one => [
+      `${one.topic}-${one.partition}`,
+      one.start,
+      one.end,
+      one.available,
+      one.running,
+      one.waiting,
+      one.blocked,
+      one.dying,
+      age(one.oldestAvailableMs),
+    ]),
+  )
+  const holders = workers.map(({ name, protocol, running }) => [name, protocol, running])
+  return [
+    head,
+    jobs,
+    ...(holders.length === 0 ? [] : [table(['WORKER', 'PROTOCOL', 'RUNNING'], holders)]),
+  ].join('\n\n')
+}
+
+function settingsOf({ settings }: QueueView): [string, string | number][] {
+  if (settings === null) return []
+  const { attempts, lockMs, backoff, backoffMs, backoffMaxMs, order } = settings
+  const span = (ms: number): string => (ms < 2_000 ? `${ms} ms` : durationText(ms))
+  const waits: Record<string, string> = {
+    fixed: `fixed, ${span(backoffMs)}`,
+    exponential: `exponential, from ${span(backoffMs)} up to ${span(backoffMaxMs)}`,
+  }
+  return [
+    ['attempts', attempts],
+    ['lock', span(lockMs)],
+    ['backoff', waits[backoff] ?? backoff],
+    ['order', order === 'key' ? 'by key' : order],
+  ]
+}
+
+export function jobsText(jobs: readonly JobView[]): string {
+  return table(
+    ['PARTITION', 'OFFSET', 'STATE', 'ATTEMPTS', 'WORKER', 'UNTIL', 'KEY', 'VALUE', 'LAST FAILURE'],
+    jobs.map(job => [
+      `${job.topic}-${job.partition}`,
+      job.offset,
+      job.state,
+      job.deliveryCount,
+      job.worker,
+      job.until === null ? null : timeText(job.until),
+      cell(job.record?.key, 30),
+      cell(job.record?.value),
+      cell(job.failure, 200),
+    ]),
+  )
+}
+
+export function lettersText(letters: readonly LetterView[]): string {
+  return table(
+    ['PARTITION', 'OFFSET', 'DIED', 'ATTEMPTS', 'KEY', 'VALUE', 'REASON'],
+    letters.map(({ job, diedAt, deliveryCount, record, reason }) => [
+      `${job.topic}-${job.partition}`,
+      job.offset,
+      timeText(diedAt),
+      deliveryCount,
+      cell(record.key, 30),
+      cell(record.value),
+      cell(reason, 200),
+    ]),
+  )
+}
+
+export function redrivenText(queue: string, { reopened, appended, deleted, unusable }: Redriven): string {
+  const stay = (count: number): string => `${counted(count, 'job')} ${count === 1 ? 'stays' : 'stay'} dead`
+  return [
+    `${counted(reopened + appended, 'job')} redriven${appended === 0 ? '' : `, ${appended} of them as new records`}`,
+    deleted > 0 &&
+      `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
+    unusable > 0 &&
+      `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --dead`,
+  ]
+    .filter(Boolean)
+    .join('\n')
+}

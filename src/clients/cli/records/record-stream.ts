@@ -1,0 +1,128 @@
+import { counted } from '../../../shared/base/counted.ts'
+import { ERRORS, messageOf } from '../../../shared/base/errors.ts'
+import { HttpClient } from '../../../shared/io/http-client.ts'
+import { lineIn } from '../../../shared/protocol/rest/lines.ts'
+import type { RecordLine } from '../../../shared/protocol/rest/record-schemas.ts'
+import type { RestRequest } from '../../../shared/protocol/rest/request.ts'
+import { requestOf, targetOf } from '../../../shared/protocol/rest/request.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { Session } from '../session.ts'
+import { textLines } from '../text-lines.ts'
+import { StorageNodes } from './storage-nodes.ts'
+
+/** The node counts as gone after this long without a line. While it finds no record, it sends lines about its progress more often than that. */
+const IDLE_MS = 60_000
+const RETRY_MS = 100
+
+export type RecordQuery = {
+  readonly from?: string
+  readonly partition?: number
+  readonly limit: number
+  readonly decode?: boolean
+  readonly filter?: string
+  readonly where?: string
+  readonly live?: boolean
+}
+
+/** Reads records at one storage node. If that one is lost or refuses, the next one goes on from the same place. */
+export class RecordStream {
+  readonly #session: Session
+  readonly #nodes: StorageNodes
+  readonly #topic: string
+  readonly #query: RecordQuery
+  readonly #http: HttpClient
+  /** The offset from which reading goes on, by partition. Empty: no node has said yet where it begins. */
+  readonly #next = new Map<number, number>()
+  #topicId: string | undefined
+  #found = 0
+  #heardAt = performance.now()
+
+  constructor(session: Session, topic: string, query: RecordQuery) {
+    this.#session = session
+    this.#http = new HttpClient(session.credentials.http)
+    this.#nodes = new StorageNodes(session)
+    this.#topic = topic
+    this.#query = query
+  }
+
+  async *records(): AsyncGenerator<RecordLine> {
+    try {
+      for (;;) {
+        const failed = yield* this.#recordsAtNextNode()
+        if (failed === null) return
+        const isLate = performance.now() - this.#heardAt > this.#session.timeoutMs
+        if (isLate || isFinal(failed.code)) throw failed
+        await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+      }
+    } finally {
+      this.#http.close()
+    }
+  }
+
+  /** Returns null when all is read, else why the node could not go on. */
+  async *#recordsAtNextNode(): AsyncGenerator<RecordLine, RequestFailed | null> {
+    if (this.#found >= this.#query.limit) return null
+
+    try {
+      const url = `${await this.#nodes.next()}${targetOf(this.#request)}`
+      for await (const text of textLines(this.#http.stream({ url, idleMs: IDLE_MS }))) {
+        const line = lineIn(routes.readRecords, text)
+        if ('error' in line) return new RequestFailed(line.error.code, line.error.message)
+
+        if ('topicId' in line && !this.#isSameTopic(line.topicId))
+          return new RequestFailed('UNKNOWN_TOPIC_ID', `topic ${this.#topic} was deleted while it was read`)
+
+        this.#heardAt = performance.now()
+        if ('offset' in line) yield this.#passed(line)
+        else if (line.state === 'reading') this.#goOnFrom(line.next)
+        else {
+          if (line.unstable !== undefined) this.#noteUnstable(line.unstable)
+          return null
+        }
+      }
+      return new RequestFailed('UNREACHABLE', `${url} ended in the middle`)
+    } catch (error) {
+      return new RequestFailed((error as { code?: string }).code ?? 'UNREACHABLE', messageOf(error))
+    }
+  }
+
+  #isSameTopic(topicId: string | undefined): boolean {
+    this.#topicId ??= topicId
+    return topicId === this.#topicId
+  }
+
+  #noteUnstable(count: number): void {
+    this.#session.note(
+      'TRANSACTION_OPEN',
+      `this leaves out up to ${counted(count, 'record')} in or behind an open transaction; dmq transaction list shows it`,
+    )
+  }
+
+  #passed(record: RecordLine): RecordLine {
+    this.#found += 1
+    this.#next.set(record.partition, record.offset + 1)
+    return record
+  }
+
+  #goOnFrom(next = ''): void {
+    for (const [partition, offset] of next.matchAll(/(\d+):(\d+)/g).map(([, ...pair]) => pair.map(Number)))
+      this.#next.set(partition!, offset!)
+  }
+
+  get #request(): RestRequest {
+    const places = Array.from(this.#next, ([partition, offset]) => `${partition}:${offset}`)
+    const from = places.length === 0 ? this.#query.from : places.join(',')
+    const query = { ...this.#query, from, limit: this.#query.limit - this.#found }
+    return requestOf(routes.readRecords, { params: { topic: this.#topic }, query })
+  }
+}
+
+/**
+ * Returns whether another node would give the same error. A topic that was deleted is gone, though another one may have its name. Every node
+ * asks the same leader for records, and has waited for it already.
+ */
+function isFinal(code: string): boolean {
+  const known = code in ERRORS ? ERRORS[code as keyof typeof ERRORS] : null
+  return known?.retriable === false || ['UNKNOWN_TOPIC_ID', 'RECORDS_UNREADABLE'].includes(code)
+}

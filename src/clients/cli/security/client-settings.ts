@@ -1,0 +1,66 @@
+import { hostPort } from '../../../shared/base/node-address.ts'
+import type { SecurityView } from '../../../shared/protocol/rest/security-schemas.ts'
+
+export type ClientLogin = {
+  readonly brokers: readonly string[]
+  readonly protocol: string
+  readonly caFile: string | null
+  readonly user: string
+  readonly secret: string
+}
+
+const MECHANISM = 'SCRAM-SHA-512'
+
+/** Returns the addresses of the listener at which clients log in best; null: no listener has SASL. */
+export function loginListener({ nodes }: SecurityView): Pick<ClientLogin, 'brokers' | 'protocol'> | null {
+  const all = nodes.flatMap(({ listeners }) => listeners)
+  const best =
+    all.find(({ protocol }) => protocol === 'SASL_SSL') ??
+    all.find(({ protocol }) => protocol === 'SASL_PLAINTEXT')
+  if (best === undefined) return null
+  return {
+    protocol: best.protocol,
+    brokers: all.filter(({ name }) => name === best.name).map(({ host, port }) => hostPort(host, port)),
+  }
+}
+
+/** Returns what is to be pasted into the three most used clients. */
+export function clientSettings({
+  brokers,
+  protocol,
+  caFile,
+  user,
+  secret,
+}: ClientLogin): Record<'kafkajs' | 'librdkafka' | 'java', string> {
+  const hasTls = protocol === 'SASL_SSL'
+  const ca = hasTls ? caFile : null
+  const text = JSON.stringify
+  const ssl = ca === null ? `${hasTls}` : `{ ca: [fs.readFileSync(${text(ca)}, 'utf8')] }`
+  const common = [
+    `bootstrap.servers=${brokers.join()}`,
+    `security.protocol=${protocol}`,
+    `sasl.mechanism=${MECHANISM}`,
+  ]
+  const property = (value: string): string =>
+    value
+      .replaceAll('\\', '\\\\')
+      .replace(/[^ -~]/g, one => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const jaas = `org.apache.kafka.common.security.scram.ScramLoginModule required username=${text(user)} password="${secret}";`
+  return {
+    kafkajs: [
+      `new Kafka({ brokers: ${text(brokers)}, ssl: ${ssl},`,
+      `  sasl: { mechanism: '${MECHANISM.toLowerCase()}', username: ${text(user)}, password: '${secret}' } })`,
+    ].join('\n'),
+    librdkafka: [
+      ...common,
+      `sasl.username=${user}`,
+      `sasl.password=${secret}`,
+      ...(ca === null ? [] : [`ssl.ca.location=${ca}`]),
+    ].join('\n'),
+    java: [
+      ...common,
+      `sasl.jaas.config=${property(jaas)}`,
+      ...(ca === null ? [] : ['ssl.truststore.type=PEM', `ssl.truststore.location=${property(ca)}`]),
+    ].join('\n'),
+  }
+}

@@ -1,0 +1,191 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { printable } from '../../../../shared/base/printable.ts'
+import { requestOf } from '../../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import type { UserList, UserView } from '../../../../shared/protocol/rest/security-schemas.ts'
+import { applicationAcls } from '../../../../shared/security/application-acls.ts'
+import { ofUser, write } from '../../api/client.ts'
+import { useRead } from '../../api/use-read.ts'
+import { Copy, Empty, Problem, Time } from '../../parts/basics.tsx'
+import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
+import { Choice, Field, useFields } from '../../parts/fields.tsx'
+import { type Column, PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
+import { href, useQuery } from '../../state/route.ts'
+import { dmq } from '../../text/commands.ts'
+
+type User = UserList['users'][number]
+type WithRoles = { readonly roles: readonly string[] }
+
+export function Users({ roles, mayChange }: WithRoles & { readonly mayChange: boolean }): VNode {
+  const { data, error } = useRead(requestOf(routes.listUsers), 'version')
+  const { contains = '' } = useQuery()
+  const skip = useSkip()
+  const users = data?.users.filter(({ name }) => name.toLowerCase().includes(contains.toLowerCase())) ?? []
+  const columns: Column<User>[] = [
+    {
+      title: 'User',
+      is: 'long',
+      cell: ({ name }) => (
+        <a data-row href={href(['access'], { tab: 'acls', contains: `User:${name}` })}>
+          {printable(name)}
+        </a>
+      ),
+    },
+    { title: 'Roles', is: 'key', cell: user => user.roles.join(', ') },
+    {
+      title: 'Logs in by',
+      is: 'wide',
+      cell: ({ mechanisms }) => mechanisms.join(', ') || 'certificate or issuer',
+    },
+    { title: 'Created', is: 'number wide', cell: ({ createdAt }) => <Time at={createdAt} ago /> },
+  ]
+  if (mayChange)
+    columns.push({ title: 'Actions', is: 'number', cell: user => <UserActions user={user} roles={roles} /> })
+  return (
+    <>
+      <Problem error={error} />
+      {data !== null && users.length === 0 && (
+        <Empty>
+          {contains === ''
+            ? 'There is no user yet. Create an administrator first.'
+            : 'No user has this in its name.'}
+        </Empty>
+      )}
+      {users.length > 0 && (
+        <Table
+          label="Users"
+          columns={columns}
+          rows={users.slice(skip, skip + PAGE_ROWS)}
+          keyOf={({ name }) => name}
+        />
+      )}
+      <Pager total={users.length} />
+    </>
+  )
+}
+
+function UserActions({ user, roles }: WithRoles & { readonly user: User }): VNode {
+  const { name } = user
+  return (
+    <div class="tools end">
+      <Opener label="Roles" name={`of ${name}`}>
+        {close => <ChangeRole {...{ user, roles, close }} />}
+      </Opener>
+      <Opener label="New secret" name={`for ${name}`}>
+        {close => <NewSecret name={name} close={close} />}
+      </Opener>
+      <Opener label="Delete" name={name}>
+        {close => (
+          <Dialog title={`Delete user ${name}`} close={close}>
+            <ActionForm
+              verb="Delete"
+              command={dmq('user delete', [name])}
+              confirm={name}
+              run={() => write(routes.deleteUser, ofUser(name)).then(close)}
+            >
+              <p>Its ACLs go with it, and its connections end.</p>
+            </ActionForm>
+          </Dialog>
+        )}
+      </Opener>
+    </div>
+  )
+}
+
+function ChangeRole({ user, roles, close }: Closable & WithRoles & { readonly user: User }): VNode {
+  const [{ role }, bind] = useFields({ role: 'viewer' })
+  const has = user.roles.includes(role)
+  const run = () =>
+    write(routes.changeUser, {
+      ...ofUser(user.name),
+      body: has ? { removeRoles: [role] } : { addRoles: [role] },
+    }).then(close)
+  return (
+    <Dialog title={`Roles of ${user.name}`} close={close}>
+      <ActionForm
+        verb={has ? 'Revoke' : 'Grant'}
+        command={dmq(has ? 'role revoke' : 'role grant', [role, user.name])}
+        run={run}
+      >
+        <p>It has {user.roles.join(', ') || 'no role'}.</p>
+        <Choice label="Role" choices={roles} {...bind('role')} />
+      </ActionForm>
+    </Dialog>
+  )
+}
+
+function NewSecret({ name, close }: Closable & { readonly name: string }): VNode {
+  const [made, setMade] = useState<UserView | null>(null)
+  const run = async () => setMade(await write(routes.changeUser, { ...ofUser(name), body: { secret: true } }))
+  return (
+    <Dialog title={`A new secret for ${name}`} close={close}>
+      {made !== null ? (
+        <Secret user={made} />
+      ) : (
+        <ActionForm verb="Make a secret" command={dmq('user password', [name])} confirm={name} run={run}>
+          <p>
+            The old one is invalid from then on, and the connections of this user end. To change your own, use
+            the command.
+          </p>
+        </ActionForm>
+      )}
+    </Dialog>
+  )
+}
+
+export function CreateUser({ roles, close }: Closable & WithRoles): VNode {
+  const [fields, bind] = useFields({ name: '', role: '', produce: '', consume: '' })
+  const [made, setMade] = useState<UserView | null>(null)
+  const name = fields.name.trim()
+  const [produce = [], consume = []] = [fields.produce, fields.consume].map(text =>
+    text.split(/[\s,]+/).filter(Boolean),
+  )
+  const user = {
+    name,
+    roles: fields.role === '' ? [] : [fields.role],
+    acls: applicationAcls(`User:${name}`, { produce, consume }),
+  }
+  const command = dmq('user create', [name], {
+    '--role': fields.role,
+    '--produce': produce,
+    '--consume': consume,
+  })
+  return (
+    <Dialog title="Create a user" close={close}>
+      {made !== null ? (
+        <Secret user={made} />
+      ) : (
+        <ActionForm
+          verb="Create"
+          command={command}
+          isReady={name !== ''}
+          run={async () => setMade(await write(routes.createUser, { body: user }))}
+        >
+          <div class="row">
+            <Field label="Name" {...bind('name')} />
+            <Choice
+              label="Role"
+              choices={{ '': 'none', ...Object.fromEntries(roles.map(role => [role, role])) }}
+              {...bind('role')}
+            />
+          </div>
+          <Field label="Writes the topics" hint="bills.*" {...bind('produce')} />
+          <Field label="Reads the topics" hint="orders, payments" {...bind('consume')} />
+        </ActionForm>
+      )}
+    </Dialog>
+  )
+}
+
+function Secret({ user: { name, secret = '' } }: { readonly user: UserView }): VNode {
+  return (
+    <>
+      <p role="status">This is the secret of {printable(name)}. It is shown only now.</p>
+      <div class="command">
+        <code>{secret}</code>
+        <Copy text={secret} label="Copy secret" />
+      </div>
+    </>
+  )
+}

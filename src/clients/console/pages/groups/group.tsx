@@ -1,0 +1,155 @@
+import type { VNode } from 'preact'
+import { printable } from '../../../../shared/base/printable.ts'
+import type { GroupView } from '../../../../shared/protocol/rest/group-schemas.ts'
+import { requestOf } from '../../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import { ofGroup, write } from '../../api/client.ts'
+import { useRead, useRights } from '../../api/use-read.ts'
+import { Facts, Problem, Time, Title } from '../../parts/basics.tsx'
+import { Charts } from '../../parts/charts.tsx'
+import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
+import { Explanation } from '../../parts/findings.tsx'
+import { PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
+import { go, href } from '../../state/route.ts'
+import { dmq } from '../../text/commands.ts'
+import { count, span } from '../../text/numbers.ts'
+import { GroupMark } from './groups.tsx'
+import { ResetOffsets } from './reset-offsets.tsx'
+
+type Offset = GroupView['offsets'][number]
+
+export function GroupPage({ group }: { readonly group: string }): VNode {
+  const { data, error } = useRead(requestOf(routes.describeGroup, ofGroup(group)))
+  const rights = useRights({ group })?.group ?? []
+  return (
+    <>
+      <Title name={group} above={<a href="#/groups">Groups</a>}>
+        {data && data.offsets.length > 0 && rights.includes('READ') && (
+          <Opener label="Reset offsets">{close => <ResetOffsets group={data} close={close} />}</Opener>
+        )}
+        {data && rights.includes('DELETE') && (
+          <Opener label="Delete group">
+            {close => (
+              <Dialog title={`Delete ${group}`} close={close}>
+                <ActionForm
+                  verb="Delete"
+                  command={dmq('group delete', [group])}
+                  confirm={group}
+                  run={() => write(routes.deleteGroup, ofGroup(group)).then(() => go('#/groups'))}
+                >
+                  <p>This deletes the committed offsets of the group.</p>
+                </ActionForm>
+              </Dialog>
+            )}
+          </Opener>
+        )}
+      </Title>
+      {error?.details?.isQueue === true ? (
+        <p class="notice">
+          This is a share group. <a href={href(['queues', group])}>Open it as a queue</a>
+        </p>
+      ) : (
+        <Problem error={error} />
+      )}
+      {data && <Group group={data} />}
+    </>
+  )
+}
+
+function Group({ group }: { readonly group: GroupView }): VNode {
+  const { groupId, state, members, offsets, coordinator, lag, lagMs = null } = group
+  const skip = useSkip()
+  const committed = new Set(offsets.map(({ topic, partition }) => `${topic}-${partition}`))
+  const uncommitted = members
+    .flatMap(({ assignment }) => assignment)
+    .flatMap(({ topic, partitions }) => partitions.map(id => `${topic}-${id}`))
+    .filter(name => !committed.has(name))
+  const readerOf = ({ topic, partition }: Offset): string =>
+    printable(
+      members.find(({ assignment }) =>
+        assignment.some(one => one.topic === topic && one.partitions.includes(partition)),
+      )?.clientId ?? 'nobody',
+    )
+  return (
+    <>
+      <div class="summary">
+        <Facts
+          of={{
+            State: <GroupMark state={state} members={members.length} lagMs={lagMs} />,
+            Lag: count(lag),
+            Behind: span(lagMs),
+            Members: count(members.length),
+            Coordinator: `broker ${coordinator}`,
+          }}
+        />
+        {groupId !== '' && <Charts of={{ group: groupId }} titles={{ lag: 'Lag', lagMs: 'Behind' }} />}
+      </div>
+      <Explanation request={requestOf(routes.explainGroup, ofGroup(groupId))} />
+      <h2>Offsets</h2>
+      {offsets.length === 0 ? (
+        <p class="notice">
+          It has committed nothing, so its lag is not known. Its consumers may wait for new records only, be
+          stuck on their first, or never commit.
+        </p>
+      ) : (
+        <Table
+          label="Offsets"
+          rows={offsets.slice(skip, skip + PAGE_ROWS)}
+          keyOf={({ topic, partition }) => `${topic}-${partition}`}
+          columns={[
+            {
+              title: 'Partition',
+              is: 'long',
+              cell: ({ topic, partition, offset }) => (
+                <a
+                  data-row
+                  href={href(['topics', topic], { partition, from: offset })}
+                >{`${topic}-${partition}`}</a>
+              ),
+            },
+            { title: 'Read by', is: 'key wide', cell: readerOf },
+            { title: 'Committed', is: 'number wide', cell: ({ offset }) => count(offset) },
+            { title: 'End', is: 'number wide', cell: ({ end }) => count(end) },
+            { title: 'Lag', is: 'number', cell: one => count(one.lag) },
+            { title: 'Behind', is: 'number', cell: one => span(one.lagMs) },
+            {
+              title: 'Last commit',
+              is: 'number wide',
+              cell: ({ committedAt }) => <Time at={committedAt} ago />,
+            },
+          ]}
+        />
+      )}
+      <Pager total={offsets.length} />
+      {offsets.length > 0 && uncommitted.length > 0 && (
+        <p class="faint">
+          Nothing is committed for {printable(uncommitted.slice(0, 20).join(', '))}
+          {uncommitted.length > 20 ? ' and more' : ''}. The lag leaves that out.
+        </p>
+      )}
+      {members.length > 0 && (
+        <>
+          <h2>Members</h2>
+          <Table
+            label="Members"
+            rows={members}
+            keyOf={({ memberId }) => memberId}
+            columns={[
+              { title: 'Client', is: 'key', cell: ({ clientId }) => printable(clientId) },
+              { title: 'Host', cell: ({ host }) => host },
+              {
+                title: 'Reads',
+                is: 'long',
+                cell: ({ assignment }) =>
+                  printable(
+                    assignment.map(({ topic, partitions }) => `${topic} ${partitions.join(', ')}`).join('; '),
+                  ) || 'nothing',
+              },
+              { title: 'Member id', is: 'key wide', cell: ({ memberId }) => printable(memberId) },
+            ]}
+          />
+        </>
+      )}
+    </>
+  )
+}

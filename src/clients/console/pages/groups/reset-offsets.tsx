@@ -1,0 +1,136 @@
+import type { VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { printable } from '../../../../shared/base/printable.ts'
+import type { GroupView, ResetAnswer, ResetBody } from '../../../../shared/protocol/rest/group-schemas.ts'
+import { requestOf } from '../../../../shared/protocol/rest/request.ts'
+import type { RequestFailed } from '../../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import { apiErrorOf, asTyped, ofGroup, send } from '../../api/client.ts'
+import { now } from '../../api/feed.ts'
+import { Problem } from '../../parts/basics.tsx'
+import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
+import { Choice, Field, numberIn, TimeField, useFields } from '../../parts/fields.tsx'
+import { Table } from '../../parts/table.tsx'
+import { dmq } from '../../text/commands.ts'
+import { count, some } from '../../text/numbers.ts'
+
+const KINDS = {
+  earliest: 'the oldest record',
+  latest: 'the end',
+  time: 'a time',
+  offset: 'an offset',
+  shift: 'records back or on',
+}
+const ROWS_MAX = 500
+
+type Move = ResetAnswer['offsets'][number]
+type Preview = {
+  readonly asked: string
+  readonly moves: readonly Move[]
+  readonly error: RequestFailed | null
+}
+
+/** Shows the old and the new offsets, and sets exactly those. */
+export function ResetOffsets({
+  group: { groupId, members, offsets },
+  close,
+}: Closable & { readonly group: GroupView }): VNode {
+  const [fields, bind] = useFields({
+    kind: 'earliest',
+    topic: '',
+    time: `${new Date(now.value - 600_000).toISOString().slice(0, 19)}Z`,
+    offset: '0',
+    shift: '-10',
+  })
+  const { kind, topic, time, offset, shift } = fields
+  const place =
+    kind === 'shift'
+      ? { shift: numberIn(shift) }
+      : { to: kind === 'time' ? time : kind === 'offset' ? numberIn(offset) : kind }
+  const isMistyped = (kind === 'shift' || kind === 'offset') && typeof numberIn(fields[kind]) === 'string'
+  const dryRun = asTyped<ResetBody>({ ...place, ...(topic === '' ? {} : { topics: [topic] }), dryRun: true })
+  const asked = JSON.stringify(dryRun)
+  // Groups need no controller, so this goes to no other node.
+  const reset = (body: ResetBody): Promise<ResetAnswer> =>
+    send(requestOf(routes.resetGroup, { ...ofGroup(groupId), body }))
+
+  const [last, setLast] = useState<Preview | null>(null)
+  useEffect(() => {
+    let isCurrent = true
+    void reset(dryRun)
+      .then(answer => ({ moves: answer.offsets, error: null }))
+      .catch(error => ({ moves: [], error: apiErrorOf(error) }))
+      .then(found => isCurrent && setLast({ asked, ...found }))
+    return () => {
+      isCurrent = false
+    }
+  }, [asked, members.length])
+  const moves = last?.asked === asked ? last.moves : []
+
+  const run = () =>
+    reset({
+      offsets: moves.map(({ before: _, after, ...where }) => ({ ...where, offset: after })),
+    }).then(close)
+  const command = dmq('group reset-offsets', [groupId], {
+    '--to': place.to,
+    '--shift': place.shift,
+    '--topic': topic,
+    '--yes': true,
+  })
+  const sum = (sign: number): number =>
+    moves.reduce((all, { before, after }) => all + Math.max(0, sign * (after - (before ?? after))), 0)
+  const topics = {
+    '': 'all that it has read',
+    ...Object.fromEntries(offsets.map(one => [one.topic, one.topic])),
+  }
+  return (
+    <Dialog title={`Reset the offsets of ${groupId}`} close={close} isWide>
+      <ActionForm verb="Reset" command={command} isReady={moves.length > 0 && members.length === 0} run={run}>
+        {members.length > 0 && (
+          <p class="notice">
+            Stop its members first, or they would go on as before:{' '}
+            {printable(
+              members
+                .slice(0, 10)
+                .map(({ clientId, host }) => `${clientId} at ${host}`)
+                .join(', '),
+            )}
+          </p>
+        )}
+        <div class="row">
+          <Choice label="Topics" choices={topics} {...bind('topic')} />
+          <Choice label="Reset to" choices={KINDS} {...bind('kind')} />
+          {kind === 'time' && <TimeField {...bind('time')} />}
+          {kind === 'offset' && <Field label="Offset" kind="number" {...bind('offset')} />}
+          {kind === 'shift' && <Field label="Records; negative: back" {...bind('shift')} />}
+        </div>
+        {isMistyped ? (
+          <p class="problem">A whole number is expected.</p>
+        ) : (
+          <Problem error={last?.error ?? null} />
+        )}
+        {moves.length > 0 && (
+          <>
+            <p>
+              {some(sum(-1), 'offset')} will be read again, and {count(sum(1))} skipped.
+            </p>
+            <Table
+              label="Preview"
+              rows={moves.slice(0, ROWS_MAX)}
+              keyOf={move => `${move.topic}-${move.partition}`}
+              columns={[
+                { title: 'Partition', cell: move => `${move.topic}-${move.partition}` },
+                {
+                  title: 'Old',
+                  is: 'number',
+                  cell: ({ before }) => (before === null ? 'none' : count(before)),
+                },
+                { title: 'New', is: 'number', cell: ({ after }) => <b>{count(after)}</b> },
+              ]}
+            />
+          </>
+        )}
+      </ActionForm>
+    </Dialog>
+  )
+}

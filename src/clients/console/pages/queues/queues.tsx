@@ -1,0 +1,84 @@
+import type { VNode } from 'preact'
+import { printable } from '../../../../shared/base/printable.ts'
+import type { QueueRow } from '../../../../shared/protocol/rest/queue-schemas.ts'
+import { requestOf } from '../../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import { useRead } from '../../api/use-read.ts'
+import { Command, Empty, Mark, Problem, Title } from '../../parts/basics.tsx'
+import { type Column, NameFilter, PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
+import { href, useQuery } from '../../state/route.ts'
+import { count, span } from '../../text/numbers.ts'
+import { Silent } from '../topics/topics.tsx'
+
+/** As `explain` has it. */
+const LATE_MS = 60_000
+
+export function QueueMark({ queue }: { readonly queue: QueueRow }): VNode {
+  const { isPaused, isComplete, oldestAvailableMs, dead, letterFault } = queue
+  if (!isComplete) return <Mark look="UNKNOWN">partly unknown</Mark>
+  if (isPaused) return <Mark look="MOVING">paused</Mark>
+  if (oldestAvailableMs > LATE_MS) return <Mark look="AT_RISK">behind</Mark>
+  if ((dead ?? 0) > 0 || letterFault !== null) return <Mark look="AT_RISK">has dead jobs</Mark>
+  return <Mark look="SERVED">active</Mark>
+}
+
+/** The figures of a queue, as its row and its page show them. */
+export const FIGURES = {
+  Available: ({ available }) => count(available),
+  Running: ({ running }) => count(running),
+  'Retry delay or blocked': ({ waiting, blocked }) => count(waiting + blocked),
+  Scheduled: ({ schedule }) => (schedule === null ? '–' : count(schedule.count)),
+  Dead: ({ dead, dying }) => count(dead === null ? null : dead + dying),
+  Oldest: ({ oldestAvailableMs }) => span(oldestAvailableMs),
+} satisfies Record<string, (queue: QueueRow) => string>
+
+const COLUMNS: readonly Column<QueueRow>[] = [
+  {
+    title: 'Name',
+    is: 'long',
+    cell: ({ name }) => (
+      <a data-row href={href(['queues', name])}>
+        {printable(name)}
+      </a>
+    ),
+  },
+  { title: 'State', cell: queue => <QueueMark queue={queue} /> },
+  ...Object.entries(FIGURES).map(([title, cell]) => ({
+    title,
+    cell,
+    is: title === 'Available' || title === 'Dead' ? 'number' : 'number wide',
+  })),
+]
+
+export function QueuesPage(): VNode {
+  const { contains = '' } = useQuery()
+  const skip = useSkip()
+  const { data, error } = useRead(requestOf(routes.listQueues))
+  const queues = data?.queues.filter(({ name }) => name.includes(contains)) ?? []
+  return (
+    <>
+      <Title name="Queues">
+        <NameFilter label="Filter by name" />
+      </Title>
+      <Problem error={error} />
+      <Silent brokers={data?.silent ?? []} />
+      {data !== null && queues.length === 0 && (
+        <Empty>
+          <p>
+            {contains === '' ? 'There is no queue yet that you may see.' : 'No queue has this in its name.'}
+          </p>
+          {contains === '' && <Command line="dmq queue create emails" />}
+        </Empty>
+      )}
+      {queues.length > 0 && (
+        <Table
+          label="Queues"
+          columns={COLUMNS}
+          rows={queues.slice(skip, skip + PAGE_ROWS)}
+          keyOf={({ name }) => name}
+        />
+      )}
+      <Pager total={queues.length} />
+    </>
+  )
+}

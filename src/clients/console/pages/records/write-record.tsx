@@ -1,0 +1,96 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { shellWord } from '../../../../shared/base/shell-word.ts'
+import type { NewRecordLine, RecordLine } from '../../../../shared/protocol/rest/record-schemas.ts'
+import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
+import { Choice, Field, numberIn, pairsIn, useFields } from '../../parts/fields.tsx'
+import { href } from '../../state/route.ts'
+import { dmq } from '../../text/commands.ts'
+import { type Place, whole, writeOne } from './record-api.ts'
+
+type Written = Place & { readonly topic: string }
+
+export function WriteRecord({ topic, close }: Closable & { readonly topic: string }): VNode {
+  const [fields, bind] = useFields({ key: '', kind: 'text', value: '', headers: '', partition: '' })
+  const [written, setWritten] = useState<Written | null>(null)
+  const headers = pairsIn(fields.headers).map(([name, value]) => ({ name, value }))
+  const record = {
+    key: fields.key === '' ? null : fields.key,
+    value: fields.kind === 'null' ? null : fields.value,
+    ...(headers.length === 0 ? {} : { headers }),
+    ...(fields.partition.trim() === '' ? {} : { partition: numberIn(fields.partition) }),
+  } as NewRecordLine
+  const command = `printf '%s\\n' ${shellWord(JSON.stringify(record))} | ${dmq('produce', [topic], { '--json': true })}`
+  return (
+    <Dialog title={`Write a record to ${topic}`} close={close}>
+      <ActionForm
+        verb="Write"
+        command={command}
+        run={async () => setWritten({ topic, ...(await writeOne(topic, record)) })}
+      >
+        <div class="row">
+          <Field label="Key" hint="none" {...bind('key')} />
+          <Field label="Partition" hint="by the key" kind="number" {...bind('partition')} />
+          <Choice label="Kind" choices={{ text: 'text', null: 'null (tombstone)' }} {...bind('kind')} />
+        </div>
+        {fields.kind === 'text' && <Field label="Value" kind="lines" {...bind('value')} />}
+        <Field label="Headers, one in each line" kind="lines" hint="name=value" {...bind('headers')} />
+        <Receipt written={written} close={close} />
+      </ActionForm>
+    </Dialog>
+  )
+}
+
+/** Writes the same key, value and headers again, with the time of now. */
+export function SendAgain({
+  topic,
+  record,
+  close,
+}: Closable & { readonly topic: string; readonly record: RecordLine }): VNode {
+  const [{ to }, bind] = useFields({ to: topic })
+  const [written, setWritten] = useState<Written | null>(null)
+  const run = async (): Promise<void> => {
+    const { key, value, headers, partition } = await whole(topic, record)
+    const target = encodeURIComponent(to.trim())
+    // The producer may have had a partitioner of its own, and the records of a key must stay in their order.
+    setWritten({
+      topic: target,
+      ...(await writeOne(target, { key, value, headers, ...(target === topic ? { partition } : {}) })),
+    })
+  }
+  const source = dmq('consume', [topic], {
+    '--partition': record.partition,
+    '--from': record.offset,
+    '--limit': 1,
+    '--json': true,
+  })
+  return (
+    <Dialog title="Send this record again" close={close}>
+      <ActionForm
+        verb="Send"
+        command={`${source} | ${dmq('produce', [to.trim()], { '--json': true })}`}
+        isReady={to.trim() !== ''}
+        run={run}
+      >
+        <p>It gets the same key, value and headers. Every group that reads the topic gets it.</p>
+        <Field label="To topic" {...bind('to')} />
+        <Receipt written={written} close={close} />
+      </ActionForm>
+    </Dialog>
+  )
+}
+
+function Receipt({ written, close }: Closable & { readonly written: Written | null }): VNode {
+  return (
+    <p role="status">
+      {written !== null && (
+        <a
+          href={href(['topics', written.topic], { record: `${written.partition}:${written.offset}` })}
+          onClick={close}
+        >
+          Written to {written.topic}-{written.partition} at offset {written.offset}
+        </a>
+      )}
+    </p>
+  )
+}

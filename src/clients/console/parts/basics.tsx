@@ -1,0 +1,162 @@
+import type { ComponentChildren, VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import { printable } from '../../../shared/base/printable.ts'
+import type { State } from '../../../shared/protocol/rest/overview-schemas.ts'
+import type { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import { ROOT } from '../api/client.ts'
+import { now } from '../api/feed.ts'
+import { zone } from '../state/settings.ts'
+import { useStore } from '../state/store.ts'
+import { span } from '../text/numbers.ts'
+import { clockText, dateText } from '../text/times.ts'
+
+export type Parent = { readonly children?: ComponentChildren }
+export type Look = State | 'UNKNOWN'
+
+const WORDS: Readonly<Record<Look, string>> = {
+  SERVED: 'served',
+  MOVING: 'moving',
+  AT_RISK: 'at risk',
+  BROKEN: 'broken',
+  UNKNOWN: 'unknown',
+}
+
+/** A state as a shape, a word and a fill, so that it can be read in grey. */
+export function Mark({ look, children }: Parent & { readonly look: Look }): VNode {
+  return <span class={`mark ${look}`}>{children ?? WORDS[look]}</span>
+}
+
+/** A time of day in the chosen zone; `ago`: its age. */
+export function Time({
+  at,
+  ago,
+  ms,
+}: {
+  readonly at: number | null
+  readonly ago?: boolean
+  readonly ms?: boolean
+}): VNode {
+  const chosen = useStore(zone)
+  if (at === null) return <span class="faint">never</span>
+  return (
+    <time title={`${dateText(at, chosen)} ${chosen}`}>
+      {ago ? <Age of={at} /> : clockText(at, chosen, now.value, ms)}
+    </time>
+  )
+}
+
+function Age({ of }: { readonly of: number }): VNode {
+  const ms = useStore(now) - of
+  return <>{Math.abs(ms) < 1_500 ? 'just now' : ms < 0 ? `in ${span(-ms)}` : `${span(ms)} ago`}</>
+}
+
+/** The head of a page: its name, and what can be done there. */
+export function Title({
+  name,
+  above,
+  children,
+}: Parent & { readonly name: string; readonly above?: VNode }): VNode {
+  useTitle(name)
+  return (
+    <div class="title">
+      <h1>
+        {above && <span class="above">{above} / </span>}
+        {printable(name) || '""'}
+      </h1>
+      <div class="tools">{children}</div>
+    </div>
+  )
+}
+
+export function useTitle(name: string): void {
+  useEffect(() => {
+    document.title = `${printable(name)} · DMQ`
+  }, [name])
+}
+
+export function Facts({ of }: { readonly of: Readonly<Record<string, ComponentChildren>> }): VNode {
+  return (
+    <dl class="facts">
+      {Object.entries(of).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  )
+}
+
+export function Problem({ error }: { readonly error: RequestFailed | null }): VNode | null {
+  if (error === null) return null
+  return (
+    <p class="problem" role="alert">
+      <code>{error.code}</code> {printable(error.message)}
+    </p>
+  )
+}
+
+export function Empty({ children }: Parent): VNode {
+  return <div class="empty">{children}</div>
+}
+
+export function Copy({ text, label = 'Copy' }: { readonly text: string; readonly label?: string }): VNode {
+  const [copied, setCopied] = useState<string | null>(null)
+  const copy = async (): Promise<void> => {
+    if (navigator.clipboard === undefined) copyWithoutHttps(text)
+    else await navigator.clipboard.writeText(text)
+    setCopied(text)
+  }
+  return (
+    <button type="button" onClick={copy}>
+      {copied === text ? 'Copied' : label}
+    </button>
+  )
+}
+
+function copyWithoutHttps(text: string): void {
+  const put = (event: ClipboardEvent): void => {
+    event.clipboardData?.setData('text/plain', text)
+    event.preventDefault()
+  }
+  document.addEventListener('copy', put, { once: true })
+  document.execCommand('copy')
+}
+
+/** The same in a terminal. The line names this cluster, so that it cannot hit another. */
+export function Command({ line }: { readonly line: string }): VNode {
+  const isUsual = ROOT.pathname !== '/' || /^https?:\/\/localhost:909[123]$/.test(ROOT.origin)
+  const whole = isUsual ? line : `(export DMQ_BOOTSTRAP=${ROOT.origin}; ${line})`
+  return (
+    <div class="command">
+      <code>{printable(line)}</code>
+      <Copy text={whole} label="Copy command" />
+    </div>
+  )
+}
+
+export function Tabs({
+  label,
+  tabs,
+}: {
+  readonly label: string
+  readonly tabs: readonly (readonly [text: string, href: string, isHere: boolean])[]
+}): VNode {
+  return (
+    <nav class="tabs" aria-label={label}>
+      {tabs.map(([text, href, isHere]) => (
+        <a key={text} href={href} aria-current={isHere ? 'page' : undefined}>
+          {text}
+        </a>
+      ))}
+    </nav>
+  )
+}
+
+export function NoRight({ to }: { readonly to: string }): VNode {
+  return (
+    <Empty>
+      <p>You lack the permission to {to}. An administrator can grant it.</p>
+    </Empty>
+  )
+}

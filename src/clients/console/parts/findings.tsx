@@ -1,0 +1,75 @@
+import type { VNode } from 'preact'
+import { printable } from '../../../shared/base/printable.ts'
+import type { FindingView } from '../../../shared/protocol/rest/history-schemas.ts'
+import type { RestRequest } from '../../../shared/protocol/rest/request.ts'
+import type * as routes from '../../../shared/protocol/rest/routes.ts'
+import { useRead } from '../api/use-read.ts'
+import { type Parent, Time } from './basics.tsx'
+
+/** What is so, since when, why, and what to do. `children` come before the fact. */
+export function Finding({ finding, children }: Parent & { readonly finding: FindingView }): VNode {
+  const remedy = remedyOf(finding)
+  return (
+    <>
+      <p class="fact">
+        {children} <Fact {...finding} />
+      </p>
+      <Causes of={finding} />
+      {remedy !== undefined && (
+        <p class="remedy">
+          <b>To do</b> {printable(remedy)}
+        </p>
+      )}
+    </>
+  )
+}
+
+function remedyOf({ remedy, because }: FindingView): string | undefined {
+  return remedy ?? because.map(remedyOf).find(Boolean)
+}
+
+function Fact({ what, since, told }: FindingView & { readonly told?: number | undefined }): VNode {
+  return (
+    <>
+      {printable(what)}
+      {since !== undefined && Math.abs(since - (told ?? 0)) >= 1_000 && (
+        <span class="faint">
+          {' '}
+          since <Time at={since} />
+        </span>
+      )}
+    </>
+  )
+}
+
+/** A time that is the same as that of the effect is told once. */
+function Causes({ of: { because, since } }: { readonly of: FindingView }): VNode | null {
+  if (because.length === 0) return null
+  return (
+    <ul class="causes">
+      {because.map(cause => (
+        <li key={cause.what}>
+          <span class="faint">because</span> <Fact {...cause} told={since} />
+          <Causes of={since === undefined ? cause : { since, ...cause }} />
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+type ExplainRoute = typeof routes.explainBroker | typeof routes.explainPartition | typeof routes.explainGroup
+
+/** Shows what `explain` says of something, unless it is healthy. */
+export function Explanation({ request }: { readonly request: RestRequest<ExplainRoute> }): VNode | null {
+  const findings = useRead(request).data?.findings.filter(({ code }) => code !== 'HEALTHY') ?? []
+  if (findings.length === 0) return null
+  return (
+    <ul class="findings">
+      {findings.slice(0, 5).map(finding => (
+        <li key={finding.what}>
+          <Finding finding={finding} />
+        </li>
+      ))}
+    </ul>
+  )
+}

@@ -1,0 +1,35 @@
+import type { Content, RecordLine } from '../../../shared/protocol/rest/record-schemas.ts'
+import { contentToShow } from './content.ts'
+import { dateText } from './times.ts'
+
+/** Lines as `dmq consume --json` prints them. They have every byte, and `dmq produce --json` writes them again. */
+export function jsonLines(records: readonly RecordLine[]): string {
+  return records.map(record => `${JSON.stringify(record)}\n`).join('')
+}
+
+export function csv(records: readonly RecordLine[]): string {
+  const rows = records.map(({ partition, offset, timestamp, key, value, headers, decoded }) => [
+    partition,
+    offset,
+    dateText(timestamp, 'UTC'),
+    cell(contentToShow(key, decoded?.key, 'auto')),
+    cell(contentToShow(value, decoded?.value, 'auto')),
+    cell(headers.length === 0 ? null : JSON.stringify(headers)),
+  ])
+  // Spreadsheets take a file for UTF-8 by its first character.
+  return `\ufeff${[['partition', 'offset', 'time (UTC)', 'key', 'value', 'headers'], ...rows].map(row => `${row.join(',')}\r\n`).join('')}`
+}
+
+/**
+ * A spreadsheet runs a cell that begins with `=`, `+`, `-` or `@`; an apostrophe before that makes it text. In some languages it splits at
+ * semicolons or tabs whatever the quotes say, so a cell may begin there too.
+ */
+function cell(content: Content): string {
+  if (content === null) return ''
+  const text = typeof content === 'string' ? content : `base64:${content.base64}`
+  const safe = text
+    .split(/(?<=[;\t\r\n])/)
+    .map(part => (/^[\s"]*[=+\-@＝＋－＠]/.test(part) ? `'${part}` : part))
+    .join('')
+  return `"${safe.replaceAll('"', '""')}"`
+}

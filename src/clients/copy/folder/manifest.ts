@@ -1,0 +1,108 @@
+import { crc32 } from 'node:zlib'
+import { FatalError } from '../../../shared/base/errors.ts'
+import type { CopiedGroup } from '../../../shared/protocol/rest/copy-schemas.ts'
+import { type Config, type CopiedShareGroup, nameOf, type Place } from '../ends.ts'
+import type { BackupStore } from './backup-store.ts'
+
+export const MANIFEST = 'copy.json'
+/** The same again, so that one bad byte does not cost the whole backup. Earlier releases do not update it. */
+export const SPARE_MANIFEST = 'copy.json.spare'
+const FORMAT = 1
+
+/** Bytes of a file beyond `bytes` do not count. `oldest` and `newest`: times of its records; null: it has none. `madeAt`: when it was begun. */
+export type LogFile = {
+  readonly base: number
+  readonly madeAt: number
+  bytes: number
+  oldest: number | null
+  newest: number | null
+  /** When it was last read back. */
+  checkedAt?: number
+  /** Set until it is mended. Nothing is appended to it meanwhile. */
+  isDamaged?: true
+}
+
+/** `lastAt`: the last batch that has records, by the base of its file and its position. */
+export type SavedPartition = {
+  start: number
+  end: number
+  files: LogFile[]
+  lastAt: readonly [base: number, position: number] | null
+}
+
+export type SavedTopic = {
+  readonly name: string
+  readonly origin: string
+  readonly replicationFactor: number
+  readonly config: Config
+  readonly partitions: SavedPartition[]
+  /** It has all that the source had at this time; null: no run has got that far. */
+  copiedAt: number | null
+  /** Set while it ends where the source stood still at this time. Topics with the same time end at the same moment. */
+  stillAt?: number
+}
+
+/** What a backup has. Only this counts, so the one before stays whole until it is replaced. */
+export type Manifest = {
+  readonly topics: readonly SavedTopic[]
+  readonly groups: readonly CopiedGroup[]
+  readonly settings: readonly string[]
+  /** Left out: there are none. Earlier releases pass over them, and their next backup drops them. */
+  readonly shareGroups?: readonly CopiedShareGroup[]
+}
+
+export function logName(place: Place, base: number): string {
+  return `${nameOf(place)}/${String(base).padStart(20, '0')}.log`
+}
+
+/** Returns the offset behind the last one of a file. */
+export function endOf(file: LogFile, { files, end }: SavedPartition): number {
+  return files[files.indexOf(file) + 1]?.base ?? end
+}
+
+export function manifestBytes(manifest: Manifest): Buffer {
+  return Buffer.from(
+    `${JSON.stringify({ format: FORMAT, checksum: crc32(JSON.stringify(manifest)), ...manifest })}\n`,
+  )
+}
+
+/** `damage`: set if this is the spare, and says why. */
+export type FoundManifest = { readonly manifest: Manifest; readonly damage?: string }
+
+/** Null: the folder has none. Throws {@link FatalError}. */
+export async function readManifest(store: BackupStore): Promise<FoundManifest | null> {
+  const path = store.locate(MANIFEST)
+  const bytes = await store.readFile(MANIFEST)
+  const manifest = bytes && manifestIn(bytes, path)
+  if (manifest !== null) return { manifest }
+
+  const spareBytes = await store.readFile(SPARE_MANIFEST)
+  if (bytes === null && spareBytes === null) return null
+  const damage = bytes === null ? `${path} is missing` : `${path} is damaged, or was edited`
+  const spare = spareBytes && manifestIn(spareBytes, store.locate(SPARE_MANIFEST))
+  if (spare === null) throw new FatalError(`${damage}. Take it from an earlier copy of the folder`)
+  return { manifest: spare, damage: `${damage}; ${SPARE_MANIFEST} stands in for it, and may be older` }
+}
+
+/** Null: the bytes are damaged. Throws {@link FatalError}. */
+export function manifestIn(bytes: Buffer, path: string): Manifest | null {
+  const { format, checksum, ...manifest } = fieldsIn(bytes)
+  if (typeof format === 'number' && format > FORMAT)
+    throw new FatalError(
+      `${path} has format ${format}, and this release reads up to ${FORMAT}. Use a later one. If the file is damaged, delete it: ${SPARE_MANIFEST} stands in for it`,
+    )
+  if (format !== FORMAT || checksum !== crc32(JSON.stringify(manifest))) return null
+  // A name becomes a path.
+  const odd = (manifest as Manifest).topics.find(({ name }) => !/^[\w.-]+$/.test(name))
+  if (odd !== undefined)
+    throw new FatalError(`${path} names the topic ${JSON.stringify(odd.name)}, which no cluster can have`)
+  return manifest as Manifest
+}
+
+export function fieldsIn(bytes: Buffer): Record<string, unknown> {
+  try {
+    return { ...JSON.parse(bytes.toString().trim()) }
+  } catch {
+    return {}
+  }
+}

@@ -1,0 +1,252 @@
+import { inParallel } from '../../shared/base/in-parallel.ts'
+import { sleep } from '../../shared/io/clock.ts'
+import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
+import {
+  type Config,
+  type NewTopic,
+  nameOf,
+  type Place,
+  type Source,
+  type SourceTopic,
+  type Target,
+  type TargetTopic,
+  type TopicFacts,
+} from './ends.ts'
+import { type CopyOptions, matches } from './options.ts'
+import type { Outages, Subject } from './outages.ts'
+import { PartitionCopy } from './partition-copy.ts'
+import { PAUSE_MS } from './patience.ts'
+import { renamedTopicConfig } from './renaming.ts'
+import {
+  checkEnds,
+  configDifferences,
+  configFor,
+  isCompacted,
+  retentionLoss,
+  tombstoneWarning,
+} from './topic-plan.ts'
+
+export type PlannedTopic = {
+  readonly source: SourceTopic
+  readonly facts: TopicFacts
+  /** When the facts were read, in monotonic milliseconds. */
+  readonly factsAt: number
+  readonly topic: NewTopic
+  readonly before: TargetTopic | undefined
+  readonly partitions: readonly PartitionCopy[]
+}
+
+export const TOPICS_AT_ONCE = 4
+/** A topic may be compacted from one day to the next, and `--keep` has to know. */
+const FACTS_MS = 60_000
+const SCHEMAS_ARE_LEFT_OUT = `the source has a schema registry, and its topic is not copied. If these records have schemas, add --topic ${SCHEMAS_TOPIC}`
+
+function absenceOf(place: Place): Subject {
+  return { key: `${place.topic} ${place.partition} is away`, text: `${nameOf(place)} is not copied` }
+}
+
+/** Looks at both ends, and decides which topics are copied, and how. It changes neither end. */
+export class Planner {
+  readonly #source: Source
+  readonly #target: Target
+  readonly #outages: Outages
+  readonly #options: CopyOptions
+  /** By their names at the source. */
+  readonly #planned = new Map<string, PlannedTopic>()
+  readonly #refused = new Map<string, string>()
+  /** Topics that were planned, and that the source no longer shows. */
+  readonly #deleted = new Set<string>()
+  #missing: readonly string[] = []
+  /** Whether the target had topics at the first look. */
+  hadTopics: boolean | null = null
+
+  constructor(source: Source, target: Target, outages: Outages, options: CopyOptions) {
+    this.#source = source
+    this.#target = target
+    this.#outages = outages
+    this.#options = options
+  }
+
+  get topics(): PlannedTopic[] {
+    return [...this.#planned.values()]
+  }
+
+  get faults(): string[] {
+    const deleted = Array.from(this.#deleted, name => `${name}: the source has deleted it. The copy stays`)
+    return [...this.#missing, ...this.#refused.values(), ...deleted]
+  }
+
+  /** `name`: that at the source. */
+  topic(name: string): PlannedTopic | undefined {
+    return this.#planned.get(name)
+  }
+
+  isRefused(name: string): boolean {
+    return this.#refused.has(name)
+  }
+
+  /** Reads the configs at both ends again. They may have changed during a long run. */
+  async nameConfigDifferences(): Promise<void> {
+    const there = await this.#outages.insist(() => this.#target.topics())
+    await inParallel(this.topics, TOPICS_AT_ONCE, async ({ source, topic }) => {
+      const facts = await this.#outages.insist(() => this.#source.facts(source))
+      if (typeof facts !== 'string') this.#configOf(source.name, facts, there.get(topic.name))
+    })
+  }
+
+  async plan(): Promise<void> {
+    const topics = await this.lookAtSource(place => this.#copyOf(place)?.isWhole !== true)
+    const there = await this.#outages.insist(() => this.#target.topics())
+    if (this.hadTopics === null) checkEnds(topics, there, this.#options.renamed, this.#target.isCluster)
+    this.hadTopics ??= there.size > 0
+
+    for (const name of this.#planned.keys()) this.#deleted.add(name)
+    for (const { name } of topics) this.#deleted.delete(name)
+    for (const name of this.#deleted) this.#planned.delete(name)
+    await inParallel(
+      topics.filter(({ name }) => !this.#refused.has(name)),
+      TOPICS_AT_ONCE,
+      topic => this.#planTopic(topic, there),
+    )
+    const shown = new Set(topics.map(({ name }) => name).filter(name => !this.#refused.has(name)))
+    // Keys of outages begin with their topic, or with a blank.
+    this.#outages.forget(key => !key.startsWith(' ') && !shown.has(key.split(' ')[0]!))
+  }
+
+  /** Returns the wanted topics of the source. A single run waits for the leaders of the partitions that it needs. */
+  async lookAtSource(isNeeded: (place: Place) => boolean): Promise<SourceTopic[]> {
+    const { topics: patterns, isFollowing, clock } = this.#options
+    const names = patterns.filter(one => !one.endsWith('*'))
+    const isWanted = (name: string): boolean => {
+      const isNamed = names.includes(name) || (!name.startsWith('__') && matches(patterns, name))
+      if (!isNamed && name === SCHEMAS_TOPIC) this.#options.tell(SCHEMAS_ARE_LEFT_OUT)
+      return isNamed
+    }
+    // To ask every broker each second would be too much for a large cluster.
+    const asksAll = !isFollowing || this.hadTopics === null || this.#hasPartitionAhead
+    for (;;) {
+      const { topics, refused } = await this.#outages.insist(() =>
+        this.#source.topics(isWanted, names, asksAll),
+      )
+      this.#missing = refused
+      if (!this.#noteAbsences(topics, isNeeded)) return topics
+      await sleep(clock, PAUSE_MS)
+    }
+  }
+
+  /** The next look may declare that the source has lost records, so it must not be an old one. */
+  get #hasPartitionAhead(): boolean {
+    return this.topics.some(({ partitions }) =>
+      partitions.some(({ end, source, fault }) => fault === null && (end ?? 0) > source.written),
+    )
+  }
+
+  /** Returns whether to look again. */
+  #noteAbsences(topics: readonly SourceTopic[], isNeeded: (place: Place) => boolean): boolean {
+    let isAwaited = false
+    for (const { name: topic, partitions } of topics.filter(({ name }) => !this.#refused.has(name)))
+      for (const [partition, { away }] of partitions.entries()) {
+        const place = { topic, partition }
+        if (away === undefined) this.#outages.end(absenceOf(place))
+        else if (isNeeded(place) && this.#outages.fail(absenceOf(place), away)) isAwaited = true
+      }
+    return isAwaited
+  }
+
+  #copyOf({ topic, partition }: Place): PartitionCopy | undefined {
+    return this.#planned.get(topic)?.partitions[partition]
+  }
+
+  #refuse(name: string, why: string): void {
+    this.#refused.set(name, `${name}: ${why}`)
+    this.#planned.delete(name)
+  }
+
+  async #planTopic(source: SourceTopic, there: ReadonlyMap<string, TargetTopic>): Promise<void> {
+    const { name, origin } = source
+    const { renamed, clock } = this.#options
+    const into = renamed.get(name) ?? name
+    const [before, known] = [there.get(into), this.#planned.get(name)]
+    const conflict = conflictOf(source, into, before, known)
+    if (conflict !== null) return this.#refuse(name, conflict)
+    // Whether the target's retention would delete records is judged by all partitions.
+    const isComplete = source.partitions.every(({ away }) => away === undefined)
+    if (!isComplete && this.#target.isCluster && known === undefined && before === undefined) return
+
+    const isDue = known === undefined || clock.monotonic() - known.factsAt >= FACTS_MS
+    const subject = { key: `${name} facts`, text: `the configs of ${name} are not read` }
+    const read = isDue ? await this.#outages.attempt(subject, () => this.#source.facts(source)) : undefined
+    if (typeof read === 'string') return this.#refuse(name, read)
+    const facts = read ?? known?.facts
+    if (facts === undefined) return
+    const config = read === undefined ? known!.topic.config : this.#configOf(name, facts, before)
+    const refusal = known === undefined ? this.#admit(name, config, facts, before) : null
+    if (refusal !== null) return this.#refuse(name, refusal)
+
+    const partitions = [...(known?.partitions ?? [])]
+    for (const [partition, offsets] of source.partitions.entries()) {
+      const wasWhole = before?.copiedAt !== undefined && partition < before.partitions
+      partitions[partition] ??= new PartitionCopy(
+        { topic: name, partition, into, origin },
+        this.#options,
+        wasWhole,
+      )
+      const copy = partitions[partition]
+      copy.isCompacted ||= this.#source.isCluster && isCompacted(facts.config)
+      copy.follow(offsets)
+    }
+    const replicationFactor = this.#options.replicationFactor ?? source.replicationFactor
+    this.#planned.set(name, {
+      source,
+      facts,
+      factsAt: read === undefined ? known!.factsAt : clock.monotonic(),
+      before,
+      partitions,
+      topic: { name: into, origin, config, replicationFactor, partitions: partitions.length },
+    })
+  }
+
+  #configOf(name: string, facts: TopicFacts, before: TargetTopic | undefined): Config {
+    const renamed = renamedTopicConfig(this.#options.renamed, name, facts.config)
+    for (const note of renamed.notes) this.#options.tell(`${name}: ${note}`)
+    const given = { ...renamed.config, ...this.#options.config }
+    if (!this.#target.isCluster) return given
+    const { config, notes } = configFor(given)
+    for (const note of [...notes, ...(before === undefined ? [] : configDifferences(config, before))])
+      this.#options.tell(`${name}: ${note}`)
+    return config
+  }
+
+  /** Warns of what the first look at a topic shows. Returns why it is refused, or null. */
+  #admit(name: string, config: Config, facts: TopicFacts, before: TargetTopic | undefined): string | null {
+    const { clock, acceptsRetention, tell } = this.#options
+    for (const note of [
+      facts.warning ?? null,
+      tombstoneWarning(facts.config, before?.copiedAt, clock.epoch()),
+    ])
+      if (note !== null) tell(`${name}: ${note}`)
+    if (!this.#target.isCluster || before !== undefined || acceptsRetention) return null
+    const loss = retentionLoss(config, facts, clock.epoch())
+    return (
+      loss &&
+      `the target would delete records at once: ${loss}. Keep them with --config retention.ms=-1 (and retention.bytes), or give --accept-retention`
+    )
+  }
+}
+
+/** Returns why a topic cannot be copied into what the target has under its name, or null. */
+function conflictOf(
+  { origin }: SourceTopic,
+  into: string,
+  before: TargetTopic | undefined,
+  known: PlannedTopic | undefined,
+): string | null {
+  if (before?.origin === null && into === SCHEMAS_TOPIC)
+    return `the target has a schema registry with ids of its own, and the records of the source need theirs. Copy into a cluster without ${into}, or import the schemas in the mode IMPORT. After a --finish, this is as it should be`
+  if (before?.origin === null)
+    return `the target has a topic ${into} that is not a copy, or has been promoted, as by an earlier --finish. --rename gives it another name. After a --finish that was cut off, dmq topic promote opens the rest`
+  if ((before?.origin ?? known?.topic.origin ?? origin) !== origin)
+    return `${into} at the target is the copy of another topic, or of one that was deleted. It stays; --rename gives this one another name`
+  const wasThere = known?.partitions.some(({ end }) => end !== null) === true
+  return before === undefined && wasThere ? `at the target, ${into} has been deleted` : null
+}

@@ -1,0 +1,143 @@
+import { clearTimeout, setTimeout } from 'node:timers'
+import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
+import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
+import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
+import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
+import { QueueError, textOf } from './errors.ts'
+import type { Locks } from './locks.ts'
+import type { Handler, Job, QueueOptions } from './types.ts'
+import { chosenVerdict, reasonOf, type Verdict } from './verdicts.ts'
+
+export const GIVE_BACK: Verdict = { type: 'release', counts: false }
+
+export type AttemptParts<Value> = {
+  readonly handler: Handler<Value>
+  readonly parse: QueueOptions<Value>['parse']
+  readonly timeoutMs: number | undefined
+  readonly locks: Locks
+  readonly report: (error: unknown, job?: Job<Value>) => void
+  /** Called once. The place of the job is free then. */
+  readonly ended: (attempt: Attempt<Value>, verdict: Verdict) => void
+}
+
+/** One run of a handler, from the delivery of its job to the verdict. */
+export class Attempt<Value> {
+  readonly record: ReceivedJob
+  readonly #parts: AttemptParts<Value>
+  readonly #abort = new AbortController()
+  readonly #letGo: () => void
+  readonly #timeout: NodeJS.Timeout | undefined
+  #job: Job<Value> | undefined
+  #isLost = false
+  #isOver = false
+
+  constructor(record: ReceivedJob, parts: AttemptParts<Value>) {
+    this.record = record
+    this.#parts = parts
+    this.#letGo = parts.locks.keep(record.receipt, record.lockMs, why => this.lose(why))
+    if (parts.timeoutMs !== undefined) this.#timeout = setTimeout(() => this.#timeOut(), parts.timeoutMs)
+  }
+
+  /** `mayBegin` is asked after the value is parsed, which may take a while. */
+  async run(mayBegin: () => boolean): Promise<void> {
+    const { handler, parse, report } = this.#parts
+    let value: Value
+    try {
+      const json = jsonIn(this.record.value)
+      value = parse === undefined ? (json as Value) : await parse(json)
+    } catch (cause) {
+      const reason = reasonOf(cause)
+      const message = `job ${this.#place} is rejected: ${reason}`
+      if (this.#end({ type: 'reject', reason })) report(new QueueError('INVALID_VALUE', message, { cause }))
+      return
+    }
+    if (this.#isOver || this.#isLost || !mayBegin()) return void this.#end(GIVE_BACK)
+
+    this.#job = jobOf(this.record, value, this.#abort)
+    try {
+      await handler(this.#job)
+      this.#end({ type: 'accept' })
+    } catch (error) {
+      // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.
+      const usual: Verdict = this.#isLost ? GIVE_BACK : { type: 'release', reason: reasonOf(error) }
+      const chosen = chosenVerdict(error)
+      const isIntended = chosen?.type === 'release'
+      if (this.#end(chosen ?? usual) && !this.#isLost && !isIntended) report(error, this.#job)
+    }
+  }
+
+  get #place(): string {
+    return `${this.record.partition}-${this.record.offset}`
+  }
+
+  /** The handler keeps its place until it ends: an acceptance still counts, unless another worker has the job by then. */
+  lose(why: string): void {
+    if (this.#isLost) return
+    this.#isLost = true
+    const error = new QueueError('LOCK_LOST', `the lock of job ${this.#place} is lost: ${why}`)
+    if (!this.#isOver) this.#abort.abort(error)
+    this.#parts.report(error, this.#job)
+  }
+
+  #timeOut(): void {
+    const error = new QueueError('JOB_TIMEOUT', `the handler took longer than ${this.#parts.timeoutMs} ms`)
+    this.#end({ type: 'release', reason: error.message })
+    this.#abort.abort(error)
+    this.#parts.report(error, this.#job)
+  }
+
+  giveBack(): void {
+    if (this.#end(GIVE_BACK))
+      this.#abort.abort(
+        new QueueError(
+          'WORKER_STOPPED',
+          'the worker has stopped, and its graceful shutdown timeout has passed',
+        ),
+      )
+  }
+
+  /** Returns false if there is a verdict already. */
+  #end(verdict: Verdict): boolean {
+    if (this.#isOver) return false
+    this.#isOver = true
+    clearTimeout(this.#timeout)
+    this.#letGo()
+    this.#parts.ended(this, verdict)
+    return true
+  }
+}
+
+function jsonIn(content: Content): unknown {
+  if (content === null) throw new Error('the record has no value; expected JSON')
+  if (typeof content !== 'string')
+    throw new Error('the value is not valid JSON: it has bytes that are not UTF-8')
+  try {
+    return JSON.parse(content)
+  } catch (error) {
+    throw new Error(`the value is not valid JSON: ${textOf(error)}`)
+  }
+}
+
+function textIn(content: Content): string | null {
+  return content === null || typeof content === 'string' ? content : bytesOf(content)!.toString()
+}
+
+function jobOf<Value>(record: ReceivedJob, value: Value, abort: AbortController): Job<Value> {
+  const { partition, offset, timestamp, deliveryCount } = record
+  const id = record.headers.findLast(({ name }) => name === SCHEDULE_HEADERS.id)?.value
+  const others = record.headers.filter(({ name }) => name !== SCHEDULE_HEADERS.id)
+  return {
+    value,
+    id: textIn(id ?? null) ?? `${partition}-${offset}`,
+    key: textIn(record.key),
+    headers: Object.fromEntries(others.map(({ name, value }) => [name, textIn(value) ?? ''])),
+    attempt: deliveryCount,
+    partition,
+    offset,
+    timestamp,
+    // Node makes a signal only when it is asked for, and most short handlers never ask.
+    get signal() {
+      return abort.signal
+    },
+  }
+}

@@ -1,0 +1,196 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
+import { httpUrl } from '../../shared/base/node-address.ts'
+import { exchange, type Sent } from '../../shared/protocol/rest/call.ts'
+import {
+  type RestAnswer,
+  type RestRequest,
+  requestOf,
+  type Success,
+} from '../../shared/protocol/rest/request.ts'
+import { asFailure, RequestFailed } from '../../shared/protocol/rest/request-failed.ts'
+import type { Route } from '../../shared/protocol/rest/route.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import { urlsOf } from './addresses.ts'
+import { checked } from './checks.ts'
+import { QueueError, textOf } from './errors.ts'
+import { type Login, loginOf } from './login.ts'
+import { Transport } from './transport.ts'
+import type { ConnectOptions } from './types.ts'
+
+/** A node that is silent for so long counts as gone. One that lacks a leader says so after 5 s. */
+export const ANSWER_MS = 10_000
+const TIMEOUT_MS = 30_000
+const PAUSE_MS = { first: 25, max: 500 }
+
+type Attempt = { readonly answerMs?: number; readonly signal?: AbortSignal | undefined }
+
+/** The storage nodes of a connection. All requests go to one of them until it fails, and then to the next. */
+export class Nodes {
+  /** How long a call of the user goes on trying. */
+  readonly timeoutMs: number
+  readonly #transport: Transport
+  readonly #login: Login
+  readonly #given: readonly string[]
+  /** The first one is asked. A given address stays in the list even if it is a metadata node: it may name new nodes later. */
+  #urls: readonly string[]
+  /** Addresses that have served a storage node's route, or that a metadata node has named. */
+  readonly #storageUrls = new Set<string>()
+  /** The addresses whose last request got no answer, each with what became of it. */
+  readonly #unanswered = new Map<string, string>()
+  #hasAnswered = false
+
+  constructor(options: ConnectOptions) {
+    this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS
+    this.#login = loginOf(options)
+    this.#given = urlsOf(options)
+    this.#transport = new Transport(checked('tls', options.tls ?? {}))
+    // Processes with one configuration spread over the nodes.
+    const first = Math.floor(Math.random() * this.#given.length)
+    this.#urls = [...this.#given.slice(first), ...this.#given.slice(0, first)]
+  }
+
+  /** Sends a request to one node. Throws `RequestFailed`, or a `QueueError` if there is no token. */
+  async ask<R extends Route>(request: RestRequest<R>, attempt: Attempt = {}): Promise<Success<R>> {
+    const url = this.#urls[0]!
+    try {
+      const answer = await this.#exchange(url, request, attempt)
+      this.#storageUrls.add(url)
+      return answer
+    } catch (error) {
+      const failure = asFailure(error)
+      if (failure.code === 'NOT_FOUND' && (await this.#learnFrom(url, attempt)))
+        return this.ask(request, attempt)
+      throw failure
+    }
+  }
+
+  /** Repeats a request for as long as the rule of retries and {@link timeoutMs} allow. Throws a `QueueError`. */
+  async insist<R extends Route>(request: RestRequest<R>): Promise<Success<R>> {
+    const began = performance.now()
+    let mayBeStored = false
+    for (let failures = 1; ; failures++) {
+      try {
+        return await this.ask(request)
+      } catch (error) {
+        mayBeStored ||= error instanceof RequestFailed && error.isOutcomeUnknown
+        if (!mayRetry(error) || this.isOver(failures, began + this.timeoutMs))
+          throw queueErrorOf(this.withAllTried(error, began), mayBeStored)
+        await this.pauseAfter(failures, error)
+      }
+    }
+  }
+
+  /** If the last of many attempts got no answer, adds what became of the other addresses. `began`: by `performance.now()`. */
+  withAllTried(error: unknown, began: number): unknown {
+    if (!(error instanceof RequestFailed && error.mayRetry && error.cause !== undefined)) return error
+    const all = new Set([error.message, ...this.#unanswered.values()])
+    const advice = this.#hasAnswered
+      ? ''
+      : `. No node has answered yet: DMQ must run, and urls must be its REST addresses, such as 'http://localhost:9091' after npm start`
+    const message = `${[...all].join('; ')}; tried for ${Math.round(performance.now() - began)} ms${advice}`
+    return error.reworded({ message })
+  }
+
+  /** Each node is tried once, however long another has been silent. */
+  isOver(failures: number, end: number): boolean {
+    return performance.now() >= end && failures >= this.#urls.length
+  }
+
+  /** Waits before a repeat: not at all while there are nodes that were not tried, and as long as a quota demands. */
+  async pauseAfter(failures: number, error: unknown, signal?: AbortSignal): Promise<void> {
+    const asked = error instanceof RequestFailed ? Number(error.answer?.headers['retry-after']) : 0
+    const isQuota = error instanceof RequestFailed && error.answer?.status === 429 && asked > 0
+    const rounds = Math.floor(failures / this.#urls.length)
+    const usual = rounds === 0 ? 0 : Math.min(PAUSE_MS.max, PAUSE_MS.first * rounds)
+    const ms = isQuota ? Math.min(1_000 * asked, this.timeoutMs) : usual
+    await pause(ms, null, { signal }).catch(() => {})
+  }
+
+  /** Turns to the next node, though the last one has answered. */
+  moveOn(url = this.#urls[0]!): void {
+    if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
+  }
+
+  async #exchange<R extends Route>(
+    url: string,
+    request: RestRequest<R>,
+    { answerMs = ANSWER_MS, signal }: Attempt,
+  ): Promise<Success<R>> {
+    const http = { send: (sent: Sent) => this.#send(url, sent, signal) }
+    const headers = await this.#login()
+    try {
+      return await exchange({ http, url, headers, timeoutMs: answerMs }, request)
+    } catch (error) {
+      const failure = withAdvice(asFailure(error), url)
+      if (signal?.aborted) throw failure
+      if (failure.answer === null) this.#unanswered.set(url, failure.message)
+      if (failure.answer === null || failure.answer.status >= 500) this.moveOn(url)
+      throw failure
+    }
+  }
+
+  async #send(url: string, sent: Sent, signal: AbortSignal | undefined): Promise<RestAnswer> {
+    const answer = await this.#transport.send(sent, signal)
+    this.#unanswered.delete(url)
+    this.#hasAnswered = true
+    return answer
+  }
+
+  /** Takes the storage nodes that a metadata node names. Returns false if the address is no metadata node. */
+  async #learnFrom(url: string, attempt: Attempt): Promise<boolean> {
+    if (this.#storageUrls.has(url)) return false
+    const answer = await this.#exchange(url, requestOf(routes.listBrokers), attempt).catch(asFailure)
+    if (answer instanceof RequestFailed) {
+      if (answer.code === 'NOT_FOUND') return false
+      // The request itself was not carried out.
+      throw new RequestFailed(answer.code, answer.message, answer.details, { mayRetry: answer.mayRetry })
+    }
+
+    const named = answer.body.brokers
+      .filter(({ status }) => status === 'ONLINE' || status === 'DRAINING')
+      .map(({ host, port }) => httpUrl(host, port).replace('http:', new URL(url).protocol))
+    if (named.length === 0) {
+      this.moveOn(url)
+      const message = `${url} is a metadata node, and none of its storage nodes is ONLINE; dmq broker list tells why`
+      throw new RequestFailed('UNREACHABLE', message, undefined, { mayRetry: true })
+    }
+    for (const one of named) this.#storageUrls.add(one)
+    const first = Math.floor(Math.random() * named.length)
+    this.#urls = [...new Set([...named.slice(first), ...named, ...this.#given])]
+    return true
+  }
+
+  close(): void {
+    this.#transport.close()
+  }
+}
+
+export function mayRetry(error: unknown): boolean {
+  return error instanceof RequestFailed && error.mayRetry
+}
+
+export function queueErrorOf(error: unknown, mayBeStored = false): QueueError {
+  const code = error instanceof RequestFailed || error instanceof QueueError ? error.code : 'INTERNAL'
+  return new QueueError(code, textOf(error), { mayBeStored, cause: (error as Error).cause })
+}
+
+function withAdvice(failure: RequestFailed, url: string): RequestFailed {
+  const advice = adviceFor(failure, url)
+  return advice === null ? failure : failure.reworded({ message: advice })
+}
+
+function adviceFor({ cause, code, message, answer }: RequestFailed, url: string): string | null {
+  if (isUntrusted(cause))
+    return `the certificate of ${url} is not trusted (${networkErrorText(cause)}). Give the cluster's ca.crt as tls.ca, and a host that the certificate names`
+  if (speaksNoTls(cause)) return `${url} speaks no TLS; write http://, or start that node with --tls-dir`
+  if (answer?.status === 401) return `${message} (connect takes user and password, or token)`
+  if (answer?.status === 308)
+    return `${url} wants TLS; write https://, and give the cluster's ca.crt as tls.ca`
+  if (code === 'NOT_FOUND' && new URL(url).pathname !== '/')
+    return `${url} has no such endpoint; leave its path out`
+  if (/socket hang up/.test(message))
+    return `${message}. If that is the port for Kafka's clients, give the one for REST`
+  if (code.startsWith('HTTP_')) return `${url} ${message}, and not as a node of DMQ does`
+  return null
+}

@@ -1,7 +1,0 @@
-import type { ReadLimit } from '../../broker/partition-reads.ts'
-import { READ_COMMITTED } from '../../protocol/kafka/apis/fetch.ts'
-
-/** Returns the limit up to which a consumer may read. */
-export function readLimitOf(isolationLevel: number): ReadLimit {
-  return isolationLevel === READ_COMMITTED ? 'lastStableOffset' : 'highWatermark'
-}

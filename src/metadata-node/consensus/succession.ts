@@ -1,0 +1,39 @@
+import { type Deferred, deferred } from '../../shared/base/deferred.ts'
+import type { Clock } from '../../shared/io/clock.ts'
+import type { Leadership } from './consensus.ts'
+
+/** Lets a leader that hands over wait until it no longer leads, and until another node does. */
+export class Succession {
+  readonly #clock: Clock
+  #deposed = deferred<boolean>()
+  #succeeded = deferred<boolean>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  changed({ role, leader }: Leadership): void {
+    if (role === 'LEADER') return
+    this.#deposed.resolve(true)
+    this.#deposed = deferred()
+    if (leader === null) return
+    this.#succeeded.resolve(true)
+    this.#succeeded = deferred()
+  }
+
+  /** Resolves when this node no longer leads; false: it still does after `timeoutMs`. */
+  deposed(timeoutMs: number): Promise<boolean> {
+    return this.#within(timeoutMs, this.#deposed)
+  }
+
+  /** Resolves when another node leads; false: this node knows of none after `timeoutMs`. */
+  succeeded(timeoutMs: number): Promise<boolean> {
+    return this.#within(timeoutMs, this.#succeeded)
+  }
+
+  #within(timeoutMs: number, { promise }: Deferred<boolean>): Promise<boolean> {
+    const late = deferred<boolean>()
+    const timer = this.#clock.timer(timeoutMs, () => late.resolve(false))
+    return Promise.race([promise.finally(() => timer.cancel()), late.promise])
+  }
+}

@@ -1,0 +1,212 @@
+import { counted } from '../../shared/base/counted.ts'
+import { DmqError } from '../../shared/base/errors.ts'
+import type { Random } from '../../shared/io/random.ts'
+import { PARTITIONS_PER_REQUEST_MAX } from '../../shared/metadata/commands/create-topic.ts'
+import { AUDIT_TOPIC, INTERNAL_TOPICS, internalPartitions } from '../../shared/metadata/internal-topics.ts'
+import { newTopicConfig } from '../../shared/metadata/min-isr.ts'
+import { isRegistryTopic } from '../../shared/metadata/schemas-topic.ts'
+import { OWNS_SCHEMAS } from '../../shared/metadata/topic-config.ts'
+import type { MetadataState } from '../node/metadata-state.ts'
+import { brokerLoads, plannedLists, type ResourcesOf } from './placement/image-view.ts'
+import { placePartitions } from './placement/place-partitions.ts'
+import type { Intent, Proposer, Write } from './proposer.ts'
+import { checkRegistryConfig, checkRegistryMark, ofRegistry } from './schemas-topic-rules.ts'
+
+export type TopicRequest = {
+  readonly topicName: string
+  readonly config: Readonly<Record<string, string>>
+} & (
+  | { readonly numPartitions: number; readonly replicationFactor: number }
+  | { readonly assignments: readonly (readonly number[])[] }
+)
+
+export type PartitionsRequest = {
+  readonly topicName: string
+  readonly numPartitions: number
+  readonly assignments?: readonly (readonly number[])[]
+}
+
+type Parts = {
+  readonly proposer: Proposer
+  readonly metadata: MetadataState
+  readonly random: Random
+  readonly resourcesOf: ResourcesOf
+}
+
+/** Creates, changes and deletes topics. A `write` of null means a dry run: nothing changes, but the same errors are thrown. */
+export class Topics {
+  readonly #parts: Parts
+  /** Partitions that are proposed, and not in the image yet. Without them, topics that come together would all go to the same brokers. */
+  readonly #coming = {
+    partitions: 0,
+    replicas: new Map<number, number>(),
+    leaders: new Map<number, number>(),
+  }
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  create(request: TopicRequest, write: Write | null): Promise<void> {
+    return this.#submit(write, () => this.commandFor(request))
+  }
+
+  async #submit(write: Write | null, decide: () => Intent): Promise<void> {
+    const { proposer } = this.#parts
+    if (write === null) return void proposer.check(decide())
+
+    let placed: readonly (readonly number[])[] = []
+    try {
+      await proposer.submit(write, () => {
+        const intent = decide()
+        if ('assignments' in intent) placed = intent.assignments
+        this.#count(placed, 1)
+        return intent
+      })
+    } finally {
+      this.#count(placed, -1)
+    }
+  }
+
+  #count(assignments: readonly (readonly number[])[], by: 1 | -1): void {
+    const add = (counts: Map<number, number>, brokerId: number): void => {
+      const count = (counts.get(brokerId) ?? 0) + by
+      if (count === 0) counts.delete(brokerId)
+      else counts.set(brokerId, count)
+    }
+    this.#coming.partitions += by * assignments.length
+    for (const replicas of assignments) {
+      for (const brokerId of replicas) add(this.#coming.replicas, brokerId)
+      if (replicas.length > 0) add(this.#coming.leaders, replicas[0]!)
+    }
+  }
+
+  /** The command that creates the topic, its partitions placed. */
+  commandFor(request: TopicRequest): Intent {
+    const { topicName, config } = request
+    // A taken name is reported first, even when there are too few brokers as well.
+    if (this.#parts.metadata.image.topic(topicName) !== undefined)
+      throw new DmqError('TOPIC_ALREADY_EXISTS', `topic ${topicName} exists already`)
+
+    const assignments =
+      'assignments' in request
+        ? request.assignments
+        : this.#place(request.numPartitions, request.replicationFactor)
+    if (INTERNAL_TOPICS.has(topicName) && assignments.length !== internalPartitions(topicName))
+      throw internal(
+        topicName,
+        `it has ${counted(internalPartitions(topicName), 'partition')}, and storage nodes make it when they need it`,
+      )
+    checkRegistryMark(topicName, assignments.length, config ?? {})
+
+    return {
+      type: 'CreateTopicCommand',
+      topicName,
+      topicId: this.#parts.random.uuid(),
+      assignments,
+      config: {
+        ...newTopicConfig(assignments[0]?.length ?? 0, this.#parts.metadata.image.cluster),
+        ...config,
+      },
+    }
+  }
+
+  /** `force`: deletes even a topic in which coordinators keep their state. */
+  async delete(topicName: string, force: boolean, write: Write): Promise<void> {
+    if (topicName === AUDIT_TOPIC)
+      throw new DmqError('INTERNAL_TOPIC', `${topicName} is the audit log, which nobody deletes`)
+    if (INTERNAL_TOPICS.has(topicName) && !force)
+      throw internal(topicName, 'all of that would be lost; with force=true it is deleted all the same')
+    const topic = this.#parts.metadata.image.topic(topicName)
+    if (topic !== undefined && isRegistryTopic(topic) && !force)
+      throw ofRegistry('without them no record could be decoded; with force=true it is deleted all the same')
+    await this.#parts.proposer.submit(write, () => ({ type: 'DeleteTopicCommand', topicName }))
+  }
+
+  updateConfig(
+    topicName: string,
+    config: Readonly<Record<string, string | null>>,
+    write: Write | null,
+  ): Promise<void> {
+    if (topicName === AUDIT_TOPIC) checkAuditConfig(config)
+    return this.#submit(write, () => {
+      const topic = this.#parts.metadata.image.topic(topicName)
+      if (topic !== undefined) checkRegistryConfig(topic, config)
+      return { type: 'UpdateTopicConfigCommand', topicName, config }
+    })
+  }
+
+  createPartitions(request: PartitionsRequest, write: Write | null): Promise<void> {
+    return this.#submit(write, () => this.#partitionsCommand(request))
+  }
+
+  #partitionsCommand({ topicName, numPartitions, assignments }: PartitionsRequest): Intent {
+    const topic = this.#parts.metadata.image.topic(topicName)
+    if (topic === undefined)
+      throw new DmqError('UNKNOWN_TOPIC', `topic ${JSON.stringify(topicName)} does not exist`)
+    if (INTERNAL_TOPICS.has(topicName))
+      throw internal(topicName, 'with another number of partitions nothing would be found there')
+    if (topic.config[OWNS_SCHEMAS] === 'true') throw ofRegistry('they stand in one partition')
+
+    const from = topic.rows.length
+    const added = numPartitions - from
+    if (added <= 0) {
+      throw new DmqError(
+        'INVALID_PARTITIONS',
+        `topic ${topicName} has ${counted(from, 'partition')}; the number is the new total and must be larger, ${numPartitions} was given`,
+      )
+    }
+    if (added > PARTITIONS_PER_REQUEST_MAX) {
+      const most = `${counted(added, 'partition')} would be added; one request adds at most ${PARTITIONS_PER_REQUEST_MAX}`
+      throw new DmqError('INVALID_PARTITIONS', most)
+    }
+    if (assignments !== undefined && assignments.length !== added) {
+      throw new DmqError(
+        'INVALID_REPLICA_ASSIGNMENT',
+        `${added === 1 ? '1 partition is' : `${added} partitions are`} added, assignments has ${assignments.length}`,
+      )
+    }
+
+    const lists =
+      assignments ??
+      this.#place(added, topic.replicationFactor, plannedLists(this.#parts.metadata.image, topic))
+    return { type: 'CreatePartitionsCommand', topicName, from, assignments: lists }
+  }
+
+  /** Uses the number of all partitions to decide between equal brokers: it is the same on every node, and another with every topic. */
+  #place(
+    partitions: number,
+    replicationFactor: number,
+    existing: readonly (readonly number[])[] = [],
+  ): number[][] {
+    const { image } = this.#parts.metadata
+    const coming = this.#coming
+    const brokers = brokerLoads(image, this.#parts.resourcesOf).map(load => ({
+      ...load,
+      replicas: load.replicas + (coming.replicas.get(load.brokerId) ?? 0),
+      leaders: load.leaders + (coming.leaders.get(load.brokerId) ?? 0),
+    }))
+    return placePartitions(
+      { brokers },
+      { partitions, replicationFactor, existing, seed: image.partitionCount + coming.partitions },
+    )
+  }
+}
+
+function internal(topicName: string, why: string): DmqError {
+  return new DmqError(
+    'INTERNAL_TOPIC',
+    `${topicName} keeps what groups and transactions have come to: ${why}`,
+  )
+}
+
+/** Without a value of its own, the audit log would follow the configs of all brokers, which operators may set. */
+function checkAuditConfig(config: Readonly<Record<string, string | null>>): void {
+  const allowed = ['retention.ms', 'retention.bytes', 'segment.ms', 'segment.bytes', 'min.insync.replicas']
+  const other = Object.keys(config).find(key => !allowed.includes(key) || config[key] === null)
+  if (other !== undefined)
+    throw new DmqError(
+      'INTERNAL_TOPIC',
+      `${other} of the audit log cannot be ${config[other] === null ? 'removed' : 'set'}. These can be set: ${allowed.join(', ')}`,
+    )
+}

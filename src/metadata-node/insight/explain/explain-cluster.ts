@@ -1,0 +1,292 @@
+import { counted } from '../../../shared/base/counted.ts'
+import { durationText } from '../../../shared/base/duration.ts'
+import { shellWord } from '../../../shared/base/shell-word.ts'
+import type { Service } from '../../../shared/io/services.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
+import type { Trouble } from '../../../shared/metadata/table/partition-scan.ts'
+import type { QuorumOverview, RankedFinding, State } from '../../../shared/protocol/rest/overview-schemas.ts'
+import type { BrokerView } from '../../../shared/protocol/rest/schemas.ts'
+import { storageHealthIn } from '../../../shared/protocol/rest/storage-health.ts'
+import type { History } from '../../history/history.ts'
+import type { Round } from '../figures/round.ts'
+import { awayFinding } from './away.ts'
+import { explainPartition } from './explain-partition.ts'
+import { deadJobs, lagging, lateSchedule, paused, unwrittenLetters } from './explain-queue.ts'
+import { type Finding, finding } from './finding.ts'
+import { sharedHosts } from './host-findings.ts'
+import { listenerFindings } from './listener-findings.ts'
+import { whyDiskMissing } from './missing-disk.ts'
+import { joins, missingVoters } from './missing-voters.ts'
+import { storageFindings } from './storage-findings.ts'
+import { strangerFindings } from './stranger-findings.ts'
+import { troublesOf } from './troubles.ts'
+
+/** A voter that has not answered for this long is away. */
+const SILENT_MS = 3_000
+/** A group that has stopped before this time has been given up, and is no finding. */
+const MISSED_MS = 3_600_000
+const LAG_MS = 60_000
+/** A queue takes bursts that its workers need a while for. */
+const QUEUE_LAG_MS = 15 * 60_000
+const FINDINGS_MAX = 50
+const ORDER: readonly State[] = ['BROKEN', 'AT_RISK', 'MOVING', 'SERVED']
+
+export type Ranked = Finding & Pick<RankedFinding, 'state' | 'about'>
+
+export type ClusterFacts = {
+  readonly image: Image
+  readonly history: History
+  readonly now: number
+  readonly quorum: QuorumOverview
+  /** The metadata nodes of `--voters` or `services.json` at this node. */
+  readonly configured: readonly Service[]
+  /** Since when there is no controller. */
+  readonly lostAt: number | null
+  /** What this node waits for before it is in a quorum. Null: it is in one. */
+  readonly waitsFor?: string | null
+  /** As the controller sees them, if it has answered. */
+  readonly brokers: readonly BrokerView[]
+  readonly round: Round
+}
+
+export type Verdict = {
+  readonly state: State
+  readonly verdict: string
+  readonly since: number | null
+  readonly findings: readonly Ranked[]
+}
+
+/** Says in one sentence whether everything is served, and ranks all that is not as it should be. */
+export function explainCluster(facts: ClusterFacts): Verdict {
+  const findings = [
+    ...partitionsWith('leaderless', facts),
+    ...partitionsWith('underMinIsr', facts),
+    ...refusedStrangers(facts),
+    ...quorumFindings(facts),
+    ...brokerFindings(facts),
+    ...partitionsWith('underReplicated', facts),
+    ...sharedHosts(facts.image).map(found => ranked('AT_RISK', 'broker', null, found)),
+    ...groupFindings(facts),
+    ...queueFindings(facts),
+    ...deadJobFindings(facts),
+    ...moveFindings(facts),
+  ].sort((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state))
+  const [worst] = findings
+  if (worst === undefined) return { state: 'SERVED', verdict: 'Everything is served', since: null, findings }
+  const { state, what, since = null } = worst
+  const late = findings.filter(({ code }) => code === 'LAGS').length
+  const fact = worst.code === 'LAGS' && late > 1 ? `${late} groups lag` : what.split(': ')[0]!
+  const verdict =
+    state === 'BROKEN'
+      ? `${fact[0]!.toUpperCase()}${fact.slice(1)}`
+      : `Everything is served, ${state === 'MOVING' ? 'while' : 'but'} ${fact}`
+  return { state, verdict, since, findings: findings.slice(0, FINDINGS_MAX) }
+}
+
+function ranked(
+  state: State,
+  kind: Ranked['about']['kind'],
+  name: string | number | null,
+  found: Finding,
+): Ranked {
+  return { ...found, state, about: name === null ? { kind } : { kind, name: String(name) } }
+}
+
+const TOLD = {
+  leaderless: ['BROKEN', 'NO_LEADER', 'cannot be read or written', 'cannot be read or written'],
+  underMinIsr: ['BROKEN', 'UNDER_MIN_ISR', 'refuses writes with acks=all', 'refuse writes with acks=all'],
+  underReplicated: ['AT_RISK', 'NOT_IN_SYNC', 'lacks a replica', 'lack a replica'],
+} as const
+
+/** Counts the partitions with a trouble, and explains one of them. */
+function partitionsWith(trouble: Trouble, { image, history }: ClusterFacts): Ranked[] {
+  const { all, examples } = troublesOf(image)
+  const count = all[trouble]
+  if (count === 0) return []
+  const [state, code, one, many] = TOLD[trouble]
+  const places = examples[trouble].map(row => image.named(row))
+  const names = places.map(({ topic, partition }) => `${topic.name}-${partition.id}`).join(', ')
+  const more = count > places.length ? ` and ${count - places.length} more` : ''
+  const what = `${counted(count, 'partition')} ${count === 1 ? one : many}: ${names}${more}`
+  const because = explainPartition(image, history, places[0]!).slice(0, 1)
+  const { since, version, remedy } = firstIn(because)
+  const told = { ...(since && { since }), ...(version && { version }), ...(remedy && { remedy }) }
+  return [ranked(state, 'topic', places[0]!.topic.name, finding(code, what, { ...told, because }))]
+}
+
+/** Returns the first time and remedy in a chain of causes. */
+function firstIn(findings: readonly Finding[]): Partial<Finding> {
+  return Object.assign({}, ...findings.toReversed().flatMap(one => [firstIn(one.because), one]))
+}
+
+function refusedStrangers({ image, quorum, brokers }: ClusterFacts): Ranked[] {
+  const all = [
+    ...(quorum.refusals ?? []).map(({ nodeId, strangers }) => ({
+      refusedBy: `metadata node ${nodeId}`,
+      strangers,
+    })),
+    ...brokers.map(({ brokerId, health }) => ({
+      refusedBy: `broker ${brokerId}`,
+      strangers: storageHealthIn(health ?? undefined)?.strangers ?? [],
+    })),
+  ].flatMap(({ refusedBy, strangers }) => strangers.map(stranger => ({ refusedBy, stranger })))
+  // An empty cluster beside records was most likely founded by mistake, and its clients miss their topics.
+  const isInItsPlace = ({ code }: Finding): boolean =>
+    code === 'OTHER_CLUSTER' && image.topicNames.every(name => INTERNAL_TOPICS.has(name))
+  return strangerFindings(all).map(found =>
+    ranked(isInItsPlace(found) ? 'BROKEN' : 'AT_RISK', 'quorum', null, found),
+  )
+}
+
+function quorumFindings({ quorum, configured, lostAt, now, waitsFor }: ClusterFacts): Ranked[] {
+  const { controllerId, members, diverged, nodeId, term, newcomers = [] } = quorum
+  const voters = members.filter(({ isVoter }) => isVoter)
+  const needed = Math.floor(voters.length / 2) + 1
+  const about = (state: State, found: Finding): Ranked => ranked(state, 'quorum', null, found)
+  if (voters.length === 0 && waitsFor != null)
+    return [
+      about('BROKEN', finding('NO_CLUSTER', `metadata node ${nodeId} belongs to no cluster: ${waitsFor}`)),
+    ]
+  if (controllerId === null) {
+    const what = `nothing can be changed, because there is no controller: partitions keep their leaders, and a leader that fails is not replaced`
+    const why = `metadata node ${nodeId} is in term ${term}, and ${needed} of the ${voters.length} voters have not elected one`
+    const remedy = `start the other metadata nodes, or fix the network to them. If most are lost permanently: dmq recover`
+    const more = {
+      ...(lostAt === null ? {} : { since: lostAt }),
+      remedy,
+      because: [finding('NO_CONTROLLER', why)],
+    }
+    return [about('BROKEN', finding('NO_CONTROLLER', what, more))]
+  }
+  const away = voters.filter(({ lastContactMs }) => (lastContactMs ?? 0) > SILENT_MS)
+  const spare = voters.length - away.length - needed
+  const margin = spare > 0 ? `${spare} more may fail` : 'if one more fails, nothing can be changed'
+  return [
+    ...away.map(({ id, lastContactMs }) =>
+      finding('VOTER_AWAY', `metadata node ${id} does not answer: ${margin}`, {
+        since: now - lastContactMs!,
+        ...(joins(newcomers, [id]) ?? {
+          remedy: `start metadata node ${id}. If it is lost permanently: dmq quorum replace`,
+        }),
+      }),
+    ),
+    ...missingVoters(
+      voters.map(({ id }) => id),
+      configured,
+      newcomers,
+    ),
+    ...diverged.map(node =>
+      finding(
+        'DIVERGED',
+        `${node} is out of step: its metadata has another state hash than the controller's`,
+        {
+          remedy:
+            'a storage node fetches all metadata by itself. Stop a metadata node, keep a copy of its folder, and add it again',
+        },
+      ),
+    ),
+  ].map(found => about('AT_RISK', found))
+}
+
+function brokerFindings({ image, history, brokers, round, quorum }: ClusterFacts): Ranked[] {
+  if (brokers.length === 0) {
+    const remedy = 'start one: dmq storage, or dmq server'
+    return [
+      ranked('BROKEN', 'broker', null, finding('NO_BROKER', 'no storage node has registered', { remedy })),
+    ]
+  }
+  const active = image.brokers().filter(({ brokerId }) => image.isActive(brokerId))
+  return brokers.flatMap(({ brokerId, status, statusReason, statusSince: since, replicas, health }) => {
+    const broker = image.broker(brokerId)
+    if (broker === undefined) return []
+    const about = (found: Finding, state: State = 'AT_RISK'): Ranked =>
+      ranked(state, 'broker', brokerId, found)
+    // A broker that was emptied and stopped is not missed.
+    if (!image.isActive(brokerId))
+      return broker.drain?.mode === 'DECOMMISSION' && replicas === 0
+        ? []
+        : [about(awayFinding(image, history, broker))]
+    const remedy = `look at the process of broker ${brokerId}, its machine and the network`
+    // Without a controller nobody hears heartbeats, and a broker that ends stays ONLINE.
+    const isSilent = quorum.controllerId === null && round.silent.includes(brokerId)
+    return [
+      ...(status === 'UNREACHABLE'
+        ? [
+            about(
+              finding('BROKER_LATE', `broker ${brokerId} is UNREACHABLE: ${statusReason}`, { since, remedy }),
+            ),
+          ]
+        : []),
+      ...(isSilent ? [about(finding('BROKER_LATE', `broker ${brokerId} does not answer`, { remedy }))] : []),
+      ...[whyDiskMissing(image, broker)].flatMap(found => (found === null ? [] : [about(found)])),
+      ...storageFindings(broker, storageHealthIn(health ?? undefined)).map(found =>
+        about(found, found.code === 'RECORDS_DAMAGED' ? 'BROKEN' : 'AT_RISK'),
+      ),
+      ...listenerFindings(broker, active).map(found => about(found)),
+    ]
+  })
+}
+
+function groupFindings({ round, now }: ClusterFacts): Ranked[] {
+  return round.groups
+    .filter(
+      ({ lagMs, members, committedAt }) =>
+        (lagMs ?? 0) > LAG_MS && (members > 0 || now - (committedAt ?? 0) < MISSED_MS),
+    )
+    .sort((a, b) => b.lagMs! - a.lagMs!)
+    .map(({ name, lag, lagMs, members, committedAt }) => {
+      const what = `a group lags by ${durationText(lagMs!)}: ${name || '""'} has ${counted(lag!, 'record')} to read`
+      const last = committedAt === null ? {} : { since: committedAt }
+      const why =
+        members === 0
+          ? finding('NOBODY_READS', 'it has no members, and has committed nothing', last)
+          : finding('COMMITTED_LAST', `it has ${counted(members, 'member')}, and has committed nothing`, last)
+      const remedy = `${members === 0 ? 'start' : 'look at'} its consumers. More: dmq explain group ${shellWord(name)}`
+      return ranked(
+        'AT_RISK',
+        'group',
+        name,
+        finding('LAGS', what, { since: now - lagMs!, remedy, because: [why] }),
+      )
+    })
+}
+
+function queueFindings({ round }: ClusterFacts): Ranked[] {
+  return round.queues.flatMap(queue => {
+    const risks = [
+      ...(queue.isPaused ? [] : lagging(queue, QUEUE_LAG_MS)),
+      ...unwrittenLetters(queue, queue.letterFault),
+      ...lateSchedule(queue),
+    ]
+    const remedy = `dmq explain group ${shellWord(queue.name)}`
+    return [
+      ...risks.map(found => ranked('AT_RISK', 'queue', queue.name, { ...found, remedy })),
+      ...paused(queue).map(found => ranked('MOVING', 'queue', queue.name, found)),
+    ]
+  })
+}
+
+/** Dead jobs may lie for days, and must not hide what is wrong with another queue. */
+function deadJobFindings({ round }: ClusterFacts): Ranked[] {
+  return round.queues.flatMap(queue =>
+    deadJobs(queue).map(found => ranked('AT_RISK', 'queue', queue.name, found)),
+  )
+}
+
+function moveFindings({ image, brokers }: ClusterFacts): Ranked[] {
+  const { begun, waiting } = image.moves
+  const count = begun.size + waiting.size
+  const moves = `${counted(count, 'partition')} ${count === 1 ? 'moves' : 'move'} to other brokers`
+  return [
+    ...(count === 0 ? [] : [ranked('MOVING', 'broker', null, finding('MOVING', moves))]),
+    ...brokers.flatMap(({ brokerId, drain, status }) => {
+      if (drain === null || status === 'OFFLINE') return []
+      const what = `broker ${brokerId} is ${drain.mode === 'DRAIN' ? 'drained' : 'decommissioned'}`
+      const remedy = `when it is to take part again: dmq broker undrain ${brokerId}`
+      return [
+        ranked('MOVING', 'broker', brokerId, finding('BROKER_DRAINS', what, { since: drain.since, remedy })),
+      ]
+    }),
+  ]
+}

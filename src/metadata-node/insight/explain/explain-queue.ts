@@ -1,0 +1,267 @@
+import { counted } from '../../../shared/base/counted.ts'
+import { durationText } from '../../../shared/base/duration.ts'
+import { shellWord } from '../../../shared/base/shell-word.ts'
+import { timeText } from '../../../shared/base/time-text.ts'
+import { letterTopicFault } from '../../../shared/metadata/dead-letter-topic.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { COPY_OF, configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
+import type {
+  JobView,
+  QueuePartition,
+  QueueRow,
+  QueueView,
+} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import { type Finding, finding } from './finding.ts'
+
+/** Jobs or a scheduler that are later than this are a finding. */
+export const LATE_MS = 60_000
+/** A key with so many jobs behind its first is named. */
+export const BLOCKED_MIN = 100
+const PARTITIONS_TOLD = 5
+const KEY_LENGTH = 100
+
+export type KnownQueue = {
+  readonly queue: QueueView
+  readonly image: Image
+  /** The first unfinished job of some partitions. */
+  readonly firstJobs: readonly JobView[]
+  /** The jobs at which the longest lines of keys begin. */
+  readonly lineHeads: readonly JobView[]
+  /** Scheduled jobs that the topic refuses. */
+  readonly refused: readonly { readonly id: Content; readonly reason: string }[]
+  readonly now: number
+}
+
+/** Says why jobs of a queue do not move, or that they do. `whyNoLeader` explains a partition without a leader. */
+export function explainQueue(
+  known: KnownQueue,
+  whyNoLeader: (topic: string, partition: number) => readonly Finding[],
+): Finding[] {
+  const { queue, firstJobs, now } = known
+  const oldest = firstJobs.toSorted((a, b) => (a.sentAt ?? now) - (b.sentAt ?? now))[0]
+  const holds = [...paused(queue), ...copied(known), ...limits(queue)]
+  const findings = [
+    ...queue.partitions
+      .filter(({ end }) => end === null)
+      .slice(0, PARTITIONS_TOLD)
+      .flatMap(({ topic, partition }) => whyNoLeader(topic, partition))
+      .filter(({ code }) => code !== 'HEALTHY'),
+    ...holds,
+    ...(holds.length === 0 ? lagging(queue) : []),
+    ...blockingKeys(known),
+    ...letters(known),
+    ...lateSchedule(queue),
+    ...refusedJobs(known),
+    ...lost(known),
+    ...retention(known),
+    ...transactions(queue),
+  ]
+  const told = `queue ${queue.name} has ${counted(queue.lag, 'unfinished job')}, and nothing holds it up`
+  const first = findings.length === 0 ? [finding('HEALTHY', told)] : findings
+  return oldest === undefined ? first : [...first, oldestJob(oldest, known)]
+}
+
+function command(verb: string, { name }: QueueRow, rest = ''): string {
+  return `dmq queue ${verb} ${shellWord(name)}${rest}`
+}
+
+function nameOf({ topic, partition }: Pick<QueuePartition, 'topic' | 'partition'>): string {
+  return `${topic}-${partition}`
+}
+
+function stateText({ state, worker, until, deliveryCount, failure }: JobView, attempts?: number): string {
+  const attempt = (count: number): string =>
+    `attempt ${count}${attempts === undefined ? '' : ` of ${attempts}`}`
+  const text = {
+    running: `${worker} runs it, as ${attempt(deliveryCount)}, and its lock ends at ${timeText(until)}`,
+    waiting: `${attempt(deliveryCount + 1)} comes at ${timeText(until)}`,
+    available: `it is available for ${attempt(deliveryCount + 1)}`,
+    blocked: 'it waits for another job with its key',
+    dying: `it is dead after ${counted(deliveryCount, 'attempt')}, and is not in the dead-letter queue yet`,
+  }[state]
+  return failure === null ? text : `${text}. Its last failure: ${failure}`
+}
+
+function oldestJob(job: JobView, { queue }: KnownQueue): Finding {
+  const what = `the oldest unfinished job is offset ${job.offset} of ${nameOf(job)}: ${stateText(job, queue.settings?.attempts)}`
+  return finding('OLDEST_JOB', what, job.sentAt === null || job.sentAt < 0 ? {} : { since: job.sentAt })
+}
+
+export function paused(queue: QueueRow): Finding[] {
+  if (!queue.isPaused) return []
+  const what = `a queue is paused: ${queue.name} has ${counted(queue.available, 'available job')}`
+  return [finding('QUEUE_PAUSED', what, { remedy: command('resume', queue) })]
+}
+
+function copied({ queue, image }: KnownQueue): Finding[] {
+  return queue.topics
+    .filter(topic => image.topic(topic)?.config[COPY_OF])
+    .map(topic =>
+      finding('TOPIC_IS_COPY', `${topic} is the target of dmq copy, so its jobs are not handed out here`, {
+        remedy: `when its workers have stopped at the source: dmq topic promote ${topic}`,
+      }),
+    )
+}
+
+function limits(queue: QueueView): Finding[] {
+  const findings = queue.partitions.flatMap(one => {
+    if (one.available === 0) return []
+    const name = nameOf(one)
+    const reached = (what: string, remedy: string): Finding => finding('LIMIT_REACHED', what, { remedy })
+    const finish = `let workers finish them, or lower the attempts and the backoff: ${command('jobs', queue)} lists them`
+    if (one.running >= (queue.settings?.locksMax ?? Number.POSITIVE_INFINITY))
+      return reached(
+        `${name} hands out no more jobs: ${one.running} are running, which is the limit`,
+        `raise it: ${command('create', queue, ' -c share.partition.max.record.locks=10000')}`,
+      )
+    if (one.unfinished < one.unfinishedMax) return []
+    if (!one.isLeaderFull && !queue.isCoordinatorFull)
+      return reached(
+        `${name} hands out no new jobs: ${one.unfinished} are unfinished, which is the limit`,
+        finish,
+      )
+    const where = one.isLeaderFull ? 'its leader' : `the coordinator, broker ${queue.coordinator},`
+    return reached(
+      `${name} hands out few new jobs: ${where} has used up its memory for the unfinished jobs of all queues`,
+      'give that node more --memory, or finish the jobs that wait: dmq queue list shows where they are',
+    )
+  })
+  return findings.slice(0, PARTITIONS_TOLD)
+}
+
+export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
+  const { name, available, running, oldestAvailableMs } = queue
+  if (oldestAvailableMs <= lateMs) return []
+  const why =
+    running === 0
+      ? finding('NOBODY_READS', 'no worker holds a job', {
+          remedy: 'start its workers; if they have ended, their logs say why',
+        })
+      : finding('WORKERS_BUSY', `its workers run ${counted(running, 'job')}, and take no more`, {
+          remedy: 'start more workers, or raise their concurrency',
+        })
+  const what = `a queue is behind by ${durationText(oldestAvailableMs)}: ${name} has ${counted(available, 'available job')}`
+  return [finding('QUEUE_LAGS', what, { because: [why] })]
+}
+
+function contentText(content: Content): string {
+  const text = typeof content === 'string' ? content : `base64:${content?.base64}`
+  return JSON.stringify(text.length > KEY_LENGTH ? `${text.slice(0, KEY_LENGTH)}…` : text)
+}
+
+function blockingKeys({ queue, lineHeads }: KnownQueue): Finding[] {
+  return lineHeads.map(head => {
+    const { longestLine } = queue.partitions.find(one => nameOf(one) === nameOf(head))!
+    const key = head.record?.key == null ? 'one key' : `the key ${contentText(head.record.key)}`
+    const first = `offset ${head.offset} comes first: ${stateText(head, queue.settings?.attempts)}`
+    return finding('KEY_BLOCKS', `${counted(longestLine!.jobs, 'job')} of ${nameOf(head)} wait for ${key}`, {
+      because: [finding('OLDEST_JOB', first)],
+      remedy: 'jobs with one key run one at a time. Fix what holds up the first, or give them finer keys',
+    })
+  })
+}
+
+export function unwrittenLetters({ name, dying }: QueueRow, fault: string | null): Finding[] {
+  if (fault === null) return []
+  const what = `dead letters cannot be written: ${name} keeps ${counted(dying, 'dead job')} until they can`
+  return [finding('LETTERS_UNWRITTEN', what, { because: [finding('LETTERS_UNWRITTEN', fault)] })]
+}
+
+function letters({ queue, image }: KnownQueue): Finding[] {
+  const { letterTopic, letterFault } = queue
+  const fault = (letterTopic === null ? null : letterTopicFault(image, letterTopic)) ?? letterFault
+  return [...unwrittenLetters(queue, fault), ...deadJobs(queue)]
+}
+
+export function deadJobs(queue: QueueRow): Finding[] {
+  if (!queue.dead) return []
+  const remedy = `${command('jobs', queue, ' --state dead')} shows why. When that is fixed: ${command('redrive', queue)}. To drop them: ${command('purge', queue, ' --dead')}`
+  return [
+    finding('JOBS_DEAD', `a queue has dead jobs: ${queue.name} has ${counted(queue.dead, 'dead job')}`, {
+      remedy,
+    }),
+  ]
+}
+
+export function lateSchedule({ schedule }: QueueRow): Finding[] {
+  if (schedule === null || (schedule.fault === null && schedule.lateMs <= LATE_MS)) return []
+  const what = `scheduled jobs are late by ${durationText(schedule.lateMs)}: they wait in ${schedule.topic}`
+  const why =
+    schedule.fault ?? 'more jobs are due than its leader delivers, or the clock of that node is ahead'
+  return [finding('SCHEDULE_LATE', what, { because: [finding('SCHEDULE_LATE', why)] })]
+}
+
+function refusedJobs({ queue, refused }: KnownQueue): Finding[] {
+  const { schedule } = queue
+  if (schedule?.count === null)
+    return [
+      finding(
+        'SCHEDULE_LATE',
+        `${schedule.topic} has no leader that is ready, so no scheduled job is delivered`,
+        {
+          remedy: `dmq explain partition ${schedule.topic}-0`,
+        },
+      ),
+    ]
+  if (refused.length === 0) return []
+  const because = refused
+    .slice(0, PARTITIONS_TOLD)
+    .map(({ id, reason }) =>
+      finding('JOB_REFUSED', `${id === null ? 'a job' : `job ${contentText(id)}`}: ${reason}`),
+    )
+  return [
+    finding(
+      'JOB_REFUSED',
+      `the topic refuses ${counted(refused.length, 'scheduled job')}; each is tried every minute`,
+      {
+        because,
+        remedy: `change the config of the topic, or cancel them: ${command('cancel', queue, ' ID')}`,
+      },
+    ),
+  ]
+}
+
+function lost({ queue, image }: KnownQueue): Finding[] {
+  if (queue.deleted === 0) return []
+  const topic = queue.partitions.find(({ deleted }) => deleted > 0)!.topic
+  const remedy =
+    image.topic(topic)?.config[RETENTION_WAITS_FOR] === queue.name
+      ? `retention.ms waits for this queue. Look at retention.bytes and cleanup.policy of ${topic}, and at who deletes records`
+      : `let retention wait for it: dmq topic alter ${topic} -c ${shellWord(`${RETENTION_WAITS_FOR}=${queue.name}`)}`
+  const what = `${counted(queue.deleted, 'job')} of ${queue.name} got lost: records were deleted before they were finished`
+  return [finding('JOBS_LOST', what, { remedy })]
+}
+
+function retention({ queue, image, firstJobs, now }: KnownQueue): Finding[] {
+  return queue.topics.flatMap(name => {
+    const topic = image.topic(name)
+    if (topic?.config[RETENTION_WAITS_FOR] !== queue.name) return []
+    const retentionMs = configNumber(image.configOf(topic, queue.coordinator), 'retention.ms')
+    const old = firstJobs.find(job => job.topic === name && now - (job.sentAt ?? now) > retentionMs)
+    if (retentionMs < 0 || old === undefined) return []
+    return finding(
+      'RETENTION_WAITS',
+      `retention of ${nameOf(old)} waits at offset ${old.offset}: that job is older than retention.ms, and the log grows`,
+      { remedy: `finish the job, or drop all unfinished ones: ${command('purge', queue)}` },
+    )
+  })
+}
+
+/** A transaction that is open for a moment is no finding, so it is told only of a partition that has nothing else to hand out. */
+function transactions({ partitions }: QueueView): Finding[] {
+  const held = partitions.filter(
+    ({ waitsForTransaction, available }) => waitsForTransaction && available === 0,
+  )
+  if (held.length === 0) return []
+  const names = held.slice(0, PARTITIONS_TOLD).map(nameOf).join(', ')
+  return [
+    finding(
+      'TRANSACTION_OPEN',
+      `a transaction is open in ${names}, and the jobs behind it wait for its end`,
+      {
+        remedy: 'if it stays: dmq transaction list shows it, and dmq transaction abort ends it',
+      },
+    ),
+  ]
+}

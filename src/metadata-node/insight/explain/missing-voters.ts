@@ -1,0 +1,54 @@
+import { counted } from '../../../shared/base/counted.ts'
+import { httpUrl } from '../../../shared/base/node-address.ts'
+import type { Service } from '../../../shared/io/services.ts'
+import type { QuorumOverview } from '../../../shared/protocol/rest/overview-schemas.ts'
+import { type Finding, finding } from './finding.ts'
+
+type Newcomers = NonNullable<QuorumOverview['newcomers']>
+
+/**
+ * Tells of a quorum that is smaller than its operator believes. Only the number of configured nodes counts, since a voter
+ * may have been replaced by one with another id.
+ */
+export function missingVoters(
+  voterIds: readonly number[],
+  configured: readonly Service[],
+  newcomers: Newcomers,
+): Finding[] {
+  const count = voterIds.length
+  const spare = Math.floor((count - 1) / 2)
+  const margin =
+    spare > 0 ? `${spare} may fail` : `if ${count === 1 ? 'it' : 'one'} fails, nothing can be changed`
+  if (configured.length === 1 && count > 2) {
+    const what = `metadata node ${configured[0]!.id} knows only of itself: without its disk it could found a second cluster`
+    const remedy = `restart it with all ${count} voters in --voters or services.json`
+    return [finding('VOTERS_OUTDATED', what, { remedy })]
+  }
+  if (count >= configured.length) {
+    const remedy = 'start a third metadata node, and run dmq quorum add'
+    return count === 2 ? [finding('VOTER_MISSING', `the quorum has 2 voters: ${margin}`, { remedy })] : []
+  }
+
+  const missing = configured.filter(({ id }) => !voterIds.includes(id))
+  const { id, host, port } = missing[0]!
+  const what = `the quorum has only ${counted(count, 'voter')} of ${configured.length}: ${margin}. Metadata nodes outside it: ${missing.map(one => one.id).join(', ')}`
+  const remedy = `start metadata node ${id}, and run dmq quorum add ${id} --url ${httpUrl(host, port)}. If it is to stay out, take it out of --voters or services.json`
+  return [
+    finding(
+      'VOTER_MISSING',
+      what,
+      joins(
+        newcomers,
+        missing.map(one => one.id),
+      ) ?? { remedy },
+    ),
+  ]
+}
+
+/** Returns what these nodes wait for, as the causes of a finding. Null: none of them asks to join. */
+export function joins(newcomers: Newcomers, ids: readonly number[]): Pick<Finding, 'because'> | null {
+  const because = newcomers
+    .filter(({ id }) => ids.includes(id))
+    .map(({ waitsFor }) => finding('VOTER_JOINS', waitsFor))
+  return because.length === 0 ? null : { because }
+}

@@ -1,0 +1,87 @@
+import { counted } from '../../../shared/base/counted.ts'
+import { sizeText } from '../../../shared/base/size-text.ts'
+import { timeText } from '../../../shared/base/time-text.ts'
+import type { Broker } from '../../../shared/metadata/broker.ts'
+import type { CompactionDelayView, StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
+import { type Finding, finding } from './finding.ts'
+
+/** A disk that is full later than this is no finding. */
+const FILLS_MS = 3 * 24 * 3_600_000
+
+const MAKE_ROOM =
+  'enlarge the disk, or free it: dmq topic delete-records, dmq topic alter -c retention.ms=..., dmq topic delete, or dmq reassign'
+
+/** Null: the broker can write. `health`: its last report, which only the controller has. */
+export function whyCannotWrite(
+  { brokerId, fault: noted }: Broker,
+  health: StorageHealth | null = null,
+): Finding | null {
+  const fault = noted ?? health?.fault
+  if (fault === undefined) return null
+  const what = `broker ${brokerId} takes no records${fault.copies ? ' of clients' : ', and copies none'}: ${fault.reason}`
+  const remedy = `${MAKE_ROOM}. The broker then takes part again by itself`
+  return finding('CANNOT_WRITE', what, { remedy, ...(noted === undefined ? {} : { since: noted.since }) })
+}
+
+/** Explains what a storage node has reported of its records. */
+export function storageFindings(broker: Broker, health: StorageHealth | null): Finding[] {
+  const { brokerId } = broker
+  const { filling, damaged, delayed = [], certificateExpiresAt: expiresAt } = health ?? {}
+  return [
+    whyCannotWrite(broker, health),
+    filling !== undefined && filling.fullInMs < FILLS_MS ? diskFills(brokerId, filling) : null,
+    damaged === undefined ? null : recordsDamaged(brokerId, damaged.partitions, damaged.count),
+    expiresAt === undefined
+      ? null
+      : finding(
+          'CERTIFICATE_EXPIRES',
+          `a certificate of broker ${brokerId} is good until ${timeText(expiresAt)}; nobody can connect after that`,
+          {
+            remedy:
+              'dmq cert renew, and copy the new files to the nodes. dmq security shows those of all nodes',
+          },
+        ),
+    ...delayed.map(({ partition, ...delay }) => compactionDelayed(partition, brokerId, delay)),
+  ].filter(one => one !== null)
+}
+
+function diskFills(brokerId: number, { fullInMs, topics }: NonNullable<StorageHealth['filling']>): Finding {
+  const because = topics.map(({ topic, bytesPerSecond }) =>
+    finding('DISK_FILLS', `${topic} grows by ${sizeText(3_600 * bytesPerSecond)} an hour there`),
+  )
+  const minutes = Math.ceil(fullInMs / 60_000)
+  const when = minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour')
+  return finding('DISK_FILLS', `at the present rate, the disk of broker ${brokerId} is full in ${when}`, {
+    because,
+    remedy: MAKE_ROOM,
+  })
+}
+
+/** `names`: the first partitions of `count`, such as `orders-3`. */
+export function recordsDamaged(brokerId: number, names: readonly string[], count = names.length): Finding {
+  const more = count > names.length ? ` and ${count - names.length} more` : ''
+  return finding(
+    'RECORDS_DAMAGED',
+    `broker ${brokerId} cannot read some records of ${names.join(', ')}${more}: consumers wait there`,
+    {
+      remedy: `they are copied from other replicas by themselves. If this stays: dmq topic damage ${names[0]}`,
+    },
+  )
+}
+
+const REMEDIES: Readonly<Record<string, string>> = {
+  failed:
+    'it is tried again every minute. For lack of room: enlarge the disk, and lower segment.bytes of the topic',
+  transaction: 'dmq transaction list shows it, and dmq transaction abort ends it',
+  replicas: 'start the brokers that are away, or move their replicas elsewhere',
+}
+
+export function compactionDelayed(
+  name: string,
+  brokerId: number,
+  { kind, reason, since }: CompactionDelayView,
+): Finding {
+  const remedy = Object.hasOwn(REMEDIES, kind) ? { remedy: REMEDIES[kind]! } : {}
+  const what = `${name} keeps records on broker ${brokerId} that compaction is due to remove: ${reason}`
+  return finding('COMPACTION_DELAYED', what, { since: Math.round(since), ...remedy })
+}

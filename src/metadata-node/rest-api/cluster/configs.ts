@@ -1,0 +1,58 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { checkClusterConfig } from '../../../shared/metadata/cluster-config.ts'
+import type { ConfigOwner } from '../../../shared/metadata/own-config.ts'
+import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
+import type { ChangeConfigsBody } from '../../../shared/protocol/rest/config-schemas.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { seesOwnConfig } from '../../../shared/rest/rights/visible.ts'
+import { onCluster } from '../../../shared/security/acl.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
+import type { Intent } from '../../controller/proposer.ts'
+import { configTexts } from '../config-texts.ts'
+import { awaitFreshness, type Context, metadataEndpoint } from '../context.ts'
+import { writeOf } from '../write.ts'
+
+export const handleListConfigs = metadataEndpoint(routes.listConfigs, async (context, { query, caller }) => {
+  await awaitFreshness(context, query)
+  return view(context, caller)
+})
+
+export const handleChangeConfigs = metadataEndpoint(routes.changeConfigs, async (context, call) => {
+  const { proposer } = context.controller.duties
+  const config = configTexts(call.body.config)
+  const owner = ownerIn(call.body)
+  assertPossible(owner, config)
+
+  const decide = (): Intent =>
+    owner === null
+      ? { type: 'ChangeClusterConfigCommand', config }
+      : { type: 'ChangeOwnConfigCommand', ...owner, config }
+  if (call.body.validateOnly === true) proposer.check(decide())
+  else await proposer.submit(writeOf(context, call), decide)
+  return view(context, call.caller)
+})
+
+/** Null: all brokers. */
+function ownerIn({ broker, group }: ChangeConfigsBody): ConfigOwner | null {
+  if (broker === undefined) return group === undefined ? null : { kind: 'group', name: group }
+  if (group === undefined) return { kind: 'broker', name: `${broker}` }
+  throw new DmqError('INVALID_REQUEST', 'broker and group are both given; configs are of one of them')
+}
+
+/** Refuses impossible configs before they get to the log. */
+function assertPossible(owner: ConfigOwner | null, config: Readonly<Record<string, string | null>>): void {
+  for (const [name, value] of Object.entries(config)) {
+    const checked = owner === null ? checkClusterConfig(name, value) : checkOwnConfig(owner.kind, name, value)
+    if ('fault' in checked) throw new DmqError('INVALID_CONFIG', checked.fault)
+  }
+}
+
+function view({ metadata: { image }, security }: Context, caller: Caller) {
+  const access = security.accessOf(caller)
+  const { config = {}, ownConfigs } = image.cluster
+  return {
+    version: image.version,
+    config: access.sees(onCluster('DESCRIBE_CONFIGS')) ? config : {},
+    ...(ownConfigs === undefined ? {} : { own: ownConfigs.filter(own => seesOwnConfig(access, own)) }),
+  }
+}

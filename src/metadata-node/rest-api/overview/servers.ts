@@ -1,0 +1,10 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { awaitFreshness, lookoutEndpoint } from '../context.ts'
+
+export const handleListServers = lookoutEndpoint(routes.listServers, async (context, { query }) => {
+  await awaitFreshness(context, query)
+  const servers = context.lookout.servers()
+  if (servers === null) throw new DmqError('NOT_CONTROLLER', 'this node is not the controller')
+  return servers
+})

@@ -1,0 +1,74 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
+import { ownConfigOf } from '../../../shared/metadata/own-config.ts'
+import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import { RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
+import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
+import { askAll } from '../../node/storage-requests.ts'
+import { type Context, metadataEndpoint } from '../context.ts'
+import { unkeyedWriteOf } from '../write.ts'
+import { onTopicOrCluster, requireAll } from './rights.ts'
+import { askAbout, queueOf } from './views.ts'
+
+/** The group goes last. So a request that has failed halfway still finds the queue when it is repeated. */
+export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (context, call) => {
+  const { topics, proposer } = context.controller.duties
+  const name = nameIn(call.params.groupId, call.query)
+  const queue = await queueOf(context, name)
+  const members = queue.workers.filter(({ protocol }) => protocol === 'kafka').map(({ name }) => name)
+  if (members.length > 0)
+    throw new DmqError(
+      'GROUP_NOT_EMPTY',
+      `the queue ${name} has share consumers, which would make its group again: stop them first`,
+      { members },
+    )
+
+  const { image } = context.metadata
+  const all = topicsOf(queue).filter(topic => image.topic(topic) !== undefined)
+  const deletedTopics = call.query.keepTopics === true ? [] : await ownTopics(context, name, all)
+  const keptTopics = all.filter(topic => !deletedTopics.includes(topic))
+  const waiting = keptTopics.filter(topic => image.topic(topic)?.config[RETENTION_WAITS_FOR] === name)
+  const access = context.security.accessOf(call.caller)
+  requireAll(access, [
+    ...deletedTopics.map(topic => onTopicOrCluster(access, 'DELETE', topic)),
+    ...waiting.map(topic => onTopic('ALTER_CONFIGS', topic)),
+  ])
+  const answer = {
+    deletedTopics,
+    keptTopics: keptTopics.filter(one => access.sees(onTopic('DESCRIBE', one))),
+  }
+  if (call.query.validateOnly === true) return answer
+
+  const write = unkeyedWriteOf(context, call)
+  for (const topic of deletedTopics) await topics.delete(topic, false, write)
+  for (const topic of waiting) await topics.updateConfig(topic, { [RETENTION_WAITS_FOR]: null }, write)
+  const keys = Object.keys(ownConfigOf(context.metadata.image.cluster, { kind: 'group', name }) ?? {})
+  const config = Object.fromEntries(keys.map(key => [key, null]))
+  if (keys.length > 0)
+    await proposer.submit(write, () => ({ type: 'ChangeOwnConfigCommand', kind: 'group', name, config }))
+  await askAbout(context, name, requestOf(routes.deleteCoordinatedQueue, { params: { groupId: name } }))
+  return answer
+})
+
+/** The schedule comes first: it is found by its target. */
+function topicsOf({ schedule, topics, letterTopic }: QueueRow): string[] {
+  return [...new Set([schedule?.topic, ...topics, letterTopic])].filter(topic => topic != null)
+}
+
+/** Resolves with the topics that are named after the queue, and that no other queue uses. */
+async function ownTopics(context: Context, name: string, all: readonly string[]): Promise<string[]> {
+  const { answers, silent } = await askAll(context, requestOf(routes.listCoordinatedQueues))
+  if (silent.length > 0)
+    throw new DmqError(
+      'COORDINATOR_NOT_AVAILABLE',
+      `broker ${silent[0]} does not say whether its queues use the topics of ${name}. Nothing was deleted; try again`,
+    )
+  const others = answers.flatMap(({ queues }) => queues).filter(queue => queue.name !== name)
+  const used = new Set(others.flatMap(topicsOf))
+  const named = [scheduleNameOf(name), name, `${letterPrefixOf(context.metadata.image)}${name}`]
+  return all.filter(topic => named.includes(topic) && !used.has(topic))
+}

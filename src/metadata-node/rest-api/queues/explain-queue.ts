@@ -1,0 +1,52 @@
+import { inParallel } from '../../../shared/base/in-parallel.ts'
+import type { JobView, QueuePartition } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
+import { explainPartition } from '../../insight/explain/explain-partition.ts'
+import { BLOCKED_MIN, explainQueue } from '../../insight/explain/explain-queue.ts'
+import type { Finding } from '../../insight/explain/finding.ts'
+import type { Context } from '../context.ts'
+import { knownPartition } from '../topics/known-partition.ts'
+import { askAbout, queueOf } from './views.ts'
+
+/** The oldest job is looked for in so many partitions, those with the most unfinished jobs first. */
+const PARTITIONS_ASKED = 32
+const LINES_TOLD = 3
+const AT_ONCE = 4
+
+/** Gathers what the explanation of a queue needs, as far as the caller may see it. */
+export async function findingsOfQueue(context: Context, groupId: string, caller: Caller): Promise<Finding[]> {
+  const queue = await queueOf(context, groupId, caller)
+
+  async function firstJobsIn(partitions: readonly QueuePartition[], fromOf: (one: QueuePartition) => number) {
+    const found: JobView[] = []
+    await inParallel(partitions, AT_ONCE, async one => {
+      const query = { topic: one.topic, partition: one.partition, from: fromOf(one), limit: 1 }
+      const request = requestOf(routes.listJobsAtStorage, { params: { groupId }, query })
+      found.push(...(await askAbout(context, groupId, request, caller)).jobs)
+    })
+    return found
+  }
+  const behind = queue.partitions
+    .filter(({ lag, end }) => lag > 0 && end !== null)
+    .sort((a, b) => b.unfinished - a.unfinished || b.oldestAvailableMs - a.oldestAvailableMs)
+  const blocked = behind
+    .filter(({ longestLine }) => (longestLine?.jobs ?? 0) >= BLOCKED_MIN)
+    .sort((a, b) => b.longestLine!.jobs - a.longestLine!.jobs)
+  const firstJobs = await firstJobsIn(behind.slice(0, PARTITIONS_ASKED), () => 0)
+  const lineHeads = await firstJobsIn(blocked.slice(0, LINES_TOLD), ({ longestLine }) => longestLine!.offset)
+  const schedule = queue.schedule?.refused
+    ? requestOf(routes.showSchedule, { params: { topic: queue.schedule.topic } })
+    : null
+  const refused = schedule === null ? [] : (await askAbout(context, groupId, schedule, caller)).refused
+
+  const { image, history } = context.metadata
+  return explainQueue(
+    { queue, image, firstJobs, lineHeads, refused, now: context.clock.epoch() },
+    (topic, id) =>
+      image.topic(topic)?.rows[id] === undefined
+        ? []
+        : explainPartition(image, history, knownPartition(context, { topic, id })),
+  )
+}

@@ -1,0 +1,162 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { checkOwnConfig, ownConfigOf } from '../../../shared/metadata/own-config.ts'
+import {
+  scheduleNameOf,
+  scheduleTargetOf,
+  scheduleTopicConfig,
+} from '../../../shared/metadata/schedule-topic.ts'
+import { topicNameFault } from '../../../shared/metadata/topic.ts'
+import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../../shared/metadata/topic-config.ts'
+import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
+import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { TopicRequest } from '../../controller/topics.ts'
+import { configTexts } from '../config-texts.ts'
+import { configOf } from '../topics/update-topic.ts'
+
+/** The topic's config `dmq.retention.wait.for` takes no longer name. */
+const NAME_LENGTH_MAX = 200
+const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+
+type Config = Readonly<Record<string, string>>
+
+/** What is still to do for a queue. Configs have only the keys that change. */
+export type QueuePlan = {
+  readonly topic: string
+  readonly letterTopic: string | null
+  readonly scheduleTopic: string
+  readonly groupConfig: Config
+  readonly newTopics: readonly TopicRequest[]
+  readonly changedTopics: readonly { readonly topicName: string; readonly config: Config }[]
+}
+
+/** Throws if the request is wrong, or contradicts what exists. `topics`: those from which the queue takes jobs already. */
+export function planQueue(image: Image, body: CreateQueueBody, topics: readonly string[]): QueuePlan {
+  const { name, topic = topics.includes(name) ? name : (topics[0] ?? name) } = body
+  checkNames(name, topic)
+  checkTopic(image, name, topic, topics)
+  const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
+  const prefix = letterPrefixOf(image)
+  const after: Config = { ...usualConfig(name, prefix), ...before, ...givenConfig(body) }
+  const letterTopic = after[LETTER_TOPIC] || null
+  if (letterTopic === topic || letterTopic?.startsWith(prefix) === false)
+    throw new DmqError(
+      'INVALID_CONFIG',
+      `${LETTER_TOPIC} is ${letterTopic}; expected a topic other than the queue's that begins with "${prefix}"`,
+    )
+
+  const known = image.topic(topic)
+  checkSize(topic, body, 'partitions', known?.rows.length)
+  checkSize(topic, body, 'replicationFactor', known?.replicationFactor)
+  const defaults = topicDefaults(image)
+  const replicationFactor = known?.replicationFactor ?? body.replicationFactor ?? defaults.replicationFactor
+  const wanted: TopicRequest[] = []
+  const add = (topicName: string, numPartitions: number, config: Config): void =>
+    void wanted.push({ topicName, numPartitions, replicationFactor, config })
+  if (letterTopic !== null) add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true' })
+  add(topic, body.partitions ?? defaults.numPartitions, {
+    // Retention waits for one group. A second queue on the topic does not take that from the first.
+    [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name,
+    ...(configOf(body.topicConfig ?? {}) as Config),
+  })
+  const scheduleTopic = scheduleNameOf(topic)
+  const schedule = image.topic(scheduleTopic)
+  if (schedule === undefined) add(scheduleTopic, 1, scheduleTopicConfig(topic))
+  else if (scheduleTargetOf(schedule) !== topic)
+    throw new DmqError(
+      'TOPIC_ALREADY_EXISTS',
+      `the scheduled jobs of ${topic} would wait in ${scheduleTopic}, but that topic exists and is not its schedule. Delete it, or choose another name`,
+    )
+
+  return {
+    topic,
+    letterTopic,
+    scheduleTopic,
+    groupConfig: changesIn(before, after),
+    newTopics: wanted.filter(({ topicName }) => image.topic(topicName) === undefined),
+    changedTopics: wanted
+      .map(({ topicName, config }) => ({
+        topicName,
+        config: changesIn(image.topic(topicName)?.config ?? config, config),
+      }))
+      .filter(({ config }) => Object.keys(config).length > 0),
+  }
+}
+
+function checkNames(name: string, topic: string): void {
+  for (const one of [name, topic]) {
+    const fault =
+      one.length > NAME_LENGTH_MAX
+        ? `it has ${one.length} characters, and may have ${NAME_LENGTH_MAX}`
+        : one.startsWith('__')
+          ? 'names that begin with __ are those of DMQ itself'
+          : topicNameFault(one)
+    if (fault !== null)
+      throw new DmqError('INVALID_TOPIC', `a queue and its topic cannot have this name: ${fault}`)
+  }
+}
+
+/** Senders and workers look for a queue in the topic of its name first, and a worker takes the jobs of only one topic. */
+function checkTopic(image: Image, name: string, topic: string, topics: readonly string[]): void {
+  if (topics.includes(topic)) return
+  if (topics.length > 0)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the queue ${name} takes its jobs from ${topics.join(', ')}, not from ${topic}. Leave the topic out, or choose another name`,
+    )
+  if (topic !== name && image.topic(name) !== undefined)
+    throw new DmqError(
+      'TOPIC_ALREADY_EXISTS',
+      `jobs that are sent to the queue ${name} would land in the topic ${name}, and not in ${topic}. Choose a name that no topic has`,
+    )
+}
+
+function checkSize(
+  topic: string,
+  body: CreateQueueBody,
+  field: 'partitions' | 'replicationFactor',
+  has?: number,
+): void {
+  const given = body[field]
+  if (has !== undefined && given !== undefined && given !== has)
+    throw new DmqError(
+      'TOPIC_ALREADY_EXISTS',
+      `topic ${topic} exists, and its ${field === 'partitions' ? 'number of partitions' : 'replication factor'} is ${has}, not ${given}. Leave that out, or change the topic first`,
+    )
+}
+
+function usualConfig(name: string, prefix: string): Config {
+  return {
+    'share.auto.offset.reset': 'earliest',
+    'share.isolation.level': 'read_committed',
+    'share.release.backoff.mode': 'exponential',
+    'errors.deadletterqueue.copy.record.enable': 'true',
+    [LETTER_TOPIC]: `${prefix}${name}`,
+  }
+}
+
+function givenConfig(body: CreateQueueBody): Config {
+  const settings = Object.entries({
+    'share.delivery.count.limit': body.attempts,
+    'share.record.lock.duration.ms': body.lockMs,
+    'share.release.backoff.mode': body.backoff,
+    'share.release.backoff.ms': body.backoffMs,
+    'share.release.backoff.max.ms': body.backoffMaxMs,
+    'dmq.share.order': body.order,
+  }).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`] as const]))
+  const twice = settings.find(([key]) => body.config?.[key] !== undefined)
+  if (twice !== undefined)
+    throw new DmqError('INVALID_REQUEST', `${twice[0]} is given as a setting and as a config; give it once`)
+
+  const all = [...settings, ...Object.entries(configTexts(body.config ?? {}))].map(([key, text]) => {
+    const checked = checkOwnConfig('group', key, text)
+    if ('fault' in checked) throw new DmqError('INVALID_CONFIG', checked.fault)
+    return [key, checked.value!]
+  })
+  return Object.fromEntries(all) as Config
+}
+
+function changesIn(before: Config, after: Config): Config {
+  return Object.fromEntries(Object.entries(after).filter(([key, value]) => before[key] !== value))
+}

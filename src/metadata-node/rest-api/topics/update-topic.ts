@@ -1,0 +1,52 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { TextParts } from '../../../shared/http/answer.ts'
+import { checkConfig } from '../../../shared/metadata/commands/update-topic-config.ts'
+import { FEATURES } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { minIsrNotesOf } from '../../controller/moves/replica-moves.ts'
+import { configTexts } from '../config-texts.ts'
+import { metadataEndpoint } from '../context.ts'
+import { writeOf } from '../write.ts'
+import { topicText } from './texts.ts'
+
+export const handleUpdateTopic = metadataEndpoint(routes.updateTopic, async (context, call) => {
+  const { name } = call.params
+  const { config, replicationFactor, validateOnly = false } = call.body
+  const write = writeOf(context, call)
+  const { topics, moves } = context.controller.duties
+
+  if (config !== undefined && replicationFactor !== undefined)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      'config and replicationFactor are two changes: send them one by one',
+    )
+  if (validateOnly && config === undefined)
+    throw new DmqError('INVALID_REQUEST', 'validateOnly is for configs; `dmq plan` shows what moves would do')
+
+  if (config !== undefined) await topics.updateConfig(name, configOf(config), validateOnly ? null : write)
+  if (replicationFactor === undefined)
+    return new TextParts(topicText(context.security.accessOf(call.caller), context.metadata.image, name))
+
+  const notes = resizeNotes(context.metadata.image, name, replicationFactor)
+  await moves.setReplicationFactor(name, replicationFactor, write)
+  return new TextParts(topicText(context.security.accessOf(call.caller), context.metadata.image, name, notes))
+})
+
+function resizeNotes(image: Image, topic: string, replicas: number): string[] {
+  const rows = image.topic(topic)?.rows ?? []
+  return minIsrNotesOf(
+    image,
+    Array.from(rows, (_, partition) => ({ topic, partition, replicas })),
+  )()
+}
+
+/** Refuses impossible configs before they get to the log. */
+export function configOf(
+  config: Readonly<Record<string, string | number | boolean | null>>,
+): Record<string, string | null> {
+  const update = configTexts(config)
+  const checked = checkConfig(FEATURES['metadata.version'].max, {}, update, Number.MAX_SAFE_INTEGER)
+  if ('rejected' in checked) throw new DmqError(checked.rejected, checked.message, checked.details)
+  return update
+}

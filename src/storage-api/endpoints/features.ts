@@ -1,7 +1,0 @@
-import { FEATURES } from '../../metadata/features.ts'
-import * as routes from '../../protocol/rest/routes.ts'
-import { storageEndpoint } from '../context.ts'
-
-export const handleStorageFeatures = storageEndpoint(routes.storageFeatures, () => ({
-  features: Object.entries(FEATURES).map(([feature, supported]) => ({ feature, supported })),
-}))

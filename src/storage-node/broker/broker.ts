@@ -1,0 +1,392 @@
+import { type Deferred, deferred } from '../../shared/base/deferred.ts'
+import { httpUrl } from '../../shared/base/node-address.ts'
+import type { Clock, Timer } from '../../shared/io/clock.ts'
+import type { Hello, Session, SessionDialer, SessionEvents } from '../../shared/io/session.ts'
+import type { Image } from '../../shared/metadata/image.ts'
+import { membersOf } from '../../shared/metadata/replication.ts'
+import type { Partition } from '../../shared/metadata/table/partition-table.ts'
+import type { Topic } from '../../shared/metadata/topic.ts'
+import type { Rewriter } from '../records/compaction/rewriter.ts'
+import type { Records } from '../records/records.ts'
+import { CompactedEnds } from './cleanup/compacted-ends.ts'
+import { Compactor } from './cleanup/compactor.ts'
+import type { KeptLogs } from './cleanup/kept-logs.ts'
+import { Retention } from './cleanup/retention.ts'
+import type { RecordEvents, ReplicationEvents } from './events.ts'
+import type { HeldPartition } from './held-partition.ts'
+import type { BrokerLimits } from './limits.ts'
+import { BROKER_LIMITS } from './limits.ts'
+import type { LocalPartition } from './local-partition.ts'
+import { type Peer, peerFault } from './peer-check.ts'
+import { Peers } from './peers.ts'
+import type { Place } from './place.ts'
+import { Doubts } from './repair/doubts.ts'
+import { LostRecords } from './repair/lost-records.ts'
+import { PeerRecords } from './repair/peer-records.ts'
+import { Repairer } from './repair/repairer.ts'
+import { Scrubber } from './repair/scrubber.ts'
+import { Replicas } from './replicas.ts'
+import { CopyLimit } from './replication/copy-limit.ts'
+import { IsrKeeper } from './replication/isr-keeper.ts'
+import { ReplicaFetcher } from './replication/replica-fetcher.ts'
+import { REPLICA_FETCH, ReplicaSession } from './replication/replica-session.ts'
+
+/** Time between two calls of {@link Records.look}. */
+const UPKEEP_MS = 5_000
+
+export type BrokerParts = {
+  readonly place: Place
+  readonly records: Records
+  readonly keptLogs: KeptLogs
+  readonly clock: Clock
+  /** Clock for the ages of records, members and transactions; left out: the same as `clock`. Tests let it leap. */
+  readonly ages?: Clock
+  /** Opens sessions with other storage nodes, to copy records. */
+  readonly dialer: SessionDialer
+  readonly events: RecordEvents & ReplicationEvents
+  /** {@link CompactorParts.room}. Left out: there is plenty. */
+  readonly room?: () => number
+  /** {@link CompactorParts.rewriter} */
+  readonly rewriter?: Rewriter
+  readonly limits?: Partial<BrokerLimits>
+  /** Called whenever a replica begins to lead, stops leading, or learns that more is committed. */
+  readonly observer?: (held: HeldPartition) => void
+}
+
+/** Reason why a partition cannot be written or read here. */
+export type Refusal = { readonly refused: 'unknownTopic' | 'notLeader' | 'fencedEpoch' | 'unknownEpoch' }
+
+export type Led = {
+  readonly topic: Topic
+  readonly partition: Partition
+  readonly held: LocalPartition
+}
+
+/** Entry point of this room: the replicas on this storage node, the callers that write and read them, and everything that copies them. */
+export class Broker {
+  /** Requests between storage nodes, beside the copying of records. */
+  readonly peers: Peers
+  readonly lostRecords: LostRecords
+  readonly doubts: Doubts
+  readonly #parts: BrokerParts & { readonly limits: BrokerLimits }
+  readonly #replicas: Replicas
+  readonly #isrs: IsrKeeper
+  readonly retention: Retention
+  readonly compactor: Compactor
+  #upkeep: Timer
+  readonly #scrubber: Scrubber
+  readonly #repairer: Repairer
+  /** Fetchers by the id of the leader. */
+  readonly #fetchers = new Map<number, ReplicaFetcher>()
+  /** Sessions with the followers of partitions that this node leads. */
+  readonly #followers = new Set<ReplicaSession>()
+  #sessions = 0
+  /** Limits for moves. `given`: for what other nodes copy from here. `taken`: for what this node copies. */
+  readonly #moveLimits: { readonly given: CopyLimit; readonly taken: CopyLimit }
+  /** Callbacks that wait for a change of the metadata. */
+  readonly #waiting = new Set<() => void>()
+  #served: Deferred<void> | null = null
+  #isStopping = false
+  /** Reason why clients cannot write; null: they can. */
+  writeFault: string | null = null
+  /** Called when a replica that leads has followed new metadata, of its partition or of its topic. */
+  onLeading: (held: LocalPartition) => void = () => {}
+  /** Resolves when followers may copy again; null: they may. */
+  #copying: Deferred<void> | null = null
+
+  constructor(parts: BrokerParts) {
+    const { place, clock, ages = clock } = parts
+    const limits = { ...BROKER_LIMITS, ...parts.limits }
+    this.#parts = { ...parts, limits }
+    this.#moveLimits = { given: new CopyLimit(clock), taken: new CopyLimit(clock) }
+
+    const fetcherOf = (leaderId: number): ReplicaFetcher => this.#fetcherOf(leaderId)
+    const changed = (): void => {
+      for (const session of this.#followers) session.metadataChanged()
+    }
+    const followed = (held: HeldPartition): void => {
+      this.#isrs.progressed(held)
+      if (held.isLeader) this.onLeading(held)
+    }
+    const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
+    const hasSpace = (): boolean => this.writeFault === null
+    this.#replicas = new Replicas({ ...parts, ages, fetcherOf, changed, followed, damaged })
+
+    this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
+    this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
+
+    this.peers = new Peers({
+      dialer: parts.dialer,
+      requestsMax: limits.peerRequestsMax,
+      hello: brokerId => this.#hello(brokerId),
+      url: brokerId => this.#urlOf(brokerId),
+    })
+    const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes)
+    const { rewrites } = parts.records
+    this.#repairer = new Repairer({ ...parts, rewrites, hasSpace, peerRecords, held: this.#replicas.of })
+    this.lostRecords = new LostRecords({ ...parts, rewrites, peerRecords })
+    const all = () => this.#replicas.all
+    this.doubts = new Doubts({ ...parts, rewrites, hasSpace, peerRecords, held: all })
+
+    const compactedEnds = new CompactedEnds({ place, peers: this.peers, held: this.#replicas.of })
+    const { room = () => Number.POSITIVE_INFINITY } = parts
+    this.compactor = new Compactor({ ...parts, limits, room, compactedEnds, clock: ages, held: all })
+    this.retention = new Retention({
+      place,
+      clock: ages,
+      held: all,
+      everyMs: limits.retentionCheckMs,
+      isCopying: () => this.#copying === null,
+      startOf: (brokerId, held) => peerRecords.startOf(brokerId, held),
+    })
+    this.#upkeep = this.#upkeepLater()
+  }
+
+  get limits(): BrokerLimits {
+    return this.#parts.limits
+  }
+
+  #upkeepLater(): Timer {
+    return this.ages.timer(UPKEEP_MS, () => {
+      this.#upkeep = this.#upkeepLater()
+      return this.#parts.records.look()
+    })
+  }
+
+  get place(): Place {
+    return this.#parts.place
+  }
+
+  get keptLogs(): KeptLogs {
+    return this.#parts.keptLogs
+  }
+
+  get clock(): Clock {
+    return this.#parts.clock
+  }
+
+  get ages(): Clock {
+    return this.#parts.ages ?? this.clock
+  }
+
+  get replicas(): Iterable<LocalPartition> {
+    return this.#replicas.all
+  }
+
+  /** {@link Replicas.isWorking} */
+  get isCatchingUp(): boolean {
+    return this.#replicas.isWorking
+  }
+
+  /** Returns the replica of a partition; undefined: there is none here. */
+  held(topicId: string, partition: number): LocalPartition | undefined {
+    return this.#replicas.of(topicId, partition)
+  }
+
+  /** The partition, if this node leads it. `epoch`: the leader epoch that the client knows; -1: none. */
+  led(topic: Topic | undefined, index: number, epoch = -1): Led | Refusal {
+    const { image, brokerId, serves } = this.#parts.place
+    const row = topic?.rows[index]
+    if (topic === undefined || row === undefined) return { refused: 'unknownTopic' }
+    const partition = image.partition(row)
+    if (!serves || this.#isStopping || partition.leader !== brokerId) return { refused: 'notLeader' }
+    const fault = epochFault(epoch, partition)
+    if (fault !== null) return fault
+    const held = this.#replicas.current(partition)
+    return held.replica.isLeader ? { topic, partition, held } : { refused: 'notLeader' }
+  }
+
+  /** The partition, if this node leads it or is in sync with its leader. Consumers may read from such a follower (KIP-392). */
+  readable(topic: Topic | undefined, index: number, epoch = -1): Led | Refusal {
+    const led = this.led(topic, index, epoch)
+    if (!('refused' in led) || led.refused !== 'notLeader') return led
+    const { image, brokerId, serves } = this.#parts.place
+    const partition = image.partition(topic!.rows[index]!)
+    const held = this.#replicas.of(partition.topicId, index)
+    const isInSync =
+      partition.leader !== null &&
+      partition.leader !== brokerId &&
+      membersOf(partition.replicas, partition.isr).includes(brokerId)
+    if (!serves || this.#isStopping || !isInSync || held === undefined || held.isTruncating) return led
+    return epochFault(epoch, partition) ?? { topic: topic!, partition, held }
+  }
+
+  /** Called when the copy of the metadata, or the registration of this process, has changed. */
+  metadataChanged(): void {
+    if (this.#isStopping) return
+    const { moveBytesPerSecond = null } = this.place.image.cluster
+    for (const limit of Object.values(this.#moveLimits)) limit.set(moveBytesPerSecond)
+    this.#replicas.metadataChanged()
+    this.retention.metadataChanged()
+    this.#isrs.metadataChanged()
+    if (this.place.serves) {
+      this.#served?.resolve()
+      this.#served = null
+    }
+    const waiting = [...this.#waiting]
+    this.#waiting.clear()
+    for (const wake of waiting) wake()
+  }
+
+  /** Calls back once, when the metadata has changed. Returns a function that cancels this. */
+  whenMetadata(wake: () => void): () => void {
+    this.#waiting.add(wake)
+    return () => void this.#waiting.delete(wake)
+  }
+
+  /** Resolves when the metadata of this node meets the condition, or after `ms`. */
+  async waitForMetadata(isMet: (image: Image) => boolean, ms: number): Promise<void> {
+    const { clock, place } = this.#parts
+    for (const end = clock.monotonic() + ms; !isMet(place.image) && clock.monotonic() < end; )
+      await new Promise<void>(resolve => {
+        const stop = this.whenMetadata(() => {
+          timer.cancel()
+          resolve()
+        })
+        const timer = clock.timer(end - clock.monotonic(), () => {
+          stop()
+          resolve()
+        })
+      })
+  }
+
+  /** Resolves when this node serves clients: a process that has just started does not know the cluster yet. Null: it serves now. */
+  served(): Promise<void> | null {
+    if (this.place.serves) return null
+    this.#served ??= deferred()
+    return this.#served.promise
+  }
+
+  /** {@link Records.capacity} */
+  capacity(): Promise<void> | null {
+    return this.#parts.records.capacity()
+  }
+
+  /** Says whether the replicas here may copy records. They copy nothing while the disk has no space; their leaders go on without them. */
+  mayCopy(may: boolean): void {
+    this.#copying?.resolve()
+    this.#copying = may ? null : deferred()
+  }
+
+  /** Resolves with why the requests of another storage node are refused. Null: it is the process that the metadata names. */
+  peerFault(peer: Peer): Promise<string | null> {
+    return peerFault(
+      { place: this.place, waitForMetadata: (isMet, ms) => this.waitForMetadata(isMet, ms) },
+      peer,
+    )
+  }
+
+  /** Takes the session of another storage node, which has proved the cluster key. Its requests wait until it is checked. */
+  followedBy(hello: Hello, connection: Session): Omit<SessionEvents, 'opened'> {
+    let admitted: Omit<SessionEvents, 'opened'> | null = null
+    let isClosed = false
+    const checked = this.peerFault(hello).then(fault => {
+      if (fault !== null) connection.close(fault)
+      else if (!isClosed) admitted = this.#serve(hello, connection)
+    })
+    return {
+      respond: (name, body) =>
+        admitted?.respond(name, body) ??
+        checked.then(() => admitted?.respond(name, body) ?? { status: 503, body: [] }),
+      closed: (reason, refused) => {
+        isClosed = true
+        admitted?.closed(reason, refused)
+      },
+    }
+  }
+
+  #serve({ brokerId, brokerEpoch }: Hello, connection: Session): Omit<SessionEvents, 'opened'> {
+    const session = new ReplicaSession({
+      connection,
+      follower: { brokerId, brokerEpoch },
+      clock: this.clock,
+      limit: this.#moveLimits.given,
+      held: this.#replicas.of,
+      progressed: held => this.#isrs.progressed(held),
+    })
+    this.#followers.add(session)
+
+    if (this.#isStopping) session.end('this storage node is stopping')
+    const number = ++this.#sessions
+    return {
+      respond: (name, body) =>
+        name === REPLICA_FETCH
+          ? session.respond(body as Buffer)
+          : this.peers.respond(brokerId, number, name, body as Buffer),
+      closed: () => {
+        this.#followers.delete(session)
+        session.close()
+      },
+    }
+  }
+
+  #damaged(held: HeldPartition, reason: string): void {
+    this.#parts.events.damaged({ topicId: held.topicId, partition: held.id, reason })
+    this.#repairer.damaged(held)
+  }
+
+  #fetcherOf(leaderId: number): ReplicaFetcher {
+    const { dialer, clock, events, limits } = this.#parts
+    const known = this.#fetchers.get(leaderId)
+    if (known !== undefined) return known
+    const fetcher = new ReplicaFetcher(leaderId, {
+      dialer,
+      clock,
+      events,
+      limits,
+      limit: this.#moveLimits.taken,
+      capacity: () => this.#copying?.promise ?? this.capacity(),
+      url: () => this.#urlOf(leaderId),
+      hello: () => this.#hello(leaderId),
+    })
+    this.#fetchers.set(leaderId, fetcher)
+    return fetcher
+  }
+
+  /** Null: no such node is registered. */
+  #urlOf(brokerId: number): string | null {
+    const node = this.place.image.broker(brokerId)
+    return node === undefined ? null : httpUrl(node.host, node.port)
+  }
+
+  #hello(toBrokerId: number): Hello {
+    const { brokerId, brokerEpoch, incarnationId, url, image } = this.place
+    const to = image.broker(toBrokerId)?.incarnationId ?? undefined
+    return { brokerId, brokerEpoch: brokerEpoch ?? 0, incarnationId, url, to }
+  }
+
+  /** Closes the records. Clients that write or read from now on are told to look for another leader. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    this.#isrs.stop()
+    this.#upkeep.cancel()
+    this.retention.stop()
+    this.compactor.stop()
+    this.#scrubber.stop()
+    this.#repairer.stop()
+    this.doubts.stop()
+    for (const limit of Object.values(this.#moveLimits)) limit.stop()
+
+    this.peers.stop('this storage node is stopping')
+    for (const fetcher of this.#fetchers.values()) fetcher.stop('this storage node is stopping')
+    for (const session of this.#followers) session.end('this storage node is stopping')
+
+    this.resign()
+    await this.#parts.records.close()
+  }
+
+  /** Gives up the lead of every partition, and wakes all callers that wait for one. */
+  resign(): void {
+    for (const held of this.#replicas.all) held.resign()
+  }
+
+  /** Forgets the producers that have been idle for too long. The upkeep does that by itself every few seconds. */
+  expireProducers(): void {
+    for (const held of this.#replicas.all) if (held.hasLog) held.log.producers.expire(this.ages.epoch())
+  }
+}
+
+function epochFault(epoch: number, { leaderEpoch }: Partition): Refusal | null {
+  if (epoch < 0 || epoch === leaderEpoch) return null
+  return { refused: epoch < leaderEpoch ? 'fencedEpoch' : 'unknownEpoch' }
+}

@@ -1,0 +1,56 @@
+import { messages } from '../../../shared/protocol/kafka/apis/api.ts'
+import { i32, i64, uuid } from '../../../shared/protocol/kafka/fields.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import { PeerRequest } from '../peer-request.ts'
+import type { Peers } from '../peers.ts'
+import type { Place } from '../place.ts'
+
+/** Our own message. It has no key, since it goes between storage nodes only. */
+const compactedEnd = messages({
+  flexible: 0,
+  request: { topicId: uuid, partition: i32, partitionEpoch: i32 },
+  response: { end: i64 },
+})
+
+const ASK = new PeerRequest('compacted', compactedEnd, 0)
+
+export type CompactedEndsParts = {
+  readonly place: Place
+  readonly peers: Peers
+  /** Returns the replica of a partition; undefined: there is none here. */
+  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+}
+
+/**
+ * Asks the replicas of a partition how far they are compacted. A tombstone must stay while any replica has an older record of its key. Otherwise
+ * that replica might never copy the tombstone, and the key would come back there. A marker must stay while any replica has a record of its
+ * transaction, for the same reason (decision 0021).
+ */
+export class CompactedEnds {
+  readonly #parts: CompactedEndsParts
+
+  constructor(parts: CompactedEndsParts) {
+    this.#parts = parts
+    ASK.serve(parts.peers, async ({ topicId, partition, partitionEpoch }) => ({
+      end: endOf(parts.held(topicId, partition), partitionEpoch),
+    }))
+  }
+
+  /** Resolves with the offset up to which all other replicas are compacted. One that does not answer counts with 0. */
+  async ofOthers(held: HeldPartition): Promise<number> {
+    const { place, peers } = this.#parts
+    const { replicas, partitionEpoch } = held.replica.partition
+    const others = replicas.filter(brokerId => brokerId !== place.brokerId)
+    if (!others.every(brokerId => place.image.isActive(brokerId))) return 0
+
+    const request = { topicId: held.topicId, partition: held.id, partitionEpoch }
+    const answers = await Promise.all(others.map(brokerId => ASK.ask(peers, brokerId, request)))
+    return Math.min(...answers.map(answer => answer?.end ?? 0))
+  }
+}
+
+/** Returns 0 if the asker's metadata is older: it may not know of a new replica that has copied old records from here. */
+function endOf(held: HeldPartition | undefined, partitionEpoch: number): number {
+  if (held?.hasLog !== true || held.replica.partition.partitionEpoch > partitionEpoch) return 0
+  return Math.max(held.log.compaction.end, held.log.start)
+}

@@ -1,0 +1,246 @@
+import { messageOf } from '../../../shared/base/errors.ts'
+import type { Clock, Timer } from '../../../shared/io/clock.ts'
+import { sleep } from '../../../shared/io/clock.ts'
+import { COMPACTION_KEEPS_PRODUCERS } from '../../../shared/metadata/features.ts'
+import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { configNumber } from '../../../shared/metadata/topic-config.ts'
+import type { CompactionRules } from '../../records/compaction/compaction-rules.ts'
+import type { Rewriter } from '../../records/compaction/rewriter.ts'
+import type { Records } from '../../records/records.ts'
+import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import type { RecordEvents } from '../events.ts'
+import { type HeldPartition, heldOf } from '../held-partition.ts'
+import type { BrokerLimits } from '../limits.ts'
+import type { LocalPartition } from '../local-partition.ts'
+import type { Place } from '../place.ts'
+import { isCompacted, isDeleting } from './cleanup-policy.ts'
+import type { CompactedEnds } from './compacted-ends.ts'
+
+/** Compaction works for 10 ms, and then rests for as long as it has worked. Clients need the disk and the cores, too. */
+const WORK_MS = 10
+/** Longer work was waiting, or a leap of the clock. */
+const REST_MS_MAX = 200
+/** A compaction that has failed is tried again after this time. Each attempt may read the whole partition. */
+const AGAIN_MS = 60_000
+
+export type CompactorParts = {
+  readonly place: Place
+  readonly clock: Clock
+  readonly limits: Pick<BrokerLimits, 'compactEveryMs' | 'repeatedMs' | 'compactionBytes' | 'keyBytes'>
+  readonly records: Records
+  readonly compactedEnds: CompactedEnds
+  readonly events: Pick<RecordEvents, 'compacted' | 'notCompacted'>
+  readonly held: () => Iterable<HeldPartition>
+  /** Returns the bytes that a compaction may write now. */
+  readonly room: () => number
+  /** Left out: the compaction works in this thread. */
+  readonly rewriter?: Rewriter
+}
+
+/** Why a replica keeps records that are due to go. `since`: epoch milliseconds. */
+export type CompactionDelay = {
+  readonly kind: 'failed' | 'transaction' | 'replicas' | 'queue'
+  readonly reason: string
+  readonly since: number
+}
+
+/** Compacts topics with `cleanup.policy=compact`: the newest record of each key stays. Each replica does so by itself, one partition after the other. */
+export class Compactor {
+  readonly #parts: CompactorParts
+  #timer: Timer
+  #isStopped = false
+  /** Start of the work after the last rest, in milliseconds of the monotonic clock. */
+  #workingSince = 0
+  readonly #delays = new WeakMap<HeldPartition, CompactionDelay>()
+  readonly #failedAt = new WeakMap<HeldPartition, number>()
+  #running: { readonly held: HeldPartition; readonly since: number } | null = null
+  /** Compactions that have failed. */
+  failures = 0
+
+  constructor(parts: CompactorParts) {
+    this.#parts = parts
+    this.#timer = this.#lookLater()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer.cancel()
+  }
+
+  /** Returns the bytes of a replica that wait for a compaction, due or not. */
+  backlogOf(partition: LocalPartition): number {
+    const held = heldOf(partition)
+    return this.#configOf(held) === null ? 0 : held.log.compaction.dirtyBytes
+  }
+
+  /** Null: nothing is late. */
+  delayOf(partition: LocalPartition): CompactionDelay | null {
+    const held = heldOf(partition)
+    const config = this.#configOf(held)
+    if (config === null) return null
+    const running = this.#running
+    const isLong = running !== null && this.#parts.clock.epoch() - running.since > AGAIN_MS
+    if (!isLong || held.log.compaction.due(this.#rulesFor(held, config)) === null)
+      return this.#delays.get(held) ?? null
+    const reason =
+      running.held === held
+        ? 'its compaction is still under way'
+        : `it waits for the compaction of ${this.#nameOf(running.held)}`
+    return { kind: 'queue', reason, since: running.since }
+  }
+
+  #nameOf({ topicId, id }: HeldPartition): string {
+    return `${this.#parts.place.image.topicById(topicId)?.name ?? topicId}-${id}`
+  }
+
+  #lookLater(): Timer {
+    return this.#parts.clock.timer(this.#parts.limits.compactEveryMs, () => {
+      return this.look().finally(() => {
+        if (!this.#isStopped) this.#timer = this.#lookLater()
+      })
+    })
+  }
+
+  async look(): Promise<void> {
+    this.#workingSince = this.#parts.clock.monotonic()
+    for (const held of [...this.#parts.held()]) {
+      const config = this.#isStopped ? null : this.#configOf(held)
+      if (config !== null) await this.#lookAt(held, config)
+    }
+    this.#parts.rewriter?.end()
+  }
+
+  /** Null: the replica is not compacted. Coordinators rewrite the logs of internal topics by themselves. */
+  #configOf(held: HeldPartition): Topic['config'] | null {
+    const { image, brokerId } = this.#parts.place
+    const topic = image.topicById(held.topicId)
+    if (topic === undefined || INTERNAL_TOPICS.has(topic.name) || !held.hasLog) return null
+    const config = image.configOf(topic, brokerId)
+    return isCompacted(config) ? config : null
+  }
+
+  async #lookAt(held: HeldPartition, config: Topic['config']): Promise<void> {
+    const { records, compactedEnds, clock } = this.#parts
+    const { log } = held
+    if (clock.monotonic() - (this.#failedAt.get(held) ?? -AGAIN_MS) < AGAIN_MS) return
+    if (!log.transactions.isChecked) await records.rewrites.checkTransactions(log)
+    // Compaction would delete records that only seem to be aborted.
+    if (!log.transactions.isChecked) return this.#delay(held, 'failed', 'its transactions could not be read')
+    // No later record may come that would begin the next segment.
+    if (this.#now - (log.compaction.openSince ?? this.#now) > log.limits.segmentMs)
+      await records.rewrites.roll(log)
+
+    let compactedElsewhere = 0
+    if (log.compaction.due(this.#rulesFor(held, config)) !== null) {
+      const askedAt = clock.monotonic()
+      compactedElsewhere = await compactedEnds.ofOthers(held)
+      // Waiting for answers is no work.
+      this.#workingSince += clock.monotonic() - askedAt
+      // The rules are made again: the log may have been cut meanwhile.
+      if (
+        this.#isStopped ||
+        !(await this.#compact(held, { ...this.#rulesFor(held, config), compactedElsewhere }))
+      )
+        return
+    }
+    this.#noteRest(held, this.#rulesFor(held, config), compactedElsewhere)
+  }
+
+  /** False: it has failed. */
+  async #compact(held: HeldPartition, rules: CompactionRules): Promise<boolean> {
+    const { records, events, clock } = this.#parts
+    const { topicId, id: partition, bytes: before } = held
+    const written = records.measures.compactionBytes
+    this.#running = { held, since: clock.epoch() }
+    const error = await records.rewrites.compact(held.log, rules)
+    this.#running = null
+    if (records.measures.compactionBytes > written)
+      events.compacted({ topicId, partition, before, after: held.bytes })
+    if (error === null) return true
+
+    const reason = messageOf(error)
+    this.failures += 1
+    this.#failedAt.set(held, clock.monotonic())
+    this.#delay(held, 'failed', reason)
+    events.notCompacted({ topicId, partition, reason })
+    // Only a reader marks a segment as damaged, and so has it repaired.
+    if (error instanceof DamagedRecords) await held.log.damage.scrub(() => this.#pause())
+    return false
+  }
+
+  /** Notes what keeps the work that is still due. */
+  #noteRest(held: HeldPartition, rules: CompactionRules, compactedElsewhere: number): void {
+    const { log, lastStableOffset, highWatermark } = held
+    const due = log.compaction.due(rules)
+    if (
+      due === null &&
+      lastStableOffset < highWatermark &&
+      log.compaction.due({ ...rules, before: highWatermark }) !== null
+    )
+      this.#delay(
+        held,
+        'transaction',
+        `a transaction is open from offset ${lastStableOffset}, and nothing behind it is compacted`,
+      )
+    else if (
+      due === null &&
+      highWatermark < log.flushedEnd &&
+      log.compaction.due({ ...rules, before: log.flushedEnd }) !== null
+    )
+      this.#delay(held, 'replicas', `the records from offset ${highWatermark} on are not committed`)
+    else if (due?.tombstones.some(({ end }) => end > compactedElsewhere))
+      this.#delay(
+        held,
+        'replicas',
+        'its tombstones stay until every other replica is there, and has compacted the records before them',
+      )
+    else this.#delays.delete(held)
+  }
+
+  #delay(held: HeldPartition, kind: CompactionDelay['kind'], reason: string): void {
+    const before = this.#delays.get(held)
+    this.#delays.set(held, {
+      kind,
+      reason,
+      since: before?.kind === kind ? before.since : this.#parts.clock.epoch(),
+    })
+  }
+
+  readonly #pause = async (): Promise<void> => {
+    const { clock } = this.#parts
+    const workedMs = clock.monotonic() - this.#workingSince
+    if (workedMs < WORK_MS || this.#isStopped) return
+    await sleep(clock, Math.min(workedMs, REST_MS_MAX))
+    this.#workingSince = clock.monotonic()
+  }
+
+  /** The earlier of this node's time and the controller's. */
+  get #now(): number {
+    return this.#parts.clock.epoch() - this.#parts.place.clockAheadMs
+  }
+
+  #rulesFor({ lastStableOffset, log }: HeldPartition, config: Topic['config']): CompactionRules {
+    const { place, limits, rewriter, room } = this.#parts
+    const now = this.#now
+    const keepsProducers = place.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS
+    const lagMs = Math.max(
+      keepsProducers ? 0 : limits.repeatedMs,
+      configNumber(config, 'min.compaction.lag.ms'),
+    )
+    return {
+      ...(rewriter === undefined ? {} : { rewriter }),
+      ...(isDeleting(config) ? { joinedMsMax: log.limits.segmentMs } : {}),
+      before: lastStableOffset,
+      olderThan: lagMs === 0 ? Number.POSITIVE_INFINITY : now - lagMs,
+      overdueBefore: now - configNumber(config, 'max.compaction.lag.ms'),
+      deletedBefore: now - configNumber(config, 'delete.retention.ms'),
+      dirtyRatio: configNumber(config, 'min.cleanable.dirty.ratio'),
+      keepsProducers,
+      room,
+      pieceBytes: limits.compactionBytes,
+      keyBytes: limits.keyBytes,
+      pause: this.#pause,
+    }
+  }
+}

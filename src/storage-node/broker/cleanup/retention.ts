@@ -1,0 +1,127 @@
+import { inParallel } from '../../../shared/base/in-parallel.ts'
+import type { Clock, Timer } from '../../../shared/io/clock.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import type { LocalPartition } from '../local-partition.ts'
+import type { Place } from '../place.ts'
+import { isDeleting } from './cleanup-policy.ts'
+
+/** Time from a change of the metadata to the next look. */
+const SOON_MS = 500
+const ASKED_AT_ONCE = 16
+const RULES = ['retention.ms', 'retention.bytes', 'cleanup.policy', RETENTION_WAITS_FOR]
+
+export type RetentionParts = {
+  readonly place: Place
+  readonly clock: Clock
+  readonly held: () => Iterable<HeldPartition>
+  /** Time between two looks. */
+  readonly everyMs: number
+  /** False while this node copies nothing, and so does not hear what its leaders delete. */
+  readonly isCopying: () => boolean
+  /** {@link PeerRecords.startOf} */
+  readonly startOf: (brokerId: number, held: HeldPartition) => Promise<number | null>
+}
+
+/** Deletes records that are older than `retention.ms`, or too many for `retention.bytes`. The leader decides, and followers do the same. */
+export class Retention {
+  readonly #parts: RetentionParts
+  #timer: Timer
+  #soon: Timer | null = null
+  #isStopped = false
+  /** The version of the metadata at the last look. */
+  #version = 0
+  /** What each topic kept then, by its id. */
+  #rules = new Map<string, string>()
+  /** Resolves with a function that returns the first offset that a share group has not finished; 0: that is not known. */
+  waitsFor: (held: LocalPartition, group: string) => Promise<() => number> = async () => () => 0
+
+  constructor(parts: RetentionParts) {
+    this.#parts = parts
+    this.#timer = this.#lookLater()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer.cancel()
+    this.#soon?.cancel()
+  }
+
+  /** A topic may keep less now. */
+  metadataChanged(): void {
+    if (this.#soon !== null || this.#isStopped || this.#parts.place.image.version === this.#version) return
+    this.#soon = this.#parts.clock.timer(SOON_MS, () => {
+      this.#soon = null
+      return this.look('changed')
+    })
+  }
+
+  #lookLater(): Timer {
+    return this.#parts.clock.timer(this.#parts.everyMs, () => {
+      this.#timer = this.#lookLater()
+      return this.look()
+    })
+  }
+
+  /** Resolves when everything that is too old is gone: in all topics, or in those whose retention has changed. */
+  async look(topics: 'all' | 'changed' = 'all'): Promise<void> {
+    const deleting: Promise<void>[] = []
+    const { image } = this.#parts.place
+    const before = this.#rules
+    this.#version = image.version
+    this.#rules = new Map()
+    if (!this.#parts.isCopying()) deleting.push(this.#deleteAsLeaders())
+    for (const held of this.#parts.held()) {
+      const topic = image.topicById(held.topicId)
+      if (topic === undefined) continue
+      const config = image.configOf(topic, held.replica.brokerId)
+      const rules = RULES.map(name => config[name]).join()
+      this.#rules.set(topic.id, rules)
+      const hasChanged = before.has(topic.id)
+        ? before.get(topic.id) !== rules
+        : topic.modifiedAt > topic.createdAt
+      if (!held.replica.isLeader || held.end === held.start || (topics === 'changed' && !hasChanged)) continue
+      const from = this.#keptFrom(held, config)
+      if (from <= held.start) continue
+      const group = config[RETENTION_WAITS_FOR] ?? ''
+      deleting.push(group === '' ? held.deleteBefore(from) : this.#deleteFinished(held, config, group))
+    }
+    await Promise.all(deleting)
+  }
+
+  /** Deletes for their age only records that the group has finished. `retention.bytes` does not wait: the disk would fill up. */
+  async #deleteFinished(held: HeldPartition, config: Topic['config'], group: string): Promise<void> {
+    const { leaderEpoch } = held
+    const startOf = await this.waitsFor(held, group)
+    if (this.#isStopped || !held.isLeader || held.leaderEpoch !== leaderEpoch) return
+    const bySize = this.#keptFrom(held, { ...config, 'retention.ms': '-1' })
+    const from = Math.max(bySize, Math.min(startOf(), this.#keptFrom(held, config)))
+    if (from > held.start) await held.deleteBefore(from)
+  }
+
+  /** Asks the leaders where their logs begin. Otherwise a full disk would keep the follower from the very deletions that free it. */
+  async #deleteAsLeaders(): Promise<void> {
+    const followed = [...this.#parts.held()].filter(held => held.fetcher !== null && held.end > held.start)
+    await inParallel(followed, ASKED_AT_ONCE, async held => {
+      const { epoch, partition } = held.replica
+      const start = partition.leader === null ? null : await this.#parts.startOf(partition.leader, held)
+      const isSame =
+        !this.#isStopped && held.fetcher !== null && held.replica.epoch === epoch && !held.isTruncating
+      if (start !== null && Number.isFinite(start) && isSame)
+        await held.deleteBefore(Math.min(start, held.durableEnd))
+    })
+  }
+
+  /** Returns the offset from which on records are kept. Records that are not committed are always kept. */
+  #keptFrom(held: HeldPartition, config: Topic['config']): number {
+    if (!isDeleting(config)) return held.start
+    const { clock, place } = this.#parts
+    const retentionMs = configNumber(config, 'retention.ms')
+    const retentionBytes = configNumber(config, 'retention.bytes')
+    const now = clock.epoch() - place.clockAheadMs
+    const since = retentionMs < 0 ? Number.NEGATIVE_INFINITY : now - retentionMs
+    const bytesMax = retentionBytes < 0 ? Number.POSITIVE_INFINITY : retentionBytes
+    return Math.min(held.highWatermark, held.log.truncator.retentionStart(since, bytesMax))
+  }
+}

@@ -1,0 +1,503 @@
+import { assert } from '../../shared/base/assert.ts'
+import type { Clock } from '../../shared/io/clock.ts'
+import type { Image } from '../../shared/metadata/image.ts'
+import { awaitedReplicas } from '../../shared/metadata/reassignment.ts'
+import { countOf } from '../../shared/metadata/replication.ts'
+import type { Partition } from '../../shared/metadata/table/partition-table.ts'
+import type { Topic } from '../../shared/metadata/topic.ts'
+import { COPY_OF, configNumber } from '../../shared/metadata/topic-config.ts'
+import {
+  headerOf,
+  isControl,
+  isTransactional,
+  NO_PRODUCER,
+} from '../../shared/protocol/kafka/record-batch.ts'
+import { type IsrProposal, type LogEnds, type Member, Replica } from '../partition/replica.ts'
+import type { EpochEnd } from '../records/leader-epochs.ts'
+import type { PartitionLog } from '../records/partition-log.ts'
+import type { ProducerState } from '../records/producers/learn-batch.ts'
+import { Producers } from '../records/producers/producers.ts'
+import type { Aborted, TransactionInDoubt } from '../records/producers/transactions.ts'
+import { Transactions } from '../records/producers/transactions.ts'
+import type { Records } from '../records/records.ts'
+import type { SegmentState } from '../records/segments/segment.ts'
+import type { SegmentLimits } from '../records/segments/segment-file.ts'
+import { DamagedRecords } from '../records/segments/segment-file.ts'
+import { Arrivals } from './arrivals.ts'
+import { isCompacted, isDeleting } from './cleanup/cleanup-policy.ts'
+import type { AppendOptions, AppendResult, LocalPartition, Reached } from './local-partition.ts'
+import type { ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
+import { NO_RECORDS, readLog, searchLog } from './partition-reads.ts'
+import type { Place } from './place.ts'
+import type {
+  ActiveProducer,
+  OpenTransaction,
+  ProducerStatus,
+  UnendedTransaction,
+} from './producer-status.ts'
+import { activeProducers, producerStatus, unendedTransactions } from './producer-status.ts'
+import { Waiters } from './waiters.ts'
+
+/** The state of a replica that has no log yet. */
+const NO_PRODUCERS: ProducerState = { producers: new Producers(), transactions: new Transactions() }
+
+/** A follower that is told once when the log of its leader has grown. */
+export type Follower = { hasMore(): void }
+
+/** Copies the records of a partition from its leader. */
+export type Fetcher = {
+  follow(held: HeldPartition): void
+  forget(held: HeldPartition): void
+  /** Called when all records that the partition has received are durable. */
+  synced(held: HeldPartition): void
+}
+
+export type HeldPartitionParts = {
+  readonly records: Records
+  readonly brokerId: number
+  /** Clock by which followers lag. */
+  readonly clock: Pick<Clock, 'monotonic'>
+  /** Clock by which records grow old. */
+  readonly ages: Pick<Clock, 'monotonic'>
+  /** Called when the log was truncated to where it is the same as its leader's. */
+  readonly truncated: () => void
+  /** Called when records on the disk are damaged. */
+  readonly damaged: (held: HeldPartition, reason: string) => void
+  /** Called when the replica begins to lead, stops leading, or learns that more is committed. */
+  readonly observer?: ((held: HeldPartition) => void) | undefined
+}
+
+/**
+ * A replica on this node: its state, its log, and the callers that wait for something to happen to it. Other rooms
+ * see it as a {@link LocalPartition}.
+ */
+export class HeldPartition implements LocalPartition, LogEnds {
+  readonly topicId: string
+  readonly id: number
+  readonly replica: Replica
+  readonly #parts: HeldPartitionParts
+  #log: PartitionLog | null = null
+  /** Configuration of the topic. */
+  #config: Topic['config'] = {}
+  readonly #synced = new Waiters()
+  readonly #committed = new Waiters()
+  readonly #readers = new Set<() => void>()
+  /** The offsets where the logs of followers begin, by broker id. */
+  readonly #starts = new Map<number, number>()
+  readonly #deleted = new Waiters()
+  readonly #followers = new Set<Follower>()
+  /** Brings records from the leader; null: this node leads, or nobody does. */
+  fetcher: Fetcher | null = null
+  #isTruncating = false
+  /** Only a leader with records has them. */
+  #arrivals: Arrivals | null = null
+
+  /** `log` null: there has been no record yet. */
+  constructor(parts: HeldPartitionParts, partition: Partition, log: PartitionLog | null) {
+    this.#parts = parts
+    this.topicId = partition.topicId
+    this.id = partition.id
+    this.replica = new Replica(parts.brokerId, partition, this)
+    if (log !== null) this.#take(log)
+  }
+
+  /** The log, for the upkeep in this room: replication, cleanup and repair. It is created when the first record comes. */
+  get log(): PartitionLog {
+    return this.#log ?? this.#take(this.#parts.records.create(this.topicId, this.id))
+  }
+
+  #take(log: PartitionLog): PartitionLog {
+    this.#log = log
+    log.onDurable = () => this.#durable()
+    log.damage.onDamaged = reason => this.#parts.damaged(this, reason)
+    log.limits = segmentLimits(this.#config)
+    this.replica.remembers(log.committed)
+    return log
+  }
+
+  get brokerId(): number {
+    return this.replica.brokerId
+  }
+
+  get isLeader(): boolean {
+    return this.replica.isLeader
+  }
+
+  get leaderEpoch(): number {
+    return this.replica.epoch
+  }
+
+  get knowsCommitted(): boolean {
+    return this.replica.knowsCommitted
+  }
+
+  get isCommitting(): boolean {
+    return this.replica.isCommitting
+  }
+
+  get newcomers(): LocalPartition['newcomers'] {
+    return this.replica.newcomers
+  }
+
+  followerEnd(brokerId: number): number {
+    return this.replica.endAt(brokerId)
+  }
+
+  get hasLog(): boolean {
+    return this.#log !== null
+  }
+
+  get start(): number {
+    return this.#log?.start ?? 0
+  }
+
+  /** {@link LogContent.durableStart} */
+  get durableStart(): number {
+    return this.#log?.durableStart ?? 0
+  }
+
+  get end(): number {
+    return this.#log?.end ?? 0
+  }
+
+  get durableEnd(): number {
+    return this.#log?.durableEnd ?? 0
+  }
+
+  get bytes(): number {
+    return this.#log?.bytes ?? 0
+  }
+
+  get files(): readonly SegmentState[] {
+    return this.#log?.segments.state ?? []
+  }
+
+  get highWatermark(): number {
+    return this.replica.highWatermark
+  }
+
+  get lastStableOffset(): number {
+    const { highWatermark } = this
+    return this.#log === null
+      ? highWatermark
+      : Math.max(this.start, this.#log.transactions.lastStableOffset(highWatermark))
+  }
+
+  /**
+   * True if a move adds a replica on this broker, and that replica still lacks committed records. `end`: its end offset.
+   *
+   * Only such replicas are throttled. This delays no commit: members of the ISR, and brokers that are proposed for it,
+   * have all committed records.
+   */
+  isMovedTo(brokerId: number, end: number): boolean {
+    const { committed, partition } = this.replica
+    return end < committed && awaitedReplicas(partition).includes(brokerId)
+  }
+
+  /** True: the log is being truncated. Until that is durable, nothing else happens here. */
+  get isTruncating(): boolean {
+    return this.#isTruncating
+  }
+
+  follow(partition: Partition, image: Image, serves: boolean, now: number): void {
+    const { isLeader } = this.replica
+    this.replica.follow(partition, image, serves, now)
+    this.#config = image.configOf(image.topicById(partition.topicId)!, this.#parts.brokerId)
+    if (this.#log !== null) this.#log.limits = segmentLimits(this.#config)
+    if (isLeader && !this.replica.isLeader) this.#giveUp()
+    if (!isLeader && this.replica.isLeader && this.end > this.start) this.#noteArrival()
+    if (isLeader || this.replica.isLeader) this.#parts.observer?.(this)
+    this.#advance()
+    this.#deletedEverywhere()
+  }
+
+  /** Called when this node is stopping, or has the replica no more. */
+  resign(): void {
+    this.replica.resign()
+    this.#parts.observer?.(this)
+    this.#giveUp()
+  }
+
+  #giveUp(): void {
+    this.#arrivals = null
+    this.#starts.clear()
+    this.#deleted.giveUp()
+    this.#synced.giveUp()
+    this.#committed.giveUp()
+    this.#wakeReaders()
+  }
+
+  // Readers.
+
+  read(request: ReadRequest): Promise<ReadResult> {
+    if (this.#log !== null) return readLog(this.#log, request, () => this.offsetOf(request.upTo))
+    return Promise.resolve(request.offset === 0 ? NO_RECORDS : { kind: 'outOfRange' })
+  }
+
+  async offsetForTime(time: number | 'latest', upTo: ReadLimit): Promise<TimeResult> {
+    return this.#log === null ? { kind: 'none' } : searchLog(this.#log, time, this.offsetOf(upTo))
+  }
+
+  offsetOf(limit: ReadLimit): number {
+    return limit === 'logEnd' ? this.end : this[limit]
+  }
+
+  epochAt(offset: number): number | null {
+    return this.#log?.epochAt(offset) ?? null
+  }
+
+  endOfEpoch(epoch: number): EpochEnd | null {
+    return this.#log?.endOfEpoch(epoch) ?? null
+  }
+
+  get lastEpoch(): number | null {
+    return this.#log?.lastEpoch ?? null
+  }
+
+  bytesFrom(offset: number): number {
+    return this.#log?.bytesFrom(offset) ?? 0
+  }
+
+  get newestTime(): number | null {
+    return this.#log?.newestTime ?? null
+  }
+
+  /** {@link LogCompaction.deleteHorizon} */
+  get deleteHorizon(): number {
+    return this.#log?.compaction.deleteHorizon ?? 0
+  }
+
+  get isDamaged(): boolean {
+    return this.#log?.damage.isDamaged ?? false
+  }
+
+  // Producers and their transactions.
+
+  get #producerState(): ProducerState {
+    return this.#log ?? NO_PRODUCERS
+  }
+
+  producerStatus(producerId: number): ProducerStatus {
+    return producerStatus(this.#producerState, producerId)
+  }
+
+  openTransactionOf(producerId: number): OpenTransaction | undefined {
+    return this.#producerState.transactions.open.get(producerId)
+  }
+
+  activeProducers(): ActiveProducer[] {
+    return activeProducers(this.#producerState)
+  }
+
+  unendedTransactions(): UnendedTransaction[] {
+    return unendedTransactions(this.#producerState)
+  }
+
+  get transactionsInDoubt(): readonly TransactionInDoubt[] {
+    return this.#producerState.transactions.inDoubt
+  }
+
+  async abortedBetween(from: number, to: number): Promise<readonly Aborted[]> {
+    return this.#log?.aborted.between(from, to) ?? []
+  }
+
+  async countRecords(from = 0): Promise<number | null> {
+    if (this.#log === null) return 0
+    return this.#log.reader
+      .countBefore(this.highWatermark, from)
+      .catch(error => (error instanceof DamagedRecords ? null : Promise.reject(error)))
+  }
+
+  // The leader.
+
+  appendAsLeader(batch: Buffer, options: AppendOptions = {}): AppendResult {
+    const {
+      header = headerOf(batch),
+      needsMinIsr = true,
+      needsVerification = false,
+      followsRefused = false,
+    } = options
+    const { producers, transactions } = this.#producerState
+    // Markers, and batches that coordinators write for a producer, have no sequence.
+    const isNumbered = header.producerId !== NO_PRODUCER && header.baseSequence >= 0
+    const verdict = isNumbered ? producers.judge(header) : null
+    const open = transactions.open.get(header.producerId)
+    // A batch that is here already is answered as before, though its transaction may have ended.
+    if (needsVerification && verdict?.kind !== 'duplicate' && open?.epoch !== header.producerEpoch)
+      return { kind: 'unverified' }
+    if (followsRefused && (verdict?.kind === 'outOfOrder' || !producers.has(header.producerId)))
+      return { kind: 'mayLeaveGap' }
+
+    const { log, replica } = this
+    if (needsMinIsr && !replica.isCommitting)
+      return { kind: 'notEnoughReplicas', inSync: countOf(replica.partition.isr), minIsr: replica.minIsr }
+    // A copy has no transactions, and a marker would take the offset of a record that is still to come.
+    if (this.#config[COPY_OF] && isControl(batch))
+      return { kind: 'appended', baseOffset: log.end, endOffset: log.end }
+    if (verdict?.kind === 'fenced' || verdict?.kind === 'outOfOrder') return verdict
+    if (isNumbered && open !== undefined && !isTransactional(batch)) return { kind: 'outsideTransaction' }
+
+    const count = header.lastOffset - header.baseOffset + 1
+    const baseOffset = verdict?.kind === 'duplicate' ? verdict.baseOffset : this.#append(batch)
+    return { kind: 'appended', baseOffset, endOffset: baseOffset + count }
+  }
+
+  #append(batch: Buffer): number {
+    const { log, replica } = this
+    replica.beforeAppend(this.#parts.clock.monotonic())
+    log.beginEpoch(replica.epoch)
+    const offset = log.append(batch, replica.epoch)
+    this.#noteArrival()
+    this.#tellFollowers()
+    return offset
+  }
+
+  #noteArrival(): void {
+    this.#arrivals ??= new Arrivals()
+    this.#arrivals.note(this.end, this.#parts.ages.monotonic())
+  }
+
+  heldForMs(offset: number): number {
+    return Math.floor(this.#arrivals?.ageOf(offset, this.#parts.ages.monotonic()) ?? 0)
+  }
+
+  whenSynced(offset: number, done: Reached): void {
+    if (this.durableEnd >= offset) done(true)
+    else this.#synced.add(offset, done)
+  }
+
+  whenCommitted(offset: number, done: Reached): void {
+    if (this.highWatermark >= offset) done(true)
+    else this.#committed.add(offset, done)
+  }
+
+  whenMore(wake: () => void): () => void {
+    this.#readers.add(wake)
+    return () => void this.#readers.delete(wake)
+  }
+
+  /** Tells the follower once, when the log grows. */
+  awaitMore(follower: Follower): void {
+    this.#followers.add(follower)
+  }
+
+  awaitNoMore(follower: Follower): void {
+    this.#followers.delete(follower)
+  }
+
+  async deleteBefore(offset: number): Promise<void> {
+    const deleting = this.#parts.records.deleteBefore(this.log, offset)
+    this.#wakeReaders()
+    this.#tellFollowers()
+    await deleting
+    this.#deletedEverywhere()
+  }
+
+  whenDeleted(offset: number, done: Reached): void {
+    this.#deleted.add(offset, done)
+    this.#deletedEverywhere()
+  }
+
+  /** Notes the offset where the log of a follower begins. */
+  followerBeginsAt(brokerId: number, offset: number): void {
+    this.#starts.set(brokerId, offset)
+    this.#deletedEverywhere()
+  }
+
+  #deletedEverywhere(): void {
+    if (!this.replica.isLeader) return
+    const starts = this.replica.counted.map(id => this.#starts.get(id) ?? 0)
+    this.#deleted.reached(Math.min(this.durableStart, ...starts))
+  }
+
+  #tellFollowers(): void {
+    if (this.#followers.size === 0) return
+    const followers = [...this.#followers]
+    this.#followers.clear()
+    for (const follower of followers) follower.hasMore()
+  }
+
+  /** Notes that a follower has synced everything before this offset. */
+  heard(follower: Member, offset: number, now: number): void {
+    this.replica.heard(follower, offset, now)
+    this.#advance()
+  }
+
+  /** {@link Replica.isrToPropose}. */
+  isrToPropose(place: Place, lagMs: number, now: number): IsrProposal | null {
+    const proposal = this.replica.isrToPropose(place.image, place.brokerEpoch ?? -1, lagMs, now)
+    // A proposal that was given up may have held up commits or deletions.
+    this.#advance()
+    this.#deletedEverywhere()
+    return proposal
+  }
+
+  #durable(): void {
+    this.#synced.reached(this.durableEnd)
+    this.#advance()
+    if (this.durableEnd === this.end) this.fetcher?.synced(this)
+  }
+
+  #advance(): void {
+    if (!this.replica.advance()) return
+    this.#log?.commit(this.highWatermark)
+    this.#parts.observer?.(this)
+    this.#committed.reached(this.highWatermark)
+    this.#wakeReaders()
+  }
+
+  #wakeReaders(): void {
+    if (this.#readers.size === 0) return
+    const readers = [...this.#readers]
+    this.#readers.clear()
+    for (const wake of readers) wake()
+  }
+
+  // The follower.
+
+  /** Notes the high watermark that the leader has told. */
+  learned(highWatermark: number): void {
+    this.replica.learned(highWatermark)
+    this.#advance()
+  }
+
+  /** Removes everything from this offset on. Resolves when that is durable. */
+  truncate(offset: number): Promise<void> {
+    return this.#alone(() => this.#parts.records.truncate(this.log, offset))
+  }
+
+  /** Empties the log, and begins it anew at this offset: the leader may have no records before it. */
+  beginAt(offset: number): Promise<void> {
+    const { records } = this.#parts
+    return this.#alone(async () => {
+      await records.truncate(this.log, this.start)
+      await records.deleteBefore(this.log, offset)
+    })
+  }
+
+  async #alone(work: () => Promise<void>): Promise<void> {
+    this.#isTruncating = true
+    await work()
+    this.replica.truncate()
+    this.#isTruncating = false
+    this.#parts.truncated()
+  }
+}
+
+/** Returns the replica behind a partition that another room has handed back. */
+export function heldOf(partition: LocalPartition): HeldPartition {
+  assert(partition instanceof HeldPartition, 'every local partition comes from this room')
+  return partition
+}
+
+/** Segments in the time that records are kept. Whole segments are deleted: with four, no record is kept for much longer. */
+const SEGMENTS_IN_RETENTION = 4
+
+function segmentLimits(config: Readonly<Record<string, string>>): SegmentLimits {
+  const retentionMs = configNumber(config, 'retention.ms')
+  const shortMs =
+    retentionMs < 0 || !isDeleting(config) ? Number.POSITIVE_INFINITY : retentionMs / SEGMENTS_IN_RETENTION
+  const lagMs = isCompacted(config) ? configNumber(config, 'max.compaction.lag.ms') : Number.POSITIVE_INFINITY
+  const segmentMs = Math.min(configNumber(config, 'segment.ms'), shortMs, lagMs)
+  return { segmentMs, segmentBytes: configNumber(config, 'segment.bytes') }
+}

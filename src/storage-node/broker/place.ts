@@ -1,0 +1,27 @@
+import type { Strangers } from '../../shared/base/strangers.ts'
+import type { Image } from '../../shared/metadata/image.ts'
+import type { ControllerRequests } from '../node/controller-requests.ts'
+import type { ChangedPartitions } from '../node/copy/changed-partitions.ts'
+
+/** The cluster, as this broker knows it. */
+export type Place = {
+  readonly brokerId: number
+  /** Epoch of the registration of this process; null: it has none. */
+  readonly brokerEpoch: number | null
+  readonly incarnationId: string
+  readonly url: string
+  readonly strangers: Strangers
+  readonly image: Image
+  readonly clusterId: string | null
+  /** Grows with each `dmq recover`. */
+  readonly recoveryEpoch: number
+  /**
+   * Milliseconds by which this node's clock is ahead of the controller's; 0: it is not. Nothing is deleted for its age before both clocks say
+   * that it is old enough: one of them may be wrong.
+   */
+  readonly clockAheadMs: number
+  /** True: this node's copy of the metadata has the registration of this very process, which may lead. Older metadata says nothing about it. */
+  readonly serves: boolean
+  readonly changedPartitions: ChangedPartitions
+  readonly controller: Pick<ControllerRequests, 'alterPartitions'>
+}

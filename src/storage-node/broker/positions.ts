@@ -1,0 +1,65 @@
+import { decompressed } from '../../shared/protocol/kafka/compression.ts'
+import { headerOf, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
+import { recordsIn } from '../../shared/protocol/kafka/records.ts'
+import type { LocalPartition } from './local-partition.ts'
+import { isVisible } from './partition-reads.ts'
+
+const READ_BYTES = 64 * 1024
+
+export type NextRecord = { readonly offset: number; readonly ageMs: number }
+
+/**
+ * Returns the first record that a consumer at this offset would get; null: there is none. `now`: epoch
+ * milliseconds. Markers of transactions and aborted records do not count: consumers skip them, and need not commit anything for them.
+ */
+export async function nextRecord(
+  held: LocalPartition,
+  offset: number,
+  now: number,
+): Promise<NextRecord | null> {
+  for (let next = Math.max(offset, held.start); next < held.highWatermark; ) {
+    const found = await held.read({
+      offset: next,
+      bytesMax: READ_BYTES,
+      upTo: 'highWatermark',
+      passesGaps: true,
+    })
+    if (found.kind === 'damaged') throw found.damage
+    // They were deleted meanwhile.
+    if (found.kind === 'outOfRange' || found.batches.length === 0) return null
+    const aborted = await held.abortedBetween(next, lastOffsetOf(found.batches.at(-1)!) + 1)
+    for (const batch of found.batches) {
+      const counts = isVisible(batch, aborted) && headerOf(batch).count > 0
+      if (counts) {
+        // A timestamp may be missing, or lie in the future. The record waits all the same.
+        const time = await timeFrom(batch, next)
+        const first = Math.max(next, headerOf(batch).baseOffset)
+        return { offset: first, ageMs: Math.max(1, held.heldForMs(first), time < 0 ? 0 : now - time) }
+      }
+      next = lastOffsetOf(batch) + 1
+    }
+  }
+  return null
+}
+
+/**
+ * Returns the lag of a consumer whose next record is `next`: the records that it has still to get. Every figure of lag comes from here.
+ * While an index has to be built first, offsets stand in for records.
+ */
+export async function lagFrom(held: LocalPartition, next: NextRecord | null): Promise<number> {
+  if (next === null) return 0
+  return Math.max(1, (await held.countRecords(next.offset)) ?? held.highWatermark - next.offset)
+}
+
+/** Returns the time of the first record of a batch from an offset on. If the batch cannot be read, the time of its first record. */
+async function timeFrom(batch: Buffer, offset: number): Promise<number> {
+  const opened = await decompressed(batch).catch(() => batch)
+  return recordsIn(opened).find(record => record.offset >= offset)?.timestamp ?? headerOf(batch).baseTimestamp
+}
+
+/** Returns the offset of the first record since a time (epoch milliseconds); the high watermark if there is none. */
+export async function offsetAt(held: LocalPartition, time: number): Promise<number> {
+  const found = await held.offsetForTime(time, 'highWatermark')
+  if (found.kind === 'damaged') throw found.damage
+  return found.kind === 'found' ? found.offset : held.highWatermark
+}

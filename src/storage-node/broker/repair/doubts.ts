@@ -1,0 +1,146 @@
+import type { Clock, Timer } from '../../../shared/io/clock.ts'
+import { headerOf, isControl, isTransactional } from '../../../shared/protocol/kafka/record-batch.ts'
+import { thinnedBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
+import type { LogRewrites } from '../../records/log-rewrites.ts'
+import type { TransactionInDoubt } from '../../records/producers/transactions.ts'
+import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import type { RecordEvents } from '../events.ts'
+import { type HeldPartition, heldOf } from '../held-partition.ts'
+import type { LocalPartition } from '../local-partition.ts'
+import type { Place } from '../place.ts'
+import { ownBatches } from './mended.ts'
+import type { PeerRecords } from './peer-records.ts'
+import { recordsOf } from './peer-records.ts'
+
+const LOOK_MS = 2_000
+
+export type DoubtsParts = {
+  readonly place: Place
+  readonly clock: Clock
+  readonly rewrites: LogRewrites
+  readonly peerRecords: PeerRecords
+  readonly events: Pick<RecordEvents, 'resolved'>
+  readonly held: () => Iterable<HeldPartition>
+  /** True if the disk has space to rewrite segments. */
+  readonly hasSpace: () => boolean
+}
+
+/** Resolves with the batch that replaces one of a transaction in doubt. Throws {@link DamagedRecords} if it cannot tell. */
+type Judge = (batch: Buffer) => Promise<Buffer>
+
+/**
+ * Resolves transactions whose markers may be lost ({@link TransactionInDoubt}). Their batches are rewritten as ones
+ * that need no marker: with their records if these count, and empty otherwise. The other replicas are asked by
+ * themselves. If none of them knows, the outcome must be given.
+ */
+export class Doubts {
+  readonly #parts: DoubtsParts
+  #timer: Timer
+  #isStopped = false
+
+  constructor(parts: DoubtsParts) {
+    this.#parts = parts
+    this.#timer = this.#lookLater()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer.cancel()
+  }
+
+  #lookLater(): Timer {
+    return this.#parts.clock.timer(LOOK_MS, async () => {
+      await this.look()
+      if (!this.#isStopped) this.#timer = this.#lookLater()
+    })
+  }
+
+  /** Asks the other replicas about each doubt. */
+  async look(): Promise<void> {
+    for (const held of [...this.#parts.held()])
+      for (const doubt of held.transactionsInDoubt)
+        if (!this.#isStopped) await this.#resolve(held, doubt, batch => this.#asOthersShow(held, batch))
+  }
+
+  /** Gives the transaction in doubt that begins at `first` its outcome. Resolves with false if its segments cannot be rewritten now. */
+  decide(partition: LocalPartition, first: number, isCommitted: boolean): Promise<boolean> {
+    const held = heldOf(partition)
+    const doubt = held.transactionsInDoubt.find(one => one.first === first)
+    if (doubt === undefined) return Promise.resolve(false)
+    return this.#resolve(held, doubt, async batch =>
+      thinnedBatch(batch, isCommitted ? await recordsOf(batch) : []),
+    )
+  }
+
+  async #resolve(held: HeldPartition, doubt: TransactionInDoubt, judge: Judge): Promise<boolean> {
+    const { rewrites, events, hasSpace } = this.#parts
+    const { log } = held
+    // The repair of a gap may bring the marker back.
+    if (log.gaps.has(doubt.hole) || doubt.hole > held.highWatermark || !hasSpace()) return false
+    if (!(await canJudge(held, doubt, judge)) || !rewrites.closeSegmentsUpTo(log, doubt.hole)) return false
+
+    const touched = log.closedRanges.filter(({ from, to }) => to > doubt.first && from < doubt.hole)
+    if (touched.length === 0 || !log.transactions.inDoubt.includes(doubt)) return false
+    const range = { from: touched[0]!.from, to: touched.at(-1)!.to }
+    const batches = judged(ownBatches(held, range), doubt, judge)
+    if (!(await rewrites.repair(log, range, batches, { isSame: true, resolves: doubt }))) return false
+
+    events.resolved({
+      topicId: held.topicId,
+      partition: held.id,
+      producerId: doubt.producerId,
+      first: doubt.first,
+    })
+    return true
+  }
+
+  /**
+   * Keeps the records that any other replica shows to consumers. A record that none shows was aborted, or has a
+   * newer one of its key.
+   */
+  async #asOthersShow(held: HeldPartition, batch: Buffer): Promise<Buffer> {
+    const { place, peerRecords } = this.#parts
+    const others = held.replica.partition.replicas.filter(
+      id => id !== place.brokerId && place.image.isActive(id),
+    )
+    const asked = others.map(id => peerRecords.visibleOffsets(id, held, batch).catch(unlessDamaged))
+    const answers = (await Promise.all(asked)).filter(offsets => offsets !== null)
+    if (answers.length === 0) throw new DamagedRecords('no other replica knows how the transaction has ended')
+
+    const visible = new Set(answers.flat())
+    return thinnedBatch(
+      batch,
+      (await recordsOf(batch)).filter(({ offset }) => visible.has(offset)),
+    )
+  }
+}
+
+/** Tries the first batch of the transaction, so that no segment is written in vain. */
+async function canJudge(held: HeldPartition, doubt: TransactionInDoubt, judge: Judge): Promise<boolean> {
+  try {
+    for await (const batch of ownBatches(held, { from: doubt.first, to: doubt.hole }))
+      if (belongsTo(doubt, batch)) return Boolean(await judge(batch))
+    return true
+  } catch (error) {
+    return unlessDamaged(error) ?? false
+  }
+}
+
+async function* judged(
+  batches: AsyncIterable<Buffer>,
+  doubt: TransactionInDoubt,
+  judge: Judge,
+): AsyncGenerator<Buffer> {
+  for await (const batch of batches) yield belongsTo(doubt, batch) ? judge(batch) : batch
+}
+
+function belongsTo({ producerId, first, hole }: TransactionInDoubt, batch: Buffer): boolean {
+  const header = headerOf(batch)
+  const isInside = header.baseOffset >= first && header.baseOffset < hole
+  return isInside && header.producerId === producerId && isTransactional(batch) && !isControl(batch)
+}
+
+function unlessDamaged(error: unknown): null {
+  if (error instanceof DamagedRecords) return null
+  throw error
+}

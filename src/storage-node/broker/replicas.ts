@@ -1,0 +1,255 @@
+import type { Clock } from '../../shared/io/clock.ts'
+import type { Partition } from '../../shared/metadata/table/partition-table.ts'
+import type { Changed } from '../node/copy/changed-partitions.ts'
+import type { PartitionLog } from '../records/partition-log.ts'
+import type { Records } from '../records/records.ts'
+import { ByPartition } from './by-partition.ts'
+import type { KeptLogs } from './cleanup/kept-logs.ts'
+import type { RecordEvents } from './events.ts'
+import { HeldPartition, type HeldPartitionParts } from './held-partition.ts'
+import type { Place } from './place.ts'
+import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
+
+/** Maximum number of replicas that are looked at in one turn of the event loop. */
+const SLICE = 500
+
+export type ReplicasParts = {
+  readonly place: Place
+  readonly records: Records
+  readonly keptLogs: KeptLogs
+  readonly clock: Clock
+  readonly ages: Clock
+  readonly events: RecordEvents
+  /** Returns the fetcher that copies records from this leader. */
+  readonly fetcherOf: (leaderId: number) => ReplicaFetcher
+  /** Called when some replicas have followed new metadata. */
+  readonly changed: () => void
+  /** Called when a replica has followed new metadata: its ISR may have to change. */
+  readonly followed: (held: HeldPartition) => void
+  /** {@link HeldPartitionParts.damaged} */
+  readonly damaged: (held: HeldPartition, reason: string) => void
+  readonly observer?: HeldPartitionParts['observer']
+}
+
+/**
+ * The replicas of this node. Each is created, led, followed and deleted as the node's copy of the metadata says. Metadata that is older than the
+ * registration of this process does not count: nothing is led, followed or deleted because of it.
+ */
+export class Replicas {
+  readonly #parts: ReplicasParts
+  readonly #held = new ByPartition<HeldPartition>()
+  /** Logs that were on the disk, and that no replica has taken yet. */
+  readonly #found = new ByPartition<PartitionLog>()
+  #served = false
+  #hasSeenRegistration = false
+  /** Replicas that are to be looked at, one at each step. */
+  #queue: Iterator<void>[] = []
+  #isWorking = false
+  #deleted = 0
+
+  constructor(parts: ReplicasParts) {
+    this.#parts = parts
+    const { records, keptLogs } = parts
+
+    // A crash can leave two logs of one partition. The newer one is that of the replica.
+    for (const log of newestFirst(records.logs)) {
+      if (this.#found.get(log.topicId, log.partition) !== undefined) keptLogs.add(log)
+      if (!keptLogs.all.has(log)) this.#found.set(log.topicId, log.partition, log)
+    }
+  }
+
+  get all(): Iterable<HeldPartition> {
+    return this.#held
+  }
+
+  /** True while some replicas have not followed the newest metadata. */
+  get isWorking(): boolean {
+    return this.#isWorking
+  }
+
+  of = (topicId: string, partition: number): HeldPartition | undefined => this.#held.get(topicId, partition)
+
+  /** Returns the replica of a partition of the newest metadata. If the replica has not followed that yet, it does so now. */
+  current(partition: Partition): HeldPartition {
+    const held = this.of(partition.topicId, partition.id)
+    const isCurrent = held?.replica.partition.partitionEpoch === partition.partitionEpoch
+    return isCurrent && held.replica.isLeader ? held : this.#follow(partition)
+  }
+
+  /** Called when the copy of the metadata has changed, or this process may serve now. */
+  metadataChanged(): void {
+    const { serves, changedPartitions } = this.#parts.place
+    const changed = changedPartitions.take()
+    const hasStrays = this.#keepStrayLogs()
+    if (changedPartitions.takeGoneBack()) this.#parts.keptLogs.wentBack()
+    if (changed === null && this.#isCheckDue) this.#takeBackKeptLogs()
+    this.#parts.keptLogs.save()
+
+    if (changed === null || hasStrays || serves !== this.#served) this.#queue = [this.#lookAtAll()]
+    else this.#queue.push(this.#lookAt(changed))
+    this.#served = serves
+    if (!this.#isWorking) this.#work()
+  }
+
+  #work(): void {
+    for (let looked = 0; looked < SLICE && this.#queue.length > 0; looked++)
+      if (this.#queue[0]!.next().done) this.#queue.shift()
+    this.#parts.changed()
+    this.#isWorking = this.#queue.length > 0
+    if (this.#isWorking) return this.#parts.clock.afterPending(() => this.#work())
+    if (this.#deleted > 0) this.#parts.events.deleted({ partitions: this.#deleted })
+    this.#deleted = 0
+  }
+
+  *#lookAtAll(): Generator<void> {
+    const { image, brokerId } = this.#parts.place
+    for (const topicId of new Set([...this.#held.topicIds, ...this.#found.topicIds]))
+      yield* this.#lookAtTopic(topicId)
+    for (const row of image.rowsWithReplicaOn(brokerId)) yield this.#lookAtRow(row)
+    if (this.#isCheckDue && this.#parts.place.serves) this.#checked()
+  }
+
+  *#lookAt({ rows, topicIds }: Changed): Generator<void> {
+    for (const topicId of topicIds) {
+      yield* this.#lookAtTopic(topicId)
+      for (const row of this.#parts.place.image.topicById(topicId)?.rows ?? []) yield this.#lookAtRow(row)
+    }
+    for (const some of rows) for (const row of some) yield this.#lookAtRow(row)
+  }
+
+  /** Looks at all replicas of a topic on this node. Deletes those that the metadata does not have here. */
+  *#lookAtTopic(topicId: string): Generator<void> {
+    for (const id of [...this.#held.idsOf(topicId), ...this.#found.idsOf(topicId)])
+      yield this.#deleteIfGone(topicId, id)
+  }
+
+  #lookAtRow(row: number): void {
+    const { image, brokerId } = this.#parts.place
+    if (!image.hasRow(row)) return
+    const partition = image.partition(row)
+    if (partition.replicas.includes(brokerId)) this.#follow(partition)
+    else this.#deleteIfGone(partition.topicId, partition.id)
+  }
+
+  #follow(partition: Partition): HeldPartition {
+    const { place, clock } = this.#parts
+    const held = this.of(partition.topicId, partition.id) ?? this.#hold(partition)
+    // The replica is looked at again when its log has been cut.
+    if (held.isTruncating) return held
+    held.follow(partition, place.image, place.serves, clock.monotonic())
+    this.#fetch(held, partition.leader)
+    this.#parts.followed(held)
+    return held
+  }
+
+  #hold(partition: Partition): HeldPartition {
+    const { topicId, id } = partition
+    const { records, place, clock, ages, damaged, observer } = this.#parts
+    const log = this.#found.get(topicId, id) ?? null
+    this.#found.delete(topicId, id)
+
+    const truncated = (): void => this.#lookAgain(topicId, id)
+    const held = new HeldPartition(
+      { records, brokerId: place.brokerId, clock, ages, truncated, damaged, observer },
+      partition,
+      log,
+    )
+    this.#held.set(topicId, id, held)
+    if (log !== null && log.segments.damaged.length > 0)
+      damaged(held, 'a segment was found damaged before this start')
+    return held
+  }
+
+  #lookAgain(topicId: string, id: number): void {
+    const row = this.#parts.place.image.topicById(topicId)?.rows[id]
+    if (row !== undefined && this.#held.get(topicId, id) !== undefined) this.#lookAtRow(row)
+  }
+
+  /** Sets where the records come from: followers copy them from the leader, the leader gets them from producers. */
+  #fetch(held: HeldPartition, leader: number | null): void {
+    const { place, fetcherOf } = this.#parts
+    const follows = place.serves && leader !== null && leader !== place.brokerId
+    const fetcher = follows ? fetcherOf(leader) : null
+    if (held.fetcher !== fetcher) held.fetcher?.forget(held)
+    held.fetcher = fetcher
+    fetcher?.follow(held)
+  }
+
+  #deleteIfGone(topicId: string, id: number): void {
+    const { place, records, keptLogs, events } = this.#parts
+    const { image, brokerId, serves } = place
+    const row = image.topicById(topicId)?.rows[id]
+    if (!serves || (row !== undefined && image.partition(row).replicas.includes(brokerId))) return
+
+    const log = this.#release(topicId, id)
+    if (log === undefined) return
+    if (this.#isCheckDue && log.durableEnd > 0) return keptLogs.add(log)
+
+    records.delete(log).catch(error => events.notDeleted({ error }))
+    this.#deleted += 1
+  }
+
+  /** Ends the replica of a partition. Returns its log; undefined: it has none. */
+  #release(topicId: string, id: number): PartitionLog | undefined {
+    const held = this.#held.get(topicId, id)
+    const log = this.#logOf(topicId, id)
+    this.#held.delete(topicId, id)
+    this.#found.delete(topicId, id)
+
+    held?.fetcher?.forget(held)
+    held?.resign()
+    return log
+  }
+
+  #logOf(topicId: string, id: number): PartitionLog | undefined {
+    const held = this.#held.get(topicId, id)
+    return held?.hasLog === true ? held.log : this.#found.get(topicId, id)
+  }
+
+  /**
+   * Sets aside the logs of partitions that went on while this disk was missing. As replicas they would be truncated,
+   * and they may be the only copies of their records. Returns whether there are any.
+   */
+  #keepStrayLogs(): boolean {
+    const { place, keptLogs, events } = this.#parts
+    const broker = place.image.broker(place.brokerId)
+    if (this.#hasSeenRegistration || broker?.incarnationId !== place.incarnationId) return false
+    this.#hasSeenRegistration = true
+
+    const strays = Object.entries(broker.strayLogs ?? {})
+      .flatMap(([topicId, ids]) => ids.map(id => this.#logOf(topicId, id)))
+      .filter(log => log !== undefined && log.end > log.start)
+    for (const log of strays) keptLogs.add(this.#release(log!.topicId, log!.partition)!)
+    if (strays.length > 0) events.kept({ partitions: strays.length, cause: 'givenUp' })
+    return strays.length > 0
+  }
+
+  // After the metadata has gone back in time.
+
+  get #isCheckDue(): boolean {
+    return this.#parts.keptLogs.isCheckDue(this.#parts.place.recoveryEpoch)
+  }
+
+  /** Takes kept logs back, to check them against the new metadata. A log stays kept if its partition already has another log. */
+  #takeBackKeptLogs(): void {
+    const { keptLogs } = this.#parts
+    for (const log of newestFirst(keptLogs.all)) {
+      const { topicId, partition } = log
+      if (this.#logOf(topicId, partition) !== undefined) continue
+
+      this.#release(topicId, partition)
+      keptLogs.takeBack(log)
+      this.#found.set(topicId, partition, log)
+    }
+  }
+
+  #checked(): void {
+    const { place, keptLogs, events } = this.#parts
+    keptLogs.checked(place.recoveryEpoch)
+    if (keptLogs.all.size > 0) events.kept({ partitions: keptLogs.all.size, cause: 'wentBack' })
+  }
+}
+
+function newestFirst(logs: Iterable<PartitionLog>): PartitionLog[] {
+  return [...logs].sort((a, b) => b.created - a.created)
+}

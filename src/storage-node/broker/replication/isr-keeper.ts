@@ -1,0 +1,102 @@
+import type { Clock, Timer } from '../../../shared/io/clock.ts'
+import type { IsrChange } from '../../../shared/metadata/commands/update-isr.ts'
+import type { IsrProposal } from '../../partition/replica.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import type { BrokerLimits } from '../limits.ts'
+import type { Place } from '../place.ts'
+
+/** Proposals within this time go with one request. Refused ones are made again after `AGAIN_MS`. */
+const PAUSE_MS = 50
+const AGAIN_MS = 250
+
+export type IsrKeeperParts = {
+  readonly place: Place
+  readonly clock: Clock
+  readonly limits: Pick<BrokerLimits, 'lagMs' | 'isrChangesMax'>
+  /** Returns the partitions whose ISR may have to lose a member. */
+  readonly led: () => Iterable<HeldPartition>
+}
+
+/** Keeps the ISRs of partitions that this node leads: adds followers that have caught up, and removes those that lag. */
+export class IsrKeeper {
+  readonly #parts: IsrKeeperParts
+  /** Partitions whose ISR may have to change. */
+  readonly #due = new Set<HeldPartition>()
+  #timer: Timer | null = null
+  #lagTimer: Timer | null = null
+  #isProposing = false
+  #isStopped = false
+
+  constructor(parts: IsrKeeperParts) {
+    this.#parts = parts
+    this.#watchLag()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    this.#lagTimer?.cancel()
+  }
+
+  /** Called when a follower has come nearer to the end of the log, or the metadata has another ISR. */
+  progressed(held: HeldPartition): void {
+    if (!held.replica.mayChangeIsr) return
+    this.#due.add(held)
+    this.#lookIn(PAUSE_MS)
+  }
+
+  #watchLag(): void {
+    this.#lagTimer = this.#parts.clock.timer(this.#parts.limits.lagMs / 2, () => {
+      this.#lookAtLag()
+      this.#watchLag()
+    })
+  }
+
+  #lookAtLag(): void {
+    for (const held of this.#parts.led()) if (held.end > held.highWatermark) this.#due.add(held)
+    if (this.#due.size > 0) this.#lookIn(0)
+  }
+
+  /** Called with each heartbeat at least. Followers that copy nothing leave without the usual wait. */
+  metadataChanged(): void {
+    if (this.#parts.place.image.brokers().some(({ fault }) => fault?.copies === false)) this.#lookAtLag()
+  }
+
+  #lookIn(ms: number): void {
+    if (this.#timer !== null || this.#isProposing || this.#isStopped) return
+    this.#timer = this.#parts.clock.timer(ms, () => {
+      this.#timer = null
+      void this.#propose()
+    })
+  }
+
+  /** Proposes ISRs to the controller. The metadata tells the outcome. Until then each proposal counts, and is made again. */
+  async #propose(): Promise<void> {
+    const changes = this.#changes()
+    this.#isProposing = true
+    if (changes.length > 0) await this.#parts.place.controller.alterPartitions(changes)
+    this.#isProposing = false
+    if (this.#due.size > 0) this.#lookIn(AGAIN_MS)
+  }
+
+  #changes(): IsrChange[] {
+    const { place, clock, limits } = this.#parts
+    const changes: IsrChange[] = []
+    for (const held of this.#due) {
+      if (changes.length === this.#parts.limits.isrChangesMax) break
+      const proposal = held.isrToPropose(place, limits.lagMs, clock.monotonic())
+      const topic = place.image.topicById(held.topicId)?.name
+      if (proposal !== null && topic !== undefined) changes.push(changeOf(topic, held, proposal))
+      else if (!held.replica.mayChangeIsr) this.#due.delete(held)
+    }
+    return changes
+  }
+}
+
+function changeOf(
+  topic: string,
+  { topicId, id: partition }: HeldPartition,
+  { leaderEpoch, partitionEpoch, members: newIsr }: IsrProposal,
+): IsrChange {
+  return { topic, topicId, partition, leaderEpoch, partitionEpoch, newIsr }
+}

@@ -1,0 +1,295 @@
+import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
+import { Loan } from '../../../shared/base/memory-pool.ts'
+import type { Clock } from '../../../shared/io/clock.ts'
+import type { Session, SessionAnswer } from '../../../shared/io/session.ts'
+import { fetch, fetched } from '../../../shared/protocol/kafka/apis/fetch.ts'
+import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
+import { WireReader } from '../../../shared/protocol/kafka/wire-reader.ts'
+import { WireWriter } from '../../../shared/protocol/kafka/wire-writer.ts'
+import type { Member } from '../../partition/replica.ts'
+import { ByPartition } from '../by-partition.ts'
+import type { Follower, HeldPartition } from '../held-partition.ts'
+import type { CopyLimit } from './copy-limit.ts'
+
+/** The name of a request for records: a Fetch of Kafka's protocol, without its header. */
+export const REPLICA_FETCH = 'fetch'
+export const FETCH_VERSION = 17
+
+type Request = ReturnType<typeof readRequest>
+type Wanted = Request['topics'][number]['partitions'][number]
+
+export type ReplicaSessionParts = {
+  readonly connection: Pick<Session, 'close'>
+  readonly follower: Member
+  readonly clock: Clock
+  /** Limit for moves. */
+  readonly limit: CopyLimit
+  /** Undefined: this node has no such replica, or does not know of it yet. */
+  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+  /** Called when a follower that was not in sync may be now. */
+  readonly progressed: (held: HeldPartition) => void
+}
+
+/**
+ * The leader's side of a session in which one follower copies records. The follower names a partition with its position when that has moved. It is
+ * answered when some of the partitions that it has named have something new. So a request costs what has changed, however many partitions there are.
+ */
+export class ReplicaSession {
+  readonly #parts: ReplicaSessionParts
+  readonly #positions = new ByPartition<Position>()
+  /** Positions in leader epochs that this node does not know of yet, or knows to be over. */
+  readonly #unknown = new Set<Position>()
+  readonly #ready = new Set<Position>()
+  /** Positions whose follower may not know everything that is committed. */
+  readonly #untold = new Set<Position>()
+  #parked: Deferred<void> | null = null
+
+  constructor(parts: ReplicaSessionParts) {
+    this.#parts = parts
+  }
+
+  async respond(body: Buffer): Promise<SessionAnswer> {
+    const request = readRequest(body)
+    // A request that still waits is answered before a new one is looked at.
+    this.#wake()
+    for (const { topicId, partitions } of request.topics)
+      for (const wanted of partitions) this.#name(topicId, wanted)
+    if (this.#ready.size === 0) await this.#news(request.maxWaitMs)
+    if (this.#ready.size === 0) this.#tellCommitted()
+    const loan = new Loan()
+    return { status: 200, body: answerOf(await this.#read(request.maxBytes, loan)), sent: () => loan.end() }
+  }
+
+  /** Closes the session: this node serves nobody any more. */
+  end(reason: string): void {
+    this.#parts.connection.close(reason)
+  }
+
+  /** Called when the connection is gone. */
+  close(): void {
+    for (const position of this.#positions) this.#forget(position)
+    this.#wake()
+  }
+
+  /** Called when replicas here have learned of other leader epochs. */
+  metadataChanged(): void {
+    for (const position of this.#unknown) this.#judge(position)
+  }
+
+  #name(topicId: string, wanted: Wanted): void {
+    const before = this.#positions.get(topicId, wanted.partition)
+    if (before !== undefined) this.#forget(before)
+    const position = new Position(topicId, wanted, () => this.#isReady(position))
+    this.#positions.set(topicId, wanted.partition, position)
+    this.#judge(position)
+  }
+
+  /** Tells the high watermark by itself if no records have come for a while. Otherwise it goes with the records. */
+  #tellCommitted(): void {
+    for (const position of this.#untold)
+      if (position.held!.highWatermark > position.committed) this.#ready.add(position)
+  }
+
+  #forget(position: Position): void {
+    position.held?.awaitNoMore(position)
+    this.#parts.limit.awaitNoMore(position.hasMore)
+    this.#ready.delete(position)
+    this.#untold.delete(position)
+    this.#unknown.delete(position)
+  }
+
+  #judge(position: Position): void {
+    const { follower, clock, held: find, progressed } = this.#parts
+    const { topicId, wanted } = position
+    const held = find(topicId, wanted.partition)
+    const isKnown =
+      held?.replica.isLeader === true &&
+      held.replica.epoch === wanted.currentLeaderEpoch &&
+      held.replica.partition.replicas.includes(follower.brokerId)
+    if (!isKnown) return void this.#unknown.add(position)
+
+    this.#unknown.delete(position)
+    position.held = held
+    if (wanted.fetchOffset < held.start || divergence(held, wanted) !== null) return this.#isReady(position)
+
+    held.heard(follower, wanted.fetchOffset, clock.monotonic())
+    held.followerBeginsAt(follower.brokerId, wanted.logStartOffset)
+    progressed(held)
+
+    const { fetchOffset, logStartOffset } = wanted
+    if (held.end > fetchOffset || held.start > logStartOffset) this.#isReady(position)
+    else held.awaitMore(position)
+    this.#untold.add(position)
+  }
+
+  #isReady(position: Position): void {
+    this.#ready.add(position)
+    // Records that are appended in this turn of the event loop go with the same answer.
+    if (this.#parked !== null) this.#parts.clock.afterPending(() => this.#wake())
+  }
+
+  #wake(): void {
+    this.#parked?.resolve()
+    this.#parked = null
+  }
+
+  async #news(maxWaitMs: number): Promise<void> {
+    this.#parked = deferred()
+    const timer = this.#parts.clock.timer(maxWaitMs, () => this.#wake())
+    await this.#parked.promise
+    timer.cancel()
+  }
+
+  /**
+   * Reads the partitions that have something new, each in its turn, until the answer is full. A partition that was answered is not answered again
+   * until it is named again.
+   */
+  async #read(bytesMax: number, loan: Loan): Promise<Found[]> {
+    const found: Found[] = []
+    let left = bytesMax
+    for (const position of this.#ready) {
+      if (left <= 0) break
+      this.#ready.delete(position)
+      if (this.#isHeldUp(position)) continue
+
+      const { end } = position.held!
+      const allowed = Math.min(left, position.wanted.partitionMaxBytes)
+      const one = await (this.#isMoved(position)
+        ? this.#readWithinLimit(position, allowed, loan)
+        : read(position, allowed, loan))
+      if (one === null) continue
+
+      found.push({ topicId: position.topicId, partition: one })
+      position.committed = one.highWatermark
+      if (one.highWatermark === end) this.#untold.delete(position)
+      // The answer had no records. If some came meanwhile, they are told next.
+      if (isEmptyAnswer(one) && position.held!.end > end) this.#isReady(position)
+      else if (isEmptyAnswer(one)) position.held!.awaitMore(position)
+
+      left -= bytesOf(one)
+    }
+    return found
+  }
+
+  async #readWithinLimit(position: Position, bytesMax: number, loan: Loan): Promise<typeof fetched | null> {
+    const settle = this.#parts.limit.reserve(bytesMax)
+    let one: typeof fetched | null = null
+    try {
+      one = await read(position, bytesMax, loan)
+      return one
+    } finally {
+      settle(one === null ? 0 : bytesOf(one))
+    }
+  }
+
+  #isMoved({ held, wanted }: Position): boolean {
+    return held!.isMovedTo(this.#parts.follower.brokerId, wanted.fetchOffset)
+  }
+
+  /** True: moves have copied as much as they may. The position is ready again later. */
+  #isHeldUp(position: Position): boolean {
+    const { limit } = this.#parts
+    if (!limit.isReached || !this.#isMoved(position)) return false
+    limit.awaitFree(position.hasMore)
+    return true
+  }
+}
+
+/** The position of a follower in one partition. */
+class Position implements Follower {
+  readonly topicId: string
+  readonly wanted: Wanted
+  readonly hasMore: () => void
+  held: HeldPartition | null = null
+  /** The high watermark that the follower was told; -1: none. */
+  committed = -1
+
+  constructor(topicId: string, wanted: Wanted, hasMore: () => void) {
+    this.topicId = topicId
+    this.wanted = wanted
+    this.hasMore = hasMore
+  }
+}
+
+type Found = { readonly topicId: string; readonly partition: typeof fetched }
+
+/** Reads records for a follower. Null: this node leads no more in the epoch in which it was asked. */
+async function read(
+  { held, wanted }: Position,
+  bytesMax: number,
+  loan: Loan,
+): Promise<typeof fetched | null> {
+  const { partition, currentLeaderEpoch, fetchOffset } = wanted
+  const isOver = (): boolean => !held!.replica.isLeader || held!.replica.epoch !== currentLeaderEpoch
+  if (isOver()) return null
+
+  const { highWatermark } = held!
+  const state = { highWatermark, lastStableOffset: highWatermark, logStartOffset: held!.start }
+  // The follower may have named the partition anew in another epoch by now: it is told which epoch this is about.
+  const currentLeader = { leaderId: held!.replica.brokerId, leaderEpoch: currentLeaderEpoch }
+  const answer = { ...fetched, ...state, currentLeader, partitionIndex: partition }
+
+  if (fetchOffset < held!.start) return outOfRange(answer, held!.start)
+  const divergingEpoch = divergence(held!, wanted)
+  if (divergingEpoch !== null) return { ...answer, divergingEpoch }
+
+  const found = await held!.read({
+    offset: fetchOffset,
+    bytesMax,
+    upTo: 'logEnd',
+    passesGaps: true,
+    lending: { loan },
+  })
+  if (isOver()) return null
+  if (found.kind === 'outOfRange') return outOfRange(answer, held!.start)
+  if (found.kind === 'damaged') return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
+
+  const records = found.batches
+  const hasGap = records[0] !== undefined && baseOffsetOf(records[0]) > fetchOffset
+  // The horizon is taken after the read: a compaction may have replaced the segment meanwhile.
+  const { deleteHorizon } = held!
+  const isDamaged = fetchOffset < deleteHorizon && held!.isDamaged
+  return { ...answer, records, gapFrom: hasGap ? fetchOffset : -1, deleteHorizon, isDamaged }
+}
+
+function bytesOf({ records }: typeof fetched): number {
+  return records.reduce((sum, { length }) => sum + length, 0)
+}
+
+function outOfRange(answer: typeof fetched, logStartOffset: number): typeof fetched {
+  return { ...answer, logStartOffset, errorCode: KAFKA_ERRORS.OFFSET_OUT_OF_RANGE }
+}
+
+/** True if the answer has no records and no error. */
+function isEmptyAnswer({ errorCode, divergingEpoch, records }: typeof fetched): boolean {
+  return errorCode === KAFKA_ERRORS.NONE && divergingEpoch.endOffset < 0 && records.length === 0
+}
+
+const NOTHING_IN_COMMON = { epoch: -1, endOffset: 0 }
+
+/** Returns where the epoch of the follower's last record ends here, if the two logs differ; null: they do not. */
+function divergence(held: HeldPartition, { lastFetchedEpoch, fetchOffset }: Wanted) {
+  // An empty log has no epochs: it is only known where it goes on.
+  if (lastFetchedEpoch < 0) return fetchOffset > held.end ? NOTHING_IN_COMMON : null
+  const here = held.endOfEpoch(lastFetchedEpoch)
+  if (here === null) return NOTHING_IN_COMMON
+  return here.epoch === lastFetchedEpoch && here.end >= fetchOffset
+    ? null
+    : { epoch: here.epoch, endOffset: here.end }
+}
+
+function readRequest(body: Buffer) {
+  return fetch.request(FETCH_VERSION).read(new WireReader(body))
+}
+
+function answerOf(found: readonly Found[]): readonly Buffer[] {
+  const writer = new WireWriter()
+  fetch.response(FETCH_VERSION).write(writer, {
+    throttleTimeMs: 0,
+    errorCode: KAFKA_ERRORS.NONE,
+    sessionId: 0,
+    topics: found.map(({ topicId, partition }) => ({ name: '', topicId, partitions: [partition] })),
+  })
+  return writer.finish()
+}

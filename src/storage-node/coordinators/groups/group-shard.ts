@@ -1,0 +1,354 @@
+import type { Clock } from '../../../shared/io/clock.ts'
+import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
+import {
+  type AnyGroupRecord,
+  type GroupRecord,
+  isShareRecord,
+} from '../../../shared/protocol/kafka/group-records.ts'
+import type { InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
+import { refusedJoin } from '../../groups/classic/answers.ts'
+import { Group } from '../../groups/classic/group.ts'
+import type {
+  Caller,
+  GroupError,
+  JoinAnswer,
+  JoinRequest,
+  SyncAnswer,
+  SyncRequest,
+} from '../../groups/classic/messages.ts'
+import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'
+import type { ConsumerHeartbeat, HeartbeatAnswer } from '../../groups/consumer/messages.ts'
+import type { CommittedOffset, TopicPartition } from '../../groups/offsets.ts'
+import type { CoordinatorLog, Entry, Written } from '../runtime/coordinator-log.ts'
+import type { Shard, ShardError } from '../runtime/shards.ts'
+import type { ClusterTopics } from './cluster-topics.ts'
+import { expiryOf, lastChangeOf } from './expired-offsets.ts'
+import { GroupMembers } from './group-members.ts'
+import type { Kept, KeptGroup } from './kept-group.ts'
+import { PendingOffsets } from './pending-offsets.ts'
+import { ShareGroups, type ShareGroupsParts } from './share/share-groups.ts'
+import { ShareMembers } from './share/share-members.ts'
+import { consumerTombstones } from './stored-consumer-groups.ts'
+import {
+  applyRecord,
+  copyOf,
+  groupRecord,
+  isNewOffset,
+  isNothing,
+  nothingWritten,
+  offsetRecord,
+  readGroups,
+  recordsOf,
+  type WrittenGroup,
+} from './stored-groups.ts'
+
+export type GroupShardParts = Pick<ShareGroupsParts, 'shareEvents' | 'hasShareGroups'> & {
+  readonly log: CoordinatorLog<AnyGroupRecord>
+  readonly clock: Clock
+  readonly initialDelayMs: number
+  readonly topics: ClusterTopics
+  /** False: this node takes no further group. */
+  readonly mayAdd: (id: string) => boolean
+  /** True if the topic is still the one that was read. */
+  readonly isCurrent: (offset: TopicPartition & CommittedOffset) => boolean
+  /** Kafka's `offsets.retention.minutes`, in milliseconds. Offsets that nobody needed for this long are forgotten. */
+  readonly retentionMs: () => number
+}
+
+/**
+ * The groups that one partition of `__consumer_offsets` keeps, at the node that leads it. Changes are committed there before clients get an answer. So
+ * the next leader knows everything that clients were told.
+ */
+export class GroupShard implements Shard {
+  readonly log: CoordinatorLog<AnyGroupRecord>
+  readonly shares: ShareGroups
+  readonly shareMembers: ShareMembers
+  readonly #parts: GroupShardParts
+  readonly #groups = new Map<string, Kept>()
+  readonly #pending = new PendingOffsets()
+  readonly #members: GroupMembers
+  /** Resolves when the groups are known. */
+  readonly loading: Promise<void>
+
+  constructor(parts: GroupShardParts) {
+    this.#parts = parts
+    this.log = parts.log
+    this.shares = new ShareGroups({ ...parts, isConsumerGroup: id => this.#isConsumerGroup(id) })
+    this.shareMembers = new ShareMembers(this.shares, parts)
+    this.#members = new GroupMembers({
+      ...parts,
+      write: (kept, records) => this.#write(kept, records),
+      changed: kept => this.#forgetIfNothing(kept),
+    })
+    this.loading = this.log.load({
+      load: entries => this.#load(entries),
+      snapshot: () => this.#snapshot(),
+      resigned: () => this.#resigned(),
+    })
+  }
+
+  get groups(): Iterable<KeptGroup> {
+    return this.#groups.values()
+  }
+
+  get size(): number {
+    return this.#groups.size + this.shares.size
+  }
+
+  /** An open transaction may be about to make the group. */
+  #isConsumerGroup(id: string): boolean {
+    return this.#groups.has(id) || this.#pending.hasGroup(id)
+  }
+
+  /** A consumer group cannot have the id of a share group. */
+  #isShareGroup(id: string): boolean {
+    return this.shares.group(id) !== undefined
+  }
+
+  /** True if the group is new, and there is no room for it. */
+  #isOneTooMany(id: string): boolean {
+    return !this.#groups.has(id) && !this.#parts.mayAdd(id)
+  }
+
+  group(id: string): KeptGroup | undefined {
+    return this.#groups.get(id)
+  }
+
+  async #load(entries: AsyncIterable<Entry<AnyGroupRecord>>): Promise<void> {
+    const { clock } = this.#parts
+    const groups = await readGroups(this.#withoutShares(entries), this.#pending)
+    this.shares.loaded()
+    this.shareMembers.loaded()
+    // Sessions begin anew now, however long this coordinator has read.
+    const now = clock.monotonic()
+    for (const [id, written] of groups)
+      this.#members.settle(this.#keep(id, this.#groupOf(written, now), written))
+  }
+
+  /** Hands the records of share groups to those, and yields the others. */
+  async *#withoutShares(entries: AsyncIterable<Entry<AnyGroupRecord>>): AsyncGenerator<Entry<GroupRecord>> {
+    for await (const entry of entries) {
+      if (!('records' in entry)) yield entry
+      else {
+        for (const record of entry.records.filter(isShareRecord)) this.shares.apply(record)
+        yield { ...entry, records: entry.records.filter(record => !isShareRecord(record)) }
+      }
+    }
+  }
+
+  #snapshot(): Written<AnyGroupRecord>[] {
+    const records = [...this.#groups.values()].flatMap(({ id, written }) => recordsOf(id, written))
+    return [{ records, transaction: null }, ...this.#pending.open, ...this.shares.snapshot()]
+  }
+
+  /** Resolves with whether the records are committed in time; they may be later. */
+  async #commit(group: KeptGroup, records: readonly GroupRecord[]): Promise<boolean> {
+    return records.length === 0 || ((await this.#write(group, records)) ?? false)
+  }
+
+  /** {@link CoordinatorLog.write} */
+  #write(group: KeptGroup, records: readonly GroupRecord[]): Promise<boolean> | null {
+    const written = (): void => {
+      for (const record of records) {
+        if (isNewOffset(record, group.written)) this.#pending.overtaken(record)
+        applyRecord(record, group.written)
+      }
+    }
+    const committed = (): void => {
+      for (const record of records) applyRecord(record, group.committed)
+    }
+    return this.log.write({ records, transaction: null }, { written, committed })
+  }
+
+  #groupOf({ stored, consumer }: WrittenGroup, now: number): Group | ConsumerGroup {
+    const { initialDelayMs, topics } = this.#parts
+    if (consumer !== null) return ConsumerGroup.from(consumer, topics, now)
+    return stored === null ? new Group(initialDelayMs) : Group.from(stored, initialDelayMs, now)
+  }
+
+  #keep(id: string, group: Group | ConsumerGroup, committed: WrittenGroup): Kept {
+    const written = copyOf(committed)
+    const kept = { id, group, committed, written, timer: null, timerAt: Number.POSITIVE_INFINITY }
+    this.#groups.set(id, kept)
+    return kept
+  }
+
+  #of(id: string): Kept {
+    return this.#groups.get(id) ?? this.#keep(id, new Group(this.#parts.initialDelayMs), nothingWritten())
+  }
+
+  /** Forgets a group that exists only because a request named it. */
+  #forgetIfNothing(kept: Kept): void {
+    if (kept.group instanceof Group && kept.group.isNew && isNothing(kept.written)) this.#remove(kept)
+  }
+
+  #remove(kept: Kept): void {
+    kept.timer?.cancel()
+    // Another group may have this name by now.
+    if (this.#groups.get(kept.id) === kept) this.#groups.delete(kept.id)
+  }
+
+  #resigned(): void {
+    for (const { timer } of this.#groups.values()) timer?.cancel()
+    this.#members.resign()
+    this.shareMembers.resign()
+  }
+
+  // Members.
+
+  /** Null: this node is not the coordinator any more. */
+  join(id: string, request: JoinRequest): Promise<JoinAnswer | null> {
+    if (this.#isShareGroup(id))
+      return Promise.resolve(refusedJoin(request.memberId, 'INCONSISTENT_GROUP_PROTOCOL'))
+    if (this.#isOneTooMany(id)) return Promise.resolve(refusedJoin(request.memberId, 'POLICY_VIOLATION'))
+    return this.#members.join(this.#of(id), request)
+  }
+
+  sync(id: string, request: SyncRequest): Promise<SyncAnswer | null> {
+    return this.#members.sync(this.#of(id), request)
+  }
+
+  heartbeat(id: string, caller: Caller): GroupError | null {
+    const kept = this.#groups.get(id)
+    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.heartbeat(kept, caller)
+  }
+
+  leave(id: string, caller: Omit<Caller, 'generation'>): GroupError | null {
+    const kept = this.#groups.get(id)
+    return kept === undefined ? 'UNKNOWN_MEMBER_ID' : this.#members.leave(kept, caller)
+  }
+
+  /** Takes a heartbeat of a member whose partitions are assigned here: it joins, lives or leaves (KIP-848). */
+  consumerHeartbeat(
+    id: string,
+    request: ConsumerHeartbeat,
+  ): Promise<GroupError | ShardError | HeartbeatAnswer> {
+    if (this.#isShareGroup(id)) return Promise.resolve('GROUP_ID_NOT_FOUND')
+    if (this.#isOneTooMany(id)) return Promise.resolve('POLICY_VIOLATION')
+    return this.#members.consumerHeartbeat(this.#of(id), request)
+  }
+
+  // Offsets.
+
+  /** Commits offsets. Resolves with null when that is done. `caller` has no generation if it is not a member. */
+  async commit(
+    id: string,
+    caller: Caller,
+    offsets: readonly (TopicPartition & CommittedOffset)[],
+  ): Promise<GroupError | null> {
+    if (this.#isShareGroup(id) || (!this.#groups.has(id) && caller.generation >= 0))
+      return 'GROUP_ID_NOT_FOUND'
+    if (this.#isOneTooMany(id)) return 'POLICY_VIOLATION'
+    const kept = this.#of(id)
+    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
+    const records = error === null ? offsets.map(each => offsetRecord(id, each, each)) : []
+    const isCommitted = await this.#commit(kept, records)
+    this.#forgetIfNothing(kept)
+    return error ?? (isCommitted ? null : this.log.whyNot)
+  }
+
+  /** Returns why a member may not ask for the group's offsets; null: it may. Partitions of an older epoch may belong to another member now. */
+  fetchFault(id: string, caller: Caller): GroupError | null {
+    const group = this.#groups.get(id)?.group
+    if (caller.generation < 0 || !(group instanceof ConsumerGroup)) return null
+    return group.commitFault(caller, this.#parts.clock.monotonic())
+  }
+
+  /** Commits offsets that count once the transaction is committed. */
+  async commitInTransaction(
+    id: string,
+    caller: Caller,
+    transaction: InTransaction,
+    offsets: readonly (TopicPartition & CommittedOffset)[],
+  ): Promise<GroupError | null> {
+    const error = this.#faultInTransaction(id, caller, offsets)
+    if (error !== null) return error
+    if (offsets.length === 0) return null
+    if (this.#isOneTooMany(id)) return 'POLICY_VIOLATION'
+    const records = offsets.map(each => offsetRecord(id, each, each))
+    const written = (): void => this.#pending.add(transaction, records)
+    return (await this.log.write({ records, transaction }, { written })) ? null : this.log.whyNot
+  }
+
+  #faultInTransaction(
+    id: string,
+    caller: Caller,
+    offsets: readonly (TopicPartition & CommittedOffset)[],
+  ): GroupError | null {
+    if (this.#isShareGroup(id)) return 'GROUP_ID_NOT_FOUND'
+    // Clients from before KIP-447 do not say which member they are.
+    if (caller.generation < 0 && caller.memberId === '' && caller.instanceId === null) return null
+    const kept = this.#groups.get(id)
+    if (kept === undefined) return 'GROUP_ID_NOT_FOUND'
+    const error = kept.group.commitFault(caller, this.#parts.clock.monotonic(), offsets)
+    // The commit is allowed during a rebalance: the next owner of the partitions is told to wait until the transaction has ended.
+    return error === 'REBALANCE_IN_PROGRESS' ? null : error
+  }
+
+  /** Ends a transaction in this partition. Resolves with whether that is committed by now. */
+  async endTransaction(marker: EndMarker): Promise<boolean> {
+    let records: readonly GroupRecord[] = []
+    const written = (): void => {
+      records = this.#pending.end(marker)
+      for (const record of records) applyRecord(record, this.#of(record.key.group).written)
+    }
+    const committed = (): void => {
+      for (const record of records) applyRecord(record, this.#of(record.key.group).committed)
+      this.#pending.settled(records)
+    }
+    return (await this.log.write(marker, { written, committed })) ?? false
+  }
+
+  /** True if a transaction may still change how far the group has read there. */
+  isPending(id: string, partition: TopicPartition): boolean {
+    return this.#pending.has(id, partition)
+  }
+
+  /** Forgets the group's offsets in these partitions. */
+  async forget(id: string, partitions: readonly TopicPartition[]): Promise<GroupError | null> {
+    const kept = this.#of(id)
+    const known = partitions.filter(each => kept.written.offsets.get(each) !== undefined)
+    const isCommitted = await this.#commit(
+      kept,
+      known.map(each => offsetRecord(id, each, null)),
+    )
+    this.#forgetIfNothing(kept)
+    return isCommitted ? null : this.log.whyNot
+  }
+
+  /** Deletes a group without members. A later group with the same name is another one. */
+  async delete(id: string): Promise<GroupError | null> {
+    const kept = this.#of(id)
+    const offsets = Array.from(kept.written.offsets, each => offsetRecord(id, each, null))
+    const records = [...offsets, ...consumerTombstones(id, kept.written.consumer), groupRecord(id, null)]
+    const committing = this.#write(kept, records)
+    if (committing !== null) this.#remove(kept)
+    return (await committing) ? null : this.log.whyNot
+  }
+
+  sweep(now: number): void {
+    this.shares.sweep()
+    const { clock, retentionMs } = this.#parts
+    for (const kept of this.#groups.values()) {
+      const { group, written } = kept
+      // The last member left while nothing could be written. The group counts as idle from now on, and not since its members joined.
+      const hadMembers = written.stored !== null && written.stored.members.length > 0
+      if (group instanceof ConsumerGroup) this.#members.settle(kept)
+      else if (group.state === 'Empty' && hadMembers)
+        void this.#members.store(kept, group, group.storedForm(clock.epoch()))
+      this.#expire(kept, now, now - retentionMs())
+    }
+  }
+
+  /** Forgets old offsets, and the group itself when it is as old and nothing is left of it. */
+  #expire(kept: KeptGroup, now: number, before: number): void {
+    const { id, group, written } = kept
+    const { isCurrent, topics } = this.#parts
+    const isExpired = expiryOf(kept, topics, { now, before })
+    const all = [...written.offsets]
+    const gone = all.filter(each => isExpired(each) || !isCurrent(each))
+    const isOver = group.state === 'Empty' && gone.length === all.length && lastChangeOf(written) < before
+    if (isOver && !isNothing(written)) void this.delete(id)
+    else if (gone.length > 0) void this.forget(id, gone)
+  }
+}

@@ -1,0 +1,65 @@
+import { type Clock, sleep } from '../../../shared/io/clock.ts'
+import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
+import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { Partitions } from '../../transactions/transaction.ts'
+import { WRITE_MARKERS } from './marker-writer.ts'
+
+const RETRY_MS_MIN = 20
+const RETRY_MS_MAX = 1_000
+
+type Target = { readonly topic: string; readonly partition: number }
+
+/** Tells partitions how their transactions have ended, again and again until all of them know. */
+export class MarkerSender {
+  readonly #broker: Broker
+  readonly #clock: Clock
+
+  constructor(broker: Broker, clock: Clock) {
+    this.#broker = broker
+    this.#clock = clock
+  }
+
+  /** Resolves when the marker is committed in every partition that still exists, or this node coordinates the transaction no more. */
+  async send(marker: EndMarker, partitions: Partitions, isOver: () => boolean): Promise<void> {
+    let left = [...partitions].flatMap(([topic, some]) =>
+      Array.from(some, partition => ({ topic, partition })),
+    )
+    for (let retryMs = RETRY_MS_MIN; !isOver(); retryMs = Math.min(2 * retryMs, RETRY_MS_MAX)) {
+      left = await this.#tellLeaders(marker, left)
+      if (left.length === 0) return
+      await sleep(this.#clock, retryMs)
+    }
+  }
+
+  /** Resolves with the partitions that do not have the marker yet. */
+  async #tellLeaders(marker: EndMarker, targets: readonly Target[]): Promise<Target[]> {
+    const { image } = this.#broker.place
+    const rowOf = ({ topic, partition }: Target) => image.topic(topic)?.rows[partition]
+    const existing = targets.filter(target => rowOf(target) !== undefined)
+    const byLeader = Map.groupBy(existing, target => image.partition(rowOf(target)!).leader)
+    const left = Array.from(byLeader, ([leader, some]) =>
+      leader === null ? some : this.#tell(leader, marker, some),
+    )
+    return (await Promise.all(left)).flat()
+  }
+
+  async #tell(leader: number, marker: EndMarker, targets: readonly Target[]): Promise<readonly Target[]> {
+    const byTopic = Map.groupBy(targets, ({ topic }) => topic)
+    const topics = Array.from(byTopic, ([name, some]) => ({
+      name,
+      partitionIndexes: some.map(({ partition }) => partition),
+    }))
+    const request = { ...marker, transactionResult: marker.isCommitted, topics }
+    const answer = await WRITE_MARKERS.ask(this.#broker.peers, leader, { markers: [request] })
+
+    if (answer === null) return targets
+    return answer.markers.flatMap(({ topics }) =>
+      topics.flatMap(({ name, partitions }) =>
+        partitions
+          .filter(({ errorCode }) => errorCode !== KAFKA_ERRORS.NONE)
+          .map(({ partitionIndex }) => ({ topic: name, partition: partitionIndex })),
+      ),
+    )
+  }
+}

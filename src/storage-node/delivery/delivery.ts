@@ -1,0 +1,230 @@
+import { within } from '../../shared/io/clock.ts'
+import { shareRulesOf } from '../../shared/metadata/share-config.ts'
+import { COPY_OF } from '../../shared/metadata/topic-config.ts'
+import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
+import type { SharePartitionKey } from '../../shared/protocol/kafka/share-records.ts'
+import type { Broker, Refusal } from '../broker/broker.ts'
+import type { LocalPartition } from '../broker/local-partition.ts'
+import { LOAD_SHARE, REMIND_OF_SHARES } from '../coordinators/groups/share/share-store.ts'
+import { changeIn } from '../coordinators/groups/share/stored-shares.ts'
+import { newTally, type Tally } from '../queues/share-partition.ts'
+import { ShareState } from '../queues/share-state.ts'
+import { DeadLetters, type DeadLettersParts } from './dead-letters.ts'
+import { BatchCache } from './job-source.ts'
+import { LedShare } from './led-share.ts'
+import { coordinatorOf, StateWriter } from './state-writer.ts'
+
+/** A load that takes longer holds up nobody: callers hear that the share is not ready. */
+const LOAD_MS_MAX = 500
+/** The memory of a share partition without jobs. */
+const SHARE_BYTES = 4_096
+
+export type DeliveryParts = DeadLettersParts & {
+  /** Memory for unfinished jobs, and for the batches that were read last. */
+  readonly budgets: { readonly jobBytes: number; readonly jobBatchBytes: number }
+}
+
+/**
+ * Reason why a share partition is not served here and now. `noState`: the group has not begun there, and was not to.
+ * `notReady`: this leader is new, or the coordinator does not answer.
+ */
+export type NoShare = Refusal | { readonly refused: 'unknownGroup' | 'noState' | 'notReady' }
+
+const NOT_READY: NoShare = { refused: 'notReady' }
+
+/** Entry point of this room: the share partitions that this node leads. Each is loaded when it is first asked for. */
+export class Delivery {
+  readonly broker: Broker
+  /** What has happened here to the jobs of each group, while this node leads a partition of it. */
+  readonly tallies = new Map<string, Tally>()
+  readonly #parts: DeliveryParts
+  readonly #shares = new Map<string, LedShare>()
+  readonly #loading = new Map<
+    string,
+    { readonly begins: boolean; readonly inTime: Promise<LedShare | NoShare> }
+  >()
+  readonly #writer: StateWriter
+  readonly #cache: BatchCache
+  readonly #letters: DeadLetters
+  #jobBytes = 0
+  #stopWatching: (() => void) | null = null
+  #isStopped = false
+
+  constructor(parts: DeliveryParts) {
+    const { broker } = parts
+    this.broker = broker
+    this.#parts = parts
+    this.#writer = new StateWriter(broker)
+    this.#cache = new BatchCache(broker.clock, parts.budgets.jobBatchBytes)
+    this.#letters = new DeadLetters(parts)
+
+    broker.retention.waitsFor = (held, group) => this.#startOf(held, group)
+    REMIND_OF_SHARES.serve(broker.peers, async ({ partitions }) => {
+      await Promise.all(partitions.map(key => this.#remind(key)))
+      return {}
+    })
+  }
+
+  get shares(): Iterable<LedShare> {
+    return this.#shares.values()
+  }
+
+  /** The memory of the unfinished jobs. */
+  get jobBytes(): number {
+    return this.#jobBytes
+  }
+
+  /** True: the unfinished jobs have used up their memory. */
+  get isFull(): boolean {
+    return this.#jobBytes >= this.#parts.budgets.jobBytes
+  }
+
+  /** Returns a share partition if it is loaded. */
+  loaded(key: SharePartitionKey): LedShare | undefined {
+    const share = this.#shares.get(nameOf(key))
+    if (share === undefined || share.isOurs) return share
+    share.end()
+    return undefined
+  }
+
+  /** Returns a share partition. `begins`: if the group has no state there, it gets one by `share.auto.offset.reset`. */
+  share(key: SharePartitionKey, begins: boolean): LedShare | NoShare | Promise<LedShare | NoShare> {
+    const led = this.broker.led(this.broker.place.image.topicById(key.topicId), key.partition)
+    if ('refused' in led) return led
+    const [name, known] = [nameOf(key), this.loaded(key)]
+    if (known !== undefined) return known
+    if (this.#isStopped) return NOT_READY
+
+    const loading = this.#loading.get(name)
+    if (loading !== undefined)
+      return loading.begins || !begins
+        ? loading.inTime
+        : loading.inTime.then(found =>
+            'refused' in found && found.refused === 'noState' ? this.share(key, true) : found,
+          )
+    const load = this.#load(key, led.held, begins).finally(() => this.#loading.delete(name))
+    const inTime = within(load, LOAD_MS_MAX, this.broker.clock, NOT_READY)
+    this.#loading.set(name, { begins, inTime })
+    return inTime
+  }
+
+  async #load(
+    { group, topicId, partition }: SharePartitionKey,
+    held: LocalPartition,
+    begins: boolean,
+  ): Promise<LedShare | NoShare> {
+    const { broker } = this
+    const [key, { leaderEpoch }] = [{ group, topicId, partition }, held]
+    const start = begins ? await this.#firstOffset(held, group) : null
+    const coordinator = coordinatorOf(broker, group)
+    if (coordinator === null) return { refused: 'unknownGroup' }
+    if (coordinator.brokerId === null) return NOT_READY
+
+    const answer = await LOAD_SHARE.ask(broker.peers, coordinator.brokerId, {
+      ...key,
+      leaderEpoch,
+      start: start ?? -1,
+    })
+    if (answer?.errorCode === KAFKA_ERRORS.GROUP_ID_NOT_FOUND) return { refused: 'unknownGroup' }
+    const isSameReign = held.isLeader && held.leaderEpoch === leaderEpoch && !this.#isStopped
+    if (answer?.errorCode !== KAFKA_ERRORS.NONE || !isSameReign) return NOT_READY
+    if (answer.state === null) return begins ? NOT_READY : { refused: 'noState' }
+    return this.#lead(key, held, new ShareState(changeIn(answer.state)), answer.version)
+  }
+
+  /** Returns where the group would begin; null: that is not known now. */
+  async #firstOffset(held: LocalPartition, group: string): Promise<number | null> {
+    const { startsAt, readsCommitted } = shareRulesOf(this.broker.place.image.cluster, group)
+    if (startsAt === 'earliest') return held.start
+    if (!held.knowsCommitted) return null
+    const upTo = readsCommitted ? 'lastStableOffset' : 'highWatermark'
+    const end = held.offsetOf(upTo)
+    if (startsAt === 'latest') return end
+    const found = await held.offsetForTime(Math.max(0, this.broker.ages.epoch() - startsAt), upTo)
+    return found.kind === 'damaged' ? null : found.kind === 'found' ? found.offset : end
+  }
+
+  #lead(
+    key: SharePartitionKey,
+    held: LocalPartition,
+    state: ShareState,
+    version: number,
+  ): LedShare | NoShare {
+    const tally = this.tallies.get(key.group) ?? newTally()
+    this.tallies.set(key.group, tally)
+    this.#jobBytes += SHARE_BYTES
+    const share = new LedShare(
+      key,
+      held,
+      { state, version },
+      {
+        broker: this.broker,
+        writer: this.#writer,
+        cache: this.#cache,
+        tally,
+        countBytes: more => {
+          this.#jobBytes += more
+          return this.isFull
+        },
+        hasDead: one => void this.#letters.write(one),
+        ended: () => {
+          this.#jobBytes -= SHARE_BYTES
+          this.#shares.delete(nameOf(key))
+        },
+      },
+    )
+    if (share.isOver) return NOT_READY
+    this.#shares.set(nameOf(key), share)
+    this.#watchMetadata()
+    return share
+  }
+
+  #watchMetadata(): void {
+    this.#stopWatching ??= this.broker.whenMetadata(() => {
+      this.#stopWatching = null
+      for (const share of this.#shares.values()) share.metadataChanged()
+      const groups = new Set(this.#shares.values().map(({ key }) => key.group))
+      for (const group of this.tallies.keys()) if (!groups.has(group)) this.tallies.delete(group)
+      if (this.#shares.size > 0) this.#watchMetadata()
+    })
+  }
+
+  /** A write finds out whether the state here is still the stored one. */
+  async #remind(key: SharePartitionKey): Promise<void> {
+    await this.#loading.get(nameOf(key))?.inTime
+    const share = this.loaded(key)
+    if (share === undefined) await this.share(key, false)
+    else await share.commit()
+  }
+
+  /** {@link Retention.waitsFor} */
+  async #startOf(held: LocalPartition, group: string): Promise<() => number> {
+    // A copy gets its groups after its records.
+    if (this.broker.place.image.topicById(held.topicId)?.config[COPY_OF]) return () => 0
+    const share = await this.share({ group, topicId: held.topicId, partition: held.id }, false)
+    if ('refused' in share) return () => (share.refused === 'unknownGroup' ? Number.POSITIVE_INFINITY : 0)
+    const { state } = share.partition
+    const start = state.start
+    const isCommitted = await share.commit()
+    // A redrive may have opened an earlier record since.
+    return () => (isCommitted && share.isOurs ? Math.min(start, state.start) : 0)
+  }
+
+  /** {@link SharePartition.extendLocks} */
+  extendLocks(ms: number): void {
+    for (const share of this.#shares.values()) {
+      share.partition.extendLocks(ms)
+      share.changed()
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopWatching?.()
+    for (const share of this.#shares.values()) share.end()
+  }
+}
+
+function nameOf({ group, topicId, partition }: SharePartitionKey): string {
+  return `${topicId} ${partition} ${group}`
+}

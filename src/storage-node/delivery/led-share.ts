@@ -1,0 +1,257 @@
+import { type Deferred, deferred } from '../../shared/base/deferred.ts'
+import { type Timer, within } from '../../shared/io/clock.ts'
+import { type ShareRules, shareRulesOf } from '../../shared/metadata/share-config.ts'
+import { COPY_OF } from '../../shared/metadata/topic-config.ts'
+import type { SharePartitionKey } from '../../shared/protocol/kafka/share-records.ts'
+import type { Broker } from '../broker/broker.ts'
+import type { LocalPartition } from '../broker/local-partition.ts'
+import type { Holder } from '../queues/job.ts'
+import { SharePartition, type Tally, UNFINISHED_MAX } from '../queues/share-partition.ts'
+import type { ShareChange, ShareState } from '../queues/share-state.ts'
+import { type BatchCache, JobSource } from './job-source.ts'
+import type { StateWriter, Writable } from './state-writer.ts'
+
+/** A caller does not wait longer for a commit. */
+export const COMMIT_MS_MAX = 5_000
+/** Nothing is handed out while a write takes longer: its records would only be given back. */
+const STALLED_MS = 1_000
+const DAMAGE_REST_MS = 1_000
+/** Locks that end close together are ended together, since each time takes a look at all. */
+const TIMER_MS_MIN = 5
+/** When memory is used up, each partition may still have so many jobs: one clogged queue does not stop the others. */
+const UNFINISHED_MIN = 64
+const ANYBODY: Holder = { name: '', isSession: false }
+
+export type LedShareParts = {
+  readonly broker: Broker
+  readonly writer: StateWriter
+  readonly cache: BatchCache
+  readonly tally: Tally
+  /** Counts a change of the memory for jobs. Returns whether that is used up. */
+  readonly countBytes: (more: number) => boolean
+  readonly hasDead: (share: LedShare) => void
+  readonly ended: (share: LedShare) => void
+}
+
+/** `since`: monotonic milliseconds. */
+type Commit = { readonly outcome: Deferred<boolean>; readonly since: number; inTime?: Promise<boolean> }
+
+/**
+ * A share partition at its leader, from its load until another leader or a reset fences it. Callers change
+ * {@link partition}, and then call {@link commit} or {@link changed}.
+ */
+export class LedShare implements Writable {
+  readonly key: SharePartitionKey
+  readonly held: LocalPartition
+  readonly partition: SharePartition
+  source: JobSource
+  isOver = false
+  /** Why the last dead letters were not written; null: they were. */
+  letterFault: string | null = null
+  readonly #parts: LedShareParts
+  readonly #leaderEpoch: number
+  #version: number
+  #groupRules: ShareRules
+  #isCopy: boolean
+  /** The write that has not begun yet, and the one that is under way. */
+  #next: Commit | null = null
+  #writing: Commit | null = null
+  #bytes = 0
+  #isCoordinatorFull = false
+  /** Monotonic milliseconds. */
+  #restsUntil = 0
+  #timer: { readonly at: number; readonly timer: Timer } | null = null
+  readonly #waiting = new Set<() => void>()
+  #stopWatching: (() => void) | null = null
+
+  constructor(
+    key: SharePartitionKey,
+    held: LocalPartition,
+    { state, version }: { readonly state: ShareState; readonly version: number },
+    parts: LedShareParts,
+  ) {
+    this.key = key
+    this.held = held
+    this.#parts = parts
+    this.#leaderEpoch = held.leaderEpoch
+    this.#version = version
+    this.#groupRules = shareRulesOf(parts.broker.place.image.cluster, key.group)
+    this.#isCopy = Boolean(parts.broker.place.image.topicById(key.topicId)?.config[COPY_OF])
+    this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.tally)
+    this.source = new JobSource(held, parts.cache, this.#groupRules.readsCommitted)
+
+    const keptUpTo = Math.max(held.start, held.endOfEpoch(state.progress.nextEpoch)?.end ?? 0)
+    this.partition.takeOver({ leaderEpoch: held.leaderEpoch, keptUpTo }, this.now)
+    this.metadataChanged()
+  }
+
+  /** Epoch milliseconds, by the clock of locks and backoffs. */
+  get now(): number {
+    return Math.floor(this.#parts.broker.ages.epoch())
+  }
+
+  get topicName(): string {
+    return this.#parts.broker.place.image.topicById(this.key.topicId)?.name ?? ''
+  }
+
+  /** The records of the topic for letters get none themselves, or they would go round for ever. */
+  #rulesHere(): ShareRules {
+    const rules = this.#groupRules
+    // The jobs of a copy stay as they were given. The configs of their group may not even be here yet.
+    if (this.#isCopy)
+      return { ...rules, deliveriesMax: Number.POSITIVE_INFINITY, letterTopic: rules.letterTopic ?? '' }
+    return rules.letterTopic === this.topicName ? { ...rules, letterTopic: null } : rules
+  }
+
+  get isOurs(): boolean {
+    return !this.isOver && this.held.isLeader && this.held.leaderEpoch === this.#leaderEpoch
+  }
+
+  /** False while the coordinator stores nothing. The write that is stuck may be that of another share, behind which this one waits. */
+  get isReady(): boolean {
+    const oldest = this.#writing ?? this.#next
+    return this.isOurs && (oldest === null || this.#monotonic - oldest.since < STALLED_MS)
+  }
+
+  /** A topic that is being copied delivers nothing: its jobs are still run at the source. */
+  get isDelivering(): boolean {
+    return !this.#isCopy && this.#restsUntil === 0 && this.isReady
+  }
+
+  get #monotonic(): number {
+    return this.#parts.broker.clock.monotonic()
+  }
+
+  /** Returns about how many jobs this holder could acquire now. */
+  availableFor(holder: Holder): number {
+    return this.isDelivering ? this.partition.availableFor(holder, this.source.end) : 0
+  }
+
+  metadataChanged(): void {
+    const { broker, cache } = this.#parts
+    const { image } = broker.place
+    const topic = image.topicById(this.key.topicId)
+    if (topic === undefined || !this.isOurs) return this.end()
+
+    const wasCopy = this.#isCopy
+    this.#isCopy = Boolean(topic.config[COPY_OF])
+    const [before, rules] = [this.#groupRules, shareRulesOf(image.cluster, this.key.group)]
+    this.#groupRules = rules
+    if (wasCopy !== this.#isCopy || (rules !== before && JSON.stringify(rules) !== JSON.stringify(before)))
+      this.partition.setRules(this.#rulesHere(), this.now)
+    if (rules.readsCommitted !== before.readsCommitted) {
+      this.source.close()
+      this.source = new JobSource(this.held, cache, rules.readsCommitted)
+    }
+    this.changed()
+  }
+
+  // Storing.
+
+  /** Stores what has changed, and wakes those for whom there is work now. */
+  changed(): void {
+    if (this.isOver) return
+    const { partition } = this
+    if (partition.hasChanged) this.#writeSoon()
+    const { bytes, jobs } = partition.state
+    const isFull = this.#parts.countBytes(bytes - this.#bytes) || this.#isCoordinatorFull
+    this.#bytes = bytes
+    partition.unfinishedMax = isFull ? UNFINISHED_MIN : UNFINISHED_MAX
+    // Only a write tells that there is memory again.
+    if (isFull && jobs.size >= UNFINISHED_MIN) this.#wakeAt(this.now + STALLED_MS)
+    this.#wakeAt(partition.deadline)
+    if (partition.dead.size > 0 && !this.#isCopy) this.#parts.hasDead(this)
+    if (this.#waiting.size > 0 && this.availableFor(ANYBODY) > 0) this.#wake()
+  }
+
+  /** Resolves with whether the present state is committed in time; after false it may still be. */
+  commit(): Promise<boolean> {
+    this.changed()
+    if (this.isOver) return Promise.resolve(false)
+    const next = this.#writeSoon()
+    next.inTime ??= within(next.outcome.promise, COMMIT_MS_MAX, this.#parts.broker.clock, false)
+    return next.inTime
+  }
+
+  #writeSoon(): Commit {
+    if (this.#next === null) {
+      this.#next = { outcome: deferred(), since: this.#monotonic }
+      this.#parts.writer.write(this)
+    }
+    return this.#next
+  }
+
+  beginWrite(): { readonly version: number; readonly change: ShareChange } {
+    this.#writing = { ...this.#next!, since: this.#monotonic }
+    this.#next = null
+    return { version: this.#version, change: this.partition.takeChange() }
+  }
+
+  endWrite(isTaken: boolean, isFull: boolean): void {
+    if (this.isOver || !isTaken) return this.end()
+    this.#version += 1
+    this.#isCoordinatorFull = isFull
+    this.#writing!.outcome.resolve(true)
+    this.#writing = null
+    this.changed()
+  }
+
+  // Waiting.
+
+  /** Calls back once, when there may be work, or the share has ended. Returns a function that cancels this. */
+  whenWork(wake: () => void): () => void {
+    this.#waiting.add(wake)
+    this.#watchLog()
+    return () => void this.#waiting.delete(wake)
+  }
+
+  #watchLog(): void {
+    this.#stopWatching ??= this.held.whenMore(() => {
+      this.#stopWatching = null
+      if (!this.isOurs) this.end()
+      else if (this.availableFor(ANYBODY) > 0) this.#wake()
+      else if (this.#waiting.size > 0) this.#watchLog()
+    })
+  }
+
+  #wake(): void {
+    const waiting = [...this.#waiting]
+    this.#waiting.clear()
+    for (const wake of waiting) wake()
+  }
+
+  /** A timer that fires too early only sets the next one. So a renewal needs no new timer. */
+  #wakeAt(at: number): void {
+    if (at >= (this.#timer?.at ?? Number.POSITIVE_INFINITY)) return
+    this.#timer?.timer.cancel()
+    const timer = this.#parts.broker.ages.timer(Math.max(TIMER_MS_MIN, at - this.now), () => {
+      this.#timer = null
+      if (this.#monotonic >= this.#restsUntil) this.#restsUntil = 0
+      else this.#wakeAt(this.now + DAMAGE_REST_MS)
+      this.partition.pass(this.now)
+      if (this.partition.hasChanged || this.#isCoordinatorFull) return this.commit()
+      return this.changed()
+    })
+    this.#timer = { at, timer }
+  }
+
+  /** Hands out nothing for a moment, or waiting workers would read the damaged records without a pause. */
+  restAfterDamage(): void {
+    if (this.isOver) return
+    this.#restsUntil = this.#monotonic + DAMAGE_REST_MS
+    this.#wakeAt(this.now + DAMAGE_REST_MS)
+  }
+
+  /** Forgets the state. Those who wait for a commit hear that there is none. */
+  end(): void {
+    if (this.isOver) return
+    this.isOver = true
+    this.#timer?.timer.cancel()
+    this.#stopWatching?.()
+    this.source.close()
+    this.#parts.countBytes(-this.#bytes)
+    this.#parts.ended(this)
+    for (const commit of [this.#writing, this.#next]) commit?.outcome.resolve(false)
+    this.#wake()
+  }
+}

@@ -1,0 +1,303 @@
+/** What the coordinator of a share group tells operators, and does for them. The node that asks has checked the rights. */
+import { DmqError } from '../../../shared/base/errors.ts'
+import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type {
+  JobList,
+  JobState,
+  JobView,
+  QueuePartition,
+  QueueView,
+} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
+import type { ShareGroups } from '../../coordinators/groups/share/share-groups.ts'
+import { Census, type Moment } from '../../queues/census.ts'
+import { failureText, NEW_JOB } from '../../queues/job.ts'
+import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
+import { ShareState } from '../../queues/share-state.ts'
+import { unknownQueue } from '../workers/receiver.ts'
+import { JsonRequest } from './json-request.ts'
+import { askLeaders, INSPECT, type LogFacts, PEEK, type Place } from './log-side.ts'
+
+const WORKERS_MAX = 1_000
+const NO_JOBS = new ShareState({
+  progress: { stateEpoch: 0, next: 0, nextEpoch: 0, locks: 0, deleted: 0 },
+  ranges: [],
+})
+
+/** `topic`: this one is meant, whether the group exists or not. Left out: those in which it has a state. */
+type Subject = { readonly group: string; readonly topic?: string | undefined }
+
+export type GroupFacts = Pick<QueueView, 'coordinator' | 'isCoordinatorFull' | 'workers' | 'partitions'>
+
+export type JobsRequest = Subject & {
+  readonly state?: JobState | undefined
+  readonly partition?: number | undefined
+  readonly from: number
+  readonly limit: number
+  /** Topics whose jobs are listed. */
+  readonly topics: readonly string[]
+  /** Those of them whose records and reasons are shown. */
+  readonly readable: readonly string[]
+}
+
+/** `movesToEnd`: the partitions that go on at their ends: `none`, the `new` ones without a state, or `all`. */
+type StartRequest = Subject & { readonly movesToEnd: 'none' | 'new' | 'all' }
+
+export const DESCRIBE_GROUP = new JsonRequest<Subject, GroupFacts>('queue-describe')
+export const LIST_TOPICS = new JsonRequest<Subject, string[]>('queue-topics')
+export const LIST_JOBS = new JsonRequest<JobsRequest, JobList>('queue-jobs')
+/** Throws if there may be no such share group. */
+export const CHECK_GROUP = new JsonRequest<Subject, { readonly isNew: boolean }>('queue-check')
+/** Makes the group if there is none. */
+export const START_GROUP = new JsonRequest<StartRequest, object>('queue-start')
+export const DELETE_GROUP = new JsonRequest<Subject, object>('queue-delete')
+
+type Share = Place & { readonly topic: string; readonly state: ShareState }
+
+export class CoordinatorSide {
+  readonly #broker: Broker
+  readonly #groups: GroupCoordinator
+
+  constructor(broker: Broker, groups: GroupCoordinator) {
+    this.#broker = broker
+    this.#groups = groups
+  }
+
+  serve(): void {
+    const broker = this.#broker
+    DESCRIBE_GROUP.serve(broker, request => this.#describe(request))
+    LIST_JOBS.serve(broker, request => this.#jobs(request))
+    LIST_TOPICS.serve(broker, async request => {
+      const shares = this.#sharesOf(await this.#groupsWith(request.group), request)
+      return [...new Set(shares.map(({ topic }) => topic))]
+    })
+    START_GROUP.serve(broker, request => this.#start(request))
+    DELETE_GROUP.serve(broker, async ({ group }) => {
+      const groups = await this.#groupsWith(group)
+      check(group, await (groups.group(group) === undefined ? groups.committed() : groups.delete(group)))
+      return {}
+    })
+    CHECK_GROUP.serve(broker, async ({ group }) => {
+      const groups = await this.#groupsWith(group)
+      check(group, groups.creationFault(group))
+      return { isNew: groups.group(group) === undefined }
+    })
+  }
+
+  async #groupsWith(group: string): Promise<ShareGroups> {
+    const shard = await this.#groups.shardOf(group)
+    if (typeof shard === 'string') throw noCoordinator(group)
+    return shard.shares
+  }
+
+  /** Returns every partition of the group's topics, in their order. */
+  #sharesOf(groups: ShareGroups, { group, topic }: Subject): Share[] {
+    const { image } = this.#broker.place
+    const kept = groups.group(group)
+    if (kept === undefined && topic === undefined) throw unknownQueue(group)
+    const ids = new Set(kept?.shares.values().map(({ key }) => key.topicId))
+    const begun = [...ids].flatMap(id => image.topicById(id)?.name ?? []).sort()
+    // A topic that was deleted and created again has no state before its first fetch.
+    const names = topic !== undefined ? [topic] : begun.length > 0 ? begun : [group]
+    const topics = names.flatMap(name => image.topic(name) ?? [])
+    return topics.flatMap(({ id: topicId, name, rows }) =>
+      Array.from(rows, (_, partition) => {
+        const key = { group, topicId, partition }
+        const state = groups.share(key)?.state
+        return { ...key, topic: name, next: state?.progress.next ?? null, state: state ?? NO_JOBS }
+      }),
+    )
+  }
+
+  #moment(group: string, logStart = 0): Moment {
+    const { place, ages } = this.#broker
+    return { rules: shareRulesOf(place.image.cluster, group), now: ages.epoch(), logStart }
+  }
+
+  #logsOf(shares: readonly Share[], censuses: readonly Census[] = []): Promise<(LogFacts | null)[]> {
+    const items = shares.map((share, i) => ({
+      ...placeOf(share),
+      firstAvailable: censuses[i]?.firstAvailable ?? null,
+    }))
+    return askLeaders(this.#broker, INSPECT, items)
+  }
+
+  async #describe(subject: Subject): Promise<GroupFacts> {
+    const { group } = subject
+    const groups = await this.#groupsWith(group)
+    const shares = this.#sharesOf(groups, subject)
+    // Counted before the wait, so that they belong to the offsets from which the leaders count on.
+    const moment = this.#moment(group)
+    const censuses = shares.map(({ state }) => new Census(state, moment))
+    const starts = shares.map(({ state }) => state.start)
+    const workers = workersIn(shares, groups.group(group)?.members.keys() ?? [], moment.now)
+    const logs = await this.#logsOf(shares, censuses)
+
+    const partitions = shares.map((share, i) => {
+      const log = logs[i] ?? null
+      const hasLostJobs = log !== null && log.start > starts[i]!
+      const census = hasLostJobs ? new Census(share.state, this.#moment(group, log.start)) : censuses[i]!
+      return partitionOf(share, census, starts[i]!, log)
+    })
+    check(group, await groups.committed())
+    return {
+      coordinator: this.#broker.place.brokerId,
+      isCoordinatorFull: this.#groups.shareStore.isFull,
+      workers,
+      partitions,
+    }
+  }
+
+  async #jobs(request: JobsRequest): Promise<JobList> {
+    const { group, partition, limit, topics } = request
+    const groups = await this.#groupsWith(group)
+    const jobs: JobView[] = []
+    for (const share of this.#sharesOf(groups, request)) {
+      if (jobs.length > limit) break
+      const isWanted = (partition ?? share.partition) === share.partition && topics.includes(share.topic)
+      if (isWanted) jobs.push(...(await this.#jobsIn(share, request, limit + 1 - jobs.length)))
+    }
+    check(group, await groups.committed())
+    return { jobs: jobs.slice(0, limit), hasMore: jobs.length > limit }
+  }
+
+  async #jobsIn(
+    share: Share,
+    { state: wanted, from, readable }: JobsRequest,
+    max: number,
+  ): Promise<JobView[]> {
+    const { state, topic, partition } = share
+    const [log] = await this.#logsOf([share])
+    const moment = this.#moment(share.group, log?.start)
+    const census = new Census(state, moment)
+    const mayRead = readable.includes(topic)
+    const viewOf = (offset: number, standing: JobState, job = NEW_JOB): JobView => ({
+      topic,
+      partition,
+      offset,
+      state: standing,
+      sentAt: null,
+      deliveryCount: job.count,
+      worker: standing === 'running' ? job.hold!.name : null,
+      until: standing !== 'dying' && job.until > moment.now ? job.until : null,
+      failure: job.cause === 'none' ? null : failureText(mayRead ? job : { ...job, reason: '' }),
+      record: null,
+    })
+
+    const jobs = new Map<number, JobView>()
+    for (const offset of Float64Array.from(state.jobs.keys()).sort()) {
+      if (jobs.size === max) break
+      const standing = census.standingOf(offset)
+      if (offset >= from && standing !== 'deleted' && (wanted ?? standing) === standing)
+        jobs.set(offset, viewOf(offset, standing, state.jobs.get(offset)))
+    }
+    const peek = {
+      ...placeOf(share),
+      next: share.next === null ? null : state.progress.next,
+      offsets: [...jobs.keys()],
+      from,
+      unmet: (wanted ?? 'available') === 'available' ? max - jobs.size : 0,
+    }
+    const [peeked] = await askLeaders(this.#broker, PEEK, [peek])
+    for (const [offset, record] of peeked ?? [])
+      jobs.set(offset, {
+        ...(jobs.get(offset) ?? viewOf(offset, 'available')),
+        sentAt: record.timestamp,
+        record: mayRead ? record : null,
+      })
+    return [...jobs.values()]
+  }
+
+  async #start(request: StartRequest): Promise<object> {
+    const { group, movesToEnd } = request
+    const groups = await this.#groupsWith(group)
+    const isMoved = (share: Place): boolean =>
+      movesToEnd === 'all' || (movesToEnd === 'new' && groups.share(share) === undefined)
+    const shares = this.#sharesOf(groups, request).filter(isMoved)
+    const logs = await this.#logsOf(shares)
+    const resets = shares.flatMap((share, i) => {
+      const { topic, topicId, partition } = share
+      const log = logs[i]
+      if (log == null)
+        throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
+      return isMoved(share) ? { topicId, partition, leaderEpoch: log.leaderEpoch, next: log.end } : []
+    })
+    check(group, await groups.reset(group, resets))
+    return {}
+  }
+}
+
+function placeOf({ group, topicId, partition, next }: Place): Place {
+  return { group, topicId, partition, next }
+}
+
+function partitionOf(share: Share, census: Census, start: number, log: LogFacts | null): QueuePartition {
+  const { topic, partition, state, next } = share
+  const { deleted, ...counts } = census.counts
+  counts.available += log?.unmet ?? 0
+  // The leader counts them only at its next fetch.
+  const deletedUnmet = next === null || log === null ? 0 : Math.max(0, log.start - state.progress.next)
+  return {
+    topic,
+    partition,
+    ...counts,
+    lag: Object.values(counts).reduce((sum, count) => sum + count),
+    deleted: state.progress.deleted + deleted + deletedUnmet,
+    oldestAvailableMs: counts.available === 0 ? 0 : (log?.ageMs ?? 0),
+    start: next === null ? (log?.next ?? null) : Math.max(start, log?.start ?? 0),
+    end: log?.end ?? null,
+    unfinished: state.jobs.size,
+    unfinishedMax: log?.unfinishedMax ?? UNFINISHED_MAX,
+    longestLine: census.longestLine,
+    isLeaderFull: log?.isFull ?? false,
+    waitsForTransaction: log?.waitsForTransaction ?? false,
+    letterFault: counts.dying === 0 ? null : (log?.letterFault ?? null),
+  }
+}
+
+function workersIn(shares: readonly Share[], members: Iterable<string>, now: number): QueueView['workers'] {
+  const workers = new Map<string, QueueView['workers'][number]>()
+  for (const name of members) workers.set(`kafka ${name}`, { name, protocol: 'kafka', running: 0 })
+  for (const { state } of shares)
+    for (const { hold, until } of state.jobs.values()) {
+      if (hold === null || until <= now) continue
+      const protocol = hold.isSession ? 'kafka' : 'http'
+      const worker = workers.get(`${protocol} ${hold.name}`) ?? { name: hold.name, protocol, running: 0 }
+      worker.running += 1
+      workers.set(`${protocol} ${hold.name}`, worker)
+    }
+  return [...workers.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, WORKERS_MAX)
+}
+
+function check(group: string, fault: Awaited<ReturnType<ShareGroups['reset']>>): void {
+  switch (fault) {
+    case null:
+      return
+    case 'UNSUPPORTED_VERSION':
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `queues need metadata.version ${TOPICS_ARE_QUEUES}. Run: dmq features upgrade`,
+      )
+    case 'GROUP_ID_NOT_FOUND':
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `${group} is a consumer group, so no queue can have this name. Choose another one, or delete the group`,
+      )
+    case 'POLICY_VIOLATION':
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `the coordinator of ${group} has as many groups as it may. Delete some, or give it more --memory`,
+      )
+    default:
+      throw noCoordinator(group)
+  }
+}
+
+export function noCoordinator(group: string): DmqError {
+  return new DmqError(
+    'COORDINATOR_NOT_AVAILABLE',
+    `the coordinator of the queue ${group} does not answer; try again`,
+  )
+}

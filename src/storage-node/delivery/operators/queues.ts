@@ -1,0 +1,190 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { Semaphore } from '../../../shared/base/semaphore.ts'
+import { sleep } from '../../../shared/io/clock.ts'
+import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { totalsOf } from '../../../shared/protocol/rest/queue-counts.ts'
+import type {
+  CoordinatedPurgeBody,
+  JobList,
+  OpenQueueBody,
+  QueueView,
+} from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
+import type { Delivery } from '../delivery.ts'
+import { coordinatorOf } from '../state-writer.ts'
+import { type Leaders, PATIENCE_MS, RETRY_MS } from '../workers/leaders.ts'
+import { LOOK } from '../workers/messages.ts'
+import { unknownQueue } from '../workers/receiver.ts'
+import {
+  CHECK_GROUP,
+  CoordinatorSide,
+  DELETE_GROUP,
+  DESCRIBE_GROUP,
+  type JobsRequest,
+  LIST_JOBS,
+  LIST_TOPICS,
+  noCoordinator,
+  START_GROUP,
+} from './coordinator-side.ts'
+import type { JsonRequest } from './json-request.ts'
+import { serveLogSide } from './log-side.ts'
+import { clearSchedule, scheduleOf, serveScheduleSide } from './schedule-side.ts'
+
+/** The queues of the cluster, for operators. Any storage node has them: it asks the coordinator, which asks the leaders. */
+export class Queues {
+  /** A redrive takes over the letters that an earlier one holds, so their steps must not overlap. */
+  readonly redrives = new Semaphore(1)
+  readonly #broker: Broker
+  readonly #groups: GroupCoordinator
+  readonly #leaders: Leaders
+
+  constructor(delivery: Delivery, groups: GroupCoordinator, leaders: Leaders) {
+    this.#broker = delivery.broker
+    this.#groups = groups
+    this.#leaders = leaders
+    new CoordinatorSide(delivery.broker, groups).serve()
+    serveLogSide(delivery)
+    serveScheduleSide(delivery.broker)
+  }
+
+  /** Asks the coordinator of a group. While there is none that is ready, it asks again, within patience. */
+  async #ask<Request extends { readonly group: string }, Response>(
+    message: JsonRequest<Request, Response>,
+    request: Request,
+    patienceMs = PATIENCE_MS / 2,
+  ): Promise<Response> {
+    const broker = this.#broker
+    for (const end = broker.clock.monotonic() + patienceMs; ; await sleep(broker.clock, RETRY_MS)) {
+      try {
+        const coordinator = coordinatorOf(broker, request.group)
+        if (coordinator === null && broker.place.serves) throw unknownQueue(request.group)
+        const brokerId = coordinator?.brokerId ?? null
+        const response =
+          brokerId === null
+            ? null
+            : await this.#leaders.committing(brokerId, () => message.ask(broker, brokerId, request))
+        if (response === null) throw noCoordinator(request.group)
+        return response
+      } catch (error) {
+        const isPassing = error instanceof DmqError && /_NOT_AVAILABLE$/.test(error.code)
+        if (!isPassing || broker.clock.monotonic() >= end) throw error
+      }
+    }
+  }
+
+  /** Resolves with the names of the queues that this node coordinates. */
+  async coordinated(): Promise<string[]> {
+    const shards = await this.#groups.shards()
+    if (shards === null) throw new DmqError('COORDINATOR_NOT_AVAILABLE', 'groups are being loaded')
+    return shards
+      .flatMap(({ shares }) => Array.from(shares.groups, ({ id }) => id))
+      .filter(id => !isRedriveGroup(id))
+  }
+
+  async describe(group: string): Promise<QueueView> {
+    // Schedule, queue, letters: in the order in which jobs move, so one that moves meanwhile is counted twice, and not never.
+    const schedule = await scheduleOf(this.#broker, await this.topicsOf(group))
+    const facts = await this.#ask(DESCRIBE_GROUP, { group })
+    const rules = shareRulesOf(this.#broker.place.image.cluster, group)
+    return {
+      name: group,
+      ...facts,
+      ...totalsOf(facts.partitions),
+      isPaused: rules.isPaused,
+      letterTopic: rules.letterTopic,
+      schedule,
+      dead: rules.letterTopic === null ? 0 : await this.#countLetters(group, rules.letterTopic),
+      settings: {
+        attempts: rules.deliveriesMax,
+        lockMs: rules.lockMs,
+        locksMax: rules.locksMax,
+        backoff: rules.backoff.mode,
+        backoffMs: rules.backoff.firstMs,
+        backoffMaxMs: rules.backoff.maxMs,
+        order: rules.isOrdered ? 'key' : 'none',
+      },
+    }
+  }
+
+  async #countLetters(group: string, topic: string): Promise<number | null> {
+    const facts = await this.#ask(DESCRIBE_GROUP, { group: redriveGroupOf(group), topic }, 0).catch(error => {
+      if (error instanceof DmqError) return null
+      throw error
+    })
+    const totals = facts && totalsOf(facts.partitions)
+    return totals?.isComplete === true ? totals.lag : null
+  }
+
+  topicsOf(group: string): Promise<string[]> {
+    return this.#ask(LIST_TOPICS, { group })
+  }
+
+  jobs(request: JobsRequest): Promise<JobList> {
+    return this.#ask(LIST_JOBS, request)
+  }
+
+  /** Makes the group that reads the letters of a queue. Resolves with the ends of their partitions. */
+  async beginRedrive(queue: string, topic: string): Promise<number[]> {
+    const group = redriveGroupOf(queue)
+    await this.#ask(START_GROUP, { group, topic, movesToEnd: 'none' })
+    const { partitions } = await this.#ask(DESCRIBE_GROUP, { group, topic })
+    return partitions.map(({ partition, end }) => {
+      if (end !== null) return end
+      throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
+    })
+  }
+
+  async purge(group: string, { letterTopic, scheduleTopic }: CoordinatedPurgeBody): Promise<void> {
+    if (letterTopic !== undefined) {
+      const request = { group: redriveGroupOf(group), topic: letterTopic, movesToEnd: 'all' } as const
+      return void (await this.redrives.run(() => this.#ask(START_GROUP, request)))
+    }
+    // The schedule comes first, or it could deliver a job into the queue that was just emptied.
+    if (scheduleTopic !== undefined) await clearSchedule(this.#broker, this.#leaders, scheduleTopic)
+    await this.#ask(START_GROUP, { group, movesToEnd: 'all' })
+  }
+
+  async delete(group: string): Promise<void> {
+    await this.#ask(DELETE_GROUP, { group: redriveGroupOf(group) })
+    await this.#ask(DELETE_GROUP, { group })
+  }
+
+  /** Makes a share group in a topic, and resolves when this node can hand out its jobs. */
+  async open(group: string, { version, topic, from }: OpenQueueBody): Promise<{ readonly isNew: boolean }> {
+    const broker = this.#broker
+    await broker.waitForMetadata(image => image.version >= version, PATIENCE_MS)
+    if (coordinatorOf(broker, group) === null) await this.#groups.createTopic()
+    if (broker.place.image.version < version || coordinatorOf(broker, group) === null)
+      throw noCoordinator(group)
+    const checked = await this.#ask(CHECK_GROUP, { group }, PATIENCE_MS)
+    if (topic === undefined) return checked
+
+    const known = broker.place.image.topic(topic)
+    if (known === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} does not exist`)
+    await this.#ask(
+      START_GROUP,
+      { group, topic, movesToEnd: from === 'latest' ? 'new' : 'none' },
+      PATIENCE_MS,
+    )
+    for (const end = broker.clock.monotonic() + PATIENCE_MS; ; await sleep(broker.clock, RETRY_MS)) {
+      if (await this.#isServed(group, known)) return checked
+      if (broker.clock.monotonic() >= end)
+        throw new DmqError(
+          'LEADER_NOT_AVAILABLE',
+          `the queue ${group} is created, but not every partition of ${topic} has a leader that serves it; try again`,
+        )
+    }
+  }
+
+  /** Lets the leaders load the group, which gives it its states. */
+  async #isServed(group: string, { id: topicId, rows }: Topic): Promise<boolean> {
+    const leaders = new Set(rows.keys().map(partition => this.#leaders.leaderOf({ topicId, partition })))
+    const request = { group, topicId, worker: '', request: '', wakes: -1 }
+    const answers = await Promise.all(
+      Array.from(leaders, leader => (leader == null ? null : LOOK.ask(this.#broker, leader, request))),
+    )
+    return answers.flatMap(answer => answer?.partitions ?? []).length >= rows.length
+  }
+}

@@ -1,0 +1,52 @@
+/** The schedule of a queue, for operators. */
+import { DmqError } from '../../../shared/base/errors.ts'
+import { within } from '../../../shared/io/clock.ts'
+import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { SHOW_SCHEDULE } from '../schedule/schedule-requests.ts'
+import type { Leaders } from '../workers/leaders.ts'
+import { JsonRequest } from './json-request.ts'
+
+const LEADER_MS_MAX = 2_000
+
+/** Deletes all records of a schedule; its leader then forgets their jobs. Null: not now. */
+const CLEAR = new JsonRequest<{ readonly topicId: string }, true | null>('schedule-clear')
+
+export function serveScheduleSide(broker: Broker): void {
+  CLEAR.serve(broker, async ({ topicId }) => {
+    const led = broker.led(broker.place.image.topicById(topicId), 0)
+    if ('refused' in led || !led.held.knowsCommitted) return null
+    const { held } = led
+    const end = held.highWatermark
+    await held.deleteBefore(end)
+    return (await new Promise<boolean>(resolve => held.whenDeleted(end, resolve))) || null
+  })
+}
+
+export async function clearSchedule(broker: Broker, leaders: Leaders, name: string): Promise<void> {
+  const topic = broker.place.image.topic(name)
+  if (topic === undefined || scheduleTargetOf(topic) === null) return
+  if (topic.config[COPY_OF])
+    throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
+  const place = { topicId: topic.id, partition: 0 }
+  if ((await leaders.one(place, brokerId => CLEAR.ask(broker, brokerId, place))) === null)
+    throw new DmqError('LEADER_NOT_AVAILABLE', `${name} has no leader that is ready; try again`)
+}
+
+/** Resolves with the state of the schedule that feeds one of these topics. */
+export async function scheduleOf(broker: Broker, topics: readonly string[]): Promise<QueueRow['schedule']> {
+  const { image } = broker.place
+  const target = topics.find(
+    one => scheduleTargetOf(image.topic(scheduleNameOf(one)) ?? { config: {} }) === one,
+  )
+  if (target === undefined) return null
+  const { id: topicId, name: topic, rows } = image.topic(scheduleNameOf(target))!
+  const { leader } = image.partition(rows[0]!)
+  const asking = leader === null ? null : SHOW_SCHEDULE.ask(broker, leader, { topicId, id: null, limit: 0 })
+  const shown = asking && (await within(asking, LEADER_MS_MAX, broker.clock, null))?.schedule
+  if (shown == null) return { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 }
+  const { count, nextDueAt, lateMs, fault, refused } = shown
+  return { topic, count, nextDueAt: count === 0 ? null : nextDueAt, lateMs, fault, refused: refused.length }
+}

@@ -1,0 +1,213 @@
+import type { Timer } from '../../../shared/io/clock.ts'
+import { nextTurn } from '../../../shared/io/in-steps.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
+import { contentBytes, detached, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { DueJob } from '../../queues/due-table.ts'
+import type { LedSchedule } from './led-schedule.ts'
+import { batchesOf, type TargetWriter } from './target-writer.ts'
+
+const ROUND_JOBS = 4_000
+const ROUND_BYTES = 4 * 1024 * 1024
+/** A round costs two commits, so jobs that are due within this time share one. */
+const ROUND_MS = 10
+const RETRY_MS = 200
+/** Timers do not follow when the date is set. */
+const LOOK_MS = 1_000
+const REFUSED_RETRY_MS = 60_000
+const REFUSED_NAMED = 100
+
+type Read = DueJob & { readonly key: Buffer; readonly record: KeyAndValue }
+
+/**
+ * Delivers the jobs of one schedule, in rounds: prove the leadership, append the due jobs to the target, write their
+ * tombstones. A crash between the last two repeats jobs, and none loses one.
+ */
+export class Scheduler {
+  readonly schedule: LedSchedule
+  /** Why due jobs are not delivered; null: the last round went well. */
+  fault: string | null = null
+  delivered = 0
+  /** The offsets of the jobs that are on their way. To move them comes too late. */
+  sending: ReadonlySet<number> = new Set()
+  readonly #broker: Broker
+  readonly #writer: TargetWriter
+  readonly #renew: () => void
+  /** Some of the jobs that the target has refused, by their offsets. All of them are tried again every minute. */
+  readonly #refused = new Map<number, { readonly job: Read; readonly reason: string }>()
+  #timer: { readonly at: number; readonly timer: Timer } | null = null
+  #running: Promise<void> = Promise.resolve()
+  #queued: Promise<void> | null = null
+
+  /** `renew` is called when the table does not follow the log any more, as after the marker of a transaction. */
+  constructor(broker: Broker, schedule: LedSchedule, writer: TargetWriter, renew: () => void) {
+    this.#renew = renew
+    this.schedule = schedule
+    this.#broker = broker
+    this.#writer = writer
+    schedule.onJobs = () => this.#watch()
+  }
+
+  stop(): void {
+    this.schedule.close()
+    this.#timer?.timer.cancel()
+  }
+
+  /** The earlier of this node's time and the controller's: one wrong clock must not deliver everything. */
+  get #now(): number {
+    return this.#broker.ages.epoch() - this.#broker.place.clockAheadMs
+  }
+
+  /** For so long the first job has been due, by this node's clock. */
+  get lateMs(): number {
+    const due = this.schedule.jobs.first?.due ?? Number.POSITIVE_INFINITY
+    return Math.max(0, Math.floor(this.#broker.ages.epoch() - due))
+  }
+
+  get refused(): { readonly key: Buffer; readonly reason: string }[] {
+    for (const [offset, { job }] of this.#refused) if (!this.#isCurrent(job)) this.#refused.delete(offset)
+    return Array.from(this.#refused.values(), ({ job, reason }) => ({ key: job.key, reason }))
+  }
+
+  #isCurrent({ id, offset }: DueJob): boolean {
+    return this.schedule.jobs.get(id)?.offset === offset
+  }
+
+  /** The timer runs during rounds too: a clock that a test moves waits for the work that its timers begin. */
+  #watch(): void {
+    const { ages } = this.#broker
+    if (!this.schedule.isOurs) return this.#renew()
+    const due = this.schedule.jobs.first?.due
+    if (due === undefined || !this.schedule.isLoaded) return
+    const ms = Math.min(LOOK_MS, Math.max(due - this.#now, this.fault === null ? ROUND_MS : RETRY_MS))
+    const at = ages.monotonic() + ms
+    if (this.#timer !== null && this.#timer.at <= at) return
+    this.#timer?.timer.cancel()
+    const timer = ages.timer(ms, () => {
+      this.#timer = null
+      this.#watch()
+      this.#queued ??= this.#running.then(() => {
+        this.#queued = null
+        this.#running = this.#deliverAll()
+        return this.#running
+      })
+      return this.#queued
+    })
+    this.#timer = { at, timer }
+  }
+
+  async #deliverAll(): Promise<void> {
+    const { schedule } = this
+    // Jobs that become due meanwhile wait for the next timer. The clock may also be set back.
+    const now = this.#now
+    this.#forgetDeleted()
+    while (
+      schedule.isOurs &&
+      (schedule.jobs.first?.due ?? Number.POSITIVE_INFINITY) <= Math.min(now, this.#now)
+    ) {
+      this.fault = await this.#round()
+      this.sending = new Set()
+      if (this.fault !== null) return
+      await nextTurn(this.#broker.clock)
+    }
+    this.fault = null
+    this.#watch()
+  }
+
+  #forgetDeleted(): void {
+    if (this.schedule.isOurs) this.schedule.followStart()
+  }
+
+  /** Resolves with why some of its jobs are not delivered; null: all are, or were refused. */
+  async #round(): Promise<string | null> {
+    const { schedule } = this
+    const target = this.#target()
+    if (typeof target === 'string') return target
+    // The time is taken first. So each cancel that was acknowledged before a job was due lies before the proof.
+    const now = this.#now
+    const provenEnd = await schedule.prove()
+    if (provenEnd === null)
+      return 'the schedule cannot commit: too few of its replicas are in sync, or a disk is full'
+
+    const due: DueJob[] = []
+    for (const job of schedule.jobs.inOrder()) {
+      if (job.due > now || due.length === ROUND_JOBS) break
+      if (job.offset < provenEnd) due.push(job)
+    }
+    const { jobs, isDamaged } = await this.#read(due)
+    const hasMore = due.length === ROUND_JOBS || jobs.length < due.length
+    if (!schedule.isOurs) return null
+
+    const current = jobs.filter(job => this.#isCurrent(job))
+    this.sending = new Set(current.map(({ offset }) => offset))
+    const failures = await this.#writer.write(
+      target,
+      current.map(({ record }) => record),
+    )
+    let fault = isDamaged ? 'some records of the schedule are damaged, and wait for their repair' : null
+    const tombstones: KeyAndValue[] = []
+    for (const job of current) {
+      const failure = failures.get(job.record)!
+      if (failure === null) this.delivered += 1
+      // A tombstone would cancel the newer job with this id.
+      if (!this.#isCurrent(job)) continue
+      if (failure === null) tombstones.push({ key: job.key, value: null })
+      else if (failure.isRefused) this.#putAside(job, failure.message)
+      else {
+        fault = `${target.name} does not take them now: ${failure.message}`
+        // They fill the round, and would hold up the jobs for other partitions. So they go behind those that are due.
+        if (hasMore) schedule.jobs.set({ id: job.id, offset: job.offset, due: now + 1 })
+      }
+    }
+    for (const batch of batchesOf(tombstones, this.#batchBytes)) schedule.append(batch)
+    return fault
+  }
+
+  get #topic(): Topic | undefined {
+    return this.#broker.place.image.topicById(this.schedule.held.topicId)
+  }
+
+  /** A copy of the schedule must take its batches. */
+  get #batchBytes(): number {
+    const { image, brokerId } = this.#broker.place
+    const topic = this.#topic
+    return configNumber(topic === undefined ? {} : image.configOf(topic, brokerId), 'max.message.bytes')
+  }
+
+  #target(): Topic | string {
+    const name = scheduleTargetOf(this.#topic ?? { config: {} }) ?? ''
+    const target = this.#broker.place.image.topic(name)
+    if (target === undefined) return `its target, the topic ${name}, does not exist`
+    return target.config[COPY_OF]
+      ? `its target, ${name}, is being copied. Run: dmq topic promote ${name}`
+      : target
+  }
+
+  /** Reads as many of these jobs as a round takes, in the order of the log, and returns them in their own. */
+  async #read(due: readonly DueJob[]): Promise<{ jobs: Read[]; isDamaged: boolean }> {
+    const jobs: Read[] = []
+    let [bytes, isDamaged] = [0, false]
+    for (const job of due.toSorted((a, b) => a.offset - b.offset)) {
+      const found = await this.schedule.recordAt(job.offset)
+      if (found === null) isDamaged = true
+      else if (found !== 'gone') {
+        const record = deliveredForm(detached(found))
+        jobs.push({ ...job, key: Buffer.from(found.key!), record })
+        bytes += contentBytes(record)
+      } else if (this.#isCurrent(job)) this.schedule.jobs.delete(job.id)
+      if (bytes >= ROUND_BYTES || !this.schedule.isOurs) break
+    }
+    return { jobs: jobs.sort((a, b) => a.due - b.due || a.offset - b.offset), isDamaged }
+  }
+
+  #putAside(job: Read, reason: string): void {
+    this.schedule.jobs.set({ id: job.id, offset: job.offset, due: this.#now + REFUSED_RETRY_MS })
+    if (this.#refused.size < REFUSED_NAMED || this.refused.length < REFUSED_NAMED)
+      this.#refused.set(job.offset, { job: { ...job, record: NOTHING }, reason })
+  }
+}
+
+const NOTHING: KeyAndValue = { key: null, value: null }

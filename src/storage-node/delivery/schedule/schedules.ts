@@ -1,0 +1,97 @@
+import { within } from '../../../shared/io/clock.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { LocalPartition } from '../../broker/local-partition.ts'
+import { BatchCache } from '../job-source.ts'
+import { LedSchedule } from './led-schedule.ts'
+import { Scheduler } from './scheduler.ts'
+import { type Send, TargetWriter } from './target-writer.ts'
+
+/** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
+const LOAD_MS_MAX = 1_000
+
+export type SchedulesParts = {
+  readonly broker: Broker
+  readonly send: Send
+  readonly budgets: { readonly scheduledMax: number; readonly jobBatchBytes: number }
+}
+
+/** The schedules that this node leads. Each is loaded when the node begins to lead it. */
+export class Schedules {
+  /** New ids are refused when all schedules here have so many jobs. */
+  readonly jobsMax: number
+  readonly #broker: Broker
+  readonly #cache: BatchCache
+  readonly #writer: TargetWriter
+  /** By the id of the topic. */
+  readonly #schedulers = new Map<string, Scheduler>()
+  #stopWatching: (() => void) | null = null
+  #isStopped = false
+
+  constructor({ broker, send, budgets }: SchedulesParts) {
+    this.jobsMax = budgets.scheduledMax
+    this.#broker = broker
+    this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes)
+    this.#writer = new TargetWriter(broker, send)
+    broker.onLeading = held => void this.of(held)
+  }
+
+  get all(): Iterable<Scheduler> {
+    return this.#schedulers.values()
+  }
+
+  get jobCount(): number {
+    return this.#schedulers.values().reduce((sum, { schedule }) => sum + schedule.jobs.size, 0)
+  }
+
+  /** Returns the scheduler of a partition, which may still be loading. Null: it is no schedule that this node runs. */
+  of(held: LocalPartition): Scheduler | null {
+    const known = this.#schedulers.get(held.topicId)
+    const isWanted = this.#isWanted(held)
+    if (isWanted && known?.schedule.held === held && known.schedule.isOurs) return known
+    known?.stop()
+    this.#schedulers.delete(held.topicId)
+    if (!isWanted) return null
+
+    const scheduler: Scheduler = new Scheduler(
+      this.#broker,
+      new LedSchedule(this.#broker, held, this.#cache),
+      this.#writer,
+      () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
+    )
+    this.#schedulers.set(held.topicId, scheduler)
+    this.#watchMetadata()
+    return scheduler
+  }
+
+  /** A schedule that is being copied delivers nothing: its source still does. */
+  #isWanted({ topicId, isLeader }: LocalPartition): boolean {
+    const topic = isLeader && !this.#isStopped ? this.#broker.place.image.topicById(topicId) : undefined
+    return topic !== undefined && scheduleTargetOf(topic) !== null && !topic.config[COPY_OF]
+  }
+
+  /** The same, when it is loaded. Null too if that takes long. */
+  async loaded(held: LocalPartition): Promise<Scheduler | null> {
+    const scheduler = this.of(held)
+    if (scheduler === null) return null
+    const { schedule } = scheduler
+    if (!schedule.isLoaded) await within(schedule.loading, LOAD_MS_MAX, this.#broker.clock, undefined)
+    return schedule.isLoaded && schedule.isOurs ? scheduler : null
+  }
+
+  #watchMetadata(): void {
+    this.#stopWatching ??= this.#broker.whenMetadata(() => {
+      this.#stopWatching = null
+      for (const { schedule } of [...this.#schedulers.values()])
+        this.of(this.#broker.held(schedule.held.topicId, 0) ?? schedule.held)
+      if (this.#schedulers.size > 0) this.#watchMetadata()
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#stopWatching?.()
+    for (const scheduler of this.#schedulers.values()) scheduler.stop()
+  }
+}

@@ -1,0 +1,42 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { Claim } from '../../queues/acknowledgements.ts'
+
+export type Receipt = Claim & { readonly topicId: string; readonly partition: number }
+
+const FORM = /^([0-9a-f-]{36})\.(\d{1,9})\.(\d{1,16})\.([0-9a-z]{1,11})\.([0-9a-z]{1,11})\.([0-9a-z]{1,7})$/
+
+/**
+ * Returns a receipt as workers get it. It ends with a checksum, so that one that was altered, or is of another queue, accepts
+ * no other job. It is no secret: who may read the queue may acknowledge its jobs.
+ */
+export function receiptText(
+  group: string,
+  { topicId, partition, offset, stateEpoch, lock }: Receipt,
+): string {
+  const text = `${topicId}.${partition}.${offset}.${stateEpoch.toString(36)}.${lock.toString(36)}`
+  return `${text}.${checksumOf(group, text)}`
+}
+
+export function receiptIn(group: string, text: string): Receipt {
+  const [, topicId, partition, offset, stateEpoch, lock, checksum] = FORM.exec(text) ?? []
+  if (topicId === undefined || checksum !== checksumOf(group, text.slice(0, text.lastIndexOf('.'))))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `${JSON.stringify(text)} is not a receipt of the queue ${JSON.stringify(group)}. Send receipts as receive has returned them. Nothing of this request was done`,
+    )
+  return {
+    topicId,
+    partition: Number(partition),
+    offset: Number(offset),
+    stateEpoch: Number.parseInt(stateEpoch!, 36),
+    lock: Number.parseInt(lock!, 36),
+  }
+}
+
+/** FNV-1a, which needs no bytes of the texts. */
+function checksumOf(group: string, text: string): string {
+  let hash = 0x811c9dc5
+  for (const part of [text, group])
+    for (let i = 0; i < part.length; i++) hash = Math.imul(hash ^ part.charCodeAt(i), 0x01000193)
+  return (hash >>> 0).toString(36)
+}

@@ -1,0 +1,219 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { within } from '../../../shared/io/clock.ts'
+import { nextTurn } from '../../../shared/io/in-steps.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { handOutMs } from '../../queues/job.ts'
+import { type Leaders, PATIENCE_MS, RETRY_MS } from './leaders.ts'
+import { LOOK, TAKE, type TakenJob, WAKE } from './messages.ts'
+import { WaitingLine } from './waiting-line.ts'
+
+/** A leader that takes longer to say what it has is passed over. */
+const LOOK_MS_MAX = 1_000
+const POLL_MS = 1_000
+/** The workers of a queue get nothing more at this node while they have not read so much. */
+const UNSENT_BYTES_MAX = 32 * 1024 * 1024
+
+export type Receiving = {
+  readonly group: string
+  readonly topicId: string
+  /** Left out: all. */
+  readonly partitions?: readonly number[]
+  readonly worker: string
+  readonly max: number
+  readonly waitMs: number
+  /** 0: as the group is configured. */
+  readonly lockMs: number
+  /** Empty: the request has no id. */
+  readonly request: string
+  /** True: the request may have got jobs before. So it takes no others while a leader is missing, within patience. */
+  readonly isRepeat: boolean
+  /** Aborted when the worker is gone. */
+  readonly left: AbortSignal
+  /** Throws if the worker may not have jobs any more. */
+  readonly checkRights: () => void
+  /** Begins with the first acquisition, so that both share a commit. If it fails, the jobs are given back. */
+  readonly beside?: () => Promise<void>
+}
+
+type Offer = {
+  readonly brokerId: number
+  readonly partition: number
+  readonly available: number
+  readonly hasRecall: boolean
+}
+type Taken = { readonly jobs: readonly TakenJob[]; readonly giveBack: () => void; readonly staleAt: number }
+
+/** Gets jobs for workers from the leaders of all partitions. It waits without locking anything, so `max` is exact. */
+export class Receiver {
+  readonly #broker: Broker
+  readonly #leaders: Leaders
+  readonly #lines = new Map<string, WaitingLine>()
+  /** Bytes in responses that are not sent yet, by their group. */
+  readonly #unsent = new Map<string, number>()
+  /** Each acquisition begins with another partition. */
+  #turn = 0
+  #calls = 0
+  #isStopped = false
+
+  constructor(broker: Broker, leaders: Leaders) {
+    this.#broker = broker
+    this.#leaders = leaders
+    WAKE.serve(broker, async ({ group, topicId }) => {
+      this.#lines.get(`${topicId} ${group}`)?.wake()
+      return {}
+    })
+  }
+
+  /** Ends all waits, as if their time were over. */
+  stop(): void {
+    this.#isStopped = true
+    for (const line of this.#lines.values()) line.wake()
+  }
+
+  /** Counts a response until `over` aborts. */
+  sending(group: string, bytes: number, over: AbortSignal): void {
+    const count = (more: number): void => {
+      const sum = (this.#unsent.get(group) ?? 0) + more
+      if (sum === 0) this.#unsent.delete(group)
+      else this.#unsent.set(group, sum)
+    }
+    if (over.aborted || bytes === 0) return
+    count(bytes)
+    over.addEventListener('abort', () => count(-bytes))
+  }
+
+  async receive(asked: Receiving): Promise<TakenJob[]> {
+    const name = `${asked.topicId} ${asked.group}`
+    const line = this.#lines.get(name) ?? new WaitingLine(this.#broker.clock)
+    this.#lines.set(name, line)
+    line.users += 1
+    try {
+      return await this.#receive(asked, line)
+    } finally {
+      line.users -= 1
+      if (line.users === 0) this.#lines.delete(name)
+      else line.wakeNext()
+    }
+  }
+
+  async #receive(asked: Receiving, line: WaitingLine): Promise<TakenJob[]> {
+    const { clock } = this.#broker
+    const [waitEnd, patienceEnd] = [clock.monotonic() + asked.waitMs, clock.monotonic() + PATIENCE_MS]
+    const isWanted = ({ partition }: Offer): boolean => asked.partitions?.includes(partition) ?? true
+    for (let { beside } = asked; !asked.left.aborted; beside = undefined) {
+      const { wakes } = line
+      const { offers, isWhole } = await this.#look(asked)
+      const isPatient = clock.monotonic() < patienceEnd && !this.#isStopped
+      const awaitsLeaders = isPatient && !isWhole && (asked.isRepeat || offers.length === 0)
+      const isClogged = (this.#unsent.get(asked.group) ?? 0) >= UNSENT_BYTES_MAX
+      const plan = awaitsLeaders || isClogged ? [] : this.#plan(offers.filter(isWanted), asked.max)
+      const jobs = await this.#takeAll(asked, plan, beside)
+      if (jobs.length > 0) return jobs
+
+      const leftMs = this.#isStopped ? 0 : waitEnd - clock.monotonic()
+      // Others were faster, the offsets had no records, or the acknowledgements have freed something.
+      const mayHaveMore = plan.length > 0 || beside !== undefined
+      if (mayHaveMore && (isPatient || leftMs > 0)) await nextTurn(clock)
+      else if (awaitsLeaders) await line.wait(RETRY_MS, RETRY_MS, asked.left)
+      else if (offers.length === 0) throw notServed(asked)
+      else if (leftMs <= 0) break
+      else if (line.wakes === wakes)
+        await line.wait(leftMs, isWhole && !isClogged ? POLL_MS : 2 * RETRY_MS, asked.left)
+    }
+    return []
+  }
+
+  /** Asks all leaders what they have. `isWhole`: every partition has answered. */
+  async #look({ group, topicId, worker, request, waitMs, checkRights }: Receiving) {
+    const { place, clock } = this.#broker
+    checkRights()
+    const topic = place.image.topicById(topicId)
+    if (topic === undefined)
+      throw new DmqError('UNKNOWN_TOPIC', `the topic of the queue ${group} was deleted`)
+    const leaders = new Set(topic.rows.map(row => place.image.partition(row).leader))
+    const wakes = waitMs > 0 ? place.brokerId : -1
+    const looking = Array.from(leaders, async brokerId => {
+      if (brokerId === null) return []
+      const asking = LOOK.ask(this.#broker, brokerId, { group, topicId, worker, request, wakes })
+      const answer = await (brokerId === place.brokerId ? asking : within(asking, LOOK_MS_MAX, clock, null))
+      if (answer?.isUnknownGroup === true) throw unknownQueue(group)
+      return answer?.partitions.map((one): Offer => ({ ...one, brokerId })) ?? []
+    })
+    const offers = (await Promise.all(looking)).flat()
+    return { offers, isWhole: new Set(offers.map(({ partition }) => partition)).size >= topic.rows.length }
+  }
+
+  /** Shares out `max` among the leaders. If the request has got jobs before, it gets only those. */
+  #plan(offers: readonly Offer[], max: number) {
+    const recalled = offers.filter(({ hasRecall }) => hasRecall)
+    const isRecall = recalled.length > 0
+    const some = offers.filter(({ available }) => available > 0)
+    const first = some.length === 0 ? 0 : this.#turn++ % some.length
+    const inTurn = isRecall ? recalled : [...some.slice(first), ...some.slice(0, first)]
+    let rest = max
+    return [...Map.groupBy(inTurn, ({ brokerId }) => brokerId)].flatMap(([brokerId, own]) => {
+      const share = Math.min(
+        rest,
+        own.reduce((sum, { available }) => sum + available, 0),
+      )
+      rest -= share
+      const partitions = own.map(({ partition }) => partition)
+      return share > 0 || isRecall ? { brokerId, max: share, isRecall, partitions } : []
+    })
+  }
+
+  async #takeAll(asked: Receiving, plan: readonly Take[], beside: Receiving['beside']): Promise<TakenJob[]> {
+    const besides = beside?.()
+    const taking = Promise.all(plan.map(take => this.#take(asked, take)))
+    try {
+      const [taken] = await Promise.all([taking, besides])
+      asked.checkRights()
+      // Another leader may have taken so long that these locks would end before their worker renews them.
+      const now = this.#broker.clock.monotonic()
+      const fresh = asked.left.aborted ? [] : taken.filter(({ staleAt }) => now < staleAt)
+      for (const one of taken) if (!fresh.includes(one) && one.jobs.length > 0) one.giveBack()
+      return fresh.flatMap(({ jobs }) => jobs)
+    } catch (error) {
+      for (const { giveBack } of await taking) giveBack()
+      throw error
+    }
+  }
+
+  async #take(
+    { group, topicId, worker, request, lockMs }: Receiving,
+    { brokerId, ...take }: Take,
+  ): Promise<Taken> {
+    const call = `${this.#broker.place.incarnationId.slice(0, 8)}${(this.#calls++).toString(36)}`
+    const giveBack = (): void =>
+      void this.#leaders.giveBack({ group, topicId, worker, call }, take.partitions)
+    const askedAt = this.#broker.clock.monotonic()
+    const answer = await this.#leaders.committing(brokerId, () =>
+      TAKE.ask(this.#broker, brokerId, { group, topicId, worker, request, call, lockMs, ...take }),
+    )
+    // The leader may have locked jobs of which nobody will hear.
+    if (answer === null || answer.isDoubtful) giveBack()
+    const jobs = answer?.isDoubtful === false ? answer.jobs : []
+    return { jobs, giveBack, staleAt: askedAt + handOutMs(jobs[0]?.lockMs ?? 0) }
+  }
+}
+
+type Take = {
+  readonly brokerId: number
+  readonly max: number
+  readonly isRecall: boolean
+  readonly partitions: readonly number[]
+}
+
+export function unknownQueue(group: string): DmqError {
+  return new DmqError(
+    'UNKNOWN_GROUP',
+    `there is no queue ${JSON.stringify(group)}. List the queues with: dmq queue list. Create one with: dmq queue create`,
+  )
+}
+
+function notServed({ group }: Receiving): DmqError {
+  return new DmqError(
+    'COORDINATOR_NOT_AVAILABLE',
+    `no partition of the queue ${group} is served now: its leaders or its coordinator are missing. Try again; dmq explain group ${group} says more`,
+  )
+}

@@ -1,0 +1,61 @@
+import type { Clock, Timer } from '../../../shared/io/clock.ts'
+
+/**
+ * The workers that wait at this node for jobs of one queue. One is woken at a time, and it wakes the next when it leaves. So
+ * a job costs the same whether one worker waits or thousands.
+ */
+export class WaitingLine {
+  /** Counts the wakes. A worker that has looked before the last one looks again instead of waiting. */
+  wakes = 0
+  /** Requests that are under way, waiting or not. */
+  users = 0
+  readonly #clock: Clock
+  readonly #waiting = new Set<() => void>()
+  #poll: { readonly at: number; readonly timer: Timer } | null = null
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  wake(): void {
+    this.wakes += 1
+    this.wakeNext()
+  }
+
+  wakeNext(): void {
+    this.#waiting.values().next().value?.()
+  }
+
+  /** Resolves when it is this worker's turn, or after `ms`. A wake may be lost, so one of the line looks after `pollMs` anyway. */
+  wait(ms: number, pollMs: number, left: AbortSignal): Promise<void> {
+    return new Promise(resolve => {
+      const end = (): void => {
+        timer.cancel()
+        left.removeEventListener('abort', end)
+        this.#waiting.delete(end)
+        if (this.#waiting.size === 0) this.#stopPolling()
+        resolve()
+      }
+      const timer = this.#clock.timer(ms, end)
+      left.addEventListener('abort', end)
+      this.#waiting.add(end)
+      this.#pollWithin(pollMs)
+    })
+  }
+
+  #pollWithin(ms: number): void {
+    const at = this.#clock.monotonic() + ms
+    if (this.#poll !== null && this.#poll.at <= at) return
+    this.#stopPolling()
+    const timer = this.#clock.timer(ms, () => {
+      this.#poll = null
+      this.wakeNext()
+    })
+    this.#poll = { at, timer }
+  }
+
+  #stopPolling(): void {
+    this.#poll?.timer.cancel()
+    this.#poll = null
+  }
+}

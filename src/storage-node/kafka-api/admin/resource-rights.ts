@@ -1,0 +1,10 @@
+import { RESOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
+import { type Need, type Operation, onCluster, onGroup, onTopic } from '../../../shared/security/acl.ts'
+
+type Resource = { readonly resourceType: number; readonly resourceName: string }
+
+/** Returns the right on something that has configs. Those of brokers belong to the cluster. */
+export function onResource(operation: Operation, { resourceType, resourceName }: Resource): Need {
+  if (resourceType === RESOURCE.topic) return onTopic(operation, resourceName)
+  return resourceType === RESOURCE.group ? onGroup(operation, resourceName) : onCluster(operation)
+}

@@ -1,0 +1,116 @@
+import type { Client } from '../../shared/io/request-client.ts'
+import { CALLERS_ARE_KNOWN } from '../../shared/metadata/features.ts'
+import type { AnyApi, RequestOf, ResponseOf } from '../../shared/protocol/kafka/apis/api.ts'
+import { fetch } from '../../shared/protocol/kafka/apis/fetch.ts'
+import { produce } from '../../shared/protocol/kafka/apis/produce.ts'
+import { encodeRequest, LENGTH_BYTES, readResponse } from '../../shared/protocol/kafka/headers.ts'
+import { WireReader } from '../../shared/protocol/kafka/wire-reader.ts'
+import { WireWriter } from '../../shared/protocol/kafka/wire-writer.ts'
+import type { Caller } from '../../shared/security/caller.ts'
+import { THE_CLUSTER } from '../../shared/security/caller.ts'
+import type { Broker } from '../broker/broker.ts'
+import { KAFKA_LISTENER } from '../broker/listener.ts'
+import type { KafkaApi } from './kafka-api.ts'
+import { QuotaHolds } from './quota-holds.ts'
+
+/** Name of a request between storage nodes. Its body is any request of Kafka's protocol, with its header. */
+const KAFKA = 'kafka'
+/** The same for a caller: its JSON comes first, behind its length. */
+const KAFKA_FOR = 'kafka-for'
+
+/** Sends the requests of Kafka's clients to the leaders of partitions, on this node and on others. */
+export class LeaderClient {
+  readonly broker: Broker
+  readonly #api: KafkaApi
+  readonly #caller: Caller
+  readonly #holds: QuotaHolds
+
+  constructor(broker: Broker, api: KafkaApi, caller = THE_CLUSTER, holds = new QuotaHolds(broker.clock)) {
+    this.broker = broker
+    this.#api = api
+    this.#caller = caller
+    this.#holds = holds
+  }
+
+  /** Returns a client whose requests the leaders judge as those of this caller. */
+  as(caller: Caller): LeaderClient {
+    return new LeaderClient(this.broker, this.#api, caller, this.#holds)
+  }
+
+  /** Begins to answer the requests of other nodes. */
+  serve(): void {
+    this.broker.peers.serve(KAFKA, body => this.#answer(THE_CLUSTER, body))
+    this.broker.peers.serve(KAFKA_FOR, body => {
+      const end = LENGTH_BYTES + body.readUInt32BE()
+      return this.#answer(JSON.parse(body.toString('utf8', LENGTH_BYTES, end)) as Caller, body.subarray(end))
+    })
+  }
+
+  async #answer(caller: Caller, request: Buffer): Promise<readonly Buffer[]> {
+    // The node that asks holds its caller, by the throttle time in the response.
+    const client: Client = { host: caller.address, listener: KAFKA_LISTENER, isOpen: true, hold() {} }
+    this.#api.loginOf(client, caller)
+    // This client takes no ranges of files.
+    return ((await this.#api.answer(request, client)) ?? []) as readonly Buffer[]
+  }
+
+  /** Null: the partition has no leader now. */
+  leaderOf(topic: string, partition: number): number | null {
+    const { image } = this.broker.place
+    const row = image.topic(topic)?.rows[partition]
+    return row === undefined ? null : image.partition(row).leader
+  }
+
+  leadsSome(brokerId: number, topic: string): boolean {
+    const { image } = this.broker.place
+    return image.topic(topic)?.rows.some(row => image.partition(row).leader === brokerId) === true
+  }
+
+  /** Returns how long the caller has to wait before its next request, because it has used up its quota at that broker. */
+  heldMs(brokerId: number, { key: apiKey }: AnyApi): number {
+    if (this.broker.place.image.cluster.quotas === undefined) return 0
+    return this.#holds.heldMs({ caller: this.#caller, brokerId, apiKey })
+  }
+
+  /** Counts bytes that the caller writes at this node without a Produce request. */
+  countProduced(bytes: number): void {
+    this.#count(produce, { producer_byte_rate: bytes })
+  }
+
+  /** Counts bytes that the caller gets from this node without a Fetch request. */
+  countFetched(bytes: number): void {
+    this.#count(fetch, { consumer_byte_rate: bytes })
+  }
+
+  #count({ key: apiKey }: AnyApi, usage: Parameters<KafkaApi['countUsage']>[0]): void {
+    const channel = { caller: this.#caller, brokerId: this.broker.place.brokerId, apiKey }
+    this.#holds.hold(channel, this.#api.countUsage(usage, this.#caller, null))
+  }
+
+  /** Null: there is no answer. The request may have arrived. */
+  async ask<A extends AnyApi>(
+    brokerId: number,
+    api: A,
+    version: number,
+    request: RequestOf<A>,
+  ): Promise<ResponseOf<A> | null> {
+    const writer = new WireWriter()
+    const namesCaller = this.broker.place.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
+    if (namesCaller) {
+      const caller = JSON.stringify(this.#caller)
+      writer.i32(Buffer.byteLength(caller))
+      writer.text(caller)
+    }
+    const answer = await this.broker.peers.ask(
+      brokerId,
+      namesCaller ? KAFKA_FOR : KAFKA,
+      encodeRequest(api, version, request, {}, writer),
+    )
+    if (answer === null || answer.length === 0) return null
+
+    const response = readResponse(new WireReader(answer, LENGTH_BYTES), api, version)
+    const { throttleTimeMs = 0 } = response as { throttleTimeMs?: number }
+    this.#holds.hold({ caller: this.#caller, brokerId, apiKey: api.key }, throttleTimeMs)
+    return response
+  }
+}

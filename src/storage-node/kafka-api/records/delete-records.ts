@@ -1,0 +1,48 @@
+import { within } from '../../../shared/io/clock.ts'
+import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
+import { deleteRecords } from '../../../shared/protocol/kafka/apis/delete-records.ts'
+import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { isDeleting } from '../../broker/cleanup/cleanup-policy.ts'
+import { handler } from '../handler.ts'
+import { codeOf } from '../refusal.ts'
+import { refuseRepeatedPartitions } from '../repeats.ts'
+
+const ALL_COMMITTED = -1
+
+type Wanted = { readonly partitionIndex: number; readonly offset: number }
+
+/** Answers when no in-sync replica has the records any more: then no later leader brings them back. */
+export const handleDeleteRecords = handler(
+  deleteRecords,
+  { each: 'topics', need: ({ name }) => onTopic('DELETE', name), answeredIn: 'topics' },
+  async ({ broker }, { topics, timeoutMs }) => {
+    refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
+
+    const answers = topics.map(async ({ name, partitions }) => ({
+      name,
+      partitions: await Promise.all(partitions.map(wanted => deleted(broker, name, wanted, timeoutMs))),
+    }))
+    return { throttleTimeMs: 0, topics: await Promise.all(answers) }
+  },
+)
+
+async function deleted(broker: Broker, name: string, { partitionIndex, offset }: Wanted, timeoutMs: number) {
+  const failed = (errorCode: number) => ({ partitionIndex, lowWatermark: -1, errorCode })
+  const led = broker.led(broker.place.image.topic(name), partitionIndex)
+  if ('refused' in led) return failed(codeOf(led))
+  const { topic, held } = led
+  if (INTERNAL_TOPICS.has(name)) return failed(KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION)
+  if (!isDeleting(broker.place.image.configOf(topic))) return failed(KAFKA_ERRORS.POLICY_VIOLATION)
+
+  const from = offset === ALL_COMMITTED ? held.highWatermark : offset
+  if (from < 0 || from > held.highWatermark) return failed(KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)
+  if (from > held.start) await held.deleteBefore(from)
+
+  const everywhere = new Promise<boolean>(done => held.whenDeleted(from, done))
+  const isDone = await within<boolean | null>(everywhere, timeoutMs, broker.clock, null)
+  if (isDone === null) return failed(KAFKA_ERRORS.REQUEST_TIMED_OUT)
+  if (!isDone) return failed(KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER)
+  return { partitionIndex, lowWatermark: held.start, errorCode: KAFKA_ERRORS.NONE }
+}

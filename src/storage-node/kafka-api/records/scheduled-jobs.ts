@@ -1,0 +1,117 @@
+import { messageOf } from '../../../shared/base/errors.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { configNumber } from '../../../shared/metadata/topic-config.ts'
+import { decompressed } from '../../../shared/protocol/kafka/compression.ts'
+import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import { BATCH_HEADER_BYTES, isTransactional } from '../../../shared/protocol/kafka/record-batch.ts'
+import {
+  contentBytes,
+  headerCounts,
+  type KeyAndValue,
+  recordsOneByOne,
+} from '../../../shared/protocol/kafka/records.ts'
+import { deliveredForm, dueOf, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import type { LocalPartition } from '../../broker/local-partition.ts'
+import { HEADERS_MAX } from '../../delivery/opened-batch.ts'
+import { type Entry, idHash } from '../../delivery/schedule/led-schedule.ts'
+import { RECORD_OVERHEAD } from '../../delivery/schedule/target-writer.ts'
+import type { KafkaContext } from '../handler.ts'
+import type { Admitted } from './admit-batch.ts'
+import type { BatchFault } from './batch-faults.ts'
+
+/** A batch enters the table of its schedule within one turn of the event loop. */
+const BATCH_JOBS_MAX = 50_000
+const BATCH_HEADERS_MAX = 200_000
+const NAMED_MAX = 10_000
+
+/** Returns when a record of a schedule is due, or why it is refused. Null: it cancels a job. */
+export type JobJudge = (record: KeyAndValue, now: number) => number | null | BatchFault
+
+function invalid(message: string): BatchFault {
+  return { errorCode: KAFKA_ERRORS.INVALID_RECORD, message }
+}
+
+/** Null: the topic is no schedule. */
+export function jobJudgeOf(image: Image, topic: Topic, brokerId: number): JobJudge | null {
+  const name = scheduleTargetOf(topic)
+  if (name === null) return null
+  const target = image.topic(name)
+  const bytesMax = configNumber(
+    target === undefined ? {} : image.configOf(target, brokerId),
+    'max.message.bytes',
+  )
+  return (record, now) => {
+    if (record.key === null) return invalid('a record of a schedule needs a key: that is the id of its job')
+    if (record.key.equals(RESERVED_ID))
+      return invalid('this key is reserved for the scheduler; choose another id')
+    if (record.value === null) return null
+    const due = dueOf(record, now)
+    if (typeof due === 'string') return invalid(due)
+    const bytes = BATCH_HEADER_BYTES + RECORD_OVERHEAD + contentBytes(deliveredForm(record))
+    if (bytes <= bytesMax) return due
+    const message = `the job would have ${bytes} bytes in ${name}, whose max.message.bytes is ${bytesMax}`
+    return { errorCode: KAFKA_ERRORS.MESSAGE_TOO_LARGE, message }
+  }
+}
+
+/** Judges the jobs of a batch for a schedule. The batch that it returns enters the schedule's table when it is appended. */
+export async function withJobs(
+  admitting: Admitted | BatchFault | Promise<Admitted | BatchFault>,
+  judge: JobJudge,
+  held: LocalPartition,
+  schedules: KafkaContext['schedules'],
+): Promise<Admitted | BatchFault> {
+  const admitted = await admitting
+  if ('errorCode' in admitted) return admitted
+  const { records, header } = admitted
+  if (isTransactional(records)) return invalid('a schedule takes no transactions; write its jobs without one')
+  if (header.count > BATCH_JOBS_MAX)
+    return tooLarge(`the batch has ${header.count} jobs; a schedule takes ${BATCH_JOBS_MAX} in one`)
+  const schedule = (await schedules.loaded(held))?.schedule
+  if (schedule === undefined)
+    return {
+      errorCode: KAFKA_ERRORS.NOT_ENOUGH_REPLICAS,
+      message: 'the new leader of the schedule is reading its jobs',
+    }
+  const batch = await decompressed(records).catch(messageOf)
+  if (typeof batch === 'string') return tooLarge(`the jobs of the batch cannot be read: ${batch}`)
+
+  const counts = [...headerCounts(batch)]
+  if (
+    counts.some(count => count > HEADERS_MAX) ||
+    counts.reduce((sum, count) => sum + count, 0) > BATCH_HEADERS_MAX
+  )
+    return tooLarge(
+      `a schedule takes ${HEADERS_MAX} headers in a record, and ${BATCH_HEADERS_MAX} in a batch`,
+    )
+
+  const entries: Entry[] = []
+  const faults: (BatchFault & { readonly batchIndex: number })[] = []
+  for (const record of recordsOneByOne(batch)) {
+    const due = judge(record, record.timestamp)
+    if (due === null || typeof due === 'number') entries.push({ id: idHash(record.key!), due })
+    else if (faults.push({ ...due, batchIndex: entries.length + faults.length }) === NAMED_MAX) break
+  }
+  if (faults.length > 0) {
+    const recordErrors = faults.map(({ batchIndex, message }) => ({
+      batchIndex,
+      batchIndexErrorMessage: message,
+    }))
+    return { errorCode: faults[0]!.errorCode, message: faults[0]!.message, recordErrors }
+  }
+
+  const room = schedules.jobsMax - schedules.jobCount
+  const isNew = ({ id, due }: Entry): boolean => due !== null && schedule.jobs.get(id) === undefined
+  if (entries.length > room && entries.filter(isNew).length > Math.max(0, room))
+    return {
+      errorCode: KAFKA_ERRORS.POLICY_VIOLATION,
+      message: `the schedules at this storage node have no room for more than ${schedules.jobsMax} jobs. Jobs can still be replaced and cancelled. Raise --memory for more`,
+    }
+  return { ...admitted, onAppend: baseOffset => schedule.appended(baseOffset, entries) }
+}
+
+function tooLarge(message: string): BatchFault {
+  return { errorCode: KAFKA_ERRORS.MESSAGE_TOO_LARGE, message }
+}

@@ -1,0 +1,67 @@
+import type { IsrChange } from '../../shared/metadata/commands/update-isr.ts'
+import type { Transport } from '../../shared/protocol/rest/call.ts'
+import { callNode } from '../../shared/protocol/rest/call.ts'
+import type { ProducerIdBlock } from '../../shared/protocol/rest/producer-id-schemas.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import type { AnswerOf } from '../../shared/protocol/rest/route.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { Changed, ChangeRequest, PassedOnRoute } from './client-changes.ts'
+import { ClientChanges } from './client-changes.ts'
+import type { ControllerSession } from './controller-session.ts'
+
+const TIMEOUT_MS = 5_000
+
+/** The controller, and the registration of this process there. */
+export type PlaceAtController = {
+  readonly url: string
+  readonly broker: { readonly brokerId: number; readonly brokerEpoch: number }
+}
+
+type Parts = {
+  readonly http: Transport
+  readonly session: ControllerSession
+  /** Null: this process is registered with no controller. */
+  readonly place: () => PlaceAtController | null
+}
+
+/** Requests of this node's broker to the controller. */
+export class ControllerRequests {
+  readonly #parts: Parts
+  readonly #changes: ClientChanges
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+    this.#changes = new ClientChanges(parts.http, () => this.url)
+  }
+
+  /** Null: no controller is known. */
+  get url(): string | null {
+    return this.#parts.place()?.url ?? null
+  }
+
+  /** Proposes ISRs of partitions that this node leads. Never rejects: the metadata shows the result. */
+  async alterPartitions(changes: readonly IsrChange[]): Promise<void> {
+    const place = this.#parts.place()
+    if (place === null) return
+    const body = { ...place.broker, changes }
+    await this.#parts.session
+      .send(place.url, requestOf(routes.alterPartitions, { body }), TIMEOUT_MS)
+      .catch(() => {})
+  }
+
+  /** Null: the controller gives none now. */
+  async allocateProducerIds(): Promise<ProducerIdBlock | null> {
+    const place = this.#parts.place()
+    if (place === null) return null
+    const node = { http: this.#parts.http, url: place.url, timeoutMs: TIMEOUT_MS }
+    return callNode(node, routes.allocateProducerIds, { body: place.broker }).catch(() => null)
+  }
+
+  /** Passes on a change that a client of this node wants. Never rejects. */
+  change<R extends PassedOnRoute>(
+    request: ChangeRequest<R>,
+    timeoutMs = TIMEOUT_MS,
+  ): Promise<Changed<AnswerOf<R>>> {
+    return this.#changes.make(request, timeoutMs)
+  }
+}

@@ -1,0 +1,168 @@
+import { DmqError } from '../../shared/base/errors.ts'
+import { withoutScheme } from '../../shared/base/node-address.ts'
+import { type Sender, type Strangers, strangerName } from '../../shared/base/strangers.ts'
+import { SENDERS_NAME_THEIR_PROCESS } from '../../shared/metadata/features.ts'
+import { callNode } from '../../shared/protocol/rest/call.ts'
+import type { MetadataProcess } from '../../shared/protocol/rest/node-schemas.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { StorageUpdate } from '../../shared/protocol/rest/storage-update.ts'
+import type { MetadataCopy } from './copy/metadata-copy.ts'
+import type { LearnedUrls } from './learned-urls.ts'
+import type { MetadataNodes } from './metadata-nodes.ts'
+
+type Parts = {
+  readonly metadataNodes: MetadataNodes
+  readonly copy: MetadataCopy
+  readonly learnedUrls: LearnedUrls
+  readonly strangers: Strangers
+}
+
+/** What the trusted nodes say of a sender. `unknown`: those that could tell do not answer, and the sender is where it should be. */
+type Verdict =
+  | { readonly kind: 'vouched' | 'unknown' }
+  | { readonly kind: 'stranger'; readonly reason: string }
+
+const ASK_MS = 1_000
+/** Earlier processes stay known, since their requests may arrive late. */
+const PROCESSES_MAX = 256
+
+/**
+ * Decides whose requests a storage node takes for those of its metadata nodes. The controller of a copy of the cluster has the
+ * same cluster id and key, knows this node's address, and is soon in a higher term. If it were followed, whatever is deleted in
+ * the copy would be deleted here.
+ *
+ * So a process counts only if a node at a trusted address has named it. Trusted are the addresses of the configuration, and those
+ * that the controller names. Its answer to each heartbeat names all processes, so a failover waits for no further request.
+ */
+export class MetadataSenders {
+  readonly #parts: Parts
+  readonly #incarnationIds = new Set<string>()
+  readonly #asking = new Map<string, Promise<Verdict>>()
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  load(): void {
+    this.#parts.metadataNodes.learnedUrls = this.#parts.learnedUrls.load()
+  }
+
+  /** Takes the members of the quorum from the controller's answer to a heartbeat. */
+  learn(nodes: readonly MetadataProcess[]): void {
+    const urls = nodes.map(({ url }) => url).sort()
+    this.#parts.metadataNodes.learnedUrls = urls
+    this.#parts.learnedUrls.save(urls)
+    this.#vouchFor(nodes)
+  }
+
+  #vouchFor(nodes: readonly MetadataProcess[]): void {
+    for (const { incarnationId } of nodes) {
+      if (incarnationId === null || this.#incarnationIds.has(incarnationId)) continue
+      this.#incarnationIds.add(incarnationId)
+      this.#parts.strangers.admitted(incarnationId)
+      if (this.#incarnationIds.size > PROCESSES_MAX)
+        this.#incarnationIds.delete(this.#incarnationIds.values().next().value!)
+    }
+  }
+
+  /** Rejects with NODE_NOT_RECOGNIZED or CLUSTER_ID_MISMATCH. Returns nothing for a sender that is known, or names no process. */
+  check(sender: Sender): Promise<void> | undefined {
+    const { incarnationId } = sender
+    if (incarnationId === null || this.#incarnationIds.has(incarnationId)) return undefined
+    return this.#checkUnknown(sender, incarnationId)
+  }
+
+  async #checkUnknown(sender: Sender, incarnationId: string): Promise<void> {
+    this.#requireOurs(sender.clusterId)
+    const asking =
+      this.#asking.get(incarnationId) ?? this.#ask(sender).finally(() => this.#asking.delete(incarnationId))
+    this.#asking.set(incarnationId, asking)
+    const verdict = await asking
+    if (verdict.kind === 'stranger') throw this.#refusal(sender, verdict.reason)
+    if (verdict.kind === 'unknown')
+      throw new DmqError(
+        'NODE_NOT_RECOGNIZED',
+        `this storage node does not reach metadata node ${sender.id} at its address`,
+      )
+  }
+
+  /** Checks a push that names no process, by the address of its controller: one of a release before 0.5, or one made by hand. */
+  async checkPush(
+    sender: Sender | undefined,
+    { clusterId, controllerId, controllerUrl, controllerTerm }: StorageUpdate,
+  ): Promise<void> {
+    const { metadataNodes, copy } = this.#parts
+    this.#requireOurs(clusterId)
+    // It changes nothing, and its answer tells a deposed controller so.
+    if (controllerTerm < (copy.controller?.term ?? 0)) return
+    const pusher = { kind: 'metadata', id: controllerId, url: controllerUrl, incarnationId: null } as const
+    if (
+      sender !== undefined &&
+      copy.image.cluster.features['metadata.version']! >= SENDERS_NAME_THEIR_PROCESS
+    )
+      throw this.#refusal(
+        pusher,
+        'it runs a release that is too old for the metadata.version of this cluster',
+      )
+    const isKnown = copy.controller?.url === controllerUrl || metadataNodes.urls.includes(controllerUrl)
+    if (!isKnown && !(await metadataNodes.namesController(controllerUrl)))
+      throw this.#refusal(pusher, this.#unnamedText())
+  }
+
+  #requireOurs(clusterId: string | null): void {
+    const { copy } = this.#parts
+    if (clusterId !== null && !copy.isOurs(clusterId))
+      throw new DmqError(
+        'CLUSTER_ID_MISMATCH',
+        `this storage node belongs to cluster ${copy.clusterId}, the sender to cluster ${clusterId}`,
+      )
+  }
+
+  /** Asks all trusted nodes at once, and waits for no more once one has named the sender. */
+  async #ask(sender: Sender): Promise<Verdict> {
+    const { metadataNodes } = this.#parts
+    const { urls } = metadataNodes
+    const isVouched = (): boolean => this.#incarnationIds.has(sender.incarnationId!)
+    const answered = new Set<string>()
+    const askOne = async (url: string): Promise<void> => {
+      if (await this.#askAt(url)) answered.add(url)
+      if (!isVouched()) throw new Error('it names other processes')
+    }
+    await Promise.any(urls.map(askOne)).catch(() => {})
+
+    const { url } = sender
+    // Nodes of earlier releases name no processes, but they name the controller.
+    if (!isVouched() && url !== null && !urls.includes(url) && (await metadataNodes.namesController(url)))
+      await this.#askAt(url)
+    if (isVouched()) return { kind: 'vouched' }
+    if (url === null || !urls.includes(url)) return { kind: 'stranger', reason: this.#unnamedText() }
+    return answered.has(url)
+      ? { kind: 'stranger', reason: `another process answers at ${withoutScheme(url)}` }
+      : { kind: 'unknown' }
+  }
+
+  /** Learns the processes that the node at an address names. Resolves with whether it has answered. */
+  async #askAt(url: string): Promise<boolean> {
+    const { metadataNodes, copy } = this.#parts
+    try {
+      const { clusterId, nodes } = await callNode(
+        { http: metadataNodes.http, url, timeoutMs: ASK_MS },
+        routes.listMetadataProcesses,
+      )
+      if (clusterId === null || copy.isOurs(clusterId)) this.#vouchFor(nodes)
+      return true
+    } catch {
+      return false
+    }
+  }
+
+  #unnamedText(): string {
+    const known = this.#parts.metadataNodes.urls.map(withoutScheme).join(', ')
+    return `none of the metadata nodes that this storage node knows (${known.slice(0, 800)}) names it`
+  }
+
+  #refusal(sender: Omit<Sender, 'clusterId'>, reason: string): DmqError {
+    this.#parts.strangers.refused(sender, reason)
+    return new DmqError('NODE_NOT_RECOGNIZED', `${strangerName(sender)} is refused: ${reason}`)
+  }
+}

@@ -1,0 +1,173 @@
+import { Heap } from '../../shared/base/heap.ts'
+
+/** 104 bits of a cryptographic hash of a job's id, in two numbers. Compaction tells keys apart in the same way. */
+export type IdHash = readonly [number, number]
+export type DueJob = { readonly id: IdHash; readonly offset: number; readonly due: number }
+
+// The numbers of an entry. SLOT is its place in the hash table.
+const DUE = 0
+const OFFSET = 1
+const ID = 2
+const SLOT = 4
+const WIDTH = 5
+const ENTRIES_MIN = 64
+
+/**
+ * The jobs of a schedule: the offset of each id's record, and when it is due. The entries form a binary heap in one typed
+ * array, and a hash table with linear probing finds them by id. A job takes 48 bytes, and a million no object.
+ */
+export class DueTable {
+  #entries = new Float64Array(WIDTH * ENTRIES_MIN)
+  /** The place of an entry, plus one; 0: empty. */
+  #slots = new Uint32Array(2 * ENTRIES_MIN)
+  #size = 0
+
+  get size(): number {
+    return this.#size
+  }
+
+  get bytes(): number {
+    return this.#entries.byteLength + this.#slots.byteLength
+  }
+
+  /** The job that is due first. Of two with one time it is the one that was written first. */
+  get first(): DueJob | undefined {
+    return this.#size === 0 ? undefined : this.#jobAt(0)
+  }
+
+  get(id: IdHash): DueJob | undefined {
+    const place = this.#slots[this.#find(id[0], id[1])]! - 1
+    return place < 0 ? undefined : this.#jobAt(place)
+  }
+
+  /** Yields the jobs in the order in which they are due. The table must not change meanwhile. */
+  *inOrder(): Generator<DueJob> {
+    const next = new Heap(this.#size === 0 ? [] : [0], (a, b) => this.#isBefore(a, b))
+    while (next.size > 0) {
+      const place = next.first
+      next.removeFirst()
+      yield this.#jobAt(place)
+      for (const child of [2 * place + 1, 2 * place + 2]) if (child < this.#size) next.add(child)
+    }
+  }
+
+  set({ id, offset, due }: DueJob): void {
+    if (WIDTH * this.#size === this.#entries.length) this.#resize(Math.ceil(1.5 * this.#size))
+    const slot = this.#find(id[0], id[1])
+    if (this.#slots[slot] === 0) this.#slots[slot] = ++this.#size
+    const place = this.#slots[slot]! - 1
+    const [entries, at] = [this.#entries, WIDTH * place]
+    entries[at + DUE] = due
+    entries[at + OFFSET] = offset
+    entries[at + ID] = id[0]
+    entries[at + ID + 1] = id[1]
+    entries[at + SLOT] = slot
+    this.#settle(place)
+  }
+
+  delete(id: IdHash): void {
+    const slot = this.#find(id[0], id[1])
+    const place = this.#slots[slot]! - 1
+    if (place < 0) return
+    this.#swap(place, --this.#size)
+    this.#freeSlot(slot)
+    if (place < this.#size) this.#settle(place)
+    if (4 * WIDTH * this.#size < this.#entries.length && this.#size > ENTRIES_MIN)
+      this.#resize(2 * this.#size)
+  }
+
+  /** Removes the jobs whose records lie before an offset. */
+  deleteBefore(offset: number): void {
+    const [entries, size] = [this.#entries, this.#size]
+    this.#size = 0
+    for (let at = 0; at < WIDTH * size; at += WIDTH)
+      if (entries[at + OFFSET]! >= offset) entries.copyWithin(WIDTH * this.#size++, at, at + WIDTH)
+    this.#resize(Math.max(ENTRIES_MIN, Math.ceil(1.5 * this.#size)))
+    for (let place = this.#size >> 1; place >= 0; place--) this.#sink(place)
+  }
+
+  #jobAt(place: number): DueJob {
+    const [entries, at] = [this.#entries, WIDTH * place]
+    return {
+      id: [entries[at + ID]!, entries[at + ID + 1]!],
+      offset: entries[at + OFFSET]!,
+      due: entries[at + DUE]!,
+    }
+  }
+
+  // The hash table.
+
+  /** Returns the slot of an id, or the empty one that it would get. */
+  #find(high: number, low: number): number {
+    const [entries, slots] = [this.#entries, this.#slots]
+    for (let slot = this.#homeOf(high); ; slot = slot + 1 === slots.length ? 0 : slot + 1) {
+      const at = WIDTH * (slots[slot]! - 1)
+      if (at < 0 || (entries[at + ID] === high && entries[at + ID + 1] === low)) return slot
+    }
+  }
+
+  #homeOf(high: number): number {
+    return (high >>> 1) % this.#slots.length
+  }
+
+  /** Moves later entries of the run up, so that no search ends at the hole. */
+  #freeSlot(slot: number): void {
+    const [entries, slots] = [this.#entries, this.#slots]
+    const distance = (from: number, to: number): number => (to - from + slots.length) % slots.length
+    let hole = slot
+    for (let next = (hole + 1) % slots.length; slots[next] !== 0; next = (next + 1) % slots.length) {
+      const at = WIDTH * (slots[next]! - 1)
+      if (distance(this.#homeOf(entries[at + ID]!), next) < distance(hole, next)) continue
+      slots[hole] = slots[next]!
+      entries[at + SLOT] = hole
+      hole = next
+    }
+    slots[hole] = 0
+  }
+
+  #resize(capacity: number): void {
+    const entries = new Float64Array(WIDTH * capacity)
+    entries.set(this.#entries.subarray(0, WIDTH * this.#size))
+    this.#entries = entries
+    this.#slots = new Uint32Array(2 * capacity)
+    for (let place = 0, at = 0; place < this.#size; place++, at += WIDTH) {
+      const slot = this.#find(entries[at + ID]!, entries[at + ID + 1]!)
+      this.#slots[slot] = place + 1
+      entries[at + SLOT] = slot
+    }
+  }
+
+  // The heap.
+
+  #isBefore(a: number, b: number): boolean {
+    const entries = this.#entries
+    const [dueA, dueB] = [entries[WIDTH * a + DUE]!, entries[WIDTH * b + DUE]!]
+    return dueA === dueB ? entries[WIDTH * a + OFFSET]! < entries[WIDTH * b + OFFSET]! : dueA < dueB
+  }
+
+  #settle(from: number): void {
+    let place = from
+    for (; place > 0 && this.#isBefore(place, (place - 1) >> 1); place = (place - 1) >> 1)
+      this.#swap(place, (place - 1) >> 1)
+    this.#sink(place)
+  }
+
+  #sink(from: number): void {
+    for (let place = from, child = 2 * place + 1; child < this.#size; place = child, child = 2 * place + 1) {
+      if (child + 1 < this.#size && this.#isBefore(child + 1, child)) child += 1
+      if (!this.#isBefore(child, place)) return
+      this.#swap(place, child)
+    }
+  }
+
+  #swap(a: number, b: number): void {
+    const entries = this.#entries
+    for (let i = 0; i < WIDTH; i++) {
+      const kept = entries[WIDTH * a + i]!
+      entries[WIDTH * a + i] = entries[WIDTH * b + i]!
+      entries[WIDTH * b + i] = kept
+    }
+    this.#slots[entries[WIDTH * a + SLOT]!] = a + 1
+    this.#slots[entries[WIDTH * b + SLOT]!] = b + 1
+  }
+}

@@ -1,0 +1,187 @@
+import { Heap } from '../../shared/base/heap.ts'
+import type { ShareRules } from '../../shared/metadata/share-config.ts'
+import { type Hold, type Holder, isHeldBy, type Job } from './job.ts'
+import { KeyLines } from './key-lines.ts'
+import type { Progress, ShareChange, ShareState } from './share-state.ts'
+
+type Waiting = { readonly offset: number; readonly job: Job }
+
+export function requestKey({ name, request }: Pick<Hold, 'name' | 'request'>): string {
+  return `${request} ${name}`
+}
+
+/** The heap of waiting jobs may have so many entries beyond twice the number of jobs. */
+const SPARE_ENTRIES = 1_000
+
+const ascending = (a: number, b: number): boolean => a < b
+const isDueBefore = (a: Waiting, b: Waiting): boolean => a.job.until < b.job.until
+
+/**
+ * The state of a share partition at its leader, with the indexes that find the next job, and the offsets that have changed.
+ * A job is not taken out of a heap when it changes: an entry is checked when it comes first.
+ */
+export class JobTable {
+  readonly state: ShareState
+  readonly rules: ShareRules
+  readonly acquired = new Set<number>()
+  readonly dead = new Set<number>()
+  /** The number of acquired jobs by {@link requestKey}. Most requests are no repeats, and then look at no job. */
+  readonly requests = new Map<string, number>()
+  readonly #changed: Set<number>
+  readonly #ready = new Heap<number>([], ascending)
+  readonly #readySuspects = new Heap<number>([], ascending)
+  readonly #heldSuspects = new Set<number>()
+  #waiting = new Heap<Waiting>([], isDueBefore)
+  readonly #lines = new KeyLines()
+  /** Jobs that are due by this time are ready. */
+  #now: number
+  #stored: Progress
+  /** No lock ends before this time. */
+  firstLockEnd = Number.POSITIVE_INFINITY
+
+  /** `before`: the table of the same state under other rules. */
+  constructor(state: ShareState, rules: ShareRules, now: number, before?: JobTable) {
+    this.state = state
+    this.rules = rules
+    this.#now = now
+    this.#changed = before === undefined ? new Set() : before.#changed
+    this.#stored = before === undefined ? state.progress : before.#stored
+
+    // A running job heads the line of its key, even if an earlier one was redriven.
+    const all = [...Float64Array.from(state.jobs.keys()).sort()]
+    for (const wanted of ['acquired', 'available', 'dead'])
+      for (const offset of all) {
+        const job = state.jobs.get(offset)!
+        if (job.state !== wanted) continue
+        if (wanted !== 'dead') this.#join(offset, state.keyOf(offset))
+        this.#index(offset, job)
+      }
+  }
+
+  job(offset: number): Job | undefined {
+    return this.state.jobs.get(offset)
+  }
+
+  /** Changes a job; null: it is done. `key` is given for an offset that has no job yet. */
+  set(offset: number, job: Job | null, key = this.state.keyOf(offset)): void {
+    const before = this.job(offset)
+    this.state.set(offset, job, job?.state === 'dead' ? 0 : key)
+    this.#changed.add(offset)
+    if (before?.state === 'acquired') {
+      this.acquired.delete(offset)
+      this.#countRequest(before, -1)
+      this.#heldSuspects.delete(offset)
+    } else if (before?.state === 'dead') this.dead.delete(offset)
+
+    if (job === null || job.state === 'dead') this.#leave(offset, key)
+    else if (before === undefined) this.#join(offset, key)
+    if (job !== null) this.#index(offset, job)
+    if (this.#waiting.size > 2 * this.state.jobs.size + SPARE_ENTRIES) this.#pruneWaiting()
+  }
+
+  /** The entry of a job that is finished during its backoff may come first only after a day. */
+  #pruneWaiting(): void {
+    const waiting = Array.from(this.state.jobs, ([offset, job]) => ({ offset, job })).filter(
+      ({ offset, job }) => job.state === 'available' && job.until > this.#now && this.#isFirstOfKey(offset),
+    )
+    this.#waiting = new Heap(waiting, isDueBefore)
+  }
+
+  #countRequest({ hold }: Job, more: number): void {
+    if (hold!.request === '') return
+    const request = requestKey(hold!)
+    const count = (this.requests.get(request) ?? 0) + more
+    if (count === 0) this.requests.delete(request)
+    else this.requests.set(request, count)
+  }
+
+  #join(offset: number, key: number): void {
+    if (key !== 0 && this.rules.isOrdered) this.#lines.join(key, offset)
+  }
+
+  #leave(offset: number, key: number): void {
+    const following = key === 0 ? null : this.#lines.leave(key, offset)
+    if (following !== null) this.#index(following, this.job(following)!)
+  }
+
+  #index(offset: number, job: Job): void {
+    if (job.state === 'dead') this.dead.add(offset)
+    else if (job.state === 'acquired') {
+      if (!this.acquired.has(offset)) this.#countRequest(job, 1)
+      this.acquired.add(offset)
+      if (this.isSuspect(job)) this.#heldSuspects.add(offset)
+      this.firstLockEnd = Math.min(this.firstLockEnd, job.until)
+    } else if (!this.#isFirstOfKey(offset)) return
+    else if (job.until > this.#now) this.#waiting.add({ offset, job })
+    else (this.isSuspect(job) ? this.#readySuspects : this.#ready).add(offset)
+  }
+
+  #isFirstOfKey(offset: number): boolean {
+    const key = this.rules.isOrdered ? this.state.keyOf(offset) : 0
+    return key === 0 || this.#lines.firstOf(key) === offset
+  }
+
+  isKeyBusy(key: number): boolean {
+    return this.#lines.firstOf(key) !== undefined
+  }
+
+  /**
+   * True if the job may be one that kills its workers: its last holder fell silent, and half of its attempts are gone.
+   * Suspects are delivered singly, so that their neighbours do not die with them.
+   */
+  isSuspect({ cause, count, state }: Job): boolean {
+    const failed = state === 'acquired' ? count - 1 : count
+    return (cause === 'lockExpired' || cause === 'sessionEnded') && failed >= this.rules.deliveriesMax >> 1
+  }
+
+  /** Returns the lowest offset of a job that this holder can acquire now; infinite: there is none. */
+  firstReady(holder: Holder): number {
+    const first = this.#firstIn(this.#ready, false)
+    const suspect = this.#firstIn(this.#readySuspects, true)
+    if (first < suspect || suspect === Number.POSITIVE_INFINITY) return first
+    return this.#heldSuspects.values().some(offset => isHeldBy(this.job(offset)!, holder)) ? first : suspect
+  }
+
+  #firstIn(heap: Heap<number>, isSuspect: boolean): number {
+    for (; heap.size > 0; heap.removeFirst()) {
+      const job = this.job(heap.first)
+      if (job?.state !== 'available' || this.isSuspect(job) !== isSuspect) continue
+      // It was ready until the clock was set back.
+      if (job.until > this.#now) this.#waiting.add({ offset: heap.first, job })
+      else if (this.#isFirstOfKey(heap.first)) return heap.first
+    }
+    return Number.POSITIVE_INFINITY
+  }
+
+  /** About so many jobs are ready. */
+  get readyCount(): number {
+    return this.#ready.size + Math.min(1, this.#readySuspects.size)
+  }
+
+  /** The time at which the next waiting job is due. */
+  get firstDue(): number {
+    return this.#waiting.size === 0 ? Number.POSITIVE_INFINITY : this.#waiting.first.job.until
+  }
+
+  /** Makes the jobs ready that are due. */
+  pass(now: number): void {
+    this.#now = now
+    while (this.firstDue <= now) {
+      const { offset, job } = this.#waiting.first
+      this.#waiting.removeFirst()
+      if (this.job(offset) === job) this.#index(offset, job)
+    }
+  }
+
+  get hasChanged(): boolean {
+    return this.#changed.size > 0 || this.state.progress !== this.#stored
+  }
+
+  /** Returns all that has changed since the last call. */
+  takeChange(): ShareChange {
+    const change = this.state.changeOf(this.#changed)
+    this.#changed.clear()
+    this.#stored = change.progress
+    return change
+  }
+}

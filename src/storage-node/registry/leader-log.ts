@@ -1,0 +1,151 @@
+import { DmqError } from '../../shared/base/errors.ts'
+import { within } from '../../shared/io/clock.ts'
+import type { Image } from '../../shared/metadata/image.ts'
+import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
+import { decompressed } from '../../shared/protocol/kafka/compression.ts'
+import { wholeBatches } from '../../shared/protocol/kafka/fetched-batches.ts'
+import { isControl, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
+import { batchWith, recordsIn } from '../../shared/protocol/kafka/records.ts'
+import type { Broker, Led } from '../broker/broker.ts'
+import { ask, type PeerRequest, serve, unavailable } from './requests.ts'
+import type { StoredRecord } from './stored.ts'
+
+const READ_BYTES = 256 * 1024
+const COMMIT_MS = 5_000
+/** How long another node may take to say which leader it knows. */
+const WITNESS_MS = 1_000
+
+/** `confirms`: the answer must have all that any leader has committed. Else it may wait `waitMs` for records. */
+export type Read = {
+  readonly topicId: string
+  readonly offset: number
+  readonly waitMs: number
+  readonly confirms: boolean
+}
+
+/** `next`: the offset to read from afterwards. `deleteHorizon`: tombstones before it may be gone. */
+export type Page = {
+  readonly records: readonly StoredRecord[]
+  readonly next: number
+  readonly end: number
+  readonly deleteHorizon: number
+}
+
+export const READ: PeerRequest<Read, Page> = { name: 'schemas-read' }
+/** Answers with the leader epoch that the node knows, once it knows the topic. Null: it cannot tell. */
+const EPOCH: PeerRequest<{ readonly topicId: string }, number | null> = { name: 'schemas-epoch' }
+
+/** The partition of the registry at its leader. Every method throws REGISTRY_UNAVAILABLE if this node does not lead it. */
+export class LeaderLog {
+  readonly #broker: Broker
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+    serve(broker, READ, read => this.#read(read))
+    serve(broker, EPOCH, ({ topicId }) => this.#epoch(topicId))
+  }
+
+  led(): Led {
+    const led = this.#broker.led(this.#broker.place.image.topic(SCHEMAS_TOPIC), 0)
+    if ('refused' in led || !led.held.knowsCommitted)
+      throw unavailable(`${SCHEMAS_TOPIC} is changing its leader`)
+    return led
+  }
+
+  async #read({ topicId, offset: wanted, waitMs, confirms }: Read): Promise<Page> {
+    if (confirms) await this.#confirm()
+    else if (wanted === this.led().held.highWatermark) await this.#more(waitMs)
+    const { topic, held } = this.led()
+    if (topic.id !== topicId) throw unavailable(`${SCHEMAS_TOPIC} was created again`)
+    const { highWatermark: end, deleteHorizon } = held
+    const offset = Math.max(wanted, held.start)
+    if (offset >= end) return { records: [], next: end, end, deleteHorizon }
+
+    const result = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'highWatermark' })
+    if (result.kind !== 'records') throw unavailable(`${SCHEMAS_TOPIC} cannot be read at offset ${offset}`)
+    const batches = [...wholeBatches(Buffer.concat(result.batches))]
+    const records: StoredRecord[] = []
+    for (const batch of batches.filter(batch => !isControl(batch))) {
+      const opened = await decompressed(batch).catch(() =>
+        Promise.reject(unavailable(`a batch of ${SCHEMAS_TOPIC} is corrupt`)),
+      )
+      for (const record of recordsIn(opened))
+        if (record.offset >= offset)
+          records.push({ key: record.key?.toString() ?? '', value: record.value?.toString() ?? null })
+    }
+    return {
+      records,
+      next: batches.length === 0 ? end : lastOffsetOf(batches.at(-1)!) + 1,
+      end,
+      deleteHorizon,
+    }
+  }
+
+  async #more(waitMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const cancel = this.led().held.whenMore(resolve)
+    await within(promise, waitMs, this.#broker.clock, undefined)
+    cancel()
+  }
+
+  /** A leader that was paused or cut off does not know that it has a successor. One of its replicas would. */
+  async #confirm(): Promise<void> {
+    const { topic, partition, held } = this.led()
+    // Below the minimum ISR, a replica that this node takes for offline can be elected.
+    if (!held.isCommitting) throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
+    const epochs = await this.#epochsAt(partition.replicas, topic.id)
+    if (epochs.some(epoch => epoch == null || epoch > partition.leaderEpoch))
+      throw unavailable(`the replicas of ${SCHEMAS_TOPIC} do not confirm its leader`)
+  }
+
+  #epochsAt(brokerIds: readonly number[], topicId: string): Promise<(number | null | undefined)[]> {
+    const { place, clock } = this.#broker
+    const others = brokerIds.filter(id => id !== place.brokerId && place.image.isActive(id))
+    return Promise.all(
+      others.map(id => within(ask(this.#broker, id, EPOCH, { topicId }), WITNESS_MS, clock, undefined)),
+    )
+  }
+
+  async #epoch(topicId: string): Promise<number | null> {
+    const { place } = this.#broker
+    const rowIn = (image: Image): number | undefined => image.topicById(topicId)?.rows[0]
+    await this.#broker.waitForMetadata(image => rowIn(image) !== undefined, WITNESS_MS)
+    const row = rowIn(place.image)
+    return row === undefined || !place.serves ? null : place.image.partition(row).leaderEpoch
+  }
+
+  /** Appends the records if the log ends at `offset`, and resolves when they are committed. Throws COMMIT_TIMEOUT if that is unknown. */
+  async append(records: readonly StoredRecord[], offset: number, mayWrite: () => void): Promise<void> {
+    const broker = this.#broker
+    // A node that does not know the topic yet would say that there is no schema.
+    if (offset === 0) await this.#announce()
+    await broker.capacity()
+    mayWrite()
+    const { held } = this.led()
+    if (held.end !== offset) throw unavailable('an earlier change is not committed yet')
+    if (broker.writeFault !== null) throw unavailable(broker.writeFault)
+
+    const bytes = records.map(({ key, value }) => ({
+      key: Buffer.from(key),
+      value: value === null ? null : Buffer.from(value),
+    }))
+    const result = held.appendAsLeader(batchWith(bytes, { timestamp: broker.ages.epoch() }))
+    if (result.kind !== 'appended') throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
+    const committed = new Promise<boolean>(resolve => held.whenCommitted(result.endOffset, resolve))
+    if (!(await within(committed, COMMIT_MS, broker.clock, false))) throw outcomeUnknown()
+  }
+
+  async #announce(): Promise<void> {
+    const all = this.#broker.place.image.brokers().map(({ brokerId }) => brokerId)
+    const epochs = await this.#epochsAt(all, this.led().topic.id)
+    if (epochs.some(epoch => epoch == null))
+      throw unavailable(`not all storage nodes know ${SCHEMAS_TOPIC} yet`)
+  }
+}
+
+export function outcomeUnknown(): DmqError {
+  return new DmqError(
+    'COMMIT_TIMEOUT',
+    `the leader of ${SCHEMAS_TOPIC} has not confirmed the change. It may still take effect`,
+  )
+}

@@ -1,0 +1,42 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { Answer } from '../../../shared/http/answer.ts'
+import { within } from '../../../shared/io/clock.ts'
+import { batchWith } from '../../../shared/protocol/kafka/records.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { loginNeeded } from '../../../shared/rest/rights/judge.ts'
+import { AUDIT_TOPIC } from '../../../shared/security/audit-event.ts'
+import { storageEndpoint } from '../context.ts'
+
+const COMMIT_MS = 5_000
+
+const notNow = (why: string): DmqError => new DmqError('LEADER_NOT_AVAILABLE', why)
+
+export const handleStoreAuditEvents = storageEndpoint(
+  routes.storeAuditEvents,
+  async ({ broker, writes, clock, createAuditTopic }, { caller: { node }, body }) => {
+    // Also while the cluster is open.
+    if (node === undefined) throw loginNeeded()
+    const topic = broker.image.topic(AUDIT_TOPIC)
+    if (topic === undefined) {
+      await createAuditTopic()
+      throw notNow(`the topic ${AUDIT_TOPIC} is not there yet`)
+    }
+
+    await writes().capacity()
+    const led = writes().led(topic, 0)
+    if ('refused' in led) throw notNow(`this node does not lead ${AUDIT_TOPIC} now`)
+    if (writes().writeFault !== null) throw notNow(writes().writeFault!)
+    // No node can write events in the name of another.
+    const values = body.events.map(event => JSON.stringify({ ...event, node: `${node.kind}-${node.id}` }))
+    const batch = batchWith(
+      values.map(value => ({ key: null, value: Buffer.from(value) })),
+      { timestamp: clock.epoch() },
+    )
+    const result = led.held.appendAsLeader(batch, { needsMinIsr: true })
+    if (result.kind !== 'appended') throw notNow(`${AUDIT_TOPIC} has too few in-sync replicas`)
+    const committed = new Promise<boolean>(resolve => led.held.whenCommitted(result.endOffset, resolve))
+    if (!(await within(committed, COMMIT_MS, clock, false)))
+      throw notNow(`the followers of ${AUDIT_TOPIC} do not confirm`)
+    return new Answer(204)
+  },
+)

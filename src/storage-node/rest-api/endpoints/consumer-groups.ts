@@ -1,0 +1,122 @@
+import { DmqError, type ErrorCode } from '../../../shared/base/errors.ts'
+import { Answer } from '../../../shared/http/answer.ts'
+import type { GroupAnswer, GroupRow } from '../../../shared/protocol/rest/group-schemas.ts'
+import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { visibleGroup } from '../../../shared/rest/rights/visible.ts'
+import type { CoordinatorError, GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
+import type { GroupShard } from '../../coordinators/groups/group-shard.ts'
+import type { KeptGroup } from '../../coordinators/groups/kept-group.ts'
+import { type StorageContext, storageEndpoint } from '../context.ts'
+
+export const handleListCoordinatedGroups = storageEndpoint(routes.listCoordinatedGroups, async context => {
+  const coordinated = context.groups()
+  const shards = await coordinated.shards()
+  if (shards === null) throw unavailable('groups are being loaded')
+  const coordinator = context.broker.brokerId
+  const groups = shards.flatMap(shard =>
+    Array.from(shard.groups, (kept): GroupRow => {
+      const { state, protocolType, members } = coordinated.view(kept)
+      return { groupId: kept.id, state, protocolType, members: members.length, coordinator }
+    }),
+  )
+  return { groups }
+})
+
+export const handleDescribeCoordinatedGroup = storageEndpoint(
+  routes.describeCoordinatedGroup,
+  async (context, { params, query, caller }) => {
+    const groupId = nameIn(params.groupId, query)
+    const { kept } = await found(context, groupId)
+    const group = described(kept, context.groups(), context.broker.brokerId)
+    return visibleGroup(context.security.accessOf(caller), group)
+  },
+)
+
+export const handleCommitForGroup = storageEndpoint(
+  routes.commitForGroup,
+  async (context, { params, query, body }) => {
+    const groupId = nameIn(params.groupId, query)
+    const { shard, kept } = await found(context, groupId)
+    refuseMembers(kept)
+    const { image } = context.broker
+    const time = context.clock.epoch()
+    const offsets = body.offsets.map(each => {
+      const topicId = image.topic(each.topic)?.id ?? null
+      return { ...each, leaderEpoch: -1, metadata: '', time, topicId }
+    })
+    check(await shard.commit(groupId, { memberId: '', instanceId: null, generation: -1 }, offsets))
+    return new Answer(204)
+  },
+)
+
+export const handleDeleteCoordinatedGroup = storageEndpoint(
+  routes.deleteCoordinatedGroup,
+  async (context, { params, query }) => {
+    const groupId = nameIn(params.groupId, query)
+    const { shard, kept } = await found(context, groupId)
+    refuseMembers(kept)
+    check(await shard.delete(groupId))
+    return new Answer(204)
+  },
+)
+
+async function found(
+  context: StorageContext,
+  groupId: string,
+): Promise<{ readonly shard: GroupShard; readonly kept: KeptGroup }> {
+  const shard = await context.groups().shardOf(groupId)
+  if (typeof shard === 'string') throw unavailable(`this node cannot tell of group ${groupId}: ${shard}`)
+  const kept = shard.group(groupId)
+  if (kept !== undefined) return { shard, kept }
+  if (shard.shares.group(groupId) === undefined)
+    throw new DmqError('UNKNOWN_GROUP', `there is no consumer group ${groupId}`)
+  throw new DmqError(
+    'UNKNOWN_GROUP',
+    `${groupId} is a queue (a share group), and no consumer group. dmq queue describes, purges and deletes it`,
+    { isQueue: true },
+  )
+}
+
+function refuseMembers({ id, group }: KeptGroup): void {
+  if (group.state === 'Empty') return
+  const members = [...group.members].map(({ id }) => id)
+  throw new DmqError(
+    'GROUP_NOT_EMPTY',
+    `group ${id} has members, which would go on as before: stop them first`,
+    { members },
+  )
+}
+
+function check(error: CoordinatorError | null): void {
+  if (error !== null) throw unavailable(`it could not be kept: ${error}`)
+}
+
+function unavailable(message: string): DmqError {
+  const code: ErrorCode = 'COORDINATOR_NOT_AVAILABLE'
+  return new DmqError(code, message)
+}
+
+function described(kept: KeptGroup, groups: GroupCoordinator, coordinator: number): GroupAnswer {
+  const { type: _, members, ...group } = groups.view(kept)
+  return {
+    ...group,
+    groupId: kept.id,
+    coordinator,
+    members: members.map(
+      ({ id: memberId, clientHost: host, topics: _, generation: __, assignment, ...member }) => ({
+        ...member,
+        memberId,
+        host,
+        assignment: assignment.map(each => ({ ...each, partitions: [...each.partitions] })),
+      }),
+    ),
+    offsets: groups.offsetsOf(kept).map(({ topic, partition, offset, metadata, time }) => ({
+      topic,
+      partition,
+      offset,
+      metadata,
+      committedAt: time,
+    })),
+  }
+}

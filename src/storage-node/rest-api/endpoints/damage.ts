@@ -1,0 +1,27 @@
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { LocalPartition } from '../../broker/local-partition.ts'
+import { type StorageContext, storageEndpoint } from '../context.ts'
+import { noReplica } from './partition.ts'
+
+export const handleShowDamage = storageEndpoint(
+  routes.showDamage,
+  async (context, { params: { name, id } }) => {
+    const held = replicaOf(context, name, id)
+    return { lost: await context.lostRecords().find(held) }
+  },
+)
+
+export const handleGiveUpDamage = storageEndpoint(
+  routes.giveUpDamage,
+  async (context, { params: { name, id } }) => {
+    const held = replicaOf(context, name, id)
+    return { lost: await context.lostRecords().giveUp(held) }
+  },
+)
+
+function replicaOf({ broker, logOf }: StorageContext, topic: string, partition: number): LocalPartition {
+  const topicId = broker.image.topic(topic)?.id
+  const held = topicId === undefined ? null : logOf(topicId, partition)
+  if (held === null) throw noReplica(topic, partition)
+  return held
+}

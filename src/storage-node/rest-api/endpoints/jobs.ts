@@ -1,0 +1,172 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
+import type { AcknowledgeBody, ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
+import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { refusal } from '../../../shared/rest/rights/judge.ts'
+import { type Need, onGroup, onTopic } from '../../../shared/security/acl.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
+import type { Acknowledgement } from '../../delivery/workers/leaders.ts'
+import type { TakenJob } from '../../delivery/workers/messages.ts'
+import { receiptIn, receiptText } from '../../delivery/workers/receipt.ts'
+import { unknownQueue } from '../../delivery/workers/receiver.ts'
+import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
+import { type StorageContext, storageEndpoint } from '../context.ts'
+import { awaitQuota } from './quota.ts'
+import { requireServing } from './serving.ts'
+
+export const handleReceiveJobs = storageEndpoint(routes.receiveJobs, async (context, call) => {
+  const { body, caller } = call
+  const group = nameIn(call.params.groupId, call.query)
+  const { id: topicId, name } = topicOf(context, group, body.topic)
+  const acknowledgements = acknowledgementsIn(context, caller, group, body)
+  let lost: string[] = []
+  const acknowledgeAll = async (): Promise<void> => {
+    lost = await acknowledge(context, group, acknowledgements)
+  }
+
+  const client = context.records().client.as(caller)
+  await awaitQuota(client, fetch, call, brokerId => brokerId === context.broker.brokerId)
+  const [{ receiver }, left] = [context.records(), call.left?.()]
+  const jobs = await receiver.receive({
+    group,
+    topicId,
+    worker: (body.worker ?? caller.address).toWellFormed(),
+    max: body.max ?? 1,
+    waitMs: body.waitMs ?? 0,
+    lockMs: body.lockMs ?? 0,
+    request: body.requestId?.toWellFormed() ?? '',
+    isRepeat: body.isRepeat === true,
+    left: left ?? new AbortController().signal,
+    checkRights: () => requireRights(context, caller, [onGroup('READ', group), onTopic('READ', name)]),
+    ...(acknowledgements.size === 0 ? {} : { beside: acknowledgeAll }),
+  })
+  const bytes = jobs.reduce((sum, job) => sum + bytesOf(job), 0)
+  client.countFetched(bytes)
+  if (left !== undefined) receiver.sending(group, bytes, left)
+  return { records: jobs.map(job => receivedJob(group, topicId, job)), lost }
+})
+
+export const handleAcknowledgeJobs = storageEndpoint(routes.acknowledgeJobs, async (context, call) => {
+  const { body, caller } = call
+  const group = nameIn(call.params.groupId, call.query)
+  const acknowledgements = acknowledgementsIn(context, caller, group, body)
+  const { leave } = body
+  if (leave !== undefined) requireRights(context, caller, [onTopic('READ', leave.topic ?? group)])
+  const topic = leave && topicOf(context, group, leave.topic)
+
+  const lost = await acknowledge(context, group, acknowledgements)
+  if (topic !== undefined) {
+    const request = { group, topicId: topic.id, worker: leave!.worker.toWellFormed(), call: null }
+    if (!(await context.records().leaders.giveBack(request, [...topic.rows.keys()])))
+      throw notConfirmed(group)
+  }
+  return { lost }
+})
+
+function bytesOf({ key, value, headers }: TakenJob): number {
+  const ofHeaders = headers.reduce((sum, one) => sum + one.name.length + (one.value?.length ?? 0), 0)
+  return (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders
+}
+
+function topicOf(context: StorageContext, group: string, given: string | undefined): Topic {
+  requireServing(context)
+  const { broker } = context
+  if (broker.image.cluster.features['metadata.version']! < TOPICS_ARE_QUEUES)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `queues need metadata.version ${TOPICS_ARE_QUEUES}. Run: dmq features upgrade`,
+    )
+  const topic = broker.image.topic(given ?? group)
+  if (topic !== undefined) return topic
+  if (given !== undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${given} does not exist`)
+  const unknown = unknownQueue(group)
+  throw new DmqError(unknown.code, `${unknown.message}. If it was created with --topic, give that topic too`)
+}
+
+function requireRights({ security }: StorageContext, caller: Caller, needs: readonly Need[]): void {
+  const access = security.accessOf(caller)
+  const lacking = needs.find(need => !access.sees(need) && !access.may(need))
+  if (lacking !== undefined) throw refusal(caller, lacking)
+}
+
+/** Returns the acknowledgements of a request by their receipts. Throws if one of them is wrong, so that none is applied. */
+function acknowledgementsIn(
+  context: StorageContext,
+  caller: Caller,
+  group: string,
+  { accept = [], renew = [], release = [], reject = [] }: AcknowledgeBody,
+): Map<string, Acknowledgement> {
+  const { image } = context.broker
+  if (renew.length > 0 && !shareRulesOf(image.cluster, group).mayRenew)
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `the locks of ${group} cannot be renewed: its config share.renew.acknowledge.enable is false`,
+    )
+
+  const all = new Map<string, Acknowledgement>()
+  const add = (receipt: string, type: Acknowledgement['type'], delayMs?: number, reason?: string): void => {
+    if ((all.get(receipt)?.type ?? type) !== type)
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `the receipt ${receipt} has two outcomes in this request; give it one`,
+      )
+    all.set(receipt, {
+      ...receiptIn(group, receipt),
+      type,
+      delayMs,
+      reason: reason?.slice(0, REASON_LENGTH_MAX),
+    })
+  }
+  for (const receipt of accept) add(receipt, 'accept')
+  for (const receipt of renew) add(receipt, 'renew')
+  for (const { receipt, counts, delayMs, reason } of release)
+    add(receipt, counts === false ? 'giveBack' : 'release', delayMs, reason)
+  for (const { receipt, reason } of reject) add(receipt, 'reject', undefined, reason)
+
+  const topicIds = new Set(all.values().map(({ topicId }) => topicId))
+  const names = [...topicIds].flatMap(id => image.topicById(id)?.name ?? [])
+  requireRights(
+    context,
+    caller,
+    names.map(name => onTopic('READ', name)),
+  )
+  return all
+}
+
+/** Resolves with the receipts that are lost. */
+async function acknowledge(
+  context: StorageContext,
+  group: string,
+  all: ReadonlyMap<string, Acknowledgement>,
+): Promise<string[]> {
+  const areLost = await context.records().leaders.acknowledge(group, [...all.values()])
+  if (areLost.includes(null)) throw notConfirmed(group)
+  return [...all.keys()].filter((_, i) => areLost[i])
+}
+
+function notConfirmed(group: string): DmqError {
+  return new DmqError(
+    'COMMIT_TIMEOUT',
+    `not all acknowledgements are confirmed: a leader or the coordinator of ${group} is missing. Send them again`,
+  )
+}
+
+function receivedJob(group: string, topicId: string, job: TakenJob): ReceivedJob {
+  const { partition, offset, stateEpoch, lock, deliveryCount, lockMs, timestamp } = job
+  return {
+    receipt: receiptText(group, { topicId, partition, offset, stateEpoch, lock }),
+    partition,
+    offset,
+    deliveryCount,
+    lockMs,
+    timestamp,
+    key: contentOf(job.key),
+    value: contentOf(job.value),
+    headers: job.headers.map(({ name, value }) => ({ name: name.toString(), value: contentOf(value) })),
+  }
+}

@@ -1,0 +1,42 @@
+import type { Place } from '../../../shared/protocol/rest/group-schemas.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { lagFrom, nextRecord, offsetAt } from '../../broker/positions.ts'
+import { ledHere, type StorageContext, storageEndpoint } from '../context.ts'
+
+type Wanted = {
+  readonly topic: string
+  readonly partition: number
+  readonly offset?: number
+  readonly to?: Place
+}
+
+/** Looks at one partition after the other: each may read a piece of a log. */
+export const handlePositions = storageEndpoint(routes.positions, async (context, { body }) => {
+  const found = []
+  for (const wanted of body.partitions) found.push(...(await positionOf(context, wanted)))
+  return { positions: found }
+})
+
+/** Returns an empty list when this node cannot tell. */
+async function positionOf(context: StorageContext, { topic, partition, offset, to }: Wanted) {
+  const held = ledHere(context, { topic, partition })
+  if (held === null) return []
+  const { start, highWatermark: end } = held
+  const next = offset === undefined ? null : await nextRecord(held, offset, context.clock.epoch())
+  // A consumer that has passed the last stable offset does not read with read_committed.
+  const waits = next !== null && offset! <= held.lastStableOffset && held.lastStableOffset <= next.offset
+  const places = { earliest: start, latest: end }
+  const at = to === undefined ? null : typeof to === 'number' ? await offsetAt(held, to) : places[to]
+  return [
+    {
+      topic,
+      partition,
+      start,
+      end,
+      ageMs: next?.ageMs ?? 0,
+      to: at,
+      ...(offset === undefined ? {} : { offset, lag: await lagFrom(held, next) }),
+      ...(waits ? { waitsForTransaction: true } : {}),
+    },
+  ]
+}

@@ -1,0 +1,169 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { ByteParts } from '../../../shared/http/answer.ts'
+import { KEYS_AND_TICKETS_HAVE_OWNERS } from '../../../shared/metadata/features.ts'
+import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
+import type { LineOf } from '../../../shared/protocol/rest/lines.ts'
+import { LINES, type RecordsQuery, type WrittenLine } from '../../../shared/protocol/rest/record-schemas.ts'
+import { NEXT_TICKET, TICKET_VOID } from '../../../shared/protocol/rest/record-writes.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { seesSubject } from '../../../shared/protocol/rest/subject-rights.ts'
+import type { CallOf } from '../../../shared/rest/endpoint.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
+import { isAnonymous } from '../../../shared/security/caller.ts'
+import { type StorageContext, storageEndpoint } from '../context.ts'
+import { backwardLines } from '../records/backward-search.ts'
+import type { RecordAccess } from '../records/record-access.ts'
+import { decoderOf } from '../records/record-decoder.ts'
+import { deletePlanned, planDeletion } from '../records/record-deletion.ts'
+import { RecordSearch } from '../records/record-search.ts'
+import { fromOf } from '../records/records-from.ts'
+import { sampled } from '../records/sampling.ts'
+import { writeWithTicket } from '../records/ticket-write.ts'
+import { jsonOf, type TopicRecord } from '../records/topic-record.ts'
+import { withUnstable } from '../records/unstable.ts'
+import { matcherOf } from '../records/where.ts'
+import type { TicketOwner } from '../records/write-ticket.ts'
+import { ticketText } from '../records/write-ticket.ts'
+import { awaitQuota } from './quota.ts'
+import { requireServing } from './serving.ts'
+
+const LIMIT = 1_000
+const ALL = Number.POSITIVE_INFINITY
+
+export const handleReadRecords = storageEndpoint(
+  routes.readRecords,
+  async (context, { params: { topic }, query, caller }) => {
+    const client = accessOf(context, topic).client.as(caller)
+    const {
+      live: isLive = false,
+      newestFirst = false,
+      from = isLive || newestFirst ? 'latest' : 'earliest',
+    } = query
+    if (isLive && newestFirst)
+      throw new DmqError(
+        'INVALID_REQUEST',
+        'live goes on to newer records, and newestFirst to older ones; give one of them',
+      )
+    const { limit = isLive ? ALL : LIMIT, maxBytes = ALL, maxMs = ALL } = query
+    const asked = partitionsOf(context, topic, query.partition)
+    const led = query.skipLeaderless
+      ? asked.filter(partition => client.leaderOf(topic, partition) !== null)
+      : []
+    const partitions = led.length > 0 ? led : asked
+    const search = {
+      client,
+      topic,
+      partitions,
+      from: fromOf(from, partitions),
+      isLive,
+      isWhole: query.partition === undefined && partitions.length === asked.length,
+      isWanted: filterOf(query),
+      decode: query.decode
+        ? decoderOf(
+            context.registry,
+            subject => seesSubject(context.security.accessOf(caller), subject),
+            topic,
+          )
+        : undefined,
+      contentMax: query.contentMax,
+    }
+    const budget = { records: limit, bytes: maxBytes, ms: maxMs }
+    const make = (left: AbortSignal): AsyncGenerator<Buffer> => {
+      const found = newestFirst ? backwardLines(search, budget) : new RecordSearch(search, budget).lines(left)
+      const all = isLive ? found : withUnstable(found, search)
+      return bytesOf(query.perSecond === undefined ? all : sampled(all, query.perSecond, context.clock))
+    }
+    return new ByteParts(LINES, make, 'streams of records')
+  },
+)
+
+function partitionsOf({ broker }: StorageContext, topic: string, partition?: number): number[] {
+  const count = broker.image.topic(topic)!.rows.length
+  if (partition === undefined) return Array.from({ length: count }, (_, i) => i)
+  if (partition < count) return [partition]
+  throw new DmqError(
+    'UNKNOWN_PARTITION',
+    `${topic} has no partition ${partition}: it has ${count}, from 0 on`,
+  )
+}
+
+export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (context, call) => {
+  const { params, query } = call
+  const { topic } = params
+  // The parser of lines leaves them as bytes, so that those that are not UTF-8 can be refused.
+  const body = Buffer.from(call.body as string | Buffer)
+  const client = accessOf(context, topic).client.as(call.caller)
+  if (body.length > 0) await awaitQuota(client, produce, call, brokerId => client.leadsSome(brokerId, topic))
+  // The topic may have been deleted during that wait.
+  const { writer } = accessOf(context, topic)
+  const written =
+    query.ticket === undefined
+      ? await writer.write(topic, body, call.caller)
+      : await writeAndPassTicket(context, call, body, query.ticket)
+  call.setHeader('content-type', LINES)
+  return written.map(line => `${JSON.stringify(line)}\n`).join('')
+})
+
+/** Below the level, a node of an earlier release may get the ticket, and would refuse one with a proof. */
+function ticketOwnerOf({ broker, key }: StorageContext, caller: Caller): TicketOwner | null {
+  const level = broker.image.cluster.features['metadata.version']!
+  return isAnonymous(caller) || level < KEYS_AND_TICKETS_HAVE_OWNERS
+    ? null
+    : { principal: caller.principal, key }
+}
+
+async function writeAndPassTicket(
+  context: StorageContext,
+  { params: { topic }, query, caller, setHeader }: CallOf<typeof routes.writeRecords>,
+  body: Buffer,
+  ticket: string,
+): Promise<readonly WrittenLine[]> {
+  const owner = ticketOwnerOf(context, caller)
+  const write = { topic, body, caller, owner, ticket, isFirstAttempt: query.firstAttempt === true }
+  const { written, next, isVoid } = await writeWithTicket(context.records().writer, write)
+  if (next !== null) setHeader(NEXT_TICKET, ticketText(next, owner))
+  if (isVoid) setHeader(TICKET_VOID, 'true')
+  return written
+}
+
+export const handleDeleteRecords = storageEndpoint(
+  routes.deleteRecords,
+  async (context, { params: { topic }, query, caller }) => {
+    const client = accessOf(context, topic).client.as(caller)
+    const deletion = { client, topic, partitions: partitionsOf(context, topic, query.partition) }
+    const partitions = await planDeletion(deletion, query.before)
+    if (query.validateOnly !== true) await deletePlanned(deletion, partitions)
+    return { partitions }
+  },
+)
+
+function accessOf(context: StorageContext, topic: string): RecordAccess {
+  if (context.broker.image.topic(topic) !== undefined) return context.records()
+  requireServing(context)
+  throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} does not exist`)
+}
+
+/** Returns a function that tells whether a record is wanted. */
+function filterOf({ filter, where }: RecordsQuery): (record: TopicRecord) => boolean {
+  const matches = where === undefined ? () => true : matcherOf(where)
+  // Nobody knows whether a batch that cannot be read has a match, so it is always named.
+  return record =>
+    record.unreadable !== undefined ||
+    ((filter === undefined || hasText(record, filter)) && matches(jsonOf(record, 'value') ?? record.value))
+}
+
+function hasText(record: TopicRecord, text: string): boolean {
+  const { key, value, headers } = record
+  const all = [
+    jsonOf(record, 'key') ?? key,
+    jsonOf(record, 'value') ?? value,
+    ...headers.flatMap(({ name, value }) => [Buffer.from(name), value]),
+  ]
+  return all.some(bytes => bytes?.includes(text) === true)
+}
+
+async function* bytesOf(
+  all: AsyncIterable<readonly LineOf<typeof routes.readRecords>[]>,
+): AsyncGenerator<Buffer> {
+  for await (const lines of all) yield Buffer.from(lines.map(line => `${JSON.stringify(line)}\n`).join(''))
+}

@@ -1,0 +1,100 @@
+import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
+import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
+import { MOVE_JOB, MOVED, SHOW_SCHEDULE } from '../../delivery/schedule/schedule-requests.ts'
+import { type StorageContext, storageEndpoint } from '../context.ts'
+import { requireServing } from './serving.ts'
+
+export const handleShowSchedule = storageEndpoint(
+  routes.showSchedule,
+  async (context, { params, query, caller }) => {
+    const topic = scheduleOf(context, params.topic)
+    const { client, leaders } = context.records()
+    const request = {
+      topicId: topic.id,
+      id: query.id === undefined ? null : Buffer.from(query.id),
+      limit: query.limit ?? 0,
+    }
+    const shown = await leaders.one(
+      { topicId: topic.id, partition: 0 },
+      async brokerId => (await SHOW_SCHEDULE.ask(client.broker, brokerId, request))?.schedule ?? null,
+    )
+    if (shown === null) throw notServed(topic, 'COORDINATOR_NOT_AVAILABLE')
+
+    const seesIds = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
+    return {
+      ...shown,
+      target: scheduleTargetOf(topic)!,
+      nextDueAt: shown.count === 0 ? null : shown.nextDueAt,
+      refused: shown.refused.map(({ key, reason }) => ({ id: seesIds ? contentOf(key) : null, reason })),
+      jobs: shown.jobs.map(job => ({
+        ...job,
+        id: contentOf(job.id),
+        key: contentOf(job.key),
+        value: contentOf(job.value),
+        headers: job.headers.map(({ name, value }) => ({ name: name.toString(), value: contentOf(value) })),
+      })),
+    }
+  },
+)
+
+export const handleMoveScheduledJob = storageEndpoint(
+  routes.moveScheduledJob,
+  async (context, { params, body }) => {
+    const topic = scheduleOf(context, params.topic)
+    const { client, leaders } = context.records()
+    const dueAt = dueAtOf(body, Math.floor(client.broker.ages.epoch()))
+    const request = { topicId: topic.id, id: Buffer.from(body.id), dueAt }
+    const result = await leaders.one({ topicId: topic.id, partition: 0 }, async brokerId => {
+      const answer = await MOVE_JOB.ask(client.broker, brokerId, request)
+      return answer === null || answer.result === MOVED.unknown ? null : answer.result
+    })
+    if (result === null) throw notServed(topic, 'COMMIT_TIMEOUT')
+    if (result === MOVED.done) return { dueAt }
+    throw new DmqError(
+      'UNKNOWN_JOB',
+      `no job ${JSON.stringify(body.id.slice(0, 200))} waits in ${topic.name}: it was delivered or cancelled, or is on its way. Schedule it again`,
+    )
+  },
+)
+
+function dueAtOf(
+  { deliverAt, delayMs }: { readonly deliverAt?: number | string; readonly delayMs?: number | string },
+  now: number,
+): number {
+  if ((deliverAt === undefined) === (delayMs === undefined))
+    throw new DmqError('INVALID_REQUEST', 'give either deliverAt or delayMs')
+  const read = deliverAt === undefined ? delayIn(delayMs!) : dueTimeIn(deliverAt, now)
+  if (typeof read === 'string') throw new DmqError('INVALID_REQUEST', read)
+  // A stored time before 1973 would be taken for seconds.
+  return deliverAt === undefined ? now + read : Math.max(now, read)
+}
+
+function scheduleOf(context: StorageContext, name: string): Topic {
+  requireServing(context)
+  const topic = context.broker.image.topic(name)
+  if (topic === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${name} does not exist`)
+  if (scheduleTargetOf(topic) === null)
+    throw new DmqError(
+      'INVALID_TOPIC',
+      `${name} is not a schedule: it has no ${SCHEDULE_TARGET}. The schedule of a queue with this name is ${scheduleNameOf(name)}`,
+    )
+  if (topic.config[COPY_OF])
+    throw new DmqError(
+      'INVALID_TOPIC',
+      `${name} is being copied, and is not a schedule until dmq topic promote ${name}`,
+    )
+  return topic
+}
+
+function notServed({ name }: Topic, code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT'): DmqError {
+  return new DmqError(
+    code,
+    `${name} has no leader that is ready. Try again; dmq explain partition ${name}-0 says more`,
+  )
+}

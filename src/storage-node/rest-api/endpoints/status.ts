@@ -1,0 +1,16 @@
+import { TextParts } from '../../../shared/http/answer.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { pageOf, statusText } from '../../node/storage-status.ts'
+import { storageEndpoint } from '../context.ts'
+
+export const handleStorageStatus = storageEndpoint(routes.storageStatus, ({ broker, logOf }, { query }) => {
+  const { brokerId, image } = broker
+  const summary = broker.summary()
+  if (query.partitions === false) return summary
+
+  const held = { brokerId, logOf }
+  const isPaged = query.limit !== undefined || query.after !== undefined
+  return isPaged
+    ? { ...summary, ...pageOf(image, held, query) }
+    : new TextParts(statusText(summary, image, held))
+})

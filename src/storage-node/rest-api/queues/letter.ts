@@ -1,0 +1,56 @@
+import { isLetterHeader, LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
+import type { JobView, LetterView } from '../../../shared/protocol/rest/queue-schemas.ts'
+
+type Headers = readonly { readonly name: string; readonly value: unknown }[]
+
+/** What the headers of a dead letter say. Letters that were copied from Kafka lack the last four. */
+export type Letter = {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly deliveryCount: number
+  readonly reason: string
+  readonly topicId: string | null
+  readonly leaderEpoch: number | null
+  readonly death: string | null
+  readonly omitted: string | null
+}
+
+/** Null: the record is no letter of this queue. Anybody who may write to the topic can have written it. */
+export function letterIn(queue: string, headers: Headers): Letter | null {
+  const text = (name: keyof typeof LETTER_HEADERS): string | null => {
+    const value = headers.findLast(header => header.name === LETTER_HEADERS[name])?.value
+    return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : null
+  }
+  const number = (name: keyof typeof LETTER_HEADERS, max = 2 ** 31 - 1): number | null =>
+    /^\d{1,16}$/.test(text(name) ?? '') && Number(text(name)) <= max ? Number(text(name)) : null
+  const [topic, partition] = [text('topic'), number('partition')]
+  const offset = number('offset', Number.MAX_SAFE_INTEGER)
+  if (text('group') !== queue || topic === null || partition === null || offset === null) return null
+  return {
+    topic,
+    partition,
+    offset,
+    deliveryCount: number('deliveryCount') ?? 0,
+    reason: text('message') ?? '',
+    topicId: text('topicId'),
+    leaderEpoch: number('leaderEpoch'),
+    death: text('death'),
+    omitted: text('omitted'),
+  }
+}
+
+export function letterView(queue: string, { partition, offset, record }: JobView): LetterView | null {
+  const letter = record && letterIn(queue, record.headers)
+  if (record === null || letter === null) return null
+  return {
+    partition,
+    offset,
+    diedAt: record.timestamp,
+    job: { topic: letter.topic, partition: letter.partition, offset: letter.offset },
+    deliveryCount: letter.deliveryCount,
+    reason: letter.reason,
+    omitted: letter.omitted,
+    record: { ...record, headers: record.headers.filter(header => !isLetterHeader(header)) },
+  }
+}

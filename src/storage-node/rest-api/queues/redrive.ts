@@ -1,0 +1,180 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { LOCK_MS_MAX, redriveGroupOf } from '../../../shared/metadata/share-config.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
+import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
+import type { CoordinatedRedriveBody, Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
+import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
+import { THE_CLUSTER } from '../../../shared/security/caller.ts'
+import type { TakenJob } from '../../delivery/workers/messages.ts'
+import type { RecordAccess } from '../records/record-access.ts'
+import { type Letter, letterIn } from './letter.ts'
+import { repeatedIn } from './repeated-letters.ts'
+
+/** All redrives of a queue are one worker, so each can take over what one that was killed has left locked. */
+const WORKER = 'redrive'
+
+type Taken = TakenJob & { readonly letter: Letter }
+
+/**
+ * One request of a redrive. It reads the letters as a share group, and accepts one only when its job is committed. Letters
+ * that stay dead, and those that are newer than the redrive, stay locked until its end: so none is met twice, and it ends.
+ */
+export class Redrive {
+  readonly #records: RecordAccess
+  readonly #queue: string
+  readonly #group: string
+  readonly #asked: CoordinatedRedriveBody
+  readonly #done: Redriven = { ...NOTHING_REDRIVEN }
+
+  constructor(records: RecordAccess, queue: string, asked: CoordinatedRedriveBody) {
+    this.#records = records
+    this.#queue = queue
+    this.#group = redriveGroupOf(queue)
+    this.#asked = asked
+  }
+
+  #topic(name: string): Topic | undefined {
+    return this.#records.client.broker.place.image.topic(name)
+  }
+
+  async step(): Promise<Redriven> {
+    const { place } = this.#records.client.broker
+    const { letterTopic, next } = this.#asked
+    const letters = this.#topic(letterTopic)
+    if (letters === undefined || (next?.letterTopicId ?? letters.id) !== letters.id) return this.#done
+    const ends =
+      next?.ends.slice(0, letters.rows.length) ??
+      (await this.#records.queues.beginRedrive(this.#queue, letterTopic))
+    if (next?.node !== place.incarnationId) await this.#giveBack(letters)
+
+    try {
+      for (const [partition, end] of ends.entries()) {
+        const hasMore = end > 0 && (await this.#redriveSome(letters, partition, end))
+        if (this.#done.stalled !== null) break
+        if (hasMore)
+          return { ...this.#done, next: { node: place.incarnationId, letterTopicId: letters.id, ends } }
+        ends[partition] = 0
+      }
+    } catch (error) {
+      // Or the repeat of this request would pass over the letters that it has locked.
+      await this.#giveBack(letters)
+      throw error
+    }
+    await this.#giveBack(letters)
+    return this.#done
+  }
+
+  async #giveBack({ id: topicId, name, rows }: Topic): Promise<void> {
+    const request = { group: this.#group, topicId, worker: WORKER, call: null }
+    if (!(await this.#records.leaders.giveBack(request, [...rows.keys()]))) throw notServed(name)
+  }
+
+  /** Resolves with whether the partition may have more letters before `end`. */
+  async #redriveSome({ id: topicId, name, rows }: Topic, partition: number, end: number): Promise<boolean> {
+    const { receiver, leaders, client } = this.#records
+    const all = await receiver.receive({
+      group: this.#group,
+      topicId,
+      partitions: [partition],
+      worker: WORKER,
+      max: JOBS_MAX,
+      waitMs: 0,
+      lockMs: LOCK_MS_MAX,
+      request: '',
+      isRepeat: true,
+      left: new AbortController().signal,
+      checkRights: () => {},
+    })
+    if (all.length === 0) return this.#checkEnd(name, partition, end)
+    const inTime = all.filter(({ offset }) => offset < end)
+    const letters = inTime.map(job => letterIn(this.#queue, headersOf(job)))
+    const own = inTime.flatMap((job, i) => (letters[i] ? { ...job, letter: letters[i] } : []))
+    const source = { queue: this.#queue, topic: name, partitionCount: rows.length }
+    const repeated = await repeatedIn(client, source, own)
+    this.#done.repeated += repeated.size
+
+    // Letters of other queues are finished only for this one's redrives.
+    const others = inTime.filter((_, i) => letters[i] === null)
+    const finished = [...others, ...repeated, ...(await this.#revive(own.filter(one => !repeated.has(one))))]
+    const accepted = finished.map(job => ({ ...job, topicId, type: 'accept' as const }))
+    if ((await leaders.acknowledge(this.#group, accepted)).includes(null)) throw notServed(name)
+    return inTime.length === all.length
+  }
+
+  /** A partition hands out nothing too if it has no leader, is damaged, or has too many letters that stay dead. */
+  async #checkEnd(topic: string, partition: number, end: number): Promise<false> {
+    const asked = { group: this.#group, topic, topics: [topic], readable: [], partition }
+    const { jobs } = await this.#records.queues.jobs({ ...asked, state: 'available', from: 0, limit: 1 })
+    if ((jobs[0]?.offset ?? end) < end || this.#records.client.leaderOf(topic, partition) === null)
+      this.#done.stalled = `the other dead letters in ${topic}-${partition} cannot be taken now`
+    return false
+  }
+
+  /** Resolves with the letters whose jobs are in the queue again. */
+  async #revive(all: readonly Taken[]): Promise<Taken[]> {
+    const meant = all.filter(({ letter }) => this.#asked.topics.includes(letter.topic))
+    this.#done.unusable += all.length - meant.length
+    const inPlace = meant.filter(
+      ({ letter }) => letter.topicId === this.#topic(letter.topic)?.id && letter.leaderEpoch !== null,
+    )
+    const results = await this.#records.leaders.reopen(
+      this.#queue,
+      inPlace.map(({ letter }) => ({
+        ...letter,
+        topicId: letter.topicId!,
+        leaderEpoch: letter.leaderEpoch!,
+      })),
+    )
+    if (results.includes(null))
+      this.#done.stalled =
+        'the queue takes no more jobs now: a partition has no leader, or has as many unfinished jobs as it may'
+    const reopened = inPlace.filter((_, i) => results[i] === 'reopened')
+    this.#done.reopened += reopened.length
+
+    const existing = new Set(inPlace.filter((_, i) => results[i] !== 'deleted'))
+    const gone = meant.filter(one => !existing.has(one))
+    const whole = gone.filter(({ letter }) => letter.omitted === null)
+    this.#done.unusable += gone.length - whole.length
+    if (this.#asked.append === true) return [...reopened, ...(await this.#append(whole))]
+    this.#done.deleted += whole.length
+    return reopened
+  }
+
+  async #append(all: readonly Taken[]): Promise<Taken[]> {
+    const appended: Taken[] = []
+    for (const [topic, own] of Map.groupBy(all, ({ letter }) => letter.topic)) {
+      if (this.#topic(topic) === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} was deleted`)
+      const body = Buffer.from(own.map(job => `${JSON.stringify(recordIn(job))}\n`).join(''))
+      for (const [i, result] of (await this.#records.writer.write(topic, body, THE_CLUSTER)).entries())
+        if (!('error' in result)) appended.push(own[i]!)
+        else if ((PASSING_ERRORS as readonly string[]).includes(result.error.code))
+          this.#done.stalled = `${topic} takes no records now: ${result.error.message}`
+        else this.#done.unusable += 1
+    }
+    this.#done.appended += appended.length
+    return appended
+  }
+}
+
+function headersOf({ headers }: TakenJob): { name: string; value: Buffer | null }[] {
+  return headers.map(({ name, value }) => ({ name: name.toString(), value }))
+}
+
+function recordIn(job: TakenJob): object {
+  const headers = headersOf(job).filter(header => !isLetterHeader(header))
+  return {
+    key: contentOf(job.key),
+    value: contentOf(job.value),
+    headers: headers.map(({ name, value }) => ({ name, value: contentOf(value) })),
+  }
+}
+
+function notServed(topic: string): DmqError {
+  return new DmqError(
+    'COORDINATOR_NOT_AVAILABLE',
+    `the dead letters in ${topic} are not served now: a leader or a coordinator is missing. Try again`,
+  )
+}

@@ -1,0 +1,132 @@
+import { PRODUCER_IDS_ARE_UNIQUE } from '../../../shared/metadata/features.ts'
+import { isUniqueProducerId } from '../../../shared/metadata/producer-id-ranges.ts'
+import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
+import { errorNameOf } from '../../../shared/protocol/kafka/error-codes.ts'
+import type { WrittenLine } from '../../../shared/protocol/rest/record-schemas.ts'
+import type { Caller } from '../../../shared/security/caller.ts'
+import type { LeaderClient } from '../../kafka-api/leader-client.ts'
+import { type BatchFault, limitsAt } from '../../kafka-api/records/batch-faults.ts'
+import { jobJudgeOf } from '../../kafka-api/records/scheduled-jobs.ts'
+import { rulesOf } from '../../kafka-api/records/topic-rules.ts'
+import { PartitionWriter, type Written, writeInOrder } from './partition-writer.ts'
+import { type PlannedBatch, planWrite, type WritePlan, type WriteRules } from './write-plan.ts'
+import { hasSuccessor, type Ticket, type TopicFacts, topicTagOf } from './write-ticket.ts'
+
+/** Batches stay below this even where a topic takes larger ones: consumers fetch a megabyte of a partition at a time. */
+const BATCH_BYTES = 900_000
+
+/** Writes records that come as lines of JSON, wherever the leaders of their partitions are. */
+export class TopicWriter {
+  readonly #client: LeaderClient
+  readonly #newProducerId: () => Promise<number | null>
+  /** Writers for requests without a ticket, by topic id and partition. */
+  readonly #writers = new Map<string, PartitionWriter>()
+  /** Records without a key: each request brings them to the next partition. */
+  #turn = 0
+
+  constructor(client: LeaderClient, newProducerId: () => Promise<number | null>) {
+    this.#client = client
+    this.#newProducerId = newProducerId
+  }
+
+  /** Writes every good line. Resolves with one result for each line that is not blank, in their order. */
+  write(topic: string, body: Buffer, caller: Caller): Promise<WrittenLine[]> {
+    const { id } = this.#client.broker.place.image.topic(topic)!
+    const rules = this.#rulesOf(topic)
+    const plan = planWrite(body, { ...rules, turn: this.#turn++, isRepeatable: false })
+    return carryOut(plan, (partition, batches) => {
+      const writer = this.#writer(id, partition)
+      const to = { client: this.#client.as(caller), topic, partition }
+      const common = { to, caller: JSON.stringify(caller), batchBytes: rules.batchBytes }
+      return Promise.all(batches.map(batch => writer.write({ ...common, batch })))
+    })
+  }
+
+  /** Writes the first lines once, however often it is asked. Resolves with results for those that it took, and for a bad line at which it stopped. */
+  writeOnce(topic: string, body: Buffer, ticket: Ticket, caller: Caller): Promise<WrittenLine[]> {
+    const { partitions, batchBytes, producerId, producerEpoch } = ticket
+    const turn = producerId + producerEpoch
+    const plan = planWrite(body, {
+      ...this.#rulesOf(topic),
+      partitions,
+      batchBytes,
+      turn,
+      isRepeatable: true,
+    })
+    return carryOut(plan, (partition, batches) =>
+      writeInOrder(
+        { client: this.#client.as(caller), topic, partition },
+        ticket,
+        batches.map(({ records }) => records),
+      ),
+    )
+  }
+
+  factsOf(topic: string): TopicFacts {
+    const { image } = this.#client.broker.place
+    const { partitions, batchBytes } = this.#rulesOf(topic)
+    const hasTags = image.cluster.features['metadata.version']! >= PRODUCER_IDS_ARE_UNIQUE
+    return { partitions, batchBytes, topicTag: hasTags ? topicTagOf(image.topic(topic)!.id) : null }
+  }
+
+  /** Null: this node has no producer id left, and no controller gives it more now. */
+  async firstTicket(facts: TopicFacts): Promise<Ticket | null> {
+    const producerId = await this.#newProducerId()
+    if (producerId === null) return null
+    // Just after the level was raised, a node still has ids that another cluster may have given out too.
+    if (facts.topicTag !== null && !isUniqueProducerId(producerId)) return null
+    return { ...facts, producerId, producerEpoch: 0 }
+  }
+
+  /** Null: a first ticket has to follow. */
+  async ticketAfter(ticket: Ticket, facts: TopicFacts): Promise<Ticket | null> {
+    // Another cluster may have given out the producer id of a ticket without a tag.
+    if (ticket.topicTag === null && facts.topicTag !== null) return this.firstTicket(facts)
+    if (!hasSuccessor(ticket)) return null
+    return { ...facts, producerId: ticket.producerId, producerEpoch: ticket.producerEpoch + 1 }
+  }
+
+  #rulesOf(name: string): Omit<WriteRules, 'turn' | 'isRepeatable'> {
+    const { place, ages } = this.#client.broker
+    const topic = place.image.topic(name)!
+    const { limits } = rulesOf(place.image, topic, place.brokerId)
+    return {
+      partitions: topic.rows.length,
+      jobJudge: jobJudgeOf(place.image, topic, place.brokerId),
+      batchBytes: Math.min(BATCH_BYTES, limits.bytesMax),
+      limits: limitsAt(limits, produce.versions.max, ages.epoch(), false),
+    }
+  }
+
+  #writer(topicId: string, partition: number): PartitionWriter {
+    const name = `${topicId} ${partition}`
+    const writer = this.#writers.get(name) ?? new PartitionWriter(this.#newProducerId)
+    this.#writers.set(name, writer)
+    return writer
+  }
+}
+
+/** `write` resolves with a result for each batch of a partition. */
+async function carryOut(
+  { batches, refused }: WritePlan,
+  write: (partition: number, batches: readonly PlannedBatch[]) => Promise<Written[]>,
+): Promise<WrittenLine[]> {
+  // By line number. Blank lines leave holes.
+  const results: WrittenLine[] = []
+  for (const fault of refused) results[fault.line] = errorLine(fault, fault.line)
+
+  const writing = Array.from(batches, async ([partition, queue]) => {
+    for (const [i, outcome] of (await write(partition, queue)).entries())
+      for (const [delta, line] of queue[i]!.lines.entries())
+        results[line] =
+          'baseOffset' in outcome
+            ? { partition, offset: outcome.baseOffset + delta }
+            : errorLine(outcome, line)
+  })
+  await Promise.all(writing)
+  return results.flat()
+}
+
+function errorLine({ errorCode, message }: BatchFault, line: number): WrittenLine {
+  return { error: { code: errorNameOf(errorCode), message, line } }
+}

@@ -1,0 +1,142 @@
+import type { FastifyInstance } from 'fastify'
+import { Answers } from '../../shared/http/answers.ts'
+import { type AppOptions, createApp } from '../../shared/http/app.ts'
+import { keepRawJson } from '../../shared/http/raw-json.ts'
+import { REPLICATION_SESSION } from '../../shared/io/session.ts'
+import { PIECES } from '../../shared/protocol/rest/copy-schemas.ts'
+import { LINES } from '../../shared/protocol/rest/record-schemas.ts'
+import type { Endpoint } from '../../shared/rest/endpoint.ts'
+import { mount } from '../../shared/rest/mount.ts'
+import { mountRegistry } from '../../shared/rest/mount-registry.ts'
+import { OPERATIONS, type Operations } from '../../shared/rest/operations/operations.ts'
+import type { CallersParts } from '../../shared/rest/rights/callers.ts'
+import { identifyCallers } from '../../shared/rest/rights/callers.ts'
+import { handleStorageSecurityReport } from '../../shared/rest/security-report.ts'
+import { SessionEndpoints } from '../../shared/rest/session-endpoints.ts'
+import type { StorageContext } from './context.ts'
+import { handleStoreAuditEvents } from './endpoints/audit-events.ts'
+import {
+  handleCommitForGroup,
+  handleDeleteCoordinatedGroup,
+  handleDescribeCoordinatedGroup,
+  handleListCoordinatedGroups,
+} from './endpoints/consumer-groups.ts'
+import { handleCopyShares } from './endpoints/copied-shares.ts'
+import { handleCopyGroups, handleCopyRecords } from './endpoints/copies.ts'
+import { handleGiveUpDamage, handleShowDamage } from './endpoints/damage.ts'
+import { handleStorageFeatures } from './endpoints/features.ts'
+import { handleCoordinatedGroups, handleLedTopics, handleVersionTimes } from './endpoints/figures.ts'
+import { handleInSync } from './endpoints/in-sync.ts'
+import { handleAcknowledgeJobs, handleReceiveJobs } from './endpoints/jobs.ts'
+import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.ts'
+import { handleLogEnds } from './endpoints/log-ends.ts'
+import { handleLedLogs } from './endpoints/logs.ts'
+import { handleReceiveMetadata } from './endpoints/metadata.ts'
+import { handleStoragePartition } from './endpoints/partition.ts'
+import { handleStoragePartitions } from './endpoints/partitions.ts'
+import { handlePing } from './endpoints/ping.ts'
+import { handlePositions } from './endpoints/positions.ts'
+import {
+  handleDeleteQueue,
+  handleDescribeQueue,
+  handleListCoordinatedQueues,
+  handleListJobs,
+  handleListLetters,
+  handleOpenQueue,
+  handlePurgeQueue,
+  handleRedriveQueue,
+} from './endpoints/queues.ts'
+import { handleDeleteRecords, handleReadRecords, handleWriteRecords } from './endpoints/records.ts'
+import { handleMoveScheduledJob, handleShowSchedule } from './endpoints/schedules.ts'
+import { handleStorageStatus } from './endpoints/status.ts'
+import {
+  handleAbortCoordinatedTransaction,
+  handleDescribeCoordinatedTransaction,
+  handleListCoordinatedTransactions,
+  handleResolveLedTransaction,
+} from './endpoints/transactions.ts'
+import { REGISTRY } from './registry/endpoints.ts'
+
+/** Endpoints under `/api/v1/storage`. */
+export const STORAGE: readonly Endpoint<StorageContext>[] = [
+  handleReceiveMetadata,
+  handleStorageStatus,
+  handleStorageFeatures,
+  handleStoragePartitions,
+  handleStoragePartition,
+  handleShowDamage,
+  handleGiveUpDamage,
+  handleListKeptLogs,
+  handleDeleteKeptLogs,
+  handlePositions,
+  handleLedLogs,
+  handleLogEnds,
+  handleLedTopics,
+  handleCoordinatedGroups,
+  handleVersionTimes,
+  handleReadRecords,
+  handleDeleteRecords,
+  handleWriteRecords,
+  handleReceiveJobs,
+  handleAcknowledgeJobs,
+  handleShowSchedule,
+  handleMoveScheduledJob,
+  handleOpenQueue,
+  handleListCoordinatedQueues,
+  handleDescribeQueue,
+  handleListJobs,
+  handleListLetters,
+  handleRedriveQueue,
+  handlePurgeQueue,
+  handleDeleteQueue,
+  handleCopyRecords,
+  handleCopyGroups,
+  handleCopyShares,
+  handleListCoordinatedGroups,
+  handleDescribeCoordinatedGroup,
+  handleCommitForGroup,
+  handleDeleteCoordinatedGroup,
+  handleListCoordinatedTransactions,
+  handleDescribeCoordinatedTransaction,
+  handleAbortCoordinatedTransaction,
+  handleResolveLedTransaction,
+  handleStoreAuditEvents,
+  handleStorageSecurityReport,
+]
+
+export type StorageApiOptions = Pick<
+  AppOptions,
+  'version' | 'requests' | 'ownHosts' | 'onCrowd' | 'onClosing' | 'onBug'
+> &
+  Pick<Operations, 'scrape'> &
+  Pick<CallersParts, 'reached'>
+
+/** The REST API of a storage node. */
+export async function storageApi(
+  context: StorageContext,
+  { scrape, reached, ...common }: StorageApiOptions,
+): Promise<FastifyInstance> {
+  const metadataVersion = () => context.broker.metadataVersion
+  const upgradePaths = [REPLICATION_SESSION.path]
+  const app = await createApp({ ...common, title: 'DMQ storage node', metadataVersion, upgradePaths })
+
+  identifyCallers(app, { ...context, reached, onClosing: common.onClosing })
+  const answers = new Answers(context.clock)
+  await app.register(async scope => {
+    keepRawJson(scope)
+    scope.addContentTypeParser([LINES, PIECES], { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+    mount(scope, STORAGE, context, answers)
+  })
+  await mountRegistry(app, REGISTRY, context, answers)
+  mount(app, [handleInSync], context, answers)
+  mount(app, OPERATIONS, { ...context, readiness: () => context.broker.readiness(), scrape }, answers)
+  return app
+}
+
+/** The endpoints that the controller asks on the session that this node has opened to it. */
+export function storageSessionApi(
+  context: StorageContext,
+  onBug: (error: unknown, name: string) => void,
+): SessionEndpoints<StorageContext> {
+  return new SessionEndpoints([handleReceiveMetadata, handlePing], context, { onBug })
+}

@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict'
+import { type ChildProcessByStdio, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import fs from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Readable, Writable } from 'node:stream'
+import { after, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { FatalError } from '../../../../src/shared/base/errors.ts'
+import { LockFile } from '../../../../src/shared/io/lock-file.ts'
+import { nodeDisk } from '../../../../src/shared/io/node-disk.ts'
+import { nameOfProcess } from '../../../../src/shared/io/running-process.ts'
+
+type Child = ChildProcessByStdio<Writable, Readable, null>
+
+const root = fs.mkdtempSync(join(tmpdir(), 'dmq-lock-'))
+const children: Child[] = []
+after(() => {
+  for (const child of children) child.kill('SIGKILL')
+  fs.rmSync(root, { recursive: true })
+})
+let folders = 0
+const newFolder = (): string => join(root, `${++folders}`)
+const lockIn = (folder: string): string => join(folder, 'lock')
+
+/** Starts a real process on the folder. Resolves with its output: `held`, or the reason why it did not get the lock. */
+async function start(
+  folder: string,
+  inside: readonly string[] = [],
+): Promise<{ child: Child; output: string }> {
+  const script = fileURLToPath(new URL('lock-holder.ts', import.meta.url))
+  const [program, ...args] = [...inside, process.execPath, script, folder]
+  const child = spawn(program!, args, { stdio: ['pipe', 'pipe', 'inherit'] })
+  children.push(child)
+  const [chunk] = await once(child.stdout, 'data')
+  return { child, output: String(chunk).trim() }
+}
+
+async function end(child: Child, how: 'release' | 'kill'): Promise<void> {
+  if (child.exitCode !== null) return
+  const ended = once(child, 'exit')
+  if (how === 'release') child.stdin.end()
+  else child.kill('SIGKILL')
+  await ended
+}
+
+function assertFree(folder: string): void {
+  LockFile.acquire(nodeDisk, folder).release()
+  assert.deepEqual(fs.readdirSync(folder), ['lock.held'], 'nothing else is left behind')
+}
+
+test('a second process is refused while the first one lives, and told its pid', async () => {
+  const folder = newFolder()
+  const { child, output } = await start(folder)
+  assert.equal(output, 'held')
+  const refused = (error: Error): boolean => {
+    assert.ok(error instanceof FatalError)
+    assert.match(
+      error.message,
+      new RegExp(`${lockIn(folder)}: .* process ${child.pid} on host \\S+\\. Stop that process`),
+    )
+    return true
+  }
+  assert.throws(() => LockFile.acquire(nodeDisk, folder), refused)
+  assert.throws(() => LockFile.acquire(nodeDisk, folder), refused, 'the lock is still there')
+  await end(child, 'release')
+  assertFree(folder)
+})
+
+test('the lock of a process that was killed is taken over', async () => {
+  const folder = newFolder()
+  const { child } = await start(folder)
+  await end(child, 'kill')
+  assert.ok(fs.existsSync(lockIn(folder)))
+  assertFree(folder)
+})
+
+test('the lock of a dead process whose pid was given to another one is taken over', async t => {
+  if (process.platform !== 'linux') return t.skip('only Linux tells when a process started')
+  const folder = newFolder()
+  const { child } = await start(folder)
+  const holder = JSON.parse(fs.readFileSync(lockIn(folder), 'utf8'))
+  assert.equal(holder.pid, child.pid)
+  for (const change of [{ startedAt: `${Number(holder.startedAt) - 1}` }, { bootId: 'an earlier boot' }]) {
+    const other = newFolder()
+    fs.mkdirSync(other)
+    fs.writeFileSync(lockIn(other), JSON.stringify({ ...holder, ...change }))
+    assertFree(other)
+  }
+  await end(child, 'kill')
+})
+
+test('a lock file of garbage is taken over', () => {
+  for (const garbage of [
+    '',
+    'garbage',
+    '{"pid":',
+    'null',
+    '{}',
+    '[]',
+    '7',
+    '{"pid":0}',
+    '{"pid":-1}',
+    '{"pid":"x"}',
+    '\0',
+  ]) {
+    const folder = newFolder()
+    fs.mkdirSync(folder)
+    fs.writeFileSync(lockIn(folder), garbage)
+    assertFree(folder)
+  }
+})
+
+test('of several processes that start at once one gets it', async () => {
+  const folder = newFolder()
+  fs.mkdirSync(folder)
+  fs.writeFileSync(lockIn(folder), JSON.stringify({ pid: 2 ** 22 + 1, bootId: 'x', startedAt: '1' }))
+  const started = await Promise.all(Array.from({ length: 4 }, () => start(folder)))
+  const held = started.filter(({ output }) => output === 'held')
+  assert.equal(held.length, 1, started.map(({ output }) => output).join('\n'))
+  assert.equal(JSON.parse(fs.readFileSync(lockIn(folder), 'utf8')).pid, held[0]!.child.pid)
+  for (const { child } of started) await end(child, 'release')
+  assertFree(folder)
+})
+
+test('a process in another container is refused, and told where the first one is', async t => {
+  // Each container numbers its processes from 1, and cannot see those of the other.
+  const container = (name: string): string[] => [
+    ...['unshare', '--pid', '--uts', '--fork', '--kill-child', '--mount-proc'],
+    ...['sh', '-c', `hostname ${name} && exec "$@"`, 'sh'],
+  ]
+  if (spawnSync('unshare', ['--pid', '--uts', '--fork', 'true']).status !== 0)
+    return t.skip('only root on Linux can make containers')
+  const folder = newFolder()
+  const first = await start(folder, container('pod-1'))
+  assert.equal(first.output, 'held')
+  const second = await start(folder, container('pod-2'))
+  assert.match(second.output, /in use by process 1 on host pod-1/)
+  await end(first.child, 'release')
+  assertFree(folder)
+})
+
+test('a process of an earlier release, which holds no lock of the system, is respected', async () => {
+  const folder = newFolder()
+  const { child } = await start(newFolder())
+  fs.mkdirSync(folder)
+  fs.writeFileSync(lockIn(folder), JSON.stringify(nameOfProcess(child.pid!)))
+  assert.throws(() => LockFile.acquire(nodeDisk, folder), new RegExp(`in use by process ${child.pid}`))
+  await end(child, 'kill')
+  assertFree(folder)
+})

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { shareRulesFrom } from '../../../../src/shared/metadata/share-config.ts'
+import { Census } from '../../../../src/storage-node/queues/census.ts'
+import { type Job, NEW_JOB } from '../../../../src/storage-node/queues/job.ts'
+import { ShareState } from '../../../../src/storage-node/queues/share-state.ts'
+
+const NOW = 1_000
+
+/** Returns the standings of jobs at the offsets 0, 1, …, all with one key. */
+function standingsOf(jobs: readonly Partial<Job>[], order: string, logStart = 0): string[] {
+  const state = new ShareState({
+    progress: { stateEpoch: 0, next: jobs.length, nextEpoch: 0, locks: 0, deleted: 0 },
+    ranges: jobs.map((job, first) => ({ first, count: 1, job: { ...NEW_JOB, ...job }, key: 7 })),
+  })
+  const census = new Census(state, {
+    rules: shareRulesFrom({ 'dmq.share.order': order }),
+    now: NOW,
+    logStart,
+  })
+  return jobs.map((_, offset) => census.standingOf(offset))
+}
+
+test('census: a lock or a backoff that is over counts as available, and after the last attempt as dying', () => {
+  const jobs: Partial<Job>[] = [
+    { state: 'acquired', count: 5, until: NOW + 1 },
+    { state: 'acquired', count: 4, until: NOW },
+    { state: 'acquired', count: 5, until: NOW },
+    { count: 1, until: NOW + 1 },
+    { count: 1, until: NOW },
+  ]
+  assert.deepEqual(standingsOf(jobs, 'none'), ['running', 'available', 'dying', 'waiting', 'available'])
+})
+
+test('census: a running job heads its key, also before an earlier one that was redriven', () => {
+  const jobs: Partial<Job>[] = [{}, { state: 'acquired', until: NOW + 1 }, {}]
+  assert.deepEqual(standingsOf(jobs, 'key'), ['blocked', 'running', 'blocked'])
+})
+
+test('census: dead and deleted jobs block no other', () => {
+  assert.deepEqual(standingsOf([{}, { state: 'dead' }, {}, {}], 'key', 1), [
+    'deleted',
+    'dying',
+    'available',
+    'blocked',
+  ])
+})
