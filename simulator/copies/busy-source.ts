@@ -1,5 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
-import { nameOf, type Place } from '../../src/clients/copy/ends.ts'
+import { nameOf } from '../../src/clients/copy/ends.ts'
+import type { TopicPartition } from '../../src/shared/base/topic-partition.ts'
 import { GROUPS_TOPIC } from '../../src/shared/metadata/internal-topics.ts'
 import { offsetCommit } from '../../src/shared/protocol/kafka/apis/offset-commit.ts'
 import { offsetDelete } from '../../src/shared/protocol/kafka/apis/offset-delete.ts'
@@ -42,7 +43,7 @@ export class BusySource {
     this.#restMs = chance.pick([300, 2_000, 6_000])
   }
 
-  historyOf(groupId: string, place: Place): OffsetHistory {
+  historyOf(groupId: string, place: TopicPartition): OffsetHistory {
     const key = `${groupId} ${nameOf(place)}`
     if (!this.#histories.has(key)) this.#histories.set(key, new OffsetHistory())
     return this.#histories.get(key)!
@@ -70,7 +71,7 @@ export class BusySource {
     return this.#write(chance.happens(0.3) ? ledger : { topic: TABLE, partition: 0 })
   }
 
-  #write(place: Place): Promise<unknown> {
+  #write(place: TopicPartition): Promise<unknown> {
     const chance = this.#chance
     const record = (): KeyAndValue => ({
       key: Buffer.from(String(chance.between(1, KEYS))),
@@ -88,7 +89,7 @@ export class BusySource {
     })
   }
 
-  async #trim(place: Place): Promise<void> {
+  async #trim(place: TopicPartition): Promise<void> {
     const { records, coverage, truth } = this.#run
     const leader = truth.leaderOf(place)
     if (leader === null) return
@@ -96,14 +97,14 @@ export class BusySource {
     if ((await records.ask(leader, request, TIMEOUT_MS))?.status === 200) coverage.add('sourcesTrimmed')
   }
 
-  async #reset(groupId: string, place: Place): Promise<void> {
+  async #reset(groupId: string, place: TopicPartition): Promise<void> {
     const { coverage, truth } = this.#run
     const offset = this.#chance.happens(0.15) ? null : this.#chance.between(0, truth.committed(place).length)
     if (await this.#commit(groupId, place, offset)) coverage.add('groupsReset')
   }
 
   /** `offset` null deletes it. Resolves with whether that is acknowledged. */
-  async #commit(groupId: string, place: Place, offset: number | null): Promise<boolean> {
+  async #commit(groupId: string, place: TopicPartition, offset: number | null): Promise<boolean> {
     const client = this.#client
     const coordinator = coordinatorOf(GROUPS_TOPIC, groupId)
     const acknowledged = this.historyOf(groupId, place).sent(offset, client.now)

@@ -1,8 +1,9 @@
 import { asyncDisk } from '../../harness/disks/async-memory-disk.ts'
 import type { MemoryDisk } from '../../harness/disks/memory-disk.ts'
-import { nameOf, type Place } from '../../src/clients/copy/ends.ts'
+import { nameOf } from '../../src/clients/copy/ends.ts'
 import { DirectoryStore } from '../../src/clients/copy/folder/directory-store.ts'
 import { FolderSource } from '../../src/clients/copy/folder/folder-source.ts'
+import type { TopicPartition } from '../../src/shared/base/topic-partition.ts'
 import { GROUPS_TOPIC } from '../../src/shared/metadata/internal-topics.ts'
 import { offsetFetch } from '../../src/shared/protocol/kafka/apis/offset-fetch.ts'
 import { lastOffsetOf } from '../../src/shared/protocol/kafka/record-batch.ts'
@@ -14,9 +15,9 @@ import type { Truth } from './truth.ts'
 
 /** What a target holds, read past the command that has written it. Places have the names of the source. */
 export interface Held {
-  records(place: Place): Promise<readonly StoredRecord[]>
+  records(place: TopicPartition): Promise<readonly StoredRecord[]>
   /** Null: the group has none there. Undefined: no answer. */
-  offset(groupId: string, place: Place): Promise<number | null | undefined>
+  offset(groupId: string, place: TopicPartition): Promise<number | null | undefined>
 }
 
 /** Reads a backup as a loss of power at this moment would leave it. */

@@ -1,5 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
-import { nameOf, type Place } from '../../src/clients/copy/ends.ts'
+import { nameOf } from '../../src/clients/copy/ends.ts'
+import type { TopicPartition } from '../../src/shared/base/topic-partition.ts'
 import { BrokerMachine } from '../brokers/broker-machine.ts'
 import { flipBit } from '../brokers/disk-faults.ts'
 import { CLIENT, type KafkaClient } from '../clients/kafka-client.ts'
@@ -161,7 +162,7 @@ export class Job {
     if (note.includes('goes on without')) this.#run.coverage.add('copiesSkippedLost')
   }
 
-  get #places(): Place[] {
+  get #places(): TopicPartition[] {
     return this.#plan.topics.flatMap(topic => this.#run.truth.placesOf(topic))
   }
 
@@ -207,7 +208,7 @@ export class Job {
   async #judgeGroup(
     held: Held,
     groupId: string,
-    place: Place,
+    place: TopicPartition,
     faultOf: (found: number | null) => string | null,
   ): Promise<void> {
     for (let wrongSince = Number.POSITIVE_INFINITY; ; await this.#user.sleep(500)) {

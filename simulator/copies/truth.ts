@@ -1,4 +1,4 @@
-import type { Place } from '../../src/clients/copy/ends.ts'
+import type { TopicPartition } from '../../src/shared/base/topic-partition.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import type { BrokerRun } from '../brokers/run.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
@@ -21,32 +21,32 @@ export class Truth {
     return this.#image?.topic(name)
   }
 
-  placesOf(topic: string): Place[] {
+  placesOf(topic: string): TopicPartition[] {
     return Array.from(this.#topic(topic)?.rows ?? [], (_, partition) => ({ topic, partition }))
   }
 
-  keyOf({ topic, partition }: Place): string {
+  keyOf({ topic, partition }: TopicPartition): string {
     return keyOf({ topicId: this.#topic(topic)?.id ?? '', id: partition })
   }
 
-  leaderOf({ topic, partition }: Place): number | null {
+  leaderOf({ topic, partition }: TopicPartition): number | null {
     const row = this.#topic(topic)?.rows[partition]
     return row === undefined ? null : this.#image!.partition(row).leader
   }
 
   /** Every record that was ever committed, also if it has been deleted since. */
-  committed(place: Place): CommittedRecords {
+  committed(place: TopicPartition): CommittedRecords {
     return this.#run.recordInvariants.committedOf(this.keyOf(place))!
   }
 
-  lastStableOffset(place: Place): number {
+  lastStableOffset(place: TopicPartition): number {
     const committed = this.committed(place)
     const open = committed.findIndex((_, offset) => outcomeOf(committed, offset) === 'open')
     return open < 0 ? committed.length : open
   }
 
   /** The highest log start offset of any replica. */
-  start(place: Place): number {
+  start(place: TopicPartition): number {
     const key = this.keyOf(place)
     return Math.max(...this.#run.world.machines.map(({ logs }) => logs.get(key)?.real?.start ?? 0))
   }

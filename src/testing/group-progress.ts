@@ -1,4 +1,4 @@
-import type { TopicPartition } from '../storage-node/groups/offsets.ts'
+import type { TopicPartition } from '../shared/base/topic-partition.ts'
 import type { CommittedOffset } from './types.ts'
 
 type Member = {

@@ -9,7 +9,8 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'
 import { RESERVED_ID } from '../../src/shared/protocol/kafka/scheduled-record.ts'
-import { MOVE_JOB, MOVED } from '../../src/storage-node/delivery/schedule/schedule-requests.ts'
+import { MOVE_RESULTS } from '../../src/shared/protocol/peers/job-codes.ts'
+import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { RawTransactions } from '../kafka/raw-transactions.ts'
 import { headersOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
@@ -221,7 +222,10 @@ describe('scheduled records', () => {
     const [{ broker }, earliest] = [nodes.running[0]!, limit()]
     const move = { topicId: nodes.image.topic(name)!.id, id: Buffer.from('id'), dueAt: earliest + DAY_MS }
     await until('it is moved', async () => {
-      return (await MOVE_JOB.ask(broker, broker.place.brokerId, move))?.result === MOVED.done
+      return (
+        (await broker.peers.ask(broker.place.brokerId, messages.moveScheduledJob, move))?.result ===
+        MOVE_RESULTS.indexOf('moved')
+      )
     })
     const [moved] = (await show(name, 'id=id')).jobs
     assert(moved!.dueAt >= earliest && moved!.dueAt <= limit(), `due at ${moved!.dueAt}`)

@@ -10,6 +10,9 @@ import { createProgram } from '../../src/program.ts'
 import { OPTIONS } from '../../src/server/options/options.ts'
 import { ERRORS } from '../../src/shared/base/errors.ts'
 import { LOG_EVENTS } from '../../src/shared/base/log-events.ts'
+import type { Fields } from '../../src/shared/protocol/kafka/fields.ts'
+import { WireWriter } from '../../src/shared/protocol/kafka/wire-writer.ts'
+import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { SERVED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
 import { documented } from '../api/metrics-page.ts'
 
@@ -34,8 +37,46 @@ export async function surface(): Promise<string[]> {
     ...library('queue', 'clients/queue-library', ['index', 'types']),
   ]
   return [
-    ...new Set([...served, ...commands, ...options, ...apis, ...events, ...errors, ...metrics, ...libraries]),
+    ...new Set([
+      ...served,
+      ...commands,
+      ...options,
+      ...apis,
+      ...events,
+      ...errors,
+      ...metrics,
+      ...libraries,
+      ...peerMessages(),
+    ]),
   ].sort()
+}
+
+/** Returns the messages between storage nodes. Binary fields have their positions and types, since those make their bytes. */
+export function peerMessages(): string[] {
+  return Object.values(messages).flatMap(({ name, version, shape }) => {
+    const fieldsIn = (side: 'request' | 'response'): string[] => {
+      if (shape === undefined) return []
+      return 'fields' in shape ? layoutOf(shape.fields[side]) : fieldsOf(shape.schemas[side])
+    }
+    const sides = (['request', 'response'] as const).flatMap(side =>
+      fieldsIn(side).map(field => ` ${side} ${field}`),
+    )
+    return ['', ...sides].map(rest => `peer ${name} ${version}${rest}`)
+  })
+}
+
+function layoutOf(fields: Fields, prefix = ''): string[] {
+  const untagged = Object.values(fields).filter(({ tag }) => tag === null).length
+  return [`${prefix}has ${untagged}`].concat(
+    Object.values(fields).flatMap((field, i) => {
+      const at = `${prefix}${field.tag === null ? i : `tag${field.tag}`}.`
+      const inner = field.parts.item ?? field.parts.present ?? field
+      if (inner.parts.fields !== undefined) return layoutOf(inner.parts.fields, at)
+      const writer = new WireWriter()
+      inner.codec(0, true).write(writer, inner.initial)
+      return `${at}${inner === field ? '' : 'item '}${typeof inner.initial} of ${Buffer.concat(writer.finish()).length}`
+    }),
+  )
 }
 
 /** Returns the routes of both kinds of node, with the fields of their requests and answers. */

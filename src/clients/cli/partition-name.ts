@@ -1,6 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-
-export type TopicPartition = { readonly topic: string; readonly partition: number }
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 
 /** `orders-3`: partition 3 of topic orders. Topic names may hold dashes; the number after the last one is the partition. */
 export function partitionName(text: string): TopicPartition {

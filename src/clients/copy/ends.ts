@@ -1,13 +1,13 @@
 import type { Loan } from '../../shared/base/memory-pool.ts'
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import type { LastRecord } from '../../shared/protocol/kafka/copied-batches.ts'
 import type { AbortedFrom } from '../../shared/protocol/kafka/fetched-batches.ts'
 import type { CopiedGroup, CopiedShare, Piece } from '../../shared/protocol/rest/copy-schemas.ts'
 import { Later } from './patience.ts'
 
 export type Config = Readonly<Record<string, string>>
-export type Place = { readonly topic: string; readonly partition: number }
 
-export const nameOf = ({ topic, partition }: Place): string => `${topic}-${partition}`
+export const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
 
 /**
  * `end`: the last stable offset. `written`: the high watermark; it is above `end` only while a transaction is open.
@@ -93,7 +93,11 @@ export type OffsetRange = { readonly from: number; readonly to: number }
 export const rangeText = ({ from, to }: OffsetRange): string => `offsets ${from} to ${to - 1}`
 
 /** `epoch`: the leader epoch of the last batch that was read; -1: none. */
-export type Wanted = Place & { readonly offset: number; readonly epoch: number; readonly origin: string }
+export type Wanted = TopicPartition & {
+  readonly offset: number
+  readonly epoch: number
+  readonly origin: string
+}
 
 export type Read =
   | {
@@ -187,13 +191,13 @@ export type Refetch = (range: OffsetRange) => Promise<readonly Buffer[] | string
 /** Finds and mends damage in a backup. Nothing is appended meanwhile. */
 export interface Repair {
   /** Reads back some files of these partitions. */
-  findDamage(places: readonly Place[]): Promise<void>
+  findDamage(places: readonly TopicPartition[]): Promise<void>
   /** True: damage is known, from that, from `--verify`, or from the preparation of an append. */
-  isDamaged(place: Place): boolean
+  isDamaged(place: TopicPartition): boolean
   /** Returns a line for each damage that stays. */
-  mend(place: Place, refetch: Refetch): Promise<string[]>
+  mend(place: TopicPartition, refetch: Refetch): Promise<string[]>
   /** Replaces the files that begin before an offset with what the source has left of them. Returns why it cannot; null: it has. */
-  renew(place: Place, before: number, refetch: Refetch): Promise<string | null>
+  renew(place: TopicPartition, before: number, refetch: Refetch): Promise<string | null>
 }
 
 /** Where records go. Errors as for {@link Source}. */

@@ -1,10 +1,11 @@
 import { messageOf } from '../../shared/base/errors.ts'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { Loan } from '../../shared/base/memory-pool.ts'
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import { recordCountOf } from '../../shared/protocol/kafka/record-batch.ts'
 import type { Piece } from '../../shared/protocol/rest/copy-schemas.ts'
-import { type Appended, nameOf, type Place, type Read, type Source, type Target } from './ends.ts'
+import { type Appended, nameOf, type Read, type Source, type Target } from './ends.ts'
 import type { OutageOptions, Outages, Subject } from './outages.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 import { PAUSE_MS } from './patience.ts'
@@ -22,7 +23,7 @@ export type LaneOptions = OutageOptions & { readonly bytesPerSecond?: number | u
 type Step = { readonly moved: Set<PartitionCopy>; readonly failed: Map<PartitionCopy, string> }
 
 /** The outage of a partition that the source shows, but whose records do not move. */
-export function stallOf(place: Place): Subject {
+export function stallOf(place: TopicPartition): Subject {
   return { key: `${place.topic} ${place.partition} stalls`, text: `${nameOf(place)} is not copied` }
 }
 

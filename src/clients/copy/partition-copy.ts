@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import { batchContentFault } from '../../shared/protocol/kafka/batch-content.ts'
 import {
   batchPart,
@@ -17,7 +18,7 @@ import {
   timeOf,
 } from '../../shared/protocol/kafka/record-batch.ts'
 import type { Piece } from '../../shared/protocol/rest/copy-schemas.ts'
-import { nameOf, type Place, rangeText, type SourcePartition, type Wanted } from './ends.ts'
+import { nameOf, rangeText, type SourcePartition, type Wanted } from './ends.ts'
 import { UnreadableBatches } from './unreadable-batches.ts'
 
 export type PartitionRules = {
@@ -29,7 +30,7 @@ export type PartitionRules = {
 }
 
 /** `into`: the name of its topic at the target. */
-export type CopiedPlace = Place & { readonly into: string; readonly origin: string }
+export type CopiedPlace = TopicPartition & { readonly into: string; readonly origin: string }
 
 /**
  * How far one partition is copied, and what goes next. It neither reads nor writes.

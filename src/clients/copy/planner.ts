@@ -1,11 +1,11 @@
 import { inParallel } from '../../shared/base/in-parallel.ts'
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import {
   type Config,
   type NewTopic,
   nameOf,
-  type Place,
   type Source,
   type SourceTopic,
   type Target,
@@ -41,7 +41,7 @@ export const TOPICS_AT_ONCE = 4
 const FACTS_MS = 60_000
 const SCHEMAS_ARE_LEFT_OUT = `the source has a schema registry, and its topic is not copied. If these records have schemas, add --topic ${SCHEMAS_TOPIC}`
 
-function absenceOf(place: Place): Subject {
+function absenceOf(place: TopicPartition): Subject {
   return { key: `${place.topic} ${place.partition} is away`, text: `${nameOf(place)} is not copied` }
 }
 
@@ -114,7 +114,7 @@ export class Planner {
   }
 
   /** Returns the wanted topics of the source. A single run waits for the leaders of the partitions that it needs. */
-  async lookAtSource(isNeeded: (place: Place) => boolean): Promise<SourceTopic[]> {
+  async lookAtSource(isNeeded: (place: TopicPartition) => boolean): Promise<SourceTopic[]> {
     const { topics: patterns, isFollowing, clock } = this.#options
     const names = patterns.filter(one => !one.endsWith('*'))
     const isWanted = (name: string): boolean => {
@@ -142,7 +142,7 @@ export class Planner {
   }
 
   /** Returns whether to look again. */
-  #noteAbsences(topics: readonly SourceTopic[], isNeeded: (place: Place) => boolean): boolean {
+  #noteAbsences(topics: readonly SourceTopic[], isNeeded: (place: TopicPartition) => boolean): boolean {
     let isAwaited = false
     for (const { name: topic, partitions } of topics.filter(({ name }) => !this.#refused.has(name)))
       for (const [partition, { away }] of partitions.entries()) {
@@ -153,7 +153,7 @@ export class Planner {
     return isAwaited
   }
 
-  #copyOf({ topic, partition }: Place): PartitionCopy | undefined {
+  #copyOf({ topic, partition }: TopicPartition): PartitionCopy | undefined {
     return this.#planned.get(topic)?.partitions[partition]
   }
 

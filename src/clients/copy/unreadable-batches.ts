@@ -1,5 +1,6 @@
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
-import { nameOf, type Place, rangeText } from './ends.ts'
+import { nameOf, rangeText } from './ends.ts'
 
 /** A broken producer may have written millions of them. */
 const NAMED_MAX = 100
@@ -10,7 +11,7 @@ export class UnreadableBatches {
   readonly #tell: (note: string) => void
   #count = 0
 
-  constructor(place: Place, tell: (note: string) => void) {
+  constructor(place: TopicPartition, tell: (note: string) => void) {
     this.#name = nameOf(place)
     this.#tell = tell
   }

@@ -1,5 +1,6 @@
 import { DmqError, ERRORS, type ErrorCode } from '../../shared/base/errors.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { ClusterKey } from '../../shared/io/cluster-key.ts'
 import { proverOf } from '../../shared/io/cluster-key.ts'
@@ -21,8 +22,6 @@ export type StorageAsker = {
   readonly key: ClusterKey
   readonly clock: Clock
 }
-
-type TopicPartition = { readonly topic: string; readonly partition: number }
 
 /** A group or a transactional id. Its coordinator is the leader of its partition of an internal topic. */
 export type Coordinated = {

@@ -166,9 +166,9 @@ export async function startKafkaServer(
   client.serve()
   const writer = new TopicWriter(client, () => coordinators.producerIds.next())
   new LeaderSide(delivery).serve()
-  const leaders = new Leaders(broker)
+  const leaders = new Leaders(broker.peerClient)
   const receiver = new Receiver(broker, leaders)
-  const queues = new Queues(delivery, coordinators.groups, leaders)
+  const queues = new Queues(delivery, coordinators.groups)
 
   const listening = await Promise.all(listeners.map(listener => listen(server, listener)))
   deliveryMetrics(scrape, delivery, schedules)
@@ -182,8 +182,8 @@ export async function startKafkaServer(
     stop() {
       schedules.stop()
       receiver.stop()
-      leaders.stop()
       delivery.stop()
+      broker.peerClient.stop()
       return server.close()
     },
   }

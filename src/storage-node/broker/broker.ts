@@ -18,6 +18,7 @@ import type { BrokerLimits } from './limits.ts'
 import { BROKER_LIMITS } from './limits.ts'
 import type { LocalPartition } from './local-partition.ts'
 import { type Peer, peerFault } from './peer-check.ts'
+import { PeerClient } from './peer-client.ts'
 import { Peers } from './peers.ts'
 import type { Place } from './place.ts'
 import { Doubts } from './repair/doubts.ts'
@@ -66,6 +67,7 @@ export type Led = {
 export class Broker {
   /** Requests between storage nodes, beside the copying of records. */
   readonly peers: Peers
+  readonly peerClient: PeerClient
   readonly lostRecords: LostRecords
   readonly doubts: Doubts
   readonly #parts: BrokerParts & { readonly limits: BrokerLimits }
@@ -116,11 +118,13 @@ export class Broker {
     this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
 
     this.peers = new Peers({
+      clock,
       dialer: parts.dialer,
       requestsMax: limits.peerRequestsMax,
       hello: brokerId => this.#hello(brokerId),
       url: brokerId => this.#urlOf(brokerId),
     })
+    this.peerClient = new PeerClient({ clock, place, peers: this.peers, requestsMax: limits.peerRequestsMax })
     const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes)
     const { rewrites } = parts.records
     this.#repairer = new Repairer({ ...parts, rewrites, hasSpace, peerRecords, held: this.#replicas.of })

@@ -1,11 +1,21 @@
+import { DmqError } from '../../shared/base/errors.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
+import { type Clock, within } from '../../shared/io/clock.ts'
 import type { Hello, Session, SessionAnswer, SessionDialer } from '../../shared/io/session.ts'
+import { MalformedMessage } from '../../shared/protocol/kafka/wire-reader.ts'
+import type { PeerMessage } from '../../shared/protocol/peers/message.ts'
 
 const TIMEOUT_MS = 10_000
+/** A slow request must end before the timeout, which closes the session with all other requests on it. */
+const RESPONSE_MS_MAX = 9_000
 
-export type PeerAnswer = (body: Buffer) => Promise<readonly Buffer[]>
+type Handler = {
+  readonly message: PeerMessage<unknown, unknown>
+  readonly handle: (request: unknown) => Promise<unknown>
+}
 
 export type PeersParts = {
+  readonly clock: Clock
   readonly dialer: SessionDialer
   /** Most requests to one node that are under way. */
   readonly requestsMax: number
@@ -15,10 +25,10 @@ export type PeersParts = {
   readonly url: (brokerId: number) => string | null
 }
 
-/** Requests between storage nodes beside the copying of records: messages of Kafka's protocol, without their headers. */
+/** Sends and serves the messages between storage nodes, each once. `peer-client.ts` finds the right node, and retries. */
 export class Peers {
   readonly #parts: PeersParts
-  readonly #answers = new Map<string, PeerAnswer>()
+  readonly #handlers = new Map<string, Handler>()
   /** Sessions by the id of the other node. Null: it was not reached. */
   readonly #sessions = new Map<number, Promise<Session | null>>()
   readonly #queues = new Map<number, Semaphore>()
@@ -29,17 +39,37 @@ export class Peers {
     this.#parts = parts
   }
 
-  serve(name: string, answer: PeerAnswer): void {
-    this.#answers.set(name, answer)
+  /** Makes this node respond to the message from now on. */
+  serve<Request, Response>(
+    message: PeerMessage<Request, Response>,
+    handle: (request: Request) => Promise<Response>,
+  ): void {
+    this.#handlers.set(message.name, { message, handle } as Handler)
   }
 
-  /** Asks a storage node. Null: there is no answer. The request may have been heard, or still be on its way. */
-  async ask(brokerId: number, name: string, body: Buffer): Promise<Buffer | null> {
-    if (brokerId === this.#parts.hello(brokerId).brokerId) {
-      const answer = await this.#answers.get(name)?.(body)
-      return answer === undefined ? null : Buffer.concat(answer)
-    }
+  /** Asks a storage node, which may be this one. Null: there is no response, or none that can be read. The request may still take effect. */
+  async ask<Request, Response>(
+    brokerId: number,
+    message: PeerMessage<Request, Response>,
+    request: NoInfer<Request>,
+  ): Promise<Response | null> {
+    const isLocal = brokerId === this.#parts.hello(brokerId).brokerId
+    if (isLocal && message.needsNoLocalEncoding)
+      return ((await this.#handlers.get(message.name)?.handle(request)) as Response | undefined) ?? null
 
+    const body = Buffer.concat(message.request.encode(request))
+    const response = await (isLocal
+      ? this.#askSelf(message.name, body)
+      : this.#askInTurn(brokerId, message.name, body))
+    return response && unlessMalformed(() => message.response.decode(response))
+  }
+
+  async #askSelf(name: string, body: Buffer): Promise<Buffer | null> {
+    const { status, body: response } = await this.#handle(name, body)
+    return status === 200 ? Buffer.concat(response as Buffer[]) : null
+  }
+
+  #askInTurn(brokerId: number, name: string, body: Buffer): Promise<Buffer | null> {
     const queue = this.#queues.get(brokerId) ?? new Semaphore(this.#parts.requestsMax)
     this.#queues.set(brokerId, queue)
     return queue.run(() => this.#askRemote(brokerId, name, body))
@@ -81,11 +111,37 @@ export class Peers {
     const newest = this.#newest.get(brokerId) ?? 0
     if (session < newest) return { status: 409, body: [] }
     this.#newest.set(brokerId, session)
-    const answer = this.#answers.get(name)
-    return answer === undefined ? { status: 404, body: [] } : { status: 200, body: await answer(body) }
+    return this.#handle(name, body)
+  }
+
+  async #handle(name: string, body: Buffer): Promise<SessionAnswer> {
+    const handler = this.#handlers.get(name)
+    if (handler === undefined) return { status: 404, body: [] }
+    const { message, handle } = handler
+    const request = unlessMalformed(() => message.request.decode(body))
+    if (request === null) return { status: 400, body: [] }
+    if (message.encodeError === undefined)
+      return { status: 200, body: message.response.encode(await handle(request)) }
+    try {
+      const responding = handle(request).then(message.response.encode)
+      const response = await within(responding, RESPONSE_MS_MAX, this.#parts.clock, null)
+      return response === null ? { status: 504, body: [] } : { status: 200, body: response }
+    } catch (error) {
+      if (error instanceof DmqError) return { status: 200, body: message.encodeError(error) }
+      throw error
+    }
   }
 
   stop(reason: string): void {
     for (const session of this.#sessions.values()) void session.then(open => open?.close(reason))
+  }
+}
+
+function unlessMalformed<T>(decode: () => T): T | null {
+  try {
+    return decode()
+  } catch (error) {
+    if (error instanceof MalformedMessage) return null
+    throw error
   }
 }

@@ -3,16 +3,16 @@ import { shareRulesOf } from '../../shared/metadata/share-config.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
 import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
 import type { SharePartitionKey } from '../../shared/protocol/kafka/share-records.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker, Refusal } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
-import { LOAD_SHARE, REMIND_OF_SHARES } from '../coordinators/groups/share/share-store.ts'
 import { changeIn } from '../coordinators/groups/share/stored-shares.ts'
 import { newTally, type Tally } from '../queues/share-partition.ts'
 import { ShareState } from '../queues/share-state.ts'
 import { DeadLetters, type DeadLettersParts } from './dead-letters.ts'
 import { BatchCache } from './job-source.ts'
 import { LedShare } from './led-share.ts'
-import { coordinatorOf, StateWriter } from './state-writer.ts'
+import { StateWriter } from './state-writer.ts'
 
 /** A load that takes longer holds up nobody: callers hear that the share is not ready. */
 const LOAD_MS_MAX = 500
@@ -59,7 +59,7 @@ export class Delivery {
     this.#letters = new DeadLetters(parts)
 
     broker.retention.waitsFor = (held, group) => this.#startOf(held, group)
-    REMIND_OF_SHARES.serve(broker.peers, async ({ partitions }) => {
+    broker.peers.serve(messages.remindOfShares, async ({ partitions }) => {
       await Promise.all(partitions.map(key => this.#remind(key)))
       return {}
     })
@@ -116,11 +116,11 @@ export class Delivery {
     const { broker } = this
     const [key, { leaderEpoch }] = [{ group, topicId, partition }, held]
     const start = begins ? await this.#firstOffset(held, group) : null
-    const coordinator = coordinatorOf(broker, group)
-    if (coordinator === null) return { refused: 'unknownGroup' }
-    if (coordinator.brokerId === null) return NOT_READY
+    const coordinator = broker.peerClient.coordinatorOf(group)
+    if (coordinator === 'noPartition') return { refused: 'unknownGroup' }
+    if (coordinator === 'noLeader') return NOT_READY
 
-    const answer = await LOAD_SHARE.ask(broker.peers, coordinator.brokerId, {
+    const answer = await broker.peers.ask(coordinator, messages.loadShare, {
       ...key,
       leaderEpoch,
       start: start ?? -1,

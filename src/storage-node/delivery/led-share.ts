@@ -5,14 +5,13 @@ import { COPY_OF } from '../../shared/metadata/topic-config.ts'
 import type { SharePartitionKey } from '../../shared/protocol/kafka/share-records.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
+import { COMMIT_TIMEOUT_MS } from '../broker/peer-client.ts'
 import type { Holder } from '../queues/job.ts'
 import { SharePartition, type Tally, UNFINISHED_MAX } from '../queues/share-partition.ts'
 import type { ShareChange, ShareState } from '../queues/share-state.ts'
 import { type BatchCache, JobSource } from './job-source.ts'
 import type { StateWriter, Writable } from './state-writer.ts'
 
-/** A caller does not wait longer for a commit. */
-export const COMMIT_MS_MAX = 5_000
 /** Nothing is handed out while a write takes longer: its records would only be given back. */
 const STALLED_MS = 1_000
 const DAMAGE_REST_MS = 1_000
@@ -169,7 +168,7 @@ export class LedShare implements Writable {
     this.changed()
     if (this.isOver) return Promise.resolve(false)
     const next = this.#writeSoon()
-    next.inTime ??= within(next.outcome.promise, COMMIT_MS_MAX, this.#parts.broker.clock, false)
+    next.inTime ??= within(next.outcome.promise, COMMIT_TIMEOUT_MS, this.#parts.broker.clock, false)
     return next.inTime
   }
 

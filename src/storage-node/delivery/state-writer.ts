@@ -1,13 +1,13 @@
-import { sleep } from '../../shared/io/clock.ts'
 import { nextTurn } from '../../shared/io/in-steps.ts'
-import { GROUPS_TOPIC, partitionOfId } from '../../shared/metadata/internal-topics.ts'
+import { KAFKA_ERRORS } from '../../shared/protocol/kafka/error-codes.ts'
 import type { SharePartitionKey } from '../../shared/protocol/kafka/share-records.ts'
+import type { RequestIn } from '../../shared/protocol/peers/message.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../broker/broker.ts'
-import { WRITE_SHARES } from '../coordinators/groups/share/share-store.ts'
+import { UNKNOWN } from '../broker/peer-client.ts'
 import { storedChange } from '../coordinators/groups/share/stored-shares.ts'
 import { JOB_BYTES, type ShareChange } from '../queues/share-state.ts'
 
-const RETRY_MS = 50
 /** A request takes no further state once it is about this long. */
 const REQUEST_BYTES = 4 * 1024 * 1024
 
@@ -19,17 +19,6 @@ export type Writable = {
   beginWrite(): { readonly version: number; readonly change: ShareChange }
   /** `isTaken` false: another leader has loaded the state, or it was reset. `isFull`: the coordinator is short of memory. */
   endWrite(isTaken: boolean, isFull: boolean): void
-}
-
-/** Returns the partition of `__consumer_offsets` that keeps a group, and its leader. Null: there is no such topic. */
-export function coordinatorOf(
-  { place: { image } }: Broker,
-  group: string,
-): { readonly partition: number; readonly brokerId: number | null } | null {
-  const rows = image.topic(GROUPS_TOPIC)?.rows ?? []
-  if (rows.length === 0) return null
-  const partition = partitionOfId(group, rows.length)
-  return { partition, brokerId: image.partition(rows[partition]!).leader }
 }
 
 /**
@@ -46,7 +35,7 @@ export class StateWriter {
   }
 
   write(share: Writable): void {
-    const partition = coordinatorOf(this.#broker, share.key.group)?.partition ?? -1
+    const partition = this.#broker.peerClient.partitionOfGroup(share.key.group)?.partition ?? -1
     const lane = this.#lanes.get(partition)
     if (lane === undefined) void this.#drain(partition, new Set([share]))
     else lane.add(share)
@@ -64,23 +53,25 @@ export class StateWriter {
 
   /** Repeats the request until its outcome is known: a later one could not name its versions. */
   async #send(all: readonly Write[]): Promise<void> {
-    const { peers, clock } = this.#broker
-    for (let open = all; ; await sleep(clock, RETRY_MS)) {
-      open = open.filter(({ share }) => !share.isOver)
-      if (open.length === 0) return
-      const brokerId = coordinatorOf(this.#broker, open[0]!.share.key.group)?.brokerId ?? null
-      const writes = open.map(({ write }) => write)
-      const answer = brokerId === null ? null : await WRITE_SHARES.ask(peers, brokerId, { writes })
-      if (answer?.errorCode !== 0) continue
-      for (const [i, { share }] of open.entries()) share.endWrite(answer.areTaken[i]!, answer.isFull)
-      return
-    }
+    const { peers, peerClient } = this.#broker
+    await peerClient.retry(async () => {
+      const open = all.filter(({ share }) => !share.isOver)
+      if (open.length === 0) return 'abandoned'
+      const coordinator = peerClient.coordinatorOf(open[0]!.share.key.group)
+      if (typeof coordinator !== 'number') return UNKNOWN
+      const response = await peers.ask(coordinator, messages.writeShares, {
+        writes: open.map(({ write }) => write),
+      })
+      if (response?.errorCode !== KAFKA_ERRORS.NONE) return UNKNOWN
+      for (const [i, { share }] of open.entries()) share.endWrite(response.areTaken[i]!, response.isFull)
+      return 'stored'
+    }, Number.POSITIVE_INFINITY)
   }
 }
 
 type Write = {
   readonly share: Writable
-  readonly write: Parameters<typeof WRITE_SHARES.ask>[2]['writes'][number]
+  readonly write: RequestIn<typeof messages.writeShares>['writes'][number]
 }
 
 /** Takes as many out of the lane as fit into a request. */

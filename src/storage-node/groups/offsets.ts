@@ -1,3 +1,5 @@
+import type { TopicPartition } from '../../shared/base/topic-partition.ts'
+
 /** Position of a group in one partition: the offset of the next record that it wants. */
 export type CommittedOffset = {
   readonly offset: number
@@ -20,8 +22,6 @@ export function offsetFields(committed: number | bigint): Pick<CommittedOffset, 
     ? { offset: committed }
     : { offset: Number(committed), exactOffset: committed }
 }
-
-export type TopicPartition = { readonly topic: string; readonly partition: number }
 
 /** The offsets that one group has committed. */
 export class Offsets {

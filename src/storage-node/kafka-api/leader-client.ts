@@ -6,17 +6,13 @@ import { produce } from '../../shared/protocol/kafka/apis/produce.ts'
 import { encodeRequest, LENGTH_BYTES, readResponse } from '../../shared/protocol/kafka/headers.ts'
 import { WireReader } from '../../shared/protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../shared/protocol/kafka/wire-writer.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Caller } from '../../shared/security/caller.ts'
 import { THE_CLUSTER } from '../../shared/security/caller.ts'
 import type { Broker } from '../broker/broker.ts'
 import { KAFKA_LISTENER } from '../broker/listener.ts'
 import type { KafkaApi } from './kafka-api.ts'
 import { QuotaHolds } from './quota-holds.ts'
-
-/** Name of a request between storage nodes. Its body is any request of Kafka's protocol, with its header. */
-const KAFKA = 'kafka'
-/** The same for a caller: its JSON comes first, behind its length. */
-const KAFKA_FOR = 'kafka-for'
 
 /** Sends the requests of Kafka's clients to the leaders of partitions, on this node and on others. */
 export class LeaderClient {
@@ -39,11 +35,9 @@ export class LeaderClient {
 
   /** Begins to answer the requests of other nodes. */
   serve(): void {
-    this.broker.peers.serve(KAFKA, body => this.#answer(THE_CLUSTER, body))
-    this.broker.peers.serve(KAFKA_FOR, body => {
-      const end = LENGTH_BYTES + body.readUInt32BE()
-      return this.#answer(JSON.parse(body.toString('utf8', LENGTH_BYTES, end)) as Caller, body.subarray(end))
-    })
+    const { peers } = this.broker
+    peers.serve(messages.forwardKafka, ([request]) => this.#answer(THE_CLUSTER, request!))
+    peers.serve(messages.forwardKafkaAs, ({ caller, request }) => this.#answer(caller, request))
   }
 
   async #answer(caller: Caller, request: Buffer): Promise<readonly Buffer[]> {
@@ -94,19 +88,13 @@ export class LeaderClient {
     version: number,
     request: RequestOf<A>,
   ): Promise<ResponseOf<A> | null> {
-    const writer = new WireWriter()
-    const namesCaller = this.broker.place.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
-    if (namesCaller) {
-      const caller = JSON.stringify(this.#caller)
-      writer.i32(Buffer.byteLength(caller))
-      writer.text(caller)
-    }
-    const answer = await this.broker.peers.ask(
-      brokerId,
-      namesCaller ? KAFKA_FOR : KAFKA,
-      encodeRequest(api, version, request, {}, writer),
-    )
-    if (answer === null || answer.length === 0) return null
+    const { peers, place } = this.broker
+    const encoded = encodeRequest(api, version, request, {}, new WireWriter())
+    const parts = await (place.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
+      ? peers.ask(brokerId, messages.forwardKafkaAs, { caller: this.#caller, request: encoded })
+      : peers.ask(brokerId, messages.forwardKafka, [encoded]))
+    const answer = Buffer.concat(parts ?? [])
+    if (answer.length === 0) return null
 
     const response = readResponse(new WireReader(answer, LENGTH_BYTES), api, version)
     const { throttleTimeMs = 0 } = response as { throttleTimeMs?: number }

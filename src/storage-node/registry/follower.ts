@@ -1,11 +1,11 @@
 import { sizeText } from '../../shared/base/size-text.ts'
 import { sleep, within } from '../../shared/io/clock.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { FormatCalls } from '../../shared/schemas/formats.ts'
 import type { Broker } from '../broker/broker.ts'
-import { READ } from './leader-log.ts'
 import { Matcher } from './matcher.ts'
-import { ask, isUnavailable, leaderOf, unavailable } from './requests.ts'
+import { isUnavailable, leaderOf, unavailable } from './requests.ts'
 import { Subjects } from './subjects.ts'
 
 /** How long the leader holds a read that has nothing to return. */
@@ -111,15 +111,14 @@ export class Follower {
         `${SCHEMAS_TOPIC} holds more than ${sizeText(2 * this.#parts.bytesMax)} of schemas; raise --memory`,
       )
     const { offset } = copy
-    const asking = ask(this.#broker, leader, READ, {
+    const asking = this.#broker.peers.ask(leader, messages.readSchemas, {
       topicId: copy.topicId!,
       offset,
       waitMs: copy.isLoaded ? WAIT_MS : 0,
       confirms,
     })
-    const page = await (confirms ? within(asking, CONFIRM_MS, this.#broker.clock, undefined) : asking)
-    if (page === undefined)
-      throw unavailable(`broker ${leader}, which leads ${SCHEMAS_TOPIC}, does not answer`)
+    const page = await (confirms ? within(asking, CONFIRM_MS, this.#broker.clock, null) : asking)
+    if (page === null) throw unavailable(`broker ${leader}, which leads ${SCHEMAS_TOPIC}, does not answer`)
     if (copy !== this.#copy) return false
     if (page.end < offset && !confirms) {
       // A deposed leader may be behind this copy.

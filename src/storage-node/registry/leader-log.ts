@@ -6,8 +6,10 @@ import { decompressed } from '../../shared/protocol/kafka/compression.ts'
 import { wholeBatches } from '../../shared/protocol/kafka/fetched-batches.ts'
 import { isControl, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, recordsIn } from '../../shared/protocol/kafka/records.ts'
+import type { RequestIn, ResponseIn } from '../../shared/protocol/peers/message.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker, Led } from '../broker/broker.ts'
-import { ask, type PeerRequest, serve, unavailable } from './requests.ts'
+import { unavailable } from './requests.ts'
 import type { StoredRecord } from './stored.ts'
 
 const READ_BYTES = 256 * 1024
@@ -15,25 +17,8 @@ const COMMIT_MS = 5_000
 /** How long another node may take to say which leader it knows. */
 const WITNESS_MS = 1_000
 
-/** `confirms`: the answer must have all that any leader has committed. Else it may wait `waitMs` for records. */
-export type Read = {
-  readonly topicId: string
-  readonly offset: number
-  readonly waitMs: number
-  readonly confirms: boolean
-}
-
-/** `next`: the offset to read from afterwards. `deleteHorizon`: tombstones before it may be gone. */
-export type Page = {
-  readonly records: readonly StoredRecord[]
-  readonly next: number
-  readonly end: number
-  readonly deleteHorizon: number
-}
-
-export const READ: PeerRequest<Read, Page> = { name: 'schemas-read' }
-/** Answers with the leader epoch that the node knows, once it knows the topic. Null: it cannot tell. */
-const EPOCH: PeerRequest<{ readonly topicId: string }, number | null> = { name: 'schemas-epoch' }
+type Read = RequestIn<typeof messages.readSchemas>
+type Page = ResponseIn<typeof messages.readSchemas>
 
 /** The partition of the registry at its leader. Every method throws REGISTRY_UNAVAILABLE if this node does not lead it. */
 export class LeaderLog {
@@ -41,8 +26,8 @@ export class LeaderLog {
 
   constructor(broker: Broker) {
     this.#broker = broker
-    serve(broker, READ, read => this.#read(read))
-    serve(broker, EPOCH, ({ topicId }) => this.#epoch(topicId))
+    broker.peers.serve(messages.readSchemas, read => this.#read(read))
+    broker.peers.serve(messages.schemasEpoch, ({ topicId }) => this.#epoch(topicId))
   }
 
   led(): Led {
@@ -94,15 +79,15 @@ export class LeaderLog {
     // Below the minimum ISR, a replica that this node takes for offline can be elected.
     if (!held.isCommitting) throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
     const epochs = await this.#epochsAt(partition.replicas, topic.id)
-    if (epochs.some(epoch => epoch == null || epoch > partition.leaderEpoch))
+    if (epochs.some(epoch => epoch === null || epoch > partition.leaderEpoch))
       throw unavailable(`the replicas of ${SCHEMAS_TOPIC} do not confirm its leader`)
   }
 
-  #epochsAt(brokerIds: readonly number[], topicId: string): Promise<(number | null | undefined)[]> {
-    const { place, clock } = this.#broker
+  #epochsAt(brokerIds: readonly number[], topicId: string): Promise<(number | null)[]> {
+    const { place, clock, peers } = this.#broker
     const others = brokerIds.filter(id => id !== place.brokerId && place.image.isActive(id))
     return Promise.all(
-      others.map(id => within(ask(this.#broker, id, EPOCH, { topicId }), WITNESS_MS, clock, undefined)),
+      others.map(id => within(peers.ask(id, messages.schemasEpoch, { topicId }), WITNESS_MS, clock, null)),
     )
   }
 
@@ -138,7 +123,7 @@ export class LeaderLog {
   async #announce(): Promise<void> {
     const all = this.#broker.place.image.brokers().map(({ brokerId }) => brokerId)
     const epochs = await this.#epochsAt(all, this.led().topic.id)
-    if (epochs.some(epoch => epoch == null))
+    if (epochs.some(epoch => epoch === null))
       throw unavailable(`not all storage nodes know ${SCHEMAS_TOPIC} yet`)
   }
 }

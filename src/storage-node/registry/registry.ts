@@ -1,21 +1,22 @@
 import { DmqError } from '../../shared/base/errors.ts'
-import { sleep } from '../../shared/io/clock.ts'
 import { SCHEMAS_ARE_REGISTERED } from '../../shared/metadata/features.ts'
 import { readOnlyReason, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { SchemaVersion } from '../../shared/protocol/rest/registry-schemas.ts'
 import type { FormatCalls } from '../../shared/schemas/formats.ts'
 import type { SchemaId } from '../../shared/schemas/wire.ts'
+import { UNKNOWN } from '../broker/peer-client.ts'
 import { notPermitted, type State } from './changes.ts'
 import { type Copy, Follower, type FollowerParts } from './follower.ts'
 import { LeaderLog, outcomeUnknown } from './leader-log.ts'
 import { type Registration, register, registered } from './register.ts'
-import { ask, isUnavailable, leaderOf, unavailable } from './requests.ts'
+import { isUnavailable, leaderOf, unavailable } from './requests.ts'
 import type { Subjects } from './subjects.ts'
-import { type ArgumentOf, CHANGE, type ChangeName, type ResultOf, Writer } from './writer.ts'
+import { type ArgumentOf, type ChangeName, type ResultOf, Writer } from './writer.ts'
 
 /** A request waits this long for a leader. */
-const PATIENCE_MS = 10_000
-const RETRY_MS = 100
+const LEADER_TIMEOUT_MS = 10_000
+const NEW_TOPIC_MS = 100
 /** To make these twice does no harm. */
 const IDEMPOTENT: readonly ChangeName[] = ['register', 'setConfig', 'setMode', 'clear']
 
@@ -65,9 +66,9 @@ export class Registry {
     return `the schema registry needs metadata.version ${SCHEMAS_ARE_REGISTERED}, and ${level} is in force: run dmq features upgrade`
   }
 
-  /** Returns the state with every change that any node has answered. Throws REGISTRY_UNAVAILABLE after `patienceMs`. */
-  async current(patienceMs = PATIENCE_MS): Promise<State> {
-    return this.#stateOf(await this.#patiently(() => this.#follower.catchUp(), patienceMs))
+  /** Returns the state with every change that any node has answered. Throws REGISTRY_UNAVAILABLE after `timeoutMs`. */
+  async current(timeoutMs = LEADER_TIMEOUT_MS): Promise<State> {
+    return this.#stateOf(await this.#retry(() => this.#follower.catchUp(), timeoutMs))
   }
 
   /** Returns the versions that have this schema. An id never changes its schema, so the leader is asked only for one that is unknown. */
@@ -94,30 +95,37 @@ export class Registry {
       if (this.readOnlyReason !== null) throw notPermitted(this.readOnlyReason)
       if (broker.place.image.topic(SCHEMAS_TOPIC) === undefined) {
         await createTopic()
-        await broker.waitForMetadata(image => image.topic(SCHEMAS_TOPIC) !== undefined, RETRY_MS)
+        await broker.waitForMetadata(image => image.topic(SCHEMAS_TOPIC) !== undefined, NEW_TOPIC_MS)
       }
       const leader = leaderOf(broker)
       if (leader === null) throw unavailable(`${SCHEMAS_TOPIC} has no leader`)
-      const result = await ask(broker, leader, CHANGE, { name, argument }).catch(error =>
-        error instanceof DmqError && error.code === 'COMMIT_TIMEOUT' ? undefined : Promise.reject(error),
-      )
-      if (result !== undefined) return result as ResultOf<Name>
+      const response = await broker.peers
+        .ask(leader, messages.changeSchemas, { name, argument })
+        .catch(error =>
+          error instanceof DmqError && error.code === 'COMMIT_TIMEOUT' ? null : Promise.reject(error),
+        )
+      if (response !== null) return response.result as ResultOf<Name>
       isInDoubt = true
       throw IDEMPOTENT.includes(name) ? unavailable('its leader does not answer') : outcomeUnknown()
     }
-    return this.#patiently(attempt, PATIENCE_MS).catch(error =>
+    return this.#retry(attempt, LEADER_TIMEOUT_MS).catch(error =>
       Promise.reject(isInDoubt && isUnavailable(error) ? outcomeUnknown() : error),
     )
   }
 
-  async #patiently<T>(attempt: () => Promise<T>, patienceMs: number): Promise<T> {
-    const { clock } = this.#parts.broker
-    for (const end = clock.monotonic() + patienceMs; ; await sleep(clock, RETRY_MS)) {
+  /** Throws the last REGISTRY_UNAVAILABLE when the time is over. */
+  async #retry<T>(attempt: () => Promise<T>, timeoutMs: number): Promise<T> {
+    let failure: unknown
+    const outcome = await this.#parts.broker.peerClient.retry(async () => {
       try {
-        return await attempt()
+        return { value: await attempt() }
       } catch (error) {
-        if (!isUnavailable(error) || clock.monotonic() >= end) throw error
+        if (!isUnavailable(error)) throw error
+        failure = error
+        return UNKNOWN
       }
-    }
+    }, timeoutMs)
+    if (outcome === UNKNOWN) throw failure
+    return outcome.value
   }
 }

@@ -1,6 +1,7 @@
 import { Semaphore } from '../../shared/base/semaphore.ts'
 import { within } from '../../shared/io/clock.ts'
 import { readOnlyReason, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
+import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../broker/broker.ts'
 import {
   clear,
@@ -15,7 +16,7 @@ import {
 import type { Copy, Follower } from './follower.ts'
 import { type LeaderLog, outcomeUnknown } from './leader-log.ts'
 import { register } from './register.ts'
-import { type PeerRequest, serve, unavailable } from './requests.ts'
+import { unavailable } from './requests.ts'
 
 const CHANGES = {
   register,
@@ -30,8 +31,6 @@ export type ChangeName = keyof typeof CHANGES
 export type ArgumentOf<Name extends ChangeName> = Parameters<(typeof CHANGES)[Name]>[1]
 export type ResultOf<Name extends ChangeName> = Awaited<ReturnType<(typeof CHANGES)[Name]>>['result']
 type Change = { readonly name: ChangeName; readonly argument: unknown }
-
-export const CHANGE: PeerRequest<Change, unknown> = { name: 'schemas-change' }
 
 /** Less than the time for which nodes wait for each other. */
 const ANSWER_MS = 8_000
@@ -52,7 +51,7 @@ export class Writer {
     this.#log = log
     this.#follower = follower
     this.#stateOf = stateOf
-    serve(broker, CHANGE, change => this.#inTime(change))
+    broker.peers.serve(messages.changeSchemas, async change => ({ result: await this.#inTime(change) }))
   }
 
   async #inTime(change: Change): Promise<unknown> {

@@ -1,9 +1,10 @@
 import type { Command } from 'commander'
 import { httpUrl } from '../../../shared/base/node-address.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { LostRanges } from '../../../shared/protocol/rest/log-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { BrokerView } from '../../../shared/protocol/rest/schemas.ts'
-import { partitionName, type TopicPartition } from '../partition-name.ts'
+import { partitionName } from '../partition-name.ts'
 import { clusterOptions, inSession, type Session } from '../session.ts'
 import { table } from '../table.ts'
 

@@ -1,5 +1,6 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { recordCountOf } from '../../../shared/protocol/kafka/record-batch.ts'
-import { nameOf, type Place, type Refetch, type Repair, rangeText } from '../ends.ts'
+import { nameOf, type Refetch, type Repair, rangeText } from '../ends.ts'
 import type { BackupStore } from './backup-store.ts'
 import { removeDamageReport, reportedDamage } from './damage-report.ts'
 import { countBatch, emptyFile } from './log-file.ts'
@@ -19,7 +20,7 @@ export type RepairParts = {
   readonly tell: (note: string) => void
 }
 
-type Located = { readonly place: Place; readonly saved: SavedPartition; readonly file: LogFile }
+type Located = { readonly place: TopicPartition; readonly saved: SavedPartition; readonly file: LogFile }
 
 export class BackupRepair implements Repair {
   readonly #parts: RepairParts
@@ -28,7 +29,7 @@ export class BackupRepair implements Repair {
     this.#parts = parts
   }
 
-  async findDamage(places: readonly Place[]): Promise<void> {
+  async findDamage(places: readonly TopicPartition[]): Promise<void> {
     const { store, topics, save } = this.#parts
     const reported = await reportedDamage(store)
     if (reported.size > 0) {
@@ -50,11 +51,11 @@ export class BackupRepair implements Repair {
     }
   }
 
-  isDamaged(place: Place): boolean {
+  isDamaged(place: TopicPartition): boolean {
     return this.#filesOf([place]).some(({ file }) => file.isDamaged)
   }
 
-  #filesOf(places: readonly Place[]): Located[] {
+  #filesOf(places: readonly TopicPartition[]): Located[] {
     return places.flatMap(place => {
       const saved = this.#parts.topics.get(place.topic)?.partitions[place.partition]
       return saved?.files.map(file => ({ place, saved, file })) ?? []
@@ -67,7 +68,7 @@ export class BackupRepair implements Repair {
     file.checkedAt = this.#parts.now()
   }
 
-  async mend(place: Place, refetch: Refetch): Promise<string[]> {
+  async mend(place: TopicPartition, refetch: Refetch): Promise<string[]> {
     await this.#parts.save()
     const left: string[] = []
     for (const one of this.#filesOf([place]).filter(({ file }) => file.isDamaged))
@@ -75,7 +76,7 @@ export class BackupRepair implements Repair {
     return left
   }
 
-  async renew(place: Place, before: number, refetch: Refetch): Promise<string | null> {
+  async renew(place: TopicPartition, before: number, refetch: Refetch): Promise<string | null> {
     await this.#parts.save()
     const all = this.#filesOf([place])
     for (const [i, one] of all.entries()) {

@@ -1,8 +1,10 @@
 // What `--keep` deletes, and how it says so.
+
 import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import { type Config, nameOf, type Place, rangeText } from '../ends.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
+import { type Config, nameOf, rangeText } from '../ends.ts'
 import { isCompacted } from '../topic-plan.ts'
 import type { LogFile, SavedPartition } from './manifest.ts'
 
@@ -38,7 +40,7 @@ export function expiredFiles(
 
 /** `expired`: some files from the start of `saved`, which still has them. */
 export function deletionText(
-  place: Place,
+  place: TopicPartition,
   saved: SavedPartition,
   expired: readonly LogFile[],
   { sourceStart, verb }: { readonly sourceStart: number; readonly verb: 'deletes' | 'would delete' },

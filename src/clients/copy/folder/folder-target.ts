@@ -1,4 +1,5 @@
 import { FatalError, messageOf } from '../../../shared/base/errors.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { type LastRecord, recordDigest, SPAN_MAX } from '../../../shared/protocol/kafka/copied-batches.ts'
 import {
   BATCH_LENGTH_END,
@@ -16,7 +17,6 @@ import {
   type GroupUpdate,
   type NewTopic,
   nameOf,
-  type Place,
   type Repair,
   type ShareGroupSet,
   type Target,
@@ -136,7 +136,7 @@ export class FolderTarget implements Target {
   }
 
   /** Makes a partition fit to be appended to. */
-  async #prepare(place: Place, saved: SavedPartition): Promise<void> {
+  async #prepare(place: TopicPartition, saved: SavedPartition): Promise<void> {
     const counted = saved.files.map(({ base, bytes }) => ({ name: logName(place, base), bytes }))
     await this.#store.setStraysAside?.(nameOf(place), counted)
     await this.#markEnd(place, saved)
@@ -147,13 +147,13 @@ export class FolderTarget implements Target {
   }
 
   /** Kafka takes the offset of a partition without records from the name of an empty file. */
-  async #markEnd(place: Place, saved: SavedPartition): Promise<void> {
+  async #markEnd(place: TopicPartition, saved: SavedPartition): Promise<void> {
     if (saved.files.length > 0 || saved.end === 0) return
     await this.#store.replaceFile(logName(place, saved.end), Buffer.alloc(0))
     saved.files = [emptyFile(saved.end, this.#options.now())]
   }
 
-  async #write(place: Place, saved: SavedPartition, { at, start, batches }: Piece): Promise<void> {
+  async #write(place: TopicPartition, saved: SavedPartition, { at, start, batches }: Piece): Promise<void> {
     // What the manifest will say changes only when all is written.
     const files = saved.files.map((file, i) => (i === saved.files.length - 1 ? { ...file } : file))
     const runs = new Map<number, { readonly position: number; readonly batches: Buffer[] }>()
@@ -187,7 +187,7 @@ export class FolderTarget implements Target {
     delete this.#topics.get(place.topic)!.stillAt
   }
 
-  #isOpen(place: Place, { base, bytes, isDamaged }: LogFile): boolean {
+  #isOpen(place: TopicPartition, { base, bytes, isDamaged }: LogFile): boolean {
     return !isDamaged && this.#store.canAppend(logName(place, base), bytes)
   }
 
@@ -213,7 +213,7 @@ export class FolderTarget implements Target {
     if (losses !== this.#losses) throw new Later('another write has failed meanwhile')
   }
 
-  async #lastRecord(place: Place, { lastAt, files }: SavedPartition): Promise<LastRecord | null> {
+  async #lastRecord(place: TopicPartition, { lastAt, files }: SavedPartition): Promise<LastRecord | null> {
     const saved = files.find(({ base }) => base === lastAt?.[0])
     if (saved === undefined || saved.isDamaged) return null
     const name = logName(place, saved.base)

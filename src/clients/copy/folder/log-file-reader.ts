@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { copiedBatchFault } from '../../../shared/protocol/kafka/copied-batches.ts'
 import { wholeBatches } from '../../../shared/protocol/kafka/fetched-batches.ts'
 import {
@@ -10,7 +11,6 @@ import {
   mayBeBatch,
 } from '../../../shared/protocol/kafka/record-batch.ts'
 import { PIECES_BYTES_MAX } from '../../../shared/protocol/rest/copy-schemas.ts'
-import type { Place } from '../ends.ts'
 import type { BackupStore } from './backup-store.ts'
 import { endOf, type LogFile, logName, type SavedPartition } from './manifest.ts'
 
@@ -35,7 +35,7 @@ export class LogFileReader {
   readonly #end: number
   readonly start: Cursor
 
-  constructor(store: BackupStore, place: Place, file: LogFile, saved: SavedPartition) {
+  constructor(store: BackupStore, place: TopicPartition, file: LogFile, saved: SavedPartition) {
     this.#store = store
     this.#name = logName(place, file.base)
     this.#bytes = file.bytes

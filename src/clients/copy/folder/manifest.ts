@@ -1,7 +1,8 @@
 import { crc32 } from 'node:zlib'
 import { FatalError } from '../../../shared/base/errors.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { CopiedGroup } from '../../../shared/protocol/rest/copy-schemas.ts'
-import { type Config, type CopiedShareGroup, nameOf, type Place } from '../ends.ts'
+import { type Config, type CopiedShareGroup, nameOf } from '../ends.ts'
 import type { BackupStore } from './backup-store.ts'
 
 export const MANIFEST = 'copy.json'
@@ -51,7 +52,7 @@ export type Manifest = {
   readonly shareGroups?: readonly CopiedShareGroup[]
 }
 
-export function logName(place: Place, base: number): string {
+export function logName(place: TopicPartition, base: number): string {
   return `${nameOf(place)}/${String(base).padStart(20, '0')}.log`
 }
 

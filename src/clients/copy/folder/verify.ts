@@ -1,7 +1,8 @@
 import { FatalError } from '../../../shared/base/errors.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { batchContentFault } from '../../../shared/protocol/kafka/batch-content.ts'
 import { recordCountOf } from '../../../shared/protocol/kafka/record-batch.ts'
-import { nameOf, type Place, rangeText } from '../ends.ts'
+import { nameOf, rangeText } from '../ends.ts'
 import { UnreadableBatches } from '../unreadable-batches.ts'
 import type { BackupStore } from './backup-store.ts'
 import { reportDamage } from './damage-report.ts'
@@ -57,7 +58,7 @@ export async function verifyBackup(
 /** Returns the names of its damaged files. */
 async function verifyPartition(
   store: BackupStore,
-  place: Place,
+  place: TopicPartition,
   saved: SavedPartition,
   verdict: Verdict,
   tell: (note: string) => void,

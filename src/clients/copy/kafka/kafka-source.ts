@@ -1,5 +1,6 @@
 import { messageOf } from '../../../shared/base/errors.ts'
 import type { Loan } from '../../../shared/base/memory-pool.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { describeConfigs, RESOURCE, SOURCE } from '../../../shared/protocol/kafka/apis/describe-configs.ts'
 import { fetch, type fetched, plainFetch, READ_COMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
@@ -9,7 +10,6 @@ import { wholeBatches } from '../../../shared/protocol/kafka/fetched-batches.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
 import {
   nameOf,
-  type Place,
   type Read,
   type Source,
   type SourceGroup,
@@ -117,18 +117,18 @@ export class KafkaSource implements Source {
     return answer.topics
   }
 
-  #leaderOf({ topic, partition }: Place): Known['leaders'][number] {
+  #leaderOf({ topic, partition }: TopicPartition): Known['leaders'][number] {
     return this.#known.get(topic)?.leaders[partition] ?? { leaderId: -1, leaderEpoch: -1 }
   }
 
-  #byLeader<T extends Place>(places: readonly T[]): [leader: number, topics: [string, T[]][]][] {
+  #byLeader<T extends TopicPartition>(places: readonly T[]): [leader: number, topics: [string, T[]][]][] {
     const all = Map.groupBy(places, place => this.#leaderOf(place).leaderId)
     return Array.from(all, ([leader, some]) => [leader, [...Map.groupBy(some, ({ topic }) => topic)]])
   }
 
   /** `away`: the reasons of the partitions that give no answer. Those in it are not asked again. */
   async #offsets(
-    places: readonly Place[],
+    places: readonly TopicPartition[],
     timestamp: number,
     isolationLevel: number,
     away: Map<string, string>,

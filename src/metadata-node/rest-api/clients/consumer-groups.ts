@@ -1,5 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { timeIn, timeMeantBy } from '../../../shared/base/time-text.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import type {
@@ -29,7 +30,6 @@ import { type Context, metadataEndpoint } from '../context.ts'
 import { knownPartition } from '../topics/known-partition.ts'
 
 type Position = PositionsAnswer['positions'][number]
-type TopicPartition = { readonly topic: string; readonly partition: number }
 type Wanted = TopicPartition & { readonly offset?: number; readonly to?: Place }
 
 export const handleListGroups = metadataEndpoint(routes.listGroups, async (context, { caller }) => {

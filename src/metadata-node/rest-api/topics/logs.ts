@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { CopyList, LogsAnswer, LostTransactionView } from '../../../shared/protocol/rest/log-schemas.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -9,7 +10,6 @@ import { unknownTopic } from './texts.ts'
 /** A leader that hangs holds up no answer for longer. */
 const TIMEOUT_MS = 500
 
-type Place = { readonly topic: string; readonly partition: number }
 type Copy = CopyList['copies'][number]
 
 export const handleTopicLogs = metadataEndpoint(routes.topicLogs, async (context, { params: { name } }) => {
@@ -48,8 +48,8 @@ export async function bytesLeftOn(context: Context, brokerId: number): Promise<n
 /** Asks the leaders for the transactions whose outcome nobody knows. Returns a function that gives those of one partition. */
 export async function lostTransactionsIn(
   context: Context,
-  places: readonly Place[],
-): Promise<(place: Place) => LostTransactionView[]> {
+  places: readonly TopicPartition[],
+): Promise<(place: TopicPartition) => LostTransactionView[]> {
   const found = await logsOf(context, places)
   const byName = new Map(found.map(log => [`${log.topic}-${log.partition}`, log.lostTransactions]))
   return ({ topic, partition }) => byName.get(`${topic}-${partition}`) ?? []
@@ -66,14 +66,17 @@ async function copiesOf(
   )
 }
 
-function movingIn(image: Image, concerns: (replicas: readonly number[]) => boolean): Place[] {
+function movingIn(image: Image, concerns: (replicas: readonly number[]) => boolean): TopicPartition[] {
   return Array.from(image.moves.begun.keys(), row => image.partition(row))
     .filter(({ replicas }) => concerns(replicas))
     .map(({ topicId, id }) => ({ topic: image.topicById(topicId)!.name, partition: id }))
 }
 
 /** Asks the leaders for the logs of their partitions. Logs are missing if their leader does not answer. */
-export async function logsOf(context: Context, places: readonly Place[]): Promise<LogsAnswer['logs']> {
+export async function logsOf(
+  context: Context,
+  places: readonly TopicPartition[],
+): Promise<LogsAnswer['logs']> {
   const found = await askLeaders(context, places, (leader, led) =>
     askAboutLogs(led, body => askStorage(context, leader, requestOf(routes.ledLogs, { body }), TIMEOUT_MS)),
   )

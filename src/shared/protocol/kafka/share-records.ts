@@ -1,4 +1,3 @@
-import { messages } from './apis/api.ts'
 import { bool, i8, i16, i32, i64, list, type Message, optional, struct, text, uuid } from './fields.ts'
 
 /** `storage-node/queues/job.ts` and `storage-node/queues/share-state.ts` explain these fields. States and causes are numbered. */
@@ -12,20 +11,25 @@ const job = {
   reason: text,
 }
 
-const change = {
+export const shareChange = {
   progress: struct({ stateEpoch: i64, next: i64, nextEpoch: i32, locks: i64, deleted: i64 }),
   /** A job that several ranges have stands here once. */
   jobs: list(struct(job)),
   /** `job`: its place in `jobs`; -1: these offsets are done. */
   ranges: list(struct({ first: i64, count: i32, job: i32, key: i64.tagged(0, 0) })),
 }
-export type StoredChange = Message<typeof change>
+export type StoredChange = Message<typeof shareChange>
 
 export const sharePartitionKey = { group: text, topicId: uuid, partition: i32 }
 export type SharePartitionKey = Message<typeof sharePartitionKey>
 
 /** The value of a share partition in `__consumer_offsets`. Unless it is whole, it changes the state that earlier records have made. */
-export const sharePartitionValue = { isWhole: bool, version: i64, leaderEpoch: i32, change: struct(change) }
+export const sharePartitionValue = {
+  isWhole: bool,
+  version: i64,
+  leaderEpoch: i32,
+  change: struct(shareChange),
+}
 export const shareGroupValue = { epoch: i32 }
 export const shareMemberValue = {
   epoch: i32,
@@ -35,30 +39,3 @@ export const shareMemberValue = {
   clientHost: text,
   subscribedTopicNames: list(text),
 }
-
-/**
- * A leader takes over a share partition. If the group has no state there, it begins at `start`; -1: it does not begin. The
- * response has the state, and the version that the first write must name.
- */
-export const loadShare = messages({
-  flexible: 0,
-  request: { ...sharePartitionKey, leaderEpoch: i32, start: i64 },
-  response: { errorCode: i16, version: i64, state: optional(struct(change)) },
-})
-
-/**
- * A leader stores changes, for groups of one partition of `__consumer_offsets`. Each raises the version of its state by one,
- * and is refused if that state has another version. `isFull`: the coordinator has no memory for more jobs.
- */
-export const writeShares = messages({
-  flexible: 0,
-  request: { writes: list(struct({ ...sharePartitionKey, version: i64, change: struct(change) })) },
-  response: { errorCode: i16, areTaken: list(bool), isFull: bool },
-})
-
-/** A coordinator tells a leader that states were reset or deleted, or have work that no worker brings about. */
-export const remindOfShares = messages({
-  flexible: 0,
-  request: { partitions: list(struct(sharePartitionKey)) },
-  response: {},
-})

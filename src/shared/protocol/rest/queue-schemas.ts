@@ -174,7 +174,7 @@ export const JobsQuery = Type.Object(
   closed,
 )
 
-const ShownRecord = Type.Object({
+export const ShownRecord = Type.Object({
   timestamp: Type.Integer(),
   key: Content,
   value: Content,

@@ -1,18 +1,7 @@
-import { messages } from '../../../shared/protocol/kafka/apis/api.ts'
-import { i32, i64, uuid } from '../../../shared/protocol/kafka/fields.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { PeerRequest } from '../peer-request.ts'
 import type { Peers } from '../peers.ts'
 import type { Place } from '../place.ts'
-
-/** Our own message. It has no key, since it goes between storage nodes only. */
-const compactedEnd = messages({
-  flexible: 0,
-  request: { topicId: uuid, partition: i32, partitionEpoch: i32 },
-  response: { end: i64 },
-})
-
-const ASK = new PeerRequest('compacted', compactedEnd, 0)
 
 export type CompactedEndsParts = {
   readonly place: Place
@@ -31,7 +20,7 @@ export class CompactedEnds {
 
   constructor(parts: CompactedEndsParts) {
     this.#parts = parts
-    ASK.serve(parts.peers, async ({ topicId, partition, partitionEpoch }) => ({
+    parts.peers.serve(messages.compactedEnd, async ({ topicId, partition, partitionEpoch }) => ({
       end: endOf(parts.held(topicId, partition), partitionEpoch),
     }))
   }
@@ -44,7 +33,9 @@ export class CompactedEnds {
     if (!others.every(brokerId => place.image.isActive(brokerId))) return 0
 
     const request = { topicId: held.topicId, partition: held.id, partitionEpoch }
-    const answers = await Promise.all(others.map(brokerId => ASK.ask(peers, brokerId, request)))
+    const answers = await Promise.all(
+      others.map(brokerId => peers.ask(brokerId, messages.compactedEnd, request)),
+    )
     return Math.min(...answers.map(answer => answer?.end ?? 0))
   }
 }

@@ -1,7 +1,6 @@
 import { messageOf } from '../../../shared/base/errors.ts'
 import {
   abortedList,
-  fetch,
   fetched,
   plainFetch,
   READ_COMMITTED,
@@ -21,17 +20,11 @@ import {
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { recordsIn } from '../../../shared/protocol/kafka/records.ts'
 import { coveredBy, rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Gap } from '../../records/gaps.ts'
 import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { PeerRequest } from '../peer-request.ts'
 import type { Peers } from '../peers.ts'
-
-/**
- * Reads records from any replica, whether it leads or not. If the request names their leader epoch, it gets uncommitted ones, too: the asker can tell by
- * the epoch whether they are the same as its own. Earlier releases give committed ones only.
- */
-const READ = new PeerRequest('committed', fetch, 17)
 
 type Wanted = {
   readonly partition: number
@@ -64,7 +57,7 @@ export class PeerRecords {
   ) {
     this.#peers = peers
     this.#bytesAtOnce = bytesAtOnce
-    READ.serve(peers, async request => {
+    peers.serve(messages.readReplica, async request => {
       const { topicId, partitions } = request.topics[0]!
       const wanted = partitions[0]!
       const found = await recordsFor(held(topicId, wanted.partition), wanted, request.isolationLevel)
@@ -136,7 +129,7 @@ export class PeerRecords {
   ): Promise<{ batches: Buffer[]; aborted: (typeof fetched)['abortedTransactions']; deleteHorizon: number }> {
     const wanted = { currentLeaderEpoch, lastFetchedEpoch: -1, logStartOffset: -1 }
     const partition = { ...wanted, partition: id, fetchOffset: offset, partitionMaxBytes: this.#bytesAtOnce }
-    const answer = await READ.ask(this.#peers, brokerId, {
+    const answer = await this.#peers.ask(brokerId, messages.readReplica, {
       ...plainFetch,
       isolationLevel,
       maxWaitMs: 0,

@@ -1,4 +1,5 @@
-import type { CommittedOffset, TopicPartition } from '../../groups/offsets.ts'
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
+import type { CommittedOffset } from '../../groups/offsets.ts'
 import type { ClusterTopics } from './cluster-topics.ts'
 import { type GroupView, viewOf } from './group-view.ts'
 import type { KeptGroup } from './kept-group.ts'

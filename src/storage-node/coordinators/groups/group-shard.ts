@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
 import {
@@ -18,7 +19,7 @@ import type {
 } from '../../groups/classic/messages.ts'
 import { ConsumerGroup } from '../../groups/consumer/consumer-group.ts'
 import type { ConsumerHeartbeat, HeartbeatAnswer } from '../../groups/consumer/messages.ts'
-import type { CommittedOffset, TopicPartition } from '../../groups/offsets.ts'
+import type { CommittedOffset } from '../../groups/offsets.ts'
 import type { CoordinatorLog, Entry, Written } from '../runtime/coordinator-log.ts'
 import type { Shard, ShardError } from '../runtime/shards.ts'
 import type { ClusterTopics } from './cluster-topics.ts'

@@ -1,7 +1,7 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
 import type { GroupRecord } from '../../../shared/protocol/kafka/group-records.ts'
 import type { InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
-import type { TopicPartition } from '../../groups/offsets.ts'
 import type { Written } from '../runtime/coordinator-log.ts'
 
 export type OffsetRecord = Extract<GroupRecord, { kind: 'offset' }>

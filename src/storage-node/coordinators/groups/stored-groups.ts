@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
 import {
@@ -9,7 +10,7 @@ import {
   writeGroupRecord,
 } from '../../../shared/protocol/kafka/group-records.ts'
 import type { StoredGroup } from '../../groups/classic/messages.ts'
-import { type CommittedOffset, Offsets, offsetFields, type TopicPartition } from '../../groups/offsets.ts'
+import { type CommittedOffset, Offsets, offsetFields } from '../../groups/offsets.ts'
 import type { RecordCodec, Written } from '../runtime/coordinator-log.ts'
 import type { OffsetRecord, PendingOffsets } from './pending-offsets.ts'
 import {

@@ -1,13 +1,13 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { partitionOfId, TRANSACTIONS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import type { InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { VERIFY } from './transaction-coordinator.ts'
 
 type Producer = InTransaction & { readonly transactionalId: string }
-type Target = { readonly topic: string; readonly partition: number }
 /** Partitions that the coordinator is not told of yet, and its answer. */
-type Added = { readonly targets: Target[]; readonly errorCode: Promise<number> }
+type Added = { readonly targets: TopicPartition[]; readonly errorCode: Promise<number> }
 
 /** Requests from leaders of partitions to the coordinators of transactions. All of them resolve with an error code. */
 export class CoordinatorRequests {
@@ -20,12 +20,12 @@ export class CoordinatorRequests {
   }
 
   /** Asks whether the partition is a part of the transaction. */
-  verify(producer: Producer, target: Target): Promise<number> {
+  verify(producer: Producer, target: TopicPartition): Promise<number> {
     return this.#ask(producer, [target], true)
   }
 
   /** Adds the partition to the transaction. Partitions that one request writes to are added together, since each addition commits a record. */
-  add(producer: Producer, target: Target): Promise<number> {
+  add(producer: Producer, target: TopicPartition): Promise<number> {
     const name = `${producer.producerId} ${producer.producerEpoch} ${producer.transactionalId}`
     const added = this.#added.get(name) ?? this.#addSoon(name, producer)
     added.targets.push(target)
@@ -34,7 +34,7 @@ export class CoordinatorRequests {
 
   /** Asks the coordinator when this turn of the event loop has named all partitions. */
   #addSoon(name: string, producer: Producer): Added {
-    const targets: Target[] = []
+    const targets: TopicPartition[] = []
     const errorCode = Promise.resolve().then(() => {
       this.#added.delete(name)
       return this.#ask(producer, targets, false)
@@ -44,7 +44,7 @@ export class CoordinatorRequests {
     return added
   }
 
-  async #ask(producer: Producer, targets: readonly Target[], verifyOnly: boolean): Promise<number> {
+  async #ask(producer: Producer, targets: readonly TopicPartition[], verifyOnly: boolean): Promise<number> {
     const coordinator = this.#coordinatorOf(producer.transactionalId)
     if (coordinator === null) return KAFKA_ERRORS.COORDINATOR_NOT_AVAILABLE
 
@@ -53,7 +53,7 @@ export class CoordinatorRequests {
       name,
       partitions: some.map(({ partition }) => partition),
     }))
-    const answer = await VERIFY.ask(this.#broker.peers, coordinator, {
+    const answer = await this.#broker.peers.ask(coordinator, messages.verifyTransaction, {
       transactionalId: '',
       producerId: -1,
       producerEpoch: -1,

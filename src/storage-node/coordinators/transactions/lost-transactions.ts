@@ -1,10 +1,10 @@
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { TRANSACTIONS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import type { MarkerWriter } from './marker-writer.ts'
-import { LIST, OUTCOME } from './transaction-coordinator.ts'
 
 const LOOK_MS = 5 * 60_000
 /** States in which a coordinator will still send the markers of a transaction. */
@@ -134,7 +134,7 @@ export class LostTransactions {
     const producerIdFilters = [...new Set(unended.map(({ producerId }) => producerId))]
     const request = { stateFilters: UNFINISHED, producerIdFilters, durationFilter: -1 }
     const answers = await Promise.all(
-      coordinators.map(id => LIST.ask(this.#parts.broker.peers, id!, request)),
+      coordinators.map(id => this.#parts.broker.peers.ask(id!, messages.listTransactions, request)),
     )
     if (answers.some(answer => answer?.errorCode !== KAFKA_ERRORS.NONE)) return null
     return new Set(answers.flatMap(answer => answer!.transactionStates.map(({ producerId }) => producerId)))
@@ -144,7 +144,7 @@ export class LostTransactions {
   async #outcomeOf({ producerId, producerEpoch }: LostTransaction): Promise<boolean | null> {
     const { peers } = this.#parts.broker
     const asked = this.#coordinators.map(id =>
-      id === null ? null : OUTCOME.ask(peers, id, { producerId, producerEpoch }),
+      id === null ? null : peers.ask(id, messages.transactionOutcome, { producerId, producerEpoch }),
     )
     return (await Promise.all(asked)).find(answer => answer?.isKnown)?.isCommitted ?? null
   }

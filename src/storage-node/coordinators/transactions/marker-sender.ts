@@ -1,14 +1,13 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { type Clock, sleep } from '../../../shared/io/clock.ts'
 import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { Partitions } from '../../transactions/transaction.ts'
-import { WRITE_MARKERS } from './marker-writer.ts'
 
 const RETRY_MS_MIN = 20
 const RETRY_MS_MAX = 1_000
-
-type Target = { readonly topic: string; readonly partition: number }
 
 /** Tells partitions how their transactions have ended, again and again until all of them know. */
 export class MarkerSender {
@@ -33,9 +32,9 @@ export class MarkerSender {
   }
 
   /** Resolves with the partitions that do not have the marker yet. */
-  async #tellLeaders(marker: EndMarker, targets: readonly Target[]): Promise<Target[]> {
+  async #tellLeaders(marker: EndMarker, targets: readonly TopicPartition[]): Promise<TopicPartition[]> {
     const { image } = this.#broker.place
-    const rowOf = ({ topic, partition }: Target) => image.topic(topic)?.rows[partition]
+    const rowOf = ({ topic, partition }: TopicPartition) => image.topic(topic)?.rows[partition]
     const existing = targets.filter(target => rowOf(target) !== undefined)
     const byLeader = Map.groupBy(existing, target => image.partition(rowOf(target)!).leader)
     const left = Array.from(byLeader, ([leader, some]) =>
@@ -44,14 +43,18 @@ export class MarkerSender {
     return (await Promise.all(left)).flat()
   }
 
-  async #tell(leader: number, marker: EndMarker, targets: readonly Target[]): Promise<readonly Target[]> {
+  async #tell(
+    leader: number,
+    marker: EndMarker,
+    targets: readonly TopicPartition[],
+  ): Promise<readonly TopicPartition[]> {
     const byTopic = Map.groupBy(targets, ({ topic }) => topic)
     const topics = Array.from(byTopic, ([name, some]) => ({
       name,
       partitionIndexes: some.map(({ partition }) => partition),
     }))
     const request = { ...marker, transactionResult: marker.isCommitted, topics }
-    const answer = await WRITE_MARKERS.ask(this.#broker.peers, leader, { markers: [request] })
+    const answer = await this.#broker.peers.ask(leader, messages.writeMarkers, { markers: [request] })
 
     if (answer === null) return targets
     return answer.markers.flatMap(({ topics }) =>

@@ -1,14 +1,12 @@
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
-import { MARKERS_VERSION, writeTxnMarkers } from '../../../shared/protocol/kafka/apis/write-txn-markers.ts'
+import { writeTxnMarkers } from '../../../shared/protocol/kafka/apis/write-txn-markers.ts'
 import { type EndMarker, markerBatch } from '../../../shared/protocol/kafka/end-marker.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { PeerRequest } from '../../broker/peer-request.ts'
 import type { GroupCoordinator } from '../groups/group-coordinator.ts'
-
-export const WRITE_MARKERS = new PeerRequest('markers', writeTxnMarkers, MARKERS_VERSION)
 
 type Markers = RequestOf<typeof writeTxnMarkers>['markers']
 
@@ -24,7 +22,7 @@ export class MarkerWriter {
 
   /** Makes this node write markers from now on, as long as the process runs. */
   serve(): void {
-    WRITE_MARKERS.serve(this.#broker.peers, async ({ markers }) => ({
+    this.#broker.peers.serve(messages.writeMarkers, async ({ markers }) => ({
       markers: await this.#writeAll(markers),
     }))
   }

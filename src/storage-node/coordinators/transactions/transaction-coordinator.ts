@@ -1,17 +1,12 @@
 import type { Clock } from '../../../shared/io/clock.ts'
 import { TRANSACTIONS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
-import {
-  addPartitionsToTxn,
-  VERIFY_VERSION,
-} from '../../../shared/protocol/kafka/apis/add-partitions-to-txn.ts'
+import { addPartitionsToTxn } from '../../../shared/protocol/kafka/apis/add-partitions-to-txn.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
-import { messages } from '../../../shared/protocol/kafka/apis/api.ts'
 import { listTransactions } from '../../../shared/protocol/kafka/apis/transactions.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { bool, i16, i64 } from '../../../shared/protocol/kafka/fields.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { PeerRequest } from '../../broker/peer-request.ts'
 import {
   outcomeOf,
   type Partitions,
@@ -26,23 +21,6 @@ import { Shards } from '../runtime/shards.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { TRANSACTION_CODEC } from './stored-transactions.ts'
 import { TransactionShard } from './transaction-shard.ts'
-
-/** Request of a partition's leader: it asks whether a producer may write there, or says that it is going to. */
-export const VERIFY = new PeerRequest('verify', addPartitionsToTxn, VERIFY_VERSION)
-
-/** Request for the transactions that a storage node coordinates. */
-export const LIST = new PeerRequest('transactions', listTransactions, 1)
-
-/** Request for how the transaction of one producer epoch has ended. It goes between storage nodes only. */
-export const OUTCOME = new PeerRequest(
-  'outcome',
-  messages({
-    flexible: 0,
-    request: { producerId: i64, producerEpoch: i16 },
-    response: { isKnown: bool, isCommitted: bool },
-  }),
-  0,
-)
 
 export type TransactionCoordinatorParts = {
   readonly broker: Broker
@@ -72,14 +50,14 @@ export class TransactionCoordinator extends Shards<TransactionShard> {
     super({ broker, clock, topic: TRANSACTIONS_TOPIC, make, createTopic, limit })
     this.#clock = clock
 
-    VERIFY.serve(broker.peers, async ({ transactions }) => ({
+    broker.peers.serve(messages.verifyTransaction, async ({ transactions }) => ({
       throttleTimeMs: 0,
       errorCode: KAFKA_ERRORS.NONE,
       topics: [],
       transactions: await Promise.all(transactions.map(asked => this.#answer(asked))),
     }))
-    LIST.serve(broker.peers, request => this.list(request))
-    OUTCOME.serve(broker.peers, async owner => {
+    broker.peers.serve(messages.listTransactions, request => this.list(request))
+    broker.peers.serve(messages.transactionOutcome, async owner => {
       const all = this.loaded.flatMap(shard => [...shard.transactions()])
       const outcome = all.map(([, transaction]) => outcomeOf(transaction, owner)).find(one => one !== null)
       return { isKnown: outcome !== undefined, isCommitted: outcome === 'commit' }

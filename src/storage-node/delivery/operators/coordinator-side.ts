@@ -1,7 +1,12 @@
 /** What the coordinator of a share group tells operators, and does for them. The node that asks has checked the rights. */
+
 import { DmqError } from '../../../shared/base/errors.ts'
+import { within } from '../../../shared/io/clock.ts'
 import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
 import type {
   JobList,
   JobState,
@@ -17,44 +22,19 @@ import { failureText, NEW_JOB } from '../../queues/job.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { ShareState } from '../../queues/share-state.ts'
 import { unknownQueue } from '../workers/receiver.ts'
-import { JsonRequest } from './json-request.ts'
-import { askLeaders, INSPECT, type LogFacts, PEEK, type Place } from './log-side.ts'
 
+/** A leader that takes longer is left out. */
+const LEADER_TIMEOUT_MS = 3_000
 const WORKERS_MAX = 1_000
 const NO_JOBS = new ShareState({
   progress: { stateEpoch: 0, next: 0, nextEpoch: 0, locks: 0, deleted: 0 },
   ranges: [],
 })
 
-/** `topic`: this one is meant, whether the group exists or not. Left out: those in which it has a state. */
-type Subject = { readonly group: string; readonly topic?: string | undefined }
+type Subject = RequestIn<typeof messages.describeQueue>
+type JobsRequest = RequestIn<typeof messages.listJobs>
 
-export type GroupFacts = Pick<QueueView, 'coordinator' | 'isCoordinatorFull' | 'workers' | 'partitions'>
-
-export type JobsRequest = Subject & {
-  readonly state?: JobState | undefined
-  readonly partition?: number | undefined
-  readonly from: number
-  readonly limit: number
-  /** Topics whose jobs are listed. */
-  readonly topics: readonly string[]
-  /** Those of them whose records and reasons are shown. */
-  readonly readable: readonly string[]
-}
-
-/** `movesToEnd`: the partitions that go on at their ends: `none`, the `new` ones without a state, or `all`. */
-type StartRequest = Subject & { readonly movesToEnd: 'none' | 'new' | 'all' }
-
-export const DESCRIBE_GROUP = new JsonRequest<Subject, GroupFacts>('queue-describe')
-export const LIST_TOPICS = new JsonRequest<Subject, string[]>('queue-topics')
-export const LIST_JOBS = new JsonRequest<JobsRequest, JobList>('queue-jobs')
-/** Throws if there may be no such share group. */
-export const CHECK_GROUP = new JsonRequest<Subject, { readonly isNew: boolean }>('queue-check')
-/** Makes the group if there is none. */
-export const START_GROUP = new JsonRequest<StartRequest, object>('queue-start')
-export const DELETE_GROUP = new JsonRequest<Subject, object>('queue-delete')
-
-type Share = Place & { readonly topic: string; readonly state: ShareState }
+type Share = GroupPosition & { readonly topic: string; readonly state: ShareState }
 
 export class CoordinatorSide {
   readonly #broker: Broker
@@ -67,19 +47,19 @@ export class CoordinatorSide {
 
   serve(): void {
     const broker = this.#broker
-    DESCRIBE_GROUP.serve(broker, request => this.#describe(request))
-    LIST_JOBS.serve(broker, request => this.#jobs(request))
-    LIST_TOPICS.serve(broker, async request => {
+    broker.peers.serve(messages.describeQueue, request => this.#describe(request))
+    broker.peers.serve(messages.listJobs, request => this.#jobs(request))
+    broker.peers.serve(messages.listQueueTopics, async request => {
       const shares = this.#sharesOf(await this.#groupsWith(request.group), request)
       return [...new Set(shares.map(({ topic }) => topic))]
     })
-    START_GROUP.serve(broker, request => this.#start(request))
-    DELETE_GROUP.serve(broker, async ({ group }) => {
+    broker.peers.serve(messages.startQueue, request => this.#start(request))
+    broker.peers.serve(messages.deleteQueue, async ({ group }) => {
       const groups = await this.#groupsWith(group)
       check(group, await (groups.group(group) === undefined ? groups.committed() : groups.delete(group)))
       return {}
     })
-    CHECK_GROUP.serve(broker, async ({ group }) => {
+    broker.peers.serve(messages.checkQueue, async ({ group }) => {
       const groups = await this.#groupsWith(group)
       check(group, groups.creationFault(group))
       return { isNew: groups.group(group) === undefined }
@@ -116,15 +96,34 @@ export class CoordinatorSide {
     return { rules: shareRulesOf(place.image.cluster, group), now: ages.epoch(), logStart }
   }
 
-  #logsOf(shares: readonly Share[], censuses: readonly Census[] = []): Promise<(LogFacts | null)[]> {
+  #logsOf(shares: readonly Share[], censuses: readonly Census[] = []): Promise<(messages.LogFacts | null)[]> {
     const items = shares.map((share, i) => ({
-      ...placeOf(share),
+      ...positionOf(share),
       firstAvailable: censuses[i]?.firstAvailable ?? null,
     }))
-    return askLeaders(this.#broker, INSPECT, items)
+    return this.#askLeaders(messages.inspectLogs, items)
   }
 
-  async #describe(subject: Subject): Promise<GroupFacts> {
+  /** Asks once. Null: the partition has no leader that responds in time. */
+  async #askLeaders<Item extends GroupPosition, Result>(
+    message: PeerMessage<Item[], (Result | null)[]>,
+    items: NoInfer<Item>[],
+  ): Promise<(Result | null)[]> {
+    const { peerClient, peers, clock } = this.#broker
+    const results = new Map<Item, Result | null>()
+    const asking = Array.from(
+      Map.groupBy(items, item => peerClient.leaderOf(item)),
+      async ([leader, own]) => {
+        if (typeof leader !== 'number') return
+        const response = await within(peers.ask(leader, message, own), LEADER_TIMEOUT_MS, clock, null)
+        for (const [i, result] of response?.entries() ?? []) results.set(own[i]!, result)
+      },
+    )
+    await Promise.all(asking)
+    return items.map(item => results.get(item) ?? null)
+  }
+
+  async #describe(subject: Subject): Promise<ResponseIn<typeof messages.describeQueue>> {
     const { group } = subject
     const groups = await this.#groupsWith(group)
     const shares = this.#sharesOf(groups, subject)
@@ -194,13 +193,13 @@ export class CoordinatorSide {
         jobs.set(offset, viewOf(offset, standing, state.jobs.get(offset)))
     }
     const peek = {
-      ...placeOf(share),
+      ...positionOf(share),
       next: share.next === null ? null : state.progress.next,
       offsets: [...jobs.keys()],
       from,
       unmet: (wanted ?? 'available') === 'available' ? max - jobs.size : 0,
     }
-    const [peeked] = await askLeaders(this.#broker, PEEK, [peek])
+    const [peeked] = await this.#askLeaders(messages.peekRecords, [peek])
     for (const [offset, record] of peeked ?? [])
       jobs.set(offset, {
         ...(jobs.get(offset) ?? viewOf(offset, 'available')),
@@ -210,10 +209,10 @@ export class CoordinatorSide {
     return [...jobs.values()]
   }
 
-  async #start(request: StartRequest): Promise<object> {
+  async #start(request: RequestIn<typeof messages.startQueue>): Promise<object> {
     const { group, movesToEnd } = request
     const groups = await this.#groupsWith(group)
-    const isMoved = (share: Place): boolean =>
+    const isMoved = (share: GroupPosition): boolean =>
       movesToEnd === 'all' || (movesToEnd === 'new' && groups.share(share) === undefined)
     const shares = this.#sharesOf(groups, request).filter(isMoved)
     const logs = await this.#logsOf(shares)
@@ -229,11 +228,16 @@ export class CoordinatorSide {
   }
 }
 
-function placeOf({ group, topicId, partition, next }: Place): Place {
+function positionOf({ group, topicId, partition, next }: GroupPosition): GroupPosition {
   return { group, topicId, partition, next }
 }
 
-function partitionOf(share: Share, census: Census, start: number, log: LogFacts | null): QueuePartition {
+function partitionOf(
+  share: Share,
+  census: Census,
+  start: number,
+  log: messages.LogFacts | null,
+): QueuePartition {
   const { topic, partition, state, next } = share
   const { deleted, ...counts } = census.counts
   counts.available += log?.unmet ?? 0

@@ -1,87 +1,29 @@
 /** What the leaders of a queue's partitions add to the state at its coordinator: the records that the group has not met. */
 
-import { within } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
-import type { SharePartitionKey } from '../../../shared/protocol/kafka/share-records.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { GroupPosition } from '../../../shared/protocol/peers/queue-messages.ts'
 import type { ShownRecord } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
-import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { lagFrom, nextRecord } from '../../broker/positions.ts'
 import type { Delivery } from '../delivery.ts'
 import { BatchCache, JobSource } from '../job-source.ts'
-import { JsonRequest } from './json-request.ts'
 
-/** A leader that takes longer is left out. */
-const LEADER_MS_MAX = 3_000
 const READ_BYTES = 64 * 1024
 const READS_MAX = 1_000
 /** A list shows so much of each key, value and header, and so many headers. */
 const SHOWN_BYTES = 1_024
 const SHOWN_HEADERS = 24
 
-/** `next`: the first offset that the group has not met; null: it has no state there. */
-export type Place = SharePartitionKey & { readonly next: number | null }
-
-export type LogFacts = {
-  readonly start: number
-  /** The group sees the records before this offset. */
-  readonly end: number
-  readonly leaderEpoch: number
-  /** Where the group goes on, and the number of records from there on. */
-  readonly next: number
-  readonly unmet: number
-  /** The age of the job at `firstAvailable`, or else of the first record that the group has not met. */
-  readonly ageMs: number
-  readonly waitsForTransaction: boolean
-  readonly isFull: boolean
-  /** Null: the leader has not loaded the group. */
-  readonly unfinishedMax: number | null
-  readonly letterFault: string | null
-}
-
-/** Asks for the records at `offsets`, and for the first `unmet` from `next` and `from` on. */
-export type Peek = Place & {
-  readonly offsets: readonly number[]
-  readonly from: number
-  readonly unmet: number
-}
-export type Peeked = readonly (readonly [offset: number, record: ShownRecord])[]
-
-export const INSPECT = new JsonRequest<
-  readonly (Place & { readonly firstAvailable: number | null })[],
-  (LogFacts | null)[]
->('queue-inspect')
-export const PEEK = new JsonRequest<readonly Peek[], (Peeked | null)[]>('queue-peek')
-
-/** Resolves with an answer for each item; null: its partition has no leader that answers. */
-export async function askLeaders<Item extends Place, Result>(
-  broker: Broker,
-  request: JsonRequest<readonly Item[], (Result | null)[]>,
-  items: readonly Item[],
-): Promise<(Result | null)[]> {
-  const { image } = broker.place
-  const results = new Map<Item, Result | null>()
-  const byLeader = Map.groupBy(items, ({ topicId, partition }) => {
-    const row = image.topicById(topicId)?.rows[partition]
-    return row === undefined ? null : image.partition(row).leader
-  })
-  const asking = Array.from(byLeader, async ([leader, own]) => {
-    if (leader === null) return
-    const answer = await within(request.ask(broker, leader, own), LEADER_MS_MAX, broker.clock, null)
-    for (const [i, result] of answer?.entries() ?? []) results.set(own[i]!, result)
-  })
-  await Promise.all(asking)
-  return items.map(item => results.get(item) ?? null)
-}
-
 export function serveLogSide(delivery: Delivery): void {
   const { broker } = delivery
   const cache = new BatchCache(broker.clock, READ_BYTES)
 
   /** One partition after the other, since each may read a piece of a log. One that cannot be read is left out. */
-  async function inEach<Item extends Place, Result>(
+  async function inEach<Item extends GroupPosition, Result>(
     items: readonly Item[],
     look: (item: Item, log: GroupLog) => Promise<Result>,
   ): Promise<(Result | null)[]> {
@@ -100,17 +42,19 @@ export function serveLogSide(delivery: Delivery): void {
     return results
   }
 
-  INSPECT.serve(broker, items => inEach(items, (item, log) => factsOf(delivery, item, log)))
-  PEEK.serve(broker, items => inEach(items, peek))
+  broker.peers.serve(messages.inspectLogs, items =>
+    inEach(items, (item, log) => factsOf(delivery, item, log)),
+  )
+  broker.peers.serve(messages.peekRecords, items => inEach(items, peek))
 }
 
 type GroupLog = { readonly held: LocalPartition; readonly source: JobSource; readonly next: number }
 
 async function factsOf(
   delivery: Delivery,
-  { firstAvailable, ...key }: Place & { readonly firstAvailable: number | null },
+  { firstAvailable, ...key }: GroupPosition & { readonly firstAvailable: number | null },
   { held, source: { end }, next }: GroupLog,
-): Promise<LogFacts> {
+): Promise<messages.LogFacts> {
   const now = delivery.broker.ages.epoch()
   const first = await nextRecord(held, next, now)
   const isMet = first === null || first.offset >= end
@@ -131,7 +75,10 @@ async function factsOf(
   }
 }
 
-async function peek({ offsets, from, unmet }: Peek, { source, next }: GroupLog): Promise<Peeked> {
+async function peek(
+  { offsets, from, unmet }: RequestIn<typeof messages.peekRecords>[number],
+  { source, next }: GroupLog,
+): Promise<[offset: number, record: ShownRecord][]> {
   const found: [number, ShownRecord][] = []
   let reads = 0
   /** Resolves with the offset at which the next record may be. */

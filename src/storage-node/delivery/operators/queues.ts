@@ -1,8 +1,9 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
-import { sleep } from '../../../shared/io/clock.ts'
 import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
+import type { PeerMessage, RequestIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { totalsOf } from '../../../shared/protocol/rest/queue-counts.ts'
 import type {
   CoordinatedPurgeBody,
@@ -11,24 +12,11 @@ import type {
   QueueView,
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { Delivery } from '../delivery.ts'
-import { coordinatorOf } from '../state-writer.ts'
-import { type Leaders, PATIENCE_MS, RETRY_MS } from '../workers/leaders.ts'
-import { LOOK } from '../workers/messages.ts'
 import { unknownQueue } from '../workers/receiver.ts'
-import {
-  CHECK_GROUP,
-  CoordinatorSide,
-  DELETE_GROUP,
-  DESCRIBE_GROUP,
-  type JobsRequest,
-  LIST_JOBS,
-  LIST_TOPICS,
-  noCoordinator,
-  START_GROUP,
-} from './coordinator-side.ts'
-import type { JsonRequest } from './json-request.ts'
+import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
 import { clearSchedule, scheduleOf, serveScheduleSide } from './schedule-side.ts'
 
@@ -38,40 +26,35 @@ export class Queues {
   readonly redrives = new Semaphore(1)
   readonly #broker: Broker
   readonly #groups: GroupCoordinator
-  readonly #leaders: Leaders
 
-  constructor(delivery: Delivery, groups: GroupCoordinator, leaders: Leaders) {
+  constructor(delivery: Delivery, groups: GroupCoordinator) {
     this.#broker = delivery.broker
     this.#groups = groups
-    this.#leaders = leaders
     new CoordinatorSide(delivery.broker, groups).serve()
     serveLogSide(delivery)
     serveScheduleSide(delivery.broker)
   }
 
-  /** Asks the coordinator of a group. While there is none that is ready, it asks again, within patience. */
+  /** Asks the coordinator of a group. While there is none that is ready, it asks again. */
   async #ask<Request extends { readonly group: string }, Response>(
-    message: JsonRequest<Request, Response>,
-    request: Request,
-    patienceMs = PATIENCE_MS / 2,
+    message: PeerMessage<Request, Response>,
+    request: NoInfer<Request>,
+    timeoutMs = RETRY_TIMEOUT_MS / 2,
   ): Promise<Response> {
-    const broker = this.#broker
-    for (const end = broker.clock.monotonic() + patienceMs; ; await sleep(broker.clock, RETRY_MS)) {
-      try {
-        const coordinator = coordinatorOf(broker, request.group)
-        if (coordinator === null && broker.place.serves) throw unknownQueue(request.group)
-        const brokerId = coordinator?.brokerId ?? null
-        const response =
-          brokerId === null
-            ? null
-            : await this.#leaders.committing(brokerId, () => message.ask(broker, brokerId, request))
-        if (response === null) throw noCoordinator(request.group)
-        return response
-      } catch (error) {
-        const isPassing = error instanceof DmqError && /_NOT_AVAILABLE$/.test(error.code)
-        if (!isPassing || broker.clock.monotonic() >= end) throw error
-      }
-    }
+    const { peerClient, place } = this.#broker
+    let failure = noCoordinator(request.group)
+    const response = await peerClient.retry<Response>(async () => {
+      const coordinator = peerClient.coordinatorOf(request.group)
+      if (coordinator === 'noPartition' && place.serves) throw unknownQueue(request.group)
+      if (typeof coordinator !== 'number') return UNKNOWN
+      return peerClient.askOnce(coordinator, message, request).catch(error => {
+        if (!(error instanceof DmqError && /_NOT_AVAILABLE$/.test(error.code))) throw error
+        failure = error
+        return UNKNOWN
+      })
+    }, timeoutMs)
+    if (response === UNKNOWN) throw failure
+    return response
   }
 
   /** Resolves with the names of the queues that this node coordinates. */
@@ -86,7 +69,7 @@ export class Queues {
   async describe(group: string): Promise<QueueView> {
     // Schedule, queue, letters: in the order in which jobs move, so one that moves meanwhile is counted twice, and not never.
     const schedule = await scheduleOf(this.#broker, await this.topicsOf(group))
-    const facts = await this.#ask(DESCRIBE_GROUP, { group })
+    const facts = await this.#ask(messages.describeQueue, { group })
     const rules = shareRulesOf(this.#broker.place.image.cluster, group)
     return {
       name: group,
@@ -109,27 +92,29 @@ export class Queues {
   }
 
   async #countLetters(group: string, topic: string): Promise<number | null> {
-    const facts = await this.#ask(DESCRIBE_GROUP, { group: redriveGroupOf(group), topic }, 0).catch(error => {
-      if (error instanceof DmqError) return null
-      throw error
-    })
+    const facts = await this.#ask(messages.describeQueue, { group: redriveGroupOf(group), topic }, 0).catch(
+      error => {
+        if (error instanceof DmqError) return null
+        throw error
+      },
+    )
     const totals = facts && totalsOf(facts.partitions)
     return totals?.isComplete === true ? totals.lag : null
   }
 
   topicsOf(group: string): Promise<string[]> {
-    return this.#ask(LIST_TOPICS, { group })
+    return this.#ask(messages.listQueueTopics, { group })
   }
 
-  jobs(request: JobsRequest): Promise<JobList> {
-    return this.#ask(LIST_JOBS, request)
+  jobs(request: RequestIn<typeof messages.listJobs>): Promise<JobList> {
+    return this.#ask(messages.listJobs, request)
   }
 
   /** Makes the group that reads the letters of a queue. Resolves with the ends of their partitions. */
   async beginRedrive(queue: string, topic: string): Promise<number[]> {
     const group = redriveGroupOf(queue)
-    await this.#ask(START_GROUP, { group, topic, movesToEnd: 'none' })
-    const { partitions } = await this.#ask(DESCRIBE_GROUP, { group, topic })
+    await this.#ask(messages.startQueue, { group, topic, movesToEnd: 'none' })
+    const { partitions } = await this.#ask(messages.describeQueue, { group, topic })
     return partitions.map(({ partition, end }) => {
       if (end !== null) return end
       throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
@@ -139,51 +124,55 @@ export class Queues {
   async purge(group: string, { letterTopic, scheduleTopic }: CoordinatedPurgeBody): Promise<void> {
     if (letterTopic !== undefined) {
       const request = { group: redriveGroupOf(group), topic: letterTopic, movesToEnd: 'all' } as const
-      return void (await this.redrives.run(() => this.#ask(START_GROUP, request)))
+      return void (await this.redrives.run(() => this.#ask(messages.startQueue, request)))
     }
     // The schedule comes first, or it could deliver a job into the queue that was just emptied.
-    if (scheduleTopic !== undefined) await clearSchedule(this.#broker, this.#leaders, scheduleTopic)
-    await this.#ask(START_GROUP, { group, movesToEnd: 'all' })
+    if (scheduleTopic !== undefined) await clearSchedule(this.#broker, scheduleTopic)
+    await this.#ask(messages.startQueue, { group, movesToEnd: 'all' })
   }
 
   async delete(group: string): Promise<void> {
-    await this.#ask(DELETE_GROUP, { group: redriveGroupOf(group) })
-    await this.#ask(DELETE_GROUP, { group })
+    await this.#ask(messages.deleteQueue, { group: redriveGroupOf(group) })
+    await this.#ask(messages.deleteQueue, { group })
   }
 
   /** Makes a share group in a topic, and resolves when this node can hand out its jobs. */
   async open(group: string, { version, topic, from }: OpenQueueBody): Promise<{ readonly isNew: boolean }> {
     const broker = this.#broker
-    await broker.waitForMetadata(image => image.version >= version, PATIENCE_MS)
-    if (coordinatorOf(broker, group) === null) await this.#groups.createTopic()
-    if (broker.place.image.version < version || coordinatorOf(broker, group) === null)
+    await broker.waitForMetadata(image => image.version >= version, RETRY_TIMEOUT_MS)
+    if (broker.peerClient.partitionOfGroup(group) === null) await this.#groups.createTopic()
+    if (broker.place.image.version < version || broker.peerClient.partitionOfGroup(group) === null)
       throw noCoordinator(group)
-    const checked = await this.#ask(CHECK_GROUP, { group }, PATIENCE_MS)
+    const checked = await this.#ask(messages.checkQueue, { group }, RETRY_TIMEOUT_MS)
     if (topic === undefined) return checked
 
     const known = broker.place.image.topic(topic)
     if (known === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} does not exist`)
     await this.#ask(
-      START_GROUP,
+      messages.startQueue,
       { group, topic, movesToEnd: from === 'latest' ? 'new' : 'none' },
-      PATIENCE_MS,
+      RETRY_TIMEOUT_MS,
     )
-    for (const end = broker.clock.monotonic() + PATIENCE_MS; ; await sleep(broker.clock, RETRY_MS)) {
-      if (await this.#isServed(group, known)) return checked
-      if (broker.clock.monotonic() >= end)
-        throw new DmqError(
-          'LEADER_NOT_AVAILABLE',
-          `the queue ${group} is created, but not every partition of ${topic} has a leader that serves it; try again`,
-        )
-    }
+    const served = await broker.peerClient.retry(async () =>
+      (await this.#isServed(group, known)) ? checked : UNKNOWN,
+    )
+    if (served !== UNKNOWN) return served
+    throw new DmqError(
+      'LEADER_NOT_AVAILABLE',
+      `the queue ${group} is created, but not every partition of ${topic} has a leader that serves it; try again`,
+    )
   }
 
   /** Lets the leaders load the group, which gives it its states. */
   async #isServed(group: string, { id: topicId, rows }: Topic): Promise<boolean> {
-    const leaders = new Set(rows.keys().map(partition => this.#leaders.leaderOf({ topicId, partition })))
+    const leaders = new Set(
+      rows.keys().map(partition => this.#broker.peerClient.leaderOf({ topicId, partition })),
+    )
     const request = { group, topicId, worker: '', request: '', wakes: -1 }
     const answers = await Promise.all(
-      Array.from(leaders, leader => (leader == null ? null : LOOK.ask(this.#broker, leader, request))),
+      Array.from(leaders, leader =>
+        typeof leader !== 'number' ? null : this.#broker.peers.ask(leader, messages.pollJobs, request),
+      ),
     )
     return answers.flatMap(answer => answer?.partitions ?? []).length >= rows.length
   }

@@ -1,21 +1,18 @@
 /** The schedule of a queue, for operators. */
+
 import { DmqError } from '../../../shared/base/errors.ts'
 import { within } from '../../../shared/io/clock.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { SHOW_SCHEDULE } from '../schedule/schedule-requests.ts'
-import type { Leaders } from '../workers/leaders.ts'
-import { JsonRequest } from './json-request.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 
 const LEADER_MS_MAX = 2_000
 
-/** Deletes all records of a schedule; its leader then forgets their jobs. Null: not now. */
-const CLEAR = new JsonRequest<{ readonly topicId: string }, true | null>('schedule-clear')
-
 export function serveScheduleSide(broker: Broker): void {
-  CLEAR.serve(broker, async ({ topicId }) => {
+  broker.peers.serve(messages.clearSchedule, async ({ topicId }) => {
     const led = broker.led(broker.place.image.topicById(topicId), 0)
     if ('refused' in led || !led.held.knowsCommitted) return null
     const { held } = led
@@ -25,13 +22,16 @@ export function serveScheduleSide(broker: Broker): void {
   })
 }
 
-export async function clearSchedule(broker: Broker, leaders: Leaders, name: string): Promise<void> {
+export async function clearSchedule(broker: Broker, name: string): Promise<void> {
   const topic = broker.place.image.topic(name)
   if (topic === undefined || scheduleTargetOf(topic) === null) return
   if (topic.config[COPY_OF])
     throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
-  const place = { topicId: topic.id, partition: 0 }
-  if ((await leaders.one(place, brokerId => CLEAR.ask(broker, brokerId, place))) === null)
+  const partition = { topicId: topic.id, partition: 0 }
+  if (
+    (await broker.peerClient.askLeader(partition, messages.clearSchedule, partition, () => 'cleared')) ===
+    UNKNOWN
+  )
     throw new DmqError('LEADER_NOT_AVAILABLE', `${name} has no leader that is ready; try again`)
 }
 
@@ -44,7 +44,8 @@ export async function scheduleOf(broker: Broker, topics: readonly string[]): Pro
   if (target === undefined) return null
   const { id: topicId, name: topic, rows } = image.topic(scheduleNameOf(target))!
   const { leader } = image.partition(rows[0]!)
-  const asking = leader === null ? null : SHOW_SCHEDULE.ask(broker, leader, { topicId, id: null, limit: 0 })
+  const asking =
+    leader === null ? null : broker.peers.ask(leader, messages.showSchedule, { topicId, id: null, limit: 0 })
   const shown = asking && (await within(asking, LEADER_MS_MAX, broker.clock, null))?.schedule
   if (shown == null) return { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 }
   const { count, nextDueAt, lateMs, fault, refused } = shown

@@ -6,9 +6,9 @@ import { batchWith, type KeyAndValue, type ReadRecord } from '../../../shared/pr
 import { dueOf, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
+import { COMMIT_TIMEOUT_MS } from '../../broker/peer-client.ts'
 import { DueTable, type IdHash } from '../../queues/due-table.ts'
 import { type BatchCache, JobSource } from '../job-source.ts'
-import { COMMIT_MS_MAX } from '../led-share.ts'
 
 const LOAD_BYTES = 256 * 1024
 const RECORD_BYTES = 32 * 1024
@@ -121,7 +121,7 @@ export class LedSchedule {
 
   /** Resolves with whether all that was appended so far is committed in time. */
   committed(): Promise<boolean> {
-    return within(this.#whenCommitted(this.#end), COMMIT_MS_MAX, this.#broker.clock, false)
+    return within(this.#whenCommitted(this.#end), COMMIT_TIMEOUT_MS, this.#broker.clock, false)
   }
 
   #whenCommitted(offset: number): Promise<boolean> {

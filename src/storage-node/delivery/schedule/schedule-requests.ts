@@ -1,90 +1,42 @@
 /** What any node asks the leader of a schedule for its clients. The node that asks has checked the rights. */
+
 import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
-import { messages } from '../../../shared/protocol/kafka/apis/api.ts'
-import {
-  bytes,
-  i8,
-  i32,
-  i64,
-  list,
-  optional,
-  struct,
-  text,
-  uuid,
-} from '../../../shared/protocol/kafka/fields.ts'
 import { contentBytes, detached } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm, dueOf, movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { LeaderRequest, type RequestIn, type ResponseIn } from '../workers/messages.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import { idHash } from './led-schedule.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
 
 /** A list ends when its jobs have so many bytes. */
 const LISTED_BYTES = 4 * 1024 * 1024
-const content = bytes.nullable()
-
-/** Asks for the state of a schedule, with the job of an id, or else with the `limit` next ones. `schedule` null: not now. */
-export const SHOW_SCHEDULE = new LeaderRequest(
-  'schedule-show',
-  messages({
-    flexible: 0,
-    request: { topicId: uuid, id: content, limit: i32 },
-    response: {
-      schedule: optional(
-        struct({
-          count: i32,
-          /** -1: there is no job. */
-          nextDueAt: i64,
-          lateMs: i64,
-          fault: text.nullable(),
-          refused: list(struct({ key: bytes, reason: text })),
-          jobs: list(
-            struct({
-              id: bytes,
-              dueAt: i64,
-              scheduledAt: i64,
-              key: content,
-              value: content,
-              headers: list(struct({ name: bytes, value: content })),
-            }),
-          ),
-        }),
-      ),
-    },
-  }),
-)
-
-/** `missing`: no job waits with this id, or it is on its way. After `unknown` the request can be repeated. */
-export const MOVED = { done: 0, missing: 1, unknown: 2 } as const
-
-export const MOVE_JOB = new LeaderRequest(
-  'schedule-move',
-  messages({ flexible: 0, request: { topicId: uuid, id: bytes, dueAt: i64 }, response: { result: i8 } }),
-)
-
-export type ShownSchedule = NonNullable<ResponseIn<typeof SHOW_SCHEDULE>['schedule']>
 
 export function serveSchedules(broker: Broker, schedules: Schedules): void {
   const schedulerOf = async (topicId: string): Promise<Scheduler | null> => {
     const led = broker.led(broker.place.image.topicById(topicId), 0)
     return 'refused' in led ? null : schedules.loaded(led.held)
   }
-  SHOW_SCHEDULE.serve(broker, async request => {
+  broker.peers.serve(messages.showSchedule, async request => {
     const scheduler = await schedulerOf(request.topicId)
     return { schedule: scheduler && (await show(scheduler, request)) }
   })
-  MOVE_JOB.serve(broker, async request => {
+  broker.peers.serve(messages.moveScheduledJob, async request => {
     const scheduler = broker.writeFault === null ? await schedulerOf(request.topicId) : null
     // The clock of the node that asks may be ahead, and a record whose time is beyond the limit is no job.
     const dueAt = Math.min(request.dueAt, Math.floor(broker.ages.epoch()) + DELAY_MS_MAX)
-    return { result: scheduler === null ? MOVED.unknown : await move(scheduler, { ...request, dueAt }) }
+    const result = scheduler === null ? UNKNOWN : await move(scheduler, { ...request, dueAt })
+    return { result: MOVE_RESULTS.indexOf(result) }
   })
 }
 
 async function show(
   scheduler: Scheduler,
-  { id, limit }: RequestIn<typeof SHOW_SCHEDULE>,
+  { id, limit }: RequestIn<typeof messages.showSchedule>,
 ): Promise<ShownSchedule | null> {
   const { schedule } = scheduler
   schedule.followStart()
@@ -117,18 +69,21 @@ async function show(
   return { count, nextDueAt: Math.ceil(first?.due ?? -1), lateMs, fault, refused, jobs }
 }
 
-async function move(scheduler: Scheduler, { id, dueAt }: RequestIn<typeof MOVE_JOB>): Promise<number> {
+async function move(
+  scheduler: Scheduler,
+  { id, dueAt }: RequestIn<typeof messages.moveScheduledJob>,
+): Promise<(typeof MOVE_RESULTS)[number]> {
   const { schedule } = scheduler
   const hash = idHash(id)
   // A leader that was replaced must not call a job missing that its successor has taken.
-  if ((await schedule.prove()) === null) return MOVED.unknown
+  if ((await schedule.prove()) === null) return UNKNOWN
   const job = schedule.jobs.get(hash)
-  if (job === undefined) return MOVED.missing
+  if (job === undefined) return 'missing'
   const record = await schedule.recordAt(job.offset)
-  if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return MOVED.unknown
-  if (record === 'gone' || scheduler.sending.has(job.offset)) return MOVED.missing
+  if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return UNKNOWN
+  if (record === 'gone' || scheduler.sending.has(job.offset)) return 'missing'
 
-  if (!schedule.append([movedTo(record, dueAt)])) return MOVED.unknown
+  if (!schedule.append([movedTo(record, dueAt)])) return UNKNOWN
   schedule.onJobs()
-  return (await schedule.committed()) ? MOVED.done : MOVED.unknown
+  return (await schedule.committed()) ? 'moved' : UNKNOWN
 }

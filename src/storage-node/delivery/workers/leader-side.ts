@@ -1,29 +1,21 @@
+import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import { within } from '../../../shared/io/clock.ts'
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
+import { ACKNOWLEDGE_RESULTS, OUTCOMES, REOPEN_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { Unknown } from '../../broker/peer-client.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import { acknowledgeClaim } from '../../queues/acknowledgements.ts'
 import { type Hold, handOutMs, type Job } from '../../queues/job.ts'
 import { acquire, keyHash, recordOf } from '../acquisition.ts'
 import type { Delivery, NoShare } from '../delivery.ts'
 import type { LedShare } from '../led-share.ts'
-import {
-  ACKNOWLEDGE,
-  ACKNOWLEDGED,
-  GIVE_BACK,
-  LOOK,
-  OUTCOMES,
-  REOPEN,
-  REOPENED,
-  type RequestIn,
-  type ResponseIn,
-  TAKE,
-  type TakenJob,
-  WAKE,
-} from './messages.ts'
+import type { AcknowledgeResult, ReopenResult } from './leaders.ts'
 
 /** A response takes no further record once it has this many bytes. */
-const TAKEN_BYTES = 2 * 1024 * 1024
-
-type Place = { readonly topicId: string; readonly partition: number }
+const RESPONSE_BYTES = 2 * 1024 * 1024
 
 /** Answers the nodes that serve workers over HTTP, for the partitions that this node leads. */
 export class LeaderSide {
@@ -39,20 +31,20 @@ export class LeaderSide {
 
   serve(): void {
     const { broker } = this.#delivery
-    LOOK.serve(broker, request => this.#look(request))
-    TAKE.serve(broker, request => this.#take(request))
-    ACKNOWLEDGE.serve(broker, request => this.#acknowledge(request))
-    GIVE_BACK.serve(broker, request => this.#giveBack(request))
-    REOPEN.serve(broker, request => this.#reopen(request))
+    broker.peers.serve(messages.pollJobs, request => this.#poll(request))
+    broker.peers.serve(messages.acquireJobs, request => this.#acquire(request))
+    broker.peers.serve(messages.acknowledgeJobs, request => this.#acknowledge(request))
+    broker.peers.serve(messages.giveBackJobs, request => this.#giveBack(request))
+    broker.peers.serve(messages.reopenJobs, request => this.#reopen(request))
   }
 
-  async #look({
+  async #poll({
     group,
     topicId,
     worker,
     request,
     wakes,
-  }: RequestIn<typeof LOOK>): Promise<ResponseIn<typeof LOOK>> {
+  }: RequestIn<typeof messages.pollJobs>): Promise<ResponseIn<typeof messages.pollJobs>> {
     const rows = this.#delivery.broker.place.image.topicById(topicId)?.rows ?? []
     const all = await Promise.all(
       Array.from(rows, (_, partition) => this.#delivery.share({ group, topicId, partition }, true)),
@@ -61,8 +53,8 @@ export class LeaderSide {
     const partitions = ready.map(share => {
       const available = share.availableFor({ name: worker, isSession: false })
       if (available === 0 && wakes >= 0) this.#wakeLater(share, wakes)
-      const hasRecall = request !== '' && share.partition.heldFor({ name: worker, request }).length > 0
-      return { partition: share.key.partition, available, hasRecall }
+      const hasRedelivery = request !== '' && share.partition.heldFor({ name: worker, request }).length > 0
+      return { partition: share.key.partition, available, hasRedelivery }
     })
     return {
       partitions,
@@ -70,7 +62,7 @@ export class LeaderSide {
     }
   }
 
-  /** A request that waited here would take one of the few places between two nodes. So the other node is called back. */
+  /** A request that waited here would hold one of the few in-flight slots between two nodes. So the other node is called back. */
   #wakeLater(share: LedShare, brokerId: number): void {
     const known = this.#waiting.get(share)
     if (known !== undefined) return void known.add(brokerId)
@@ -88,14 +80,16 @@ export class LeaderSide {
     this.#waking.add(name)
     queueMicrotask(() => {
       this.#waking.delete(name)
-      void WAKE.ask(this.#delivery.broker, brokerId, { group, topicId })
+      void this.#delivery.broker.peers.ask(brokerId, messages.wakeWorkers, { group, topicId })
     })
   }
 
-  async #take(asked: RequestIn<typeof TAKE>): Promise<ResponseIn<typeof TAKE>> {
-    const { group, topicId, worker: name, request, call, isRecall } = asked
-    const committing: Promise<TakenJob[] | null>[] = []
-    let [max, bytesMax] = [asked.max, TAKEN_BYTES]
+  async #acquire(
+    asked: RequestIn<typeof messages.acquireJobs>,
+  ): Promise<ResponseIn<typeof messages.acquireJobs>> {
+    const { group, topicId, worker: name, request, call, isRedelivery } = asked
+    const committing: Promise<DeliveredJob[] | null>[] = []
+    let [max, bytesMax] = [asked.max, RESPONSE_BYTES]
     for (const partition of asked.partitions) {
       const share = this.#delivery.loaded({ group, topicId, partition })
       if (share === undefined) continue
@@ -106,12 +100,12 @@ export class LeaderSide {
         call,
         lockMs: asked.lockMs || share.partition.rules.lockMs,
       }
-      if (isRecall) committing.push(recall(share, hold).then(jobs => this.#committed(share, jobs)))
+      if (isRedelivery) committing.push(recall(share, hold).then(jobs => this.#committed(share, jobs)))
       else if (max > 0 && bytesMax > 0) {
         const { jobs, bytes } = await acquire(share, { hold, max, bytesMax, form: 'records' })
         max -= jobs.length
         bytesMax -= bytes
-        const taken = jobs.map(({ offset, job, record }) => takenJob(share, offset, job, record!))
+        const taken = jobs.map(({ offset, job, record }) => deliveredJob(share, offset, job, record!))
         committing.push(this.#committed(share, taken))
       }
     }
@@ -120,7 +114,7 @@ export class LeaderSide {
   }
 
   /** Resolves with the jobs when their locks are committed. Null: not in time, and they are to be given back before the locks end. */
-  async #committed(share: LedShare, jobs: TakenJob[]): Promise<TakenJob[] | null> {
+  async #committed(share: LedShare, jobs: DeliveredJob[]): Promise<DeliveredJob[] | null> {
     if (jobs.length === 0) return jobs
     const { clock } = this.#delivery.broker
     return (await within(share.commit(), handOutMs(jobs[0]!.lockMs), clock, false)) ? jobs : null
@@ -129,54 +123,61 @@ export class LeaderSide {
   async #acknowledge({
     group,
     jobs,
-  }: RequestIn<typeof ACKNOWLEDGE>): Promise<ResponseIn<typeof ACKNOWLEDGE>> {
-    const results = await this.#inShares(group, jobs, ACKNOWLEDGED.lost, (share, own) =>
-      own.map(({ type, delayMs, reason, ...claim }) => {
-        const outcome = { type: OUTCOMES[type]!, delayMs: delayMs < 0 ? undefined : delayMs, reason }
-        return acknowledgeClaim(share.partition, claim, outcome, share.now)
-          ? ACKNOWLEDGED.done
-          : ACKNOWLEDGED.lost
-      }),
+  }: RequestIn<typeof messages.acknowledgeJobs>): Promise<ResponseIn<typeof messages.acknowledgeJobs>> {
+    const results = await this.#inShares<(typeof jobs)[number], AcknowledgeResult>(
+      group,
+      jobs,
+      'lockLost',
+      (share, own) =>
+        own.map(({ type, delayMs, reason, ...claim }) => {
+          const outcome = { type: OUTCOMES[type]!, delayMs: delayMs < 0 ? undefined : delayMs, reason }
+          return acknowledgeClaim(share.partition, claim, outcome, share.now) ? 'applied' : 'lockLost'
+        }),
     )
-    return { results: results.map(result => result ?? ACKNOWLEDGED.unknown) }
+    return { results: results.map(result => ACKNOWLEDGE_RESULTS.indexOf(result)) }
   }
 
-  async #giveBack(asked: RequestIn<typeof GIVE_BACK>): Promise<ResponseIn<typeof GIVE_BACK>> {
+  async #giveBack(
+    asked: RequestIn<typeof messages.giveBackJobs>,
+  ): Promise<ResponseIn<typeof messages.giveBackJobs>> {
     const { group, topicId, worker, call, partitions } = asked
     const places = partitions.map(partition => ({ topicId, partition }))
-    const results = await this.#inShares(group, places, true, share => {
+    const results = await this.#inShares(group, places, 'done', share => {
       const isMeant = (hold: Hold): boolean =>
         !hold.isSession && hold.name === worker && (call === null || hold.call === call)
       share.partition.giveBack(isMeant, share.now)
-      return [true]
+      return ['done']
     })
-    return { partitions: partitions.filter((_, i) => results[i] === true) }
+    return { partitions: partitions.filter((_, i) => results[i] === 'done') }
   }
 
-  async #reopen({ group, jobs }: RequestIn<typeof REOPEN>): Promise<ResponseIn<typeof REOPEN>> {
-    const results = await this.#inShares<(typeof jobs)[number], number>(
+  async #reopen({
+    group,
+    jobs,
+  }: RequestIn<typeof messages.reopenJobs>): Promise<ResponseIn<typeof messages.reopenJobs>> {
+    const results = await this.#inShares<(typeof jobs)[number], ReopenResult>(
       group,
       jobs,
-      REOPENED.deleted,
+      'deleted',
       async (share, own) => {
-        const each: number[] = []
+        const each: ReopenResult[] = []
         for (const { offset, leaderEpoch } of own) each.push(await reopen(share, offset, leaderEpoch))
         return each
       },
     )
-    return { results: results.map(result => result ?? REOPENED.unknown) }
+    return { results: results.map(result => REOPEN_RESULTS.indexOf(result)) }
   }
 
   /**
    * Applies items to their shares, and commits those. Resolves with a result for each item: `ifGone` where the group has no
-   * state, and null where the outcome is not known.
+   * state.
    */
-  async #inShares<Item extends Place, Result>(
+  async #inShares<Item extends TopicIdPartition, Result>(
     group: string,
     items: readonly Item[],
     ifGone: NoInfer<Result>,
     apply: (share: LedShare, own: readonly Item[]) => Result[] | Promise<Result[]>,
-  ): Promise<(Result | null)[]> {
+  ): Promise<(Result | Unknown)[]> {
     const results = new Map<Item, Result>()
     const byShare = Map.groupBy(items, ({ topicId, partition }) => `${topicId} ${partition}`)
     const applying = Array.from(byShare.values(), async own => {
@@ -187,12 +188,12 @@ export class LeaderSide {
         return
       }
       const each = await apply(share, own)
-      // A request that waited for a coordinator which is stuck would keep those of other queues from their places.
+      // A request that waited for a coordinator which is stuck would hold an in-flight slot that other queues need.
       if (!share.isReady) return share.changed()
       if (await share.commit()) for (const [i, item] of own.entries()) results.set(item, each[i]!)
     })
     await Promise.all(applying)
-    return items.map(item => results.get(item) ?? null)
+    return items.map(item => results.get(item) ?? UNKNOWN)
   }
 }
 
@@ -200,12 +201,12 @@ function isGone({ refused }: NoShare): boolean {
   return refused === 'unknownGroup' || refused === 'noState'
 }
 
-async function recall(share: LedShare, hold: Hold): Promise<TakenJob[]> {
+async function recall(share: LedShare, hold: Hold): Promise<DeliveredJob[]> {
   const records = new Map<number, ReadRecord | string | null>()
   for (const offset of share.partition.heldFor(hold)) records.set(offset, await recordOf(share, offset))
   const jobs = share.partition.recall(hold, share.now).flatMap(([offset, job]) => {
     const record = records.get(offset) ?? null
-    if (record !== null && typeof record !== 'string') return takenJob(share, offset, job, record)
+    if (record !== null && typeof record !== 'string') return deliveredJob(share, offset, job, record)
     // The worker cannot have it, and would never say what became of it.
     share.partition.settle(offset, { type: 'giveBack' }, share.now)
     return []
@@ -214,7 +215,7 @@ async function recall(share: LedShare, hold: Hold): Promise<TakenJob[]> {
   return jobs.sort((a, b) => a.offset - b.offset)
 }
 
-function takenJob(share: LedShare, offset: number, job: Job, record: ReadRecord): TakenJob {
+function deliveredJob(share: LedShare, offset: number, job: Job, record: ReadRecord): DeliveredJob {
   return {
     partition: share.key.partition,
     offset,
@@ -229,12 +230,12 @@ function takenJob(share: LedShare, offset: number, job: Job, record: ReadRecord)
   }
 }
 
-async function reopen(share: LedShare, offset: number, leaderEpoch: number): Promise<number> {
+async function reopen(share: LedShare, offset: number, leaderEpoch: number): Promise<ReopenResult> {
   const { held, partition } = share
-  if (offset >= held.end || held.epochAt(offset) !== leaderEpoch) return REOPENED.deleted
+  if (offset >= held.end || held.epochAt(offset) !== leaderEpoch) return 'deleted'
   const record = await recordOf(share, offset)
-  if (record === null) return REOPENED.unknown
-  if (typeof record === 'string' || offset < held.start) return REOPENED.deleted
+  if (record === null) return UNKNOWN
+  if (typeof record === 'string' || offset < held.start) return 'deleted'
   const key = partition.rules.isOrdered ? keyHash(record.key) : 0
-  return partition.reopen(offset, key) ? REOPENED.done : REOPENED.unknown
+  return partition.reopen(offset, key) ? 'reopened' : UNKNOWN
 }

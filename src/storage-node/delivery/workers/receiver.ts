@@ -1,15 +1,20 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { within } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
+import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import { handOutMs } from '../../queues/job.ts'
-import { type Leaders, PATIENCE_MS, RETRY_MS } from './leaders.ts'
-import { LOOK, TAKE, type TakenJob, WAKE } from './messages.ts'
+import type { Leaders } from './leaders.ts'
+import { nextStep } from './receive-steps.ts'
 import { WaitingLine } from './waiting-line.ts'
 
 /** A leader that takes longer to say what it has is passed over. */
-const LOOK_MS_MAX = 1_000
+const POLL_TIMEOUT_MS = 1_000
+/** A wake may be lost, and a leader that is missing sends none. */
 const POLL_MS = 1_000
+const LEADERS_POLL_MS = 50
 /** The workers of a queue get nothing more at this node while they have not read so much. */
 const UNSENT_BYTES_MAX = 32 * 1024 * 1024
 
@@ -25,7 +30,7 @@ export type Receiving = {
   readonly lockMs: number
   /** Empty: the request has no id. */
   readonly request: string
-  /** True: the request may have got jobs before. So it takes no others while a leader is missing, within patience. */
+  /** True: the request may have got jobs before. So it takes no others while a leader is missing, within the retry timeout. */
   readonly isRepeat: boolean
   /** Aborted when the worker is gone. */
   readonly left: AbortSignal
@@ -39,9 +44,13 @@ type Offer = {
   readonly brokerId: number
   readonly partition: number
   readonly available: number
-  readonly hasRecall: boolean
+  readonly hasRedelivery: boolean
 }
-type Taken = { readonly jobs: readonly TakenJob[]; readonly giveBack: () => void; readonly staleAt: number }
+type Taken = {
+  readonly jobs: readonly DeliveredJob[]
+  readonly giveBack: () => void
+  readonly staleAt: number
+}
 
 /** Gets jobs for workers from the leaders of all partitions. It waits without locking anything, so `max` is exact. */
 export class Receiver {
@@ -58,7 +67,7 @@ export class Receiver {
   constructor(broker: Broker, leaders: Leaders) {
     this.#broker = broker
     this.#leaders = leaders
-    WAKE.serve(broker, async ({ group, topicId }) => {
+    broker.peers.serve(messages.wakeWorkers, async ({ group, topicId }) => {
       this.#lines.get(`${topicId} ${group}`)?.wake()
       return {}
     })
@@ -82,7 +91,7 @@ export class Receiver {
     over.addEventListener('abort', () => count(-bytes))
   }
 
-  async receive(asked: Receiving): Promise<TakenJob[]> {
+  async receive(asked: Receiving): Promise<DeliveredJob[]> {
     const name = `${asked.topicId} ${asked.group}`
     const line = this.#lines.get(name) ?? new WaitingLine(this.#broker.clock)
     this.#lines.set(name, line)
@@ -96,35 +105,51 @@ export class Receiver {
     }
   }
 
-  async #receive(asked: Receiving, line: WaitingLine): Promise<TakenJob[]> {
+  async #receive(asked: Receiving, line: WaitingLine): Promise<DeliveredJob[]> {
     const { clock } = this.#broker
-    const [waitEnd, patienceEnd] = [clock.monotonic() + asked.waitMs, clock.monotonic() + PATIENCE_MS]
+    const waitEnd = clock.monotonic() + asked.waitMs
+    const retryEnd = clock.monotonic() + RETRY_TIMEOUT_MS
     const isWanted = ({ partition }: Offer): boolean => asked.partitions?.includes(partition) ?? true
     for (let { beside } = asked; !asked.left.aborted; beside = undefined) {
       const { wakes } = line
-      const { offers, isWhole } = await this.#look(asked)
-      const isPatient = clock.monotonic() < patienceEnd && !this.#isStopped
-      const awaitsLeaders = isPatient && !isWhole && (asked.isRepeat || offers.length === 0)
+      const { offers, isWhole } = await this.#poll(asked)
+      const mayRetry = clock.monotonic() < retryEnd && !this.#isStopped
+      const awaitsLeaders = mayRetry && !isWhole && (asked.isRepeat || offers.length === 0)
       const isClogged = (this.#unsent.get(asked.group) ?? 0) >= UNSENT_BYTES_MAX
       const plan = awaitsLeaders || isClogged ? [] : this.#plan(offers.filter(isWanted), asked.max)
-      const jobs = await this.#takeAll(asked, plan, beside)
+      const jobs = await this.#acquireAll(asked, plan, beside)
       if (jobs.length > 0) return jobs
 
       const leftMs = this.#isStopped ? 0 : waitEnd - clock.monotonic()
-      // Others were faster, the offsets had no records, or the acknowledgements have freed something.
-      const mayHaveMore = plan.length > 0 || beside !== undefined
-      if (mayHaveMore && (isPatient || leftMs > 0)) await nextTurn(clock)
-      else if (awaitsLeaders) await line.wait(RETRY_MS, RETRY_MS, asked.left)
-      else if (offers.length === 0) throw notServed(asked)
-      else if (leftMs <= 0) break
-      else if (line.wakes === wakes)
-        await line.wait(leftMs, isWhole && !isClogged ? POLL_MS : 2 * RETRY_MS, asked.left)
+      const step = nextStep({
+        isServed: offers.length > 0,
+        awaitsLeaders,
+        isPollStale: plan.length > 0 || beside !== undefined,
+        wasWoken: line.wakes !== wakes,
+        mayWait: leftMs > 0,
+        mayRetry,
+      })
+      switch (step) {
+        case 'retryNow':
+          await nextTurn(clock)
+          break
+        case 'waitForLeaders':
+          await line.wait(LEADERS_POLL_MS, LEADERS_POLL_MS, asked.left)
+          break
+        case 'waitForJobs':
+          await line.wait(leftMs, isWhole && !isClogged ? POLL_MS : 2 * LEADERS_POLL_MS, asked.left)
+          break
+        case 'notServed':
+          throw notServed(asked)
+        case 'timedOut':
+          return []
+      }
     }
     return []
   }
 
   /** Asks all leaders what they have. `isWhole`: every partition has answered. */
-  async #look({ group, topicId, worker, request, waitMs, checkRights }: Receiving) {
+  async #poll({ group, topicId, worker, request, waitMs, checkRights }: Receiving) {
     const { place, clock } = this.#broker
     checkRights()
     const topic = place.image.topicById(topicId)
@@ -134,8 +159,16 @@ export class Receiver {
     const wakes = waitMs > 0 ? place.brokerId : -1
     const looking = Array.from(leaders, async brokerId => {
       if (brokerId === null) return []
-      const asking = LOOK.ask(this.#broker, brokerId, { group, topicId, worker, request, wakes })
-      const answer = await (brokerId === place.brokerId ? asking : within(asking, LOOK_MS_MAX, clock, null))
+      const asking = this.#broker.peers.ask(brokerId, messages.pollJobs, {
+        group,
+        topicId,
+        worker,
+        request,
+        wakes,
+      })
+      const answer = await (brokerId === place.brokerId
+        ? asking
+        : within(asking, POLL_TIMEOUT_MS, clock, null))
       if (answer?.isUnknownGroup === true) throw unknownQueue(group)
       return answer?.partitions.map((one): Offer => ({ ...one, brokerId })) ?? []
     })
@@ -145,11 +178,11 @@ export class Receiver {
 
   /** Shares out `max` among the leaders. If the request has got jobs before, it gets only those. */
   #plan(offers: readonly Offer[], max: number) {
-    const recalled = offers.filter(({ hasRecall }) => hasRecall)
-    const isRecall = recalled.length > 0
+    const recalled = offers.filter(({ hasRedelivery }) => hasRedelivery)
+    const isRedelivery = recalled.length > 0
     const some = offers.filter(({ available }) => available > 0)
     const first = some.length === 0 ? 0 : this.#turn++ % some.length
-    const inTurn = isRecall ? recalled : [...some.slice(first), ...some.slice(0, first)]
+    const inTurn = isRedelivery ? recalled : [...some.slice(first), ...some.slice(0, first)]
     let rest = max
     return [...Map.groupBy(inTurn, ({ brokerId }) => brokerId)].flatMap(([brokerId, own]) => {
       const share = Math.min(
@@ -158,13 +191,17 @@ export class Receiver {
       )
       rest -= share
       const partitions = own.map(({ partition }) => partition)
-      return share > 0 || isRecall ? { brokerId, max: share, isRecall, partitions } : []
+      return share > 0 || isRedelivery ? { brokerId, max: share, isRedelivery, partitions } : []
     })
   }
 
-  async #takeAll(asked: Receiving, plan: readonly Take[], beside: Receiving['beside']): Promise<TakenJob[]> {
+  async #acquireAll(
+    asked: Receiving,
+    plan: readonly Take[],
+    beside: Receiving['beside'],
+  ): Promise<DeliveredJob[]> {
     const besides = beside?.()
-    const taking = Promise.all(plan.map(take => this.#take(asked, take)))
+    const taking = Promise.all(plan.map(take => this.#acquire(asked, take)))
     try {
       const [taken] = await Promise.all([taking, besides])
       asked.checkRights()
@@ -179,7 +216,7 @@ export class Receiver {
     }
   }
 
-  async #take(
+  async #acquire(
     { group, topicId, worker, request, lockMs }: Receiving,
     { brokerId, ...take }: Take,
   ): Promise<Taken> {
@@ -187,12 +224,12 @@ export class Receiver {
     const giveBack = (): void =>
       void this.#leaders.giveBack({ group, topicId, worker, call }, take.partitions)
     const askedAt = this.#broker.clock.monotonic()
-    const answer = await this.#leaders.committing(brokerId, () =>
-      TAKE.ask(this.#broker, brokerId, { group, topicId, worker, request, call, lockMs, ...take }),
-    )
+    const asked = { group, topicId, worker, request, call, lockMs, ...take }
+    const response = await this.#broker.peerClient.askOnce(brokerId, messages.acquireJobs, asked)
     // The leader may have locked jobs of which nobody will hear.
-    if (answer === null || answer.isDoubtful) giveBack()
-    const jobs = answer?.isDoubtful === false ? answer.jobs : []
+    const isUnknown = response === UNKNOWN || response.isDoubtful
+    if (isUnknown) giveBack()
+    const jobs = isUnknown ? [] : response.jobs
     return { jobs, giveBack, staleAt: askedAt + handOutMs(jobs[0]?.lockMs ?? 0) }
   }
 }
@@ -200,7 +237,7 @@ export class Receiver {
 type Take = {
   readonly brokerId: number
   readonly max: number
-  readonly isRecall: boolean
+  readonly isRedelivery: boolean
   readonly partitions: readonly number[]
 }
 

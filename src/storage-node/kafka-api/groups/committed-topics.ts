@@ -1,3 +1,4 @@
+import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { clusterNumber } from '../../../shared/metadata/cluster-config.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import type { offsetCommit } from '../../../shared/protocol/kafka/apis/offset-commit.ts'
@@ -5,7 +6,7 @@ import type { txnOffsetCommit } from '../../../shared/protocol/kafka/apis/txn-of
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import type { Need } from '../../../shared/security/acl.ts'
 import type { Broker } from '../../broker/broker.ts'
-import type { CommittedOffset, TopicPartition } from '../../groups/offsets.ts'
+import type { CommittedOffset } from '../../groups/offsets.ts'
 import { offsetFields } from '../../groups/offsets.ts'
 import type { NamedTopic } from '../named-topic.ts'
 import { topicIn, unknownTopicCode } from '../named-topic.ts'

@@ -1,3 +1,4 @@
+import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import type { ApiError, RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
   ACKNOWLEDGE_TYPES,
@@ -9,7 +10,6 @@ import { LedShare } from '../../delivery/led-share.ts'
 import { acknowledgeRanges, type Outcome } from '../../queues/acknowledgements.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import { NOT_LEADER, type SessionRequest, shareAt } from './session-request.ts'
-import type { TopicIdPartition } from './share-sessions.ts'
 
 type Acknowledgements = Pick<RequestOf<typeof shareAcknowledge>, 'topics' | 'isRenewAck'>
 type Batch = Acknowledgements['topics'][number]['partitions'][number]['acknowledgementBatches'][number]

@@ -1,3 +1,4 @@
+import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import type { Timer } from '../../../shared/io/clock.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import type { sharedPartition } from '../../../shared/protocol/kafka/apis/share-groups.ts'
@@ -8,7 +9,7 @@ import { handOutMs } from '../../queues/job.ts'
 import { refusal } from '../admin/controller-change.ts'
 import type { KafkaContext } from '../handler.ts'
 import { NOT_LEADER, NOT_READY, partitionFault, type SessionRequest, shareAt } from './session-request.ts'
-import type { ShareSession, TopicIdPartition } from './share-sessions.ts'
+import type { ShareSession } from './share-sessions.ts'
 
 /** Time between two looks at a share partition that is not loaded yet. */
 const LOAD_RETRY_MS = 100

@@ -1,3 +1,4 @@
+import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { NO_LEADER } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
@@ -10,7 +11,7 @@ import type { KafkaCall } from '../handler.ts'
 import { LeaderHints } from '../records/leader-hints.ts'
 import { codeOf } from '../refusal.ts'
 import { lacking } from '../rights.ts'
-import type { ShareSession, TopicIdPartition } from './share-sessions.ts'
+import type { ShareSession } from './share-sessions.ts'
 
 /** What ShareFetch and ShareAcknowledge work with, once their session is found. */
 export type SessionRequest = {

@@ -1,3 +1,4 @@
+import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import type { Client } from '../../../shared/io/request-client.ts'
 import { clusterNumber } from '../../../shared/metadata/cluster-config.ts'
 import { INT32_MAX } from '../../../shared/metadata/config-rule.ts'
@@ -7,8 +8,6 @@ import { shareName } from '../../coordinators/groups/share/share-groups.ts'
 import type { Delivery } from '../../delivery/delivery.ts'
 import type { Holder } from '../../queues/job.ts'
 import { refusal } from '../admin/controller-change.ts'
-
-export type TopicIdPartition = { readonly topicId: string; readonly partition: number }
 
 /** What one member fetches at this broker. */
 export class ShareSession {

@@ -3,6 +3,7 @@ import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
+import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { AcknowledgeBody, ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
@@ -10,8 +11,8 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { type Need, onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Acknowledgement } from '../../delivery/workers/leaders.ts'
-import type { TakenJob } from '../../delivery/workers/messages.ts'
 import { receiptIn, receiptText } from '../../delivery/workers/receipt.ts'
 import { unknownQueue } from '../../delivery/workers/receiver.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
@@ -62,13 +63,13 @@ export const handleAcknowledgeJobs = storageEndpoint(routes.acknowledgeJobs, asy
   const lost = await acknowledge(context, group, acknowledgements)
   if (topic !== undefined) {
     const request = { group, topicId: topic.id, worker: leave!.worker.toWellFormed(), call: null }
-    if (!(await context.records().leaders.giveBack(request, [...topic.rows.keys()])))
+    if ((await context.records().leaders.giveBack(request, [...topic.rows.keys()])) === UNKNOWN)
       throw notConfirmed(group)
   }
   return { lost }
 })
 
-function bytesOf({ key, value, headers }: TakenJob): number {
+function bytesOf({ key, value, headers }: DeliveredJob): number {
   const ofHeaders = headers.reduce((sum, one) => sum + one.name.length + (one.value?.length ?? 0), 0)
   return (key?.length ?? 0) + (value?.length ?? 0) + ofHeaders
 }
@@ -144,9 +145,9 @@ async function acknowledge(
   group: string,
   all: ReadonlyMap<string, Acknowledgement>,
 ): Promise<string[]> {
-  const areLost = await context.records().leaders.acknowledge(group, [...all.values()])
-  if (areLost.includes(null)) throw notConfirmed(group)
-  return [...all.keys()].filter((_, i) => areLost[i])
+  const results = await context.records().leaders.acknowledge(group, [...all.values()])
+  if (results.includes(UNKNOWN)) throw notConfirmed(group)
+  return [...all.keys()].filter((_, i) => results[i] === 'lockLost')
 }
 
 function notConfirmed(group: string): DmqError {
@@ -156,7 +157,7 @@ function notConfirmed(group: string): DmqError {
   )
 }
 
-function receivedJob(group: string, topicId: string, job: TakenJob): ReceivedJob {
+function receivedJob(group: string, topicId: string, job: DeliveredJob): ReceivedJob {
   const { partition, offset, stateEpoch, lock, deliveryCount, lockMs, timestamp } = job
   return {
     receipt: receiptText(group, { topicId, partition, offset, stateEpoch, lock }),

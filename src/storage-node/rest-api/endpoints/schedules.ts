@@ -3,10 +3,12 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
+import { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import { MOVE_JOB, MOVED, SHOW_SCHEDULE } from '../../delivery/schedule/schedule-requests.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireServing } from './serving.ts'
 
@@ -14,17 +16,19 @@ export const handleShowSchedule = storageEndpoint(
   routes.showSchedule,
   async (context, { params, query, caller }) => {
     const topic = scheduleOf(context, params.topic)
-    const { client, leaders } = context.records()
+    const { client } = context.records()
     const request = {
       topicId: topic.id,
       id: query.id === undefined ? null : Buffer.from(query.id),
       limit: query.limit ?? 0,
     }
-    const shown = await leaders.one(
+    const shown = await client.broker.peerClient.askLeader(
       { topicId: topic.id, partition: 0 },
-      async brokerId => (await SHOW_SCHEDULE.ask(client.broker, brokerId, request))?.schedule ?? null,
+      messages.showSchedule,
+      request,
+      ({ schedule }) => schedule ?? UNKNOWN,
     )
-    if (shown === null) throw notServed(topic, 'COORDINATOR_NOT_AVAILABLE')
+    if (shown === UNKNOWN) throw notServed(topic, 'COORDINATOR_NOT_AVAILABLE')
 
     const seesIds = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
     return {
@@ -47,15 +51,17 @@ export const handleMoveScheduledJob = storageEndpoint(
   routes.moveScheduledJob,
   async (context, { params, body }) => {
     const topic = scheduleOf(context, params.topic)
-    const { client, leaders } = context.records()
+    const { client } = context.records()
     const dueAt = dueAtOf(body, Math.floor(client.broker.ages.epoch()))
     const request = { topicId: topic.id, id: Buffer.from(body.id), dueAt }
-    const result = await leaders.one({ topicId: topic.id, partition: 0 }, async brokerId => {
-      const answer = await MOVE_JOB.ask(client.broker, brokerId, request)
-      return answer === null || answer.result === MOVED.unknown ? null : answer.result
-    })
-    if (result === null) throw notServed(topic, 'COMMIT_TIMEOUT')
-    if (result === MOVED.done) return { dueAt }
+    const result = await client.broker.peerClient.askLeader(
+      { topicId: topic.id, partition: 0 },
+      messages.moveScheduledJob,
+      request,
+      ({ result }) => MOVE_RESULTS[result]!,
+    )
+    if (result === UNKNOWN) throw notServed(topic, 'COMMIT_TIMEOUT')
+    if (result === 'moved') return { dueAt }
     throw new DmqError(
       'UNKNOWN_JOB',
       `no job ${JSON.stringify(body.id.slice(0, 200))} waits in ${topic.name}: it was delivered or cancelled, or is on its way. Schedule it again`,

@@ -2,13 +2,14 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { LOCK_MS_MAX, redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { isLetterHeader } from '../../../shared/protocol/kafka/dead-letter.ts'
+import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import { JOBS_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { CoordinatedRedriveBody, Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
-import type { TakenJob } from '../../delivery/workers/messages.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { RecordAccess } from '../records/record-access.ts'
 import { type Letter, letterIn } from './letter.ts'
 import { repeatedIn } from './repeated-letters.ts'
@@ -16,7 +17,7 @@ import { repeatedIn } from './repeated-letters.ts'
 /** All redrives of a queue are one worker, so each can take over what one that was killed has left locked. */
 const WORKER = 'redrive'
 
-type Taken = TakenJob & { readonly letter: Letter }
+type Taken = DeliveredJob & { readonly letter: Letter }
 
 /**
  * One request of a redrive. It reads the letters as a share group, and accepts one only when its job is committed. Letters
@@ -69,7 +70,7 @@ export class Redrive {
 
   async #giveBack({ id: topicId, name, rows }: Topic): Promise<void> {
     const request = { group: this.#group, topicId, worker: WORKER, call: null }
-    if (!(await this.#records.leaders.giveBack(request, [...rows.keys()]))) throw notServed(name)
+    if ((await this.#records.leaders.giveBack(request, [...rows.keys()])) === UNKNOWN) throw notServed(name)
   }
 
   /** Resolves with whether the partition may have more letters before `end`. */
@@ -100,7 +101,7 @@ export class Redrive {
     const others = inTime.filter((_, i) => letters[i] === null)
     const finished = [...others, ...repeated, ...(await this.#revive(own.filter(one => !repeated.has(one))))]
     const accepted = finished.map(job => ({ ...job, topicId, type: 'accept' as const }))
-    if ((await leaders.acknowledge(this.#group, accepted)).includes(null)) throw notServed(name)
+    if ((await leaders.acknowledge(this.#group, accepted)).includes(UNKNOWN)) throw notServed(name)
     return inTime.length === all.length
   }
 
@@ -128,7 +129,7 @@ export class Redrive {
         leaderEpoch: letter.leaderEpoch!,
       })),
     )
-    if (results.includes(null))
+    if (results.includes(UNKNOWN))
       this.#done.stalled =
         'the queue takes no more jobs now: a partition has no leader, or has as many unfinished jobs as it may'
     const reopened = inPlace.filter((_, i) => results[i] === 'reopened')
@@ -159,11 +160,11 @@ export class Redrive {
   }
 }
 
-function headersOf({ headers }: TakenJob): { name: string; value: Buffer | null }[] {
+function headersOf({ headers }: DeliveredJob): { name: string; value: Buffer | null }[] {
   return headers.map(({ name, value }) => ({ name: name.toString(), value }))
 }
 
-function recordIn(job: TakenJob): object {
+function recordIn(job: DeliveredJob): object {
   const headers = headersOf(job).filter(header => !isLetterHeader(header))
   return {
     key: contentOf(job.key),

@@ -8,10 +8,10 @@ import { type Letter, letterIn } from './letter.ts'
 const LETTERS_BACK = 10_000
 const BYTES_MAX = 64 * 1024 * 1024
 
-type Place = { readonly timestamp: number; readonly partition: number; readonly offset: number }
-export type PlacedLetter = Place & { readonly letter: Letter }
+type Position = { readonly timestamp: number; readonly partition: number; readonly offset: number }
+export type PlacedLetter = Position & { readonly letter: Letter }
 
-function isBefore(a: Place, b: Place): boolean {
+function isBefore(a: Position, b: Position): boolean {
   return (a.timestamp - b.timestamp || a.partition - b.partition || a.offset - b.offset) < 0
 }
 
@@ -34,8 +34,8 @@ export async function repeatedIn<One extends PlacedLetter>(
 ): Promise<Set<One>> {
   const letters = all.filter(({ letter }) => /-\d{1,15}$/.test(letter.death ?? ''))
   if (letters.length === 0) return new Set()
-  const firsts = new Map<string, Place>(letters.map(one => [deathOf(one.letter), one]))
-  const note = (letter: Letter | null, { timestamp, partition, offset }: Place): void => {
+  const firsts = new Map<string, Position>(letters.map(one => [deathOf(one.letter), one]))
+  const note = (letter: Letter | null, { timestamp, partition, offset }: Position): void => {
     if (letter === null) return
     const [first, place] = [firsts.get(deathOf(letter)), { timestamp, partition, offset }]
     if (first && isBefore(place, first)) firsts.set(deathOf(letter), place)

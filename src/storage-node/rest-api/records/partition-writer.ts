@@ -1,20 +1,19 @@
 import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
-import { sleep } from '../../../shared/io/clock.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { BATCH_HEADER_BYTES, type InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, type NewRecord } from '../../../shared/protocol/kafka/records.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { LeaderClient } from '../../kafka-api/leader-client.ts'
 import type { BatchFault } from '../../kafka-api/records/batch-faults.ts'
 import { isNearInTime, type PlannedBatch } from './write-plan.ts'
 
 const ALL = -1
 const COMMIT_MS = 5_000
-const PATIENCE_MS = 30_000
+const DELIVERY_TIMEOUT_MS = 30_000
 /** A caller with a ticket can go on at another node, and should hear soon that this one gets nowhere. */
-const TICKET_PATIENCE_MS = 2_000
-const RETRY_MS = 100
+const TICKET_TIMEOUT_MS = 2_000
 
 const PASSING: ReadonlySet<number> = new Set(PASSING_ERRORS.map(name => KAFKA_ERRORS[name]))
 
@@ -121,7 +120,12 @@ export class PartitionWriter {
       return { written: unavailable('no controller has an id for this producer now'), isRepeated: false }
 
     const producer = { producerId: this.#producerId, producerEpoch: 0 }
-    const delivered = await deliver(to, records, { producer, baseSequence: this.#sequence }, PATIENCE_MS)
+    const delivered = await deliver(
+      to,
+      records,
+      { producer, baseSequence: this.#sequence },
+      DELIVERY_TIMEOUT_MS,
+    )
     // After an error the batch may be written or not: numbers begin anew, with another producer id.
     if ('errorCode' in delivered.written) this.#producerId = null
     this.#sequence = (this.#sequence + records.length) % 2 ** 31
@@ -141,29 +145,29 @@ export async function writeInOrder(
     const last = results.at(-1)
     const hasFailed = last !== undefined && 'errorCode' in last
     results.push(
-      hasFailed ? last : (await deliver(to, records, { producer, baseSequence }, TICKET_PATIENCE_MS)).written,
+      hasFailed ? last : (await deliver(to, records, { producer, baseSequence }, TICKET_TIMEOUT_MS)).written,
     )
     baseSequence += records.length
   }
   return results
 }
 
-/** Sends a batch until it is written or refused, or until patience is over. */
+/** Sends a batch until it is written or refused, or until the time is over. */
 async function deliver(
   to: Destination,
   records: readonly NewRecord[],
   numbers: { readonly producer: InTransaction; readonly baseSequence: number },
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<Delivered> {
-  const { clock } = to.client.broker
+  const { clock, peerClient } = to.client.broker
   const batch = batchWith(records, { ...numbers, timestamp: clock.epoch() })
-  const end = clock.monotonic() + patienceMs
-  for (let isRepeated = false; ; isRepeated = true) {
+  let last: Delivered | undefined
+  await peerClient.retry(async () => {
     const written = await send(to, batch)
-    if ('baseOffset' in written || !PASSING.has(written.errorCode) || clock.monotonic() >= end)
-      return { written, isRepeated }
-    await sleep(clock, RETRY_MS)
-  }
+    last = { written, isRepeated: last !== undefined }
+    return 'baseOffset' in written || !PASSING.has(written.errorCode) ? written : UNKNOWN
+  }, timeoutMs)
+  return last!
 }
 
 /** Sends a batch once, with `acks=all`. */

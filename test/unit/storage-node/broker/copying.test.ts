@@ -5,6 +5,7 @@ import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import { baseOffsetOf } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../src/shared/protocol/kafka/records.ts'
+import * as messages from '../../../../src/shared/protocol/peers/messages.ts'
 import { batchOf } from '../records/batches.ts'
 import { contentOf } from '../records/store.ts'
 import { appendTo, Brokers, until } from './brokers.ts'
@@ -250,21 +251,23 @@ test('a follower goes back to where a batch of its leader begins, although its d
   assert.deepEqual(await last(2), await last(1))
 })
 
+const echo = { ...messages.forwardKafka, name: 'echo' }
+
 test('storage nodes ask each other so much at a time as a session takes, and the rest in its turn', async () => {
   await using brokers = new Brokers()
   await brokers.start(1)
   await brokers.start(2)
   let [underWay, most] = [0, 0]
-  brokers.broker(2).peers.serve('echo', async body => {
+  brokers.broker(2).peers.serve(echo, async body => {
     underWay += 1
     most = Math.max(most, underWay)
     await new Promise(resolve => setImmediate(resolve))
     underWay -= 1
-    return [body]
+    return body
   })
   const { peers } = brokers.broker(1)
   const numbers = Array.from({ length: 300 }, (_, i) => `${i}`)
-  const answers = await Promise.all(numbers.map(text => peers.ask(2, 'echo', Buffer.from(text))))
+  const answers = await Promise.all(numbers.map(text => peers.ask(2, echo, [Buffer.from(text)])))
   assert.deepEqual(answers.map(String), numbers)
   assert.ok(most > 1 && most < 64, `${most} at a time`)
 })
@@ -273,8 +276,8 @@ test('a broker that is stopping ends a session that begins: its records are bein
   await using brokers = new Brokers()
   await brokers.start(1)
   await brokers.start(2)
-  brokers.broker(2).peers.serve('echo', async body => [body])
+  brokers.broker(2).peers.serve(echo, async body => body)
   const stopped = brokers.broker(2).stop()
-  assert.equal(await brokers.broker(1).peers.ask(2, 'echo', Buffer.from('anybody?')), null)
+  assert.equal(await brokers.broker(1).peers.ask(2, echo, [Buffer.from('anybody?')]), null)
   await stopped
 })

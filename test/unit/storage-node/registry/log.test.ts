@@ -39,12 +39,11 @@ test('a change is not appended behind a record that its writer has not seen', as
 
 test('a copy is read anew if compaction has removed a tombstone that it has not seen', async () => {
   let topic = { records: [schema('gone', 1)], end: 1, deleteHorizon: 0 }
-  async function ask(_broker: number, _name: string, body: Buffer) {
-    const { offset, confirms } = JSON.parse(`${body}`)
+  async function ask(_broker: number, _message: unknown, { offset, confirms }: any) {
     // Only catching up reads, so that the copy stays behind in between.
     if (!confirms) await new Promise(() => {})
     const records = offset < topic.end ? topic.records : []
-    return Buffer.from(JSON.stringify({ answer: { ...topic, records, next: topic.end } }))
+    return { ...topic, records, next: topic.end }
   }
   const parts = { broker: brokerWith({ peers: { ask } }), bytesMax: 2 ** 20, onBug: assert.ifError }
   const follower = new Follower(parts as any)

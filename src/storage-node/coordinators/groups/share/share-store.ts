@@ -1,21 +1,12 @@
 import { type Timer, within } from '../../../../shared/io/clock.ts'
 import { COPY_OF } from '../../../../shared/metadata/topic-config.ts'
 import { KAFKA_ERRORS } from '../../../../shared/protocol/kafka/error-codes.ts'
-import {
-  loadShare,
-  remindOfShares,
-  type SharePartitionKey,
-  writeShares,
-} from '../../../../shared/protocol/kafka/share-records.ts'
+import { type SharePartitionKey } from '../../../../shared/protocol/kafka/share-records.ts'
+import * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../../broker/broker.ts'
-import { PeerRequest } from '../../../broker/peer-request.ts'
 import type { Shards } from '../../runtime/shards.ts'
 import type { GroupShard } from '../group-shard.ts'
 import { type KeptShare, NOT_LOADED } from './share-groups.ts'
-
-export const LOAD_SHARE = new PeerRequest('load-share', loadShare, 0)
-export const WRITE_SHARES = new PeerRequest('write-shares', writeShares, 0)
-export const REMIND_OF_SHARES = new PeerRequest('remind-of-shares', remindOfShares, 0)
 
 /** Time between two looks for jobs that no leader has loaded. */
 const LOOK_MS = 2_000
@@ -35,7 +26,7 @@ export class ShareStore {
     this.#shards = shards
     this.#bytesMax = bytesMax
 
-    LOAD_SHARE.serve(broker.peers, async ({ leaderEpoch, start, ...key }) => {
+    broker.peers.serve(messages.loadShare, async ({ leaderEpoch, start, ...key }) => {
       const shard = await shards().shardOf(key.group)
       const loaded =
         typeof shard === 'string'
@@ -45,7 +36,7 @@ export class ShareStore {
         ? { errorCode: KAFKA_ERRORS[loaded], version: 0, state: null }
         : { errorCode: KAFKA_ERRORS.NONE, ...loaded }
     })
-    WRITE_SHARES.serve(broker.peers, async ({ writes }) => {
+    broker.peers.serve(messages.writeShares, async ({ writes }) => {
       const shard = await shards().shardOf(writes[0]!.group)
       const areTaken = typeof shard === 'string' ? shard : await shard.shares.write(writes)
       return typeof areTaken === 'string'
@@ -96,7 +87,7 @@ export class ShareStore {
     const { peers, clock } = this.#broker
     const byLeader = Map.groupBy(keys, key => this.#partitionOf(key)?.leader ?? null)
     const reminding = Array.from(byLeader, ([leader, partitions]) =>
-      leader === null ? null : REMIND_OF_SHARES.ask(peers, leader, { partitions }),
+      leader === null ? null : peers.ask(leader, messages.remindOfShares, { partitions }),
     )
     await within<unknown>(Promise.all(reminding), REMIND_MS_MAX, clock, null)
   }

@@ -5,8 +5,8 @@ import { markerBatch } from '../../../../../src/shared/protocol/kafka/end-marker
 import { KAFKA_ERRORS } from '../../../../../src/shared/protocol/kafka/error-codes.ts'
 import { TRANSACTIONAL } from '../../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../../src/shared/protocol/kafka/records.ts'
+import * as messages from '../../../../../src/shared/protocol/peers/messages.ts'
 import type { Led } from '../../../../../src/storage-node/broker/broker.ts'
-import { VERIFY } from '../../../../../src/storage-node/coordinators/transactions/transaction-coordinator.ts'
 import { WriteCheck } from '../../../../../src/storage-node/coordinators/transactions/write-check.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { appendTo, Brokers } from '../../broker/brokers.ts'
@@ -18,7 +18,7 @@ async function start(brokers: Brokers, asked: (partitions: readonly number[]) =>
   for (const topic of ['t', TRANSACTIONS_TOPIC]) brokers.createTopic(topic, 2, {}, [1])
   await brokers.start(1)
   const broker = brokers.broker(1)
-  VERIFY.serve(broker.peers, async ({ transactions }) => {
+  broker.peers.serve(messages.verifyTransaction, async ({ transactions }) => {
     const topics = transactions[0]!.topics
     asked(topics.flatMap(({ partitions }) => partitions))
     const outcomes = topics.map(({ name, partitions }) => ({

@@ -1,0 +1,10 @@
+// The numbers that stand for words in the messages about jobs. They are on the wire, so new ones go to the ends of their lists.
+
+/** What a worker says of a job. */
+export const OUTCOMES = ['accept', 'release', 'giveBack', 'reject', 'renew'] as const
+/** What became of that. After `unknown` the request is repeated. */
+export const ACKNOWLEDGE_RESULTS = ['applied', 'lockLost', 'unknown'] as const
+/** `deleted`: the offset has no record any more, or another one. */
+export const REOPEN_RESULTS = ['reopened', 'deleted', 'unknown'] as const
+/** `missing`: no job waits with this id, or it is on its way. */
+export const MOVE_RESULTS = ['moved', 'missing', 'unknown'] as const

@@ -1,0 +1,106 @@
+// From the node that a worker asks over HTTP to the leaders of the partitions.
+
+import { bool, bytes, i8, i32, i64, list, struct, text, uuid } from '../kafka/fields.ts'
+import { binaryMessage, type ResponseIn } from './message.ts'
+
+const queue = { group: text, topicId: uuid }
+const asker = { ...queue, worker: text, request: text }
+
+/**
+ * Asks what the partitions that a node leads have for a worker, and locks nothing. `wakes`: the node that is to get
+ * {@link wakeWorkers} when one that has nothing gets work; -1: none. The response lists the partitions that are ready.
+ */
+export const pollJobs = binaryMessage({
+  name: 'jobs-look',
+  version: 0,
+  isIdempotent: true,
+  request: { ...asker, wakes: i32 },
+  response: {
+    isUnknownGroup: bool,
+    partitions: list(struct({ partition: i32, available: i32, hasRedelivery: bool })),
+  },
+})
+
+/** A leader tells a node whose workers wait that there is work. */
+export const wakeWorkers = binaryMessage({
+  name: 'jobs-wake',
+  version: 0,
+  isIdempotent: true,
+  request: queue,
+  response: {},
+})
+
+const content = bytes.nullable()
+
+/** Acquires up to `max` jobs, from these partitions in turn. `isRedelivery`: returns those that the request has got before instead. */
+export const acquireJobs = binaryMessage({
+  name: 'jobs-take',
+  version: 0,
+  isIdempotent: false,
+  request: { ...asker, call: text, lockMs: i32, max: i32, isRedelivery: bool, partitions: list(i32) },
+  response: {
+    /** Set if a lock is not known to be committed. The next leader may have it. */
+    isDoubtful: bool,
+    jobs: list(
+      struct({
+        partition: i32,
+        offset: i64,
+        stateEpoch: i64,
+        lock: i64,
+        lockMs: i32,
+        deliveryCount: i32,
+        timestamp: i64,
+        key: content,
+        value: content,
+        // A name may be longer than a text of Kafka's protocol.
+        headers: list(struct({ name: bytes, value: content })),
+      }),
+    ),
+  },
+})
+
+/** `type` and `results` are indexes into the lists of `job-codes.ts`. `delayMs` -1: none is given. */
+export const acknowledgeJobs = binaryMessage({
+  name: 'jobs-acknowledge',
+  version: 0,
+  isIdempotent: true,
+  request: {
+    group: text,
+    jobs: list(
+      struct({
+        topicId: uuid,
+        partition: i32,
+        offset: i64,
+        stateEpoch: i64,
+        lock: i64,
+        type: i8,
+        delayMs: i32,
+        reason: text,
+      }),
+    ),
+  },
+  response: { results: list(i8) },
+})
+
+/** Gives back what a worker holds, or only what one call has got for it. The response lists the partitions where that is done. */
+export const giveBackJobs = binaryMessage({
+  name: 'jobs-give-back',
+  version: 0,
+  isIdempotent: true,
+  request: { ...queue, worker: text, call: text.nullable(), partitions: list(i32) },
+  response: { partitions: list(i32) },
+})
+
+/** Makes finished records available again. `leaderEpoch`: that of the record which is meant. */
+export const reopenJobs = binaryMessage({
+  name: 'jobs-reopen',
+  version: 0,
+  isIdempotent: true,
+  request: {
+    group: text,
+    jobs: list(struct({ topicId: uuid, partition: i32, offset: i64, leaderEpoch: i32 })),
+  },
+  response: { results: list(i8) },
+})
+
+export type DeliveredJob = ResponseIn<typeof acquireJobs>['jobs'][number]

@@ -1,0 +1,9 @@
+// Every message that storage nodes send each other, beside the replication of records. The sender has checked all permissions.
+
+export * from './job-messages.ts'
+export * from './log-messages.ts'
+export * from './queue-messages.ts'
+export * from './registry-messages.ts'
+export * from './schedule-messages.ts'
+export * from './share-state-messages.ts'
+export * from './transaction-messages.ts'

@@ -1,0 +1,92 @@
+// What operators ask about a queue. Any node asks the coordinator of its group, which asks the leaders of its partitions.
+
+import Type, { type Static, type TSchema } from 'typebox'
+import { Nullable } from '../rest/fields.ts'
+import { JOB_STATES, JobList, QueueView, ShownRecord } from '../rest/queue-schemas.ts'
+import { jsonMessage } from './message.ts'
+
+const Text = Type.String()
+const Offset = Type.Number()
+const Nothing = Type.Object({})
+
+function idempotent<Request extends TSchema, Response extends TSchema>(
+  name: string,
+  request: Request,
+  response: Response,
+) {
+  return jsonMessage({ name, version: 0, isIdempotent: true, request, response })
+}
+
+// To the coordinator.
+
+/** `topic`: this one is meant, whether the group exists or not. Left out: those in which it has a state. */
+const subject = { group: Text, topic: Type.Optional(Text) }
+const Subject = Type.Object(subject)
+
+export const describeQueue = idempotent(
+  'queue-describe',
+  Subject,
+  Type.Pick(QueueView, ['coordinator', 'isCoordinatorFull', 'workers', 'partitions']),
+)
+
+export const listQueueTopics = idempotent('queue-topics', Subject, Type.Array(Text))
+
+export const listJobs = idempotent(
+  'queue-jobs',
+  Type.Object({
+    ...subject,
+    state: Type.Optional(Type.Enum(JOB_STATES)),
+    partition: Type.Optional(Type.Integer()),
+    from: Offset,
+    limit: Type.Integer(),
+    topics: Type.Array(Text, { description: 'whose jobs are listed' }),
+    readable: Type.Array(Text, { description: 'those of them whose records and reasons are shown' }),
+  }),
+  JobList,
+)
+
+/** Fails if there may be no such share group. */
+export const checkQueue = idempotent('queue-check', Subject, Type.Object({ isNew: Type.Boolean() }))
+
+/** Makes the group if there is none. `movesToEnd`: the partitions that go on at their ends: `none`, the `new` ones without a state, or `all`. */
+export const startQueue = idempotent(
+  'queue-start',
+  Type.Object({ ...subject, movesToEnd: Type.Enum(['none', 'new', 'all']) }),
+  Nothing,
+)
+
+export const deleteQueue = idempotent('queue-delete', Subject, Nothing)
+
+// To the leaders. Each response has an item for each of the request, which is null if the node does not lead that partition.
+
+/** `next`: the first offset that the group has not met; null: it has no state there. */
+const position = { group: Text, topicId: Text, partition: Type.Integer(), next: Nullable(Offset) }
+const Position = Type.Object(position)
+export type GroupPosition = Static<typeof Position>
+
+const LogFacts = Type.Object({
+  start: Offset,
+  end: Type.Number({ description: 'the group sees the records before this offset' }),
+  leaderEpoch: Type.Integer(),
+  next: Type.Number({ description: 'where the group goes on' }),
+  unmet: Type.Number({ description: 'the number of records from there on' }),
+  ageMs: Type.Number({ description: 'of the job at firstAvailable, or else of the record at next' }),
+  waitsForTransaction: Type.Boolean(),
+  isFull: Type.Boolean(),
+  unfinishedMax: Nullable(Type.Number({ description: 'null: the leader has not loaded the group' })),
+  letterFault: Nullable(Text),
+})
+export type LogFacts = Static<typeof LogFacts>
+
+export const inspectLogs = idempotent(
+  'queue-inspect',
+  Type.Array(Type.Object({ ...position, firstAvailable: Nullable(Offset) })),
+  Type.Array(Nullable(LogFacts)),
+)
+
+/** Asks for the records at `offsets`, and for the first `unmet` from `next` and `from` on. */
+export const peekRecords = idempotent(
+  'queue-peek',
+  Type.Array(Type.Object({ ...position, offsets: Type.Array(Offset), from: Offset, unmet: Type.Integer() })),
+  Type.Array(Nullable(Type.Array(Type.Tuple([Offset, ShownRecord])))),
+)

@@ -1,0 +1,165 @@
+import { assert } from '../../shared/base/assert.ts'
+import { Semaphore } from '../../shared/base/semaphore.ts'
+import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
+import { type Clock, sleep, within } from '../../shared/io/clock.ts'
+import { GROUPS_TOPIC, partitionOfId } from '../../shared/metadata/internal-topics.ts'
+import type { PeerMessage } from '../../shared/protocol/peers/message.ts'
+import type { Peers } from './peers.ts'
+import type { Place } from './place.ts'
+
+/** No node has given a result in time. The request may have taken effect, may still do so, or may never. */
+export const UNKNOWN = 'unknown'
+export type Unknown = typeof UNKNOWN
+
+/** How long a request is retried while its leader or coordinator is missing, unless its caller says otherwise. */
+export const RETRY_TIMEOUT_MS = 5_000
+/** No caller waits longer for a commit. */
+export const COMMIT_TIMEOUT_MS = 5_000
+/** The first retries come soon, since most failovers are over in a moment. A long outage is not polled as often. */
+const BACKOFF_MS = { first: 20, max: 100, inLongOutage: 1_000 }
+/** A topic that this node does not know for so long is deleted, and not new. */
+const METADATA_LAG_MS = 1_000
+
+export type PeerClientParts = {
+  readonly clock: Clock
+  readonly place: Place
+  readonly peers: Peers
+  readonly requestsMax: number
+}
+
+/** One request to each leader, with an item for each of its partitions. */
+export type LeaderCall<Item, Request, Response, Result> = {
+  readonly message: PeerMessage<Request, Response>
+  readonly requestOf: (items: Item[]) => NoInfer<Request>
+  /** Returns a result for each item. Those that are {@link UNKNOWN} are sent again. */
+  readonly resultsOf: (response: NoInfer<Response>, items: Item[]) => readonly (Result | Unknown)[]
+  /** The result where the topic is deleted. */
+  readonly ifDeleted: NoInfer<Result> | Unknown
+  /** 0: there is one attempt. */
+  readonly timeoutMs?: number
+}
+
+/** Finds the leader of a partition or the coordinator of a group, and retries with a backoff until it responds. */
+export class PeerClient {
+  readonly #parts: PeerClientParts
+  /** By the id of the other node. */
+  readonly #commitSlots = new Map<number, Semaphore>()
+  #isStopped = false
+
+  constructor(parts: PeerClientParts) {
+    this.#parts = parts
+  }
+
+  /** Ends all retries after their present attempts. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  leaderOf({ topicId, partition }: TopicIdPartition): number | 'noLeader' | 'noPartition' {
+    const { image } = this.#parts.place
+    const row = image.topicById(topicId)?.rows[partition]
+    return row === undefined ? 'noPartition' : (image.partition(row).leader ?? 'noLeader')
+  }
+
+  /** Returns the partition of `__consumer_offsets` that stores a group. Null: there is no such topic, and so no group. */
+  partitionOfGroup(group: string): TopicIdPartition | null {
+    const topic = this.#parts.place.image.topic(GROUPS_TOPIC)
+    return topic === undefined
+      ? null
+      : { topicId: topic.id, partition: partitionOfId(group, topic.rows.length) }
+  }
+
+  coordinatorOf(group: string): number | 'noLeader' | 'noPartition' {
+    const partition = this.partitionOfGroup(group)
+    return partition === null ? 'noPartition' : this.leaderOf(partition)
+  }
+
+  /** Repeats an attempt until it has a result. It is made once at least. */
+  async retry<Result>(
+    attempt: () => Promise<Result | Unknown>,
+    timeoutMs = RETRY_TIMEOUT_MS,
+  ): Promise<Result | Unknown> {
+    const { clock } = this.#parts
+    const began = clock.monotonic()
+    for (let backoffMs = BACKOFF_MS.first; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS.max)) {
+      const result = await attempt()
+      const elapsedMs = clock.monotonic() - began
+      if (result !== UNKNOWN || elapsedMs >= timeoutMs || this.#isStopped) return result
+      await sleep(clock, elapsedMs < 2 * RETRY_TIMEOUT_MS ? backoffMs : BACKOFF_MS.inLongOutage)
+    }
+  }
+
+  /**
+   * Sends a request once, whose response may wait for a commit. Such requests may use half of the in-flight slots to a peer. The
+   * commit itself needs a slot, so two nodes that filled each other's slots would deadlock.
+   */
+  askOnce<Request, Response>(
+    brokerId: number,
+    message: PeerMessage<Request, Response>,
+    request: NoInfer<Request>,
+  ): Promise<Response | Unknown> {
+    const { clock, peers, requestsMax } = this.#parts
+    const slots = this.#commitSlots.get(brokerId) ?? new Semaphore(Math.max(1, requestsMax >> 1))
+    this.#commitSlots.set(brokerId, slots)
+    const sendBy = clock.monotonic() + COMMIT_TIMEOUT_MS
+    const asking = slots.run(async () =>
+      clock.monotonic() < sendBy ? ((await peers.ask(brokerId, message, request)) ?? UNKNOWN) : UNKNOWN,
+    )
+    return within<Response | Unknown>(asking, 2 * COMMIT_TIMEOUT_MS, clock, UNKNOWN)
+  }
+
+  /** Asks the leaders of the items' partitions until each item has a result. */
+  async askLeaders<Item extends TopicIdPartition, Request, Response, Result>(
+    items: readonly Item[],
+    { message, requestOf, resultsOf, ifDeleted, timeoutMs }: LeaderCall<Item, Request, Response, Result>,
+  ): Promise<(Result | Unknown)[]> {
+    assert(message.isIdempotent, `${message.name} must not be repeated`)
+    const { clock, place } = this.#parts
+    const began = clock.monotonic()
+    const resultsAt = async (
+      leader: ReturnType<PeerClient['leaderOf']>,
+      own: Item[],
+    ): Promise<readonly (Result | Unknown)[]> => {
+      if (typeof leader === 'number') {
+        const response = await this.askOnce(leader, message, requestOf(own))
+        return response === UNKNOWN ? [] : resultsOf(response, own)
+      }
+      // A node that has just started knows no topic yet.
+      const isDeleted =
+        leader === 'noPartition' && place.serves && clock.monotonic() - began >= METADATA_LAG_MS
+      return isDeleted ? own.map(() => ifDeleted) : []
+    }
+
+    const results = new Map<Item, Result>()
+    await this.retry(async () => {
+      const byLeader = Map.groupBy(
+        items.filter(item => !results.has(item)),
+        item => this.leaderOf(item),
+      )
+      await Promise.all(
+        Array.from(byLeader, async ([leader, own]) => {
+          for (const [i, result] of (await resultsAt(leader, own)).entries())
+            if (result !== UNKNOWN) results.set(own[i]!, result)
+        }),
+      )
+      return items.every(item => results.has(item)) ? results : UNKNOWN
+    }, timeoutMs)
+    return items.map(item => (results.has(item) ? results.get(item)! : UNKNOWN))
+  }
+
+  /** Asks the leader of one partition until `resultOf` finds a result in its response. */
+  async askLeader<Request, Response, Result>(
+    partition: TopicIdPartition,
+    message: PeerMessage<Request, Response>,
+    request: NoInfer<Request>,
+    resultOf: (response: NoInfer<Response>) => Result | Unknown,
+  ): Promise<Result | Unknown> {
+    const [result] = await this.askLeaders([partition], {
+      message,
+      requestOf: () => request,
+      resultsOf: response => [resultOf(response)],
+      ifDeleted: UNKNOWN,
+    })
+    return result as Result | Unknown
+  }
+}
