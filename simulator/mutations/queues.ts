@@ -21,7 +21,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a new leader ends the locks of all workers',
     'storage-node/queues/share-partition.ts',
-    'this.giveBack(hold => hold.isSession, now)',
+    'this.giveBack(owner => owner.isSession, now)',
     'this.giveBack(() => true, now)',
   ),
   mutation(
@@ -39,12 +39,12 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'the due time of a backoff is not stored',
     'storage-node/coordinators/groups/share/stored-shares.ts',
-    'state: STATES.indexOf(job.state),',
-    "state: STATES.indexOf(job.state), until: job.state === 'available' ? 0 : job.until,",
+    'time: timeOf(job),',
+    "time: job.state === 'available' ? 0 : timeOf(job),",
   ),
   mutation(
     'a new leader of a schedule passes over tombstones',
-    'storage-node/delivery/schedule/led-schedule.ts',
+    'storage-node/delivery/schedule/schedule-leader.ts',
     'if (record?.key) this.#note',
     'if (record?.value) this.#note',
   ),
@@ -57,8 +57,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a job gets one attempt too many',
     'storage-node/queues/share-partition.ts',
-    'if (job.count >= this.rules.deliveriesMax) this.#kill',
-    'if (job.count > this.rules.deliveriesMax) this.#kill',
+    'if (job.deliveryCount >= this.rules.deliveriesMax) this.#kill',
+    'if (job.deliveryCount > this.rules.deliveriesMax) this.#kill',
   ),
   mutation(
     'a dead job is done though its letter was refused',
@@ -70,7 +70,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'retention waits only for jobs that nobody has fetched',
     'storage-node/delivery/delivery.ts',
     'Math.min(start, state.start)',
-    'state.progress.next',
+    'state.progress.nextOffset',
   ),
   mutation(
     'the tombstone of a delivered job cancels its successor',

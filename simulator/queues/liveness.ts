@@ -51,7 +51,7 @@ function leftIn(run: QueuesRun, queue: Queue, partition: number): string | null 
       ? undefined
       : run.world.machine(leader).process?.kafka?.delivery.loaded({ group, topicId, partition })
   if (stored === undefined || led === undefined) return `${name} is not loaded`
-  const lag = stored.lagAt(Math.max(led.held.end, run.truth.committed({ topic, partition }).length))
+  const lag = stored.lagAt(Math.max(led.log.end, run.truth.committed({ topic, partition }).length))
   if (lag > 0)
     return `${name} has a lag of ${lag}, with the jobs ${JSON.stringify([...stored.jobs].slice(0, 3))}`
   const [here, there] = [led.partition.state, stored].map(state => JSON.stringify(state.whole()))

@@ -365,7 +365,8 @@ describe('jobs over HTTP', () => {
         until(
           'the lock is over',
           async () =>
-            share.partition.state.jobs.get(0)?.lock !== 1 || !share.partition.state.jobs.get(0)?.hold,
+            share.partition.state.jobs.get(0)?.lock !== 1 ||
+            share.partition.state.jobs.get(0)?.state !== 'acquired',
         ),
       )
     const [job] = await scene.take('slow', 1, { lockMs: 1_000 })

@@ -47,7 +47,7 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
       labels: ['queue', 'outcome'],
     },
     tell => {
-      for (const [queue, tally] of delivery.tallies)
+      for (const [queue, tally] of delivery.counters)
         if (!isRedriveGroup(queue))
           for (const [outcome, count] of Object.entries(tally)) tell(count, { queue, outcome })
     },

@@ -2,7 +2,7 @@ import { statusEvent } from '../../metadata-node/controller/command-events.ts'
 import { counted } from '../../shared/base/counted.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import type { Clock } from '../../shared/io/clock.ts'
-import type { LedShare } from '../../storage-node/delivery/led-share.ts'
+import type { SharePartitionLeader } from '../../storage-node/delivery/share-partition-leader.ts'
 import type { BrokerEvents } from '../../storage-node/node/events.ts'
 import type { Log } from '../log/logger.ts'
 
@@ -112,7 +112,10 @@ export function brokerLogger(log: Log, keyFrom: string): BrokerEvents {
 }
 
 /** Letters are tried again without end. So a node says once a minute that some cannot be written. */
-export function letterFaultLogger(log: Log, clock: Pick<Clock, 'monotonic'>): (share: LedShare) => void {
+export function letterFaultLogger(
+  log: Log,
+  clock: Pick<Clock, 'monotonic'>,
+): (share: SharePartitionLeader) => void {
   let saidAt = Number.NEGATIVE_INFINITY
   return ({ key: { group, partition }, topicName: topic, letterFault: reason }) => {
     if (clock.monotonic() - saidAt < 60_000) return

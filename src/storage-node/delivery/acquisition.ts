@@ -1,10 +1,10 @@
 import { crc32c } from '../../shared/protocol/kafka/crc32c.ts'
 import { murmur2 } from '../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type ReadRecord } from '../../shared/protocol/kafka/records.ts'
-import type { Hold, Job } from '../queues/job.ts'
+import type { AcquiredJob, LockOwner } from '../queues/job.ts'
 import { Grant } from '../queues/share-partition.ts'
-import type { Piece } from './job-source.ts'
-import type { LedShare } from './led-share.ts'
+import type { JobSource, Piece } from './job-source.ts'
+import type { SharePartitionLeader } from './share-partition-leader.ts'
 
 /** Bytes that are read at a time for new records, and for one that comes again. */
 const NEW_BYTES = 256 * 1024
@@ -17,7 +17,7 @@ const UNPACKED_BYTES_MAX = 8 * 1024 * 1024
 const RECORD_BYTES_MAX = 16 * 1024 * 1024
 
 export type Demand = {
-  readonly hold: Hold
+  readonly owner: LockOwner
   readonly max: number
   /** The first record, or the first batch, comes whatever its size. */
   readonly bytesMax: number
@@ -28,9 +28,9 @@ export type Demand = {
   readonly form: 'batches' | 'exact' | 'records'
 }
 
-export type AcquiredJob = {
+export type LockedRecord = {
   readonly offset: number
-  readonly job: Job
+  readonly job: AcquiredJob
   readonly batch: Buffer
   /** Set in the form `records`. */
   readonly record: ReadRecord | null
@@ -38,7 +38,7 @@ export type AcquiredJob = {
 
 export type Acquisition = {
   /** In the order of their offsets. */
-  readonly jobs: readonly AcquiredJob[]
+  readonly jobs: readonly LockedRecord[]
   readonly bytes: number
   /** True: it has ended at records that cannot be read. They wait for their repair. */
   readonly isDamaged: boolean
@@ -50,86 +50,140 @@ export function keyHash(key: Buffer | null | undefined): number {
 }
 
 /** Locks the next records of a share partition. Nobody may hear of them before the share has committed. */
-export async function acquire(share: LedShare, { hold, max, bytesMax, form }: Demand): Promise<Acquisition> {
-  const { partition } = share
-  const grant = new Grant(hold)
-  const jobs = new Map<number, AcquiredJob>()
-  let [bytes, reads, unpacked, isDamaged, now] = [0, 0, 0, false, share.now]
-  let [piece, counted]: (Piece | undefined)[] = []
-  const { source } = share
+export function acquire(share: SharePartitionLeader, demand: Demand): Promise<Acquisition> {
+  return new Acquirer(share, demand).run()
+}
 
-  // Others go on during each wait, so the next offset is asked for again after it.
-  while (share.isDelivering && source === share.source) {
-    const offset = partition.nextFor(hold)
-    if (offset >= source.end) break
-    const isSamePiece =
-      piece !== undefined && offset >= Math.max(piece.first, share.held.start) && offset < piece.end
-    const goesAlone = partition.goesAlone(offset)
-    const isWanted = jobs.size < max || (form === 'batches' && isSamePiece && piece === counted)
-    if (!isWanted || (goesAlone && jobs.size > 0)) break
+/** `skipGap`: the piece has no records for the group. `decompress`: its batch must be opened first. */
+type Step = 'finish' | 'read' | 'skipGap' | 'decompress' | 'lock'
 
-    if (!isSamePiece) piece = source.known(offset)
-    if (piece === undefined) {
-      if (++reads > READS_MAX) break
-      const isNew = offset >= partition.state.progress.next
-      piece = (await source.read(offset, isNew ? NEW_BYTES : AGAIN_BYTES)) ?? undefined
-      isDamaged = piece === undefined
-      if (isDamaged) break
-      now = share.now
-      continue
-    }
-    const { batch, opened } = piece
-    if (batch === null) {
-      partition.skip(offset, piece.end, piece.isDeleted)
-      continue
-    }
-    const isOpened = form === 'records' || partition.rules.isOrdered
-    if (isOpened && opened === undefined) {
-      if (unpacked >= UNPACKED_BYTES_MAX) break
-      const { bytes: openedBytes, fault } = await source.open(piece)
-      unpacked += fault === null ? openedBytes : UNPACKED_BYTES_MAX
-      now = share.now
-      continue
-    }
+class Acquirer {
+  readonly #share: SharePartitionLeader
+  readonly #source: JobSource
+  readonly #demand: Demand
+  readonly #grant: Grant
+  readonly #jobs = new Map<number, LockedRecord>()
+  /** The piece of the log that has the next offset, and the last one from which a record was locked. */
+  #piece: Piece | undefined
+  #lockedPiece: Piece | undefined
+  #bytes = 0
+  #reads = 0
+  #unpackedBytes = 0
+  #isDamaged = false
+  #isFull = false
+  #now: number
 
-    const record = isOpened ? opened!.recordAt(offset) : null
-    if (isOpened && record === null && opened!.fault === null) {
-      partition.skip(offset, offset + 1, true)
-      continue
-    }
-    const size = form === 'records' ? contentBytes(record ?? EMPTY) : piece === counted ? 0 : batch.length
-    if (jobs.size > 0 && size > 0 && bytes + size > bytesMax) break
-
-    const job = partition.acquire(offset, partition.rules.isOrdered ? keyHash(record?.key) : 0, grant, now)
-    if (job === null) continue
-    if (form === 'records' && (record === null || size > RECORD_BYTES_MAX)) {
-      const why = opened!.fault ?? `it has ${size} bytes, and the limit is ${RECORD_BYTES_MAX}`
-      partition.settle(
-        offset,
-        { type: 'reject', reason: `the record cannot be delivered over HTTP: ${why}` },
-        now,
-      )
-      continue
-    }
-    jobs.set(offset, { offset, job, batch, record })
-    bytes += size
-    counted = piece
-    if (goesAlone) break
+  constructor(share: SharePartitionLeader, demand: Demand) {
+    this.#share = share
+    this.#source = share.source
+    this.#demand = demand
+    this.#grant = new Grant(demand.owner)
+    this.#now = share.now
   }
 
-  if (isDamaged) share.restAfterDamage()
-  share.changed()
-  // A lock may have ended during a wait.
-  const held = [...jobs.values()].filter(
-    ({ offset, job }) => partition.state.jobs.get(offset)?.hold === job.hold,
-  )
-  return { jobs: held.sort((a, b) => a.offset - b.offset), bytes, isDamaged }
+  async run(): Promise<Acquisition> {
+    const { partition } = this.#share
+    // Others go on during each wait, so the next offset is asked for again after it.
+    for (;;) {
+      const offset = partition.nextFor(this.#demand.owner)
+      const step = this.#stepAt(offset)
+      if (step === 'finish') return this.#finish()
+      if (step === 'read') await this.#read(offset)
+      else if (step === 'skipGap') partition.skip(offset, this.#piece!.end, this.#piece!.isDeleted)
+      else if (step === 'decompress') await this.#decompress(this.#piece!)
+      else this.#lock(offset, this.#piece!)
+    }
+  }
+
+  #stepAt(offset: number): Step {
+    const share = this.#share
+    const mayGoOn = !this.#isFull && !this.#isDamaged && share.isDelivering && this.#source === share.source
+    if (!mayGoOn || offset >= this.#source.end) return 'finish'
+    const last = this.#piece
+    const isSamePiece =
+      last !== undefined && offset >= Math.max(last.first, share.log.start) && offset < last.end
+    const endsBatch = this.#demand.form === 'batches' && isSamePiece && last === this.#lockedPiece
+    if (this.#jobs.size >= this.#demand.max && !endsBatch) return 'finish'
+    if (this.#jobs.size > 0 && share.partition.isPoisonCandidate(offset)) return 'finish'
+
+    const piece = isSamePiece ? last : this.#source.known(offset)
+    this.#piece = piece
+    if (piece === undefined) return this.#reads < READS_MAX ? 'read' : 'finish'
+    if (piece.batch === null) return 'skipGap'
+    if (!this.#needsRecords || piece.opened !== undefined) return 'lock'
+    return this.#unpackedBytes < UNPACKED_BYTES_MAX ? 'decompress' : 'finish'
+  }
+
+  get #needsRecords(): boolean {
+    return this.#demand.form === 'records' || this.#share.partition.rules.isOrdered
+  }
+
+  async #read(offset: number): Promise<void> {
+    this.#reads += 1
+    const isNew = offset >= this.#share.partition.state.progress.nextOffset
+    this.#piece = (await this.#source.read(offset, isNew ? NEW_BYTES : AGAIN_BYTES)) ?? undefined
+    this.#isDamaged = this.#piece === undefined
+    this.#now = this.#share.now
+  }
+
+  async #decompress(piece: Piece): Promise<void> {
+    const { bytes, fault } = await this.#source.open(piece)
+    this.#unpackedBytes += fault === null ? bytes : UNPACKED_BYTES_MAX
+    this.#now = this.#share.now
+  }
+
+  #lock(offset: number, piece: Piece): void {
+    const { partition } = this.#share
+    const { form, bytesMax } = this.#demand
+    const opened = this.#needsRecords ? piece.opened! : null
+    const record = opened?.recordAt(offset) ?? null
+    const isCompactedAway = record === null && opened?.fault === null
+    if (isCompactedAway) return partition.skip(offset, offset + 1, true)
+
+    const batchBytes = piece === this.#lockedPiece ? 0 : piece.batch!.length
+    const size = form === 'records' ? contentBytes(record ?? EMPTY) : batchBytes
+    this.#isFull = this.#jobs.size > 0 && size > 0 && this.#bytes + size > bytesMax
+    if (this.#isFull) return
+
+    const isAlone = partition.isPoisonCandidate(offset)
+    const job = partition.acquire(
+      offset,
+      partition.rules.isOrdered ? keyHash(record?.key) : 0,
+      this.#grant,
+      this.#now,
+    )
+    if (job === 'blocked') return
+    if (form === 'records' && (record === null || size > RECORD_BYTES_MAX)) {
+      const why = opened!.fault ?? `it has ${size} bytes, and the limit is ${RECORD_BYTES_MAX}`
+      const reason = `the record cannot be delivered over HTTP: ${why}`
+      return partition.acknowledge(offset, { type: 'reject', reason }, this.#now)
+    }
+    this.#jobs.set(offset, { offset, job, batch: piece.batch!, record })
+    this.#bytes += size
+    this.#lockedPiece = piece
+    this.#isFull = isAlone
+  }
+
+  #finish(): Acquisition {
+    const share = this.#share
+    if (this.#isDamaged) share.restAfterDamage()
+    share.changed()
+    // A lock may have ended during a wait.
+    const held = [...this.#jobs.values()].filter(({ offset, job }) => {
+      const now = share.partition.state.jobs.get(offset)
+      return now?.state === 'acquired' && now.owner === job.owner
+    })
+    return { jobs: held.sort((a, b) => a.offset - b.offset), bytes: this.#bytes, isDamaged: this.#isDamaged }
+  }
 }
 
 const EMPTY = { key: null, value: null }
 
 /** Reads one record of a share partition. A text says why there is none; null: it cannot be read now. */
-export async function recordOf({ source }: LedShare, offset: number): Promise<ReadRecord | string | null> {
+export async function recordOf(
+  { source }: SharePartitionLeader,
+  offset: number,
+): Promise<ReadRecord | string | null> {
   const piece = source.known(offset) ?? (await source.read(offset, AGAIN_BYTES))
   if (piece === null) return null
   const opened = piece.batch === null ? null : (piece.opened ?? (await source.open(piece)))

@@ -1,3 +1,4 @@
+import { assert } from '../../shared/base/assert.ts'
 import { sleep } from '../../shared/io/clock.ts'
 import { isLetterTopicDue, letterTopicFault } from '../../shared/metadata/dead-letter-topic.ts'
 import { configNumber } from '../../shared/metadata/topic-config.ts'
@@ -12,7 +13,7 @@ import {
 import type { Broker } from '../broker/broker.ts'
 import { failureText } from '../queues/job.ts'
 import { recordOf } from './acquisition.ts'
-import type { LedShare } from './led-share.ts'
+import type { SharePartitionLeader } from './share-partition-leader.ts'
 
 const LETTERS_AT_ONCE = 500
 const BATCH_BYTES = 900_000
@@ -29,7 +30,7 @@ export type DeadLettersParts = {
   /** Creates a topic that takes dead letters. Resolves when that was tried. */
   readonly createLetterTopic: (name: string) => Promise<unknown>
   /** Called each time that dead letters cannot be written, which is several times a second. */
-  readonly onLetterFault?: ((share: LedShare) => void) | undefined
+  readonly onLetterFault?: ((share: SharePartitionLeader) => void) | undefined
 }
 
 /**
@@ -39,9 +40,9 @@ export type DeadLettersParts = {
 export class DeadLetters {
   readonly #broker: Broker
   readonly #produce: Produce
-  readonly #onFault: ((share: LedShare) => void) | undefined
+  readonly #onFault: ((share: SharePartitionLeader) => void) | undefined
   readonly #createTopic: DeadLettersParts['createLetterTopic']
-  readonly #busy = new WeakSet<LedShare>()
+  readonly #busy = new WeakSet<SharePartitionLeader>()
   /** Each batch goes to the next partition, so one without a leader holds nothing up. */
   #turn = 0
 
@@ -53,7 +54,7 @@ export class DeadLetters {
   }
 
   /** Goes on until the share has no dead job, or has ended. */
-  async write(share: LedShare): Promise<void> {
+  async write(share: SharePartitionLeader): Promise<void> {
     if (this.#busy.has(share)) return
     this.#busy.add(share)
     try {
@@ -68,7 +69,7 @@ export class DeadLetters {
     }
   }
 
-  async #writeSome(share: LedShare, name: string): Promise<string | null> {
+  async #writeSome(share: SharePartitionLeader, name: string): Promise<string | null> {
     const { place, ages } = this.#broker
     if (isLetterTopicDue(place.image, name)) await this.#createTopic(name)
     const fault = letterTopicFault(place.image, name)
@@ -84,7 +85,7 @@ export class DeadLetters {
     const batch = batchWith([...letters.values()], { timestamp: Math.floor(ages.epoch()) })
     const refusal = await this.#produce(name, this.#turn++ % topic.rows.length, batch)
     if (refusal !== null) return `${name} does not take them: ${refusal}`
-    for (const offset of letters.keys()) share.partition.bury(offset)
+    for (const offset of letters.keys()) share.partition.archive(offset)
     share.changed()
     return null
   }
@@ -92,7 +93,7 @@ export class DeadLetters {
 
 /** Returns the letters of as many of these jobs as fit into a batch, by their offsets. */
 async function lettersOf(
-  share: LedShare,
+  share: SharePartitionLeader,
   offsets: readonly number[],
   bytesMax: number,
 ): Promise<Map<number, KeyAndValue>> {
@@ -113,18 +114,22 @@ function header(name: keyof typeof LETTER_HEADERS, value: string | number): Head
   return { name: LETTER_HEADERS[name], value: Buffer.from(`${value}`) }
 }
 
-function headersOf({ key, held, partition: { state }, topicName }: LedShare, offset: number): Header[] {
-  const job = state.jobs.get(offset)!
+function headersOf(
+  { key, log, partition: { state }, topicName }: SharePartitionLeader,
+  offset: number,
+): Header[] {
+  const job = state.jobs.get(offset)
+  assert(job?.state === 'dead', 'only a dead job gets a dead letter')
   return [
     header('topic', topicName),
     header('partition', key.partition),
     header('offset', offset),
     header('group', key.group),
-    header('deliveryCount', job.count),
+    header('deliveryCount', job.deliveryCount),
     header('message', failureText(job)),
     header('topicId', key.topicId),
-    header('leaderEpoch', held.epochAt(offset) ?? -1),
-    header('death', `${key.partition}-${offset}-${job.lock}-${job.until}`),
+    header('leaderEpoch', log.epochAt(offset) ?? -1),
+    header('death', `${key.partition}-${offset}-${job.lock}-${job.diedAt}`),
   ]
 }
 

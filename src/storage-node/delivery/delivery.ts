@@ -7,11 +7,11 @@ import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker, Refusal } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import { changeIn } from '../coordinators/groups/share/stored-shares.ts'
-import { newTally, type Tally } from '../queues/share-partition.ts'
+import { type JobCounters, newJobCounters } from '../queues/share-partition.ts'
 import { ShareState } from '../queues/share-state.ts'
 import { DeadLetters, type DeadLettersParts } from './dead-letters.ts'
 import { BatchCache } from './job-source.ts'
-import { LedShare } from './led-share.ts'
+import { SharePartitionLeader } from './share-partition-leader.ts'
 import { StateWriter } from './state-writer.ts'
 
 /** A load that takes longer holds up nobody: callers hear that the share is not ready. */
@@ -36,12 +36,12 @@ const NOT_READY: NoShare = { refused: 'notReady' }
 export class Delivery {
   readonly broker: Broker
   /** What has happened here to the jobs of each group, while this node leads a partition of it. */
-  readonly tallies = new Map<string, Tally>()
+  readonly counters = new Map<string, JobCounters>()
   readonly #parts: DeliveryParts
-  readonly #shares = new Map<string, LedShare>()
+  readonly #shares = new Map<string, SharePartitionLeader>()
   readonly #loading = new Map<
     string,
-    { readonly begins: boolean; readonly inTime: Promise<LedShare | NoShare> }
+    { readonly begins: boolean; readonly inTime: Promise<SharePartitionLeader | NoShare> }
   >()
   readonly #writer: StateWriter
   readonly #cache: BatchCache
@@ -65,7 +65,7 @@ export class Delivery {
     })
   }
 
-  get shares(): Iterable<LedShare> {
+  get shares(): Iterable<SharePartitionLeader> {
     return this.#shares.values()
   }
 
@@ -80,7 +80,7 @@ export class Delivery {
   }
 
   /** Returns a share partition if it is loaded. */
-  loaded(key: SharePartitionKey): LedShare | undefined {
+  loaded(key: SharePartitionKey): SharePartitionLeader | undefined {
     const share = this.#shares.get(nameOf(key))
     if (share === undefined || share.isOurs) return share
     share.end()
@@ -88,7 +88,10 @@ export class Delivery {
   }
 
   /** Returns a share partition. `begins`: if the group has no state there, it gets one by `share.auto.offset.reset`. */
-  share(key: SharePartitionKey, begins: boolean): LedShare | NoShare | Promise<LedShare | NoShare> {
+  share(
+    key: SharePartitionKey,
+    begins: boolean,
+  ): SharePartitionLeader | NoShare | Promise<SharePartitionLeader | NoShare> {
     const led = this.broker.led(this.broker.place.image.topicById(key.topicId), key.partition)
     if ('refused' in led) return led
     const [name, known] = [nameOf(key), this.loaded(key)]
@@ -112,7 +115,7 @@ export class Delivery {
     { group, topicId, partition }: SharePartitionKey,
     held: LocalPartition,
     begins: boolean,
-  ): Promise<LedShare | NoShare> {
+  ): Promise<SharePartitionLeader | NoShare> {
     const { broker } = this
     const [key, { leaderEpoch }] = [{ group, topicId, partition }, held]
     const start = begins ? await this.#firstOffset(held, group) : null
@@ -149,11 +152,11 @@ export class Delivery {
     held: LocalPartition,
     state: ShareState,
     version: number,
-  ): LedShare | NoShare {
-    const tally = this.tallies.get(key.group) ?? newTally()
-    this.tallies.set(key.group, tally)
+  ): SharePartitionLeader | NoShare {
+    const counters = this.counters.get(key.group) ?? newJobCounters()
+    this.counters.set(key.group, counters)
     this.#jobBytes += SHARE_BYTES
-    const share = new LedShare(
+    const share = new SharePartitionLeader(
       key,
       held,
       { state, version },
@@ -161,7 +164,7 @@ export class Delivery {
         broker: this.broker,
         writer: this.#writer,
         cache: this.#cache,
-        tally,
+        counters,
         countBytes: more => {
           this.#jobBytes += more
           return this.isFull
@@ -184,7 +187,7 @@ export class Delivery {
       this.#stopWatching = null
       for (const share of this.#shares.values()) share.metadataChanged()
       const groups = new Set(this.#shares.values().map(({ key }) => key.group))
-      for (const group of this.tallies.keys()) if (!groups.has(group)) this.tallies.delete(group)
+      for (const group of this.counters.keys()) if (!groups.has(group)) this.counters.delete(group)
       if (this.#shares.size > 0) this.#watchMetadata()
     })
   }

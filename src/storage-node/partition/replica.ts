@@ -1,3 +1,4 @@
+import { assert } from '../../shared/base/assert.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { countOf, membersOf } from '../../shared/metadata/replication.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
@@ -120,7 +121,8 @@ export class Replica {
 
   /** Takes over what the metadata says now. `serves`: this process is the one that is registered, and may lead. */
   follow(partition: Partition, image: Image, serves: boolean, now: number): void {
-    const { leaderEpoch } = this.#partition
+    const { leaderEpoch, id } = this.#partition
+    assert(partition.id === id, 'a replica stays with its partition')
     this.#partition = partition
     this.#minIsr = image.minIsrOf(partition).required
     const leads = serves && partition.leader === this.brokerId
@@ -130,6 +132,7 @@ export class Replica {
   }
 
   #lead(now: number): void {
+    assert(this.#proposal === null, 'no proposal outlives its leader epoch')
     this.#isLeader = true
     // The old leader's high watermark may lie beyond this log. It must not cover the new records that this leader writes
     // there.
@@ -229,6 +232,7 @@ export class Replica {
    */
   isrToPropose(image: Image, brokerEpoch: number, lagMs: number, now: number): IsrProposal | null {
     if (!this.#isLeader) return null
+    assert(this.#partition.leader === this.brokerId, 'only the leader in the metadata proposes an ISR')
     this.#review(image)
     if (this.#proposal !== null) return this.#proposal
 

@@ -1,4 +1,4 @@
-import { type Holder, isHeldBy } from './job.ts'
+import { type Consumer, isHeldBy } from './job.ts'
 import type { SharePartition } from './share-partition.ts'
 
 /** What a holder says of a job. `gap`: the offset has no record. `giveBack`: a release that uses no attempt. */
@@ -25,11 +25,11 @@ export type Claim = { readonly offset: number; readonly stateEpoch: number; read
  */
 export function acknowledgeRanges(
   partition: SharePartition,
-  member: Holder,
+  member: Consumer,
   ranges: readonly AcknowledgedRange[],
   now: number,
 ): number | null {
-  partition.pass(now)
+  partition.expireTimers(now)
   const { state } = partition
   const held: [offset: number, outcome: Outcome][] = []
   let start: number | undefined
@@ -44,12 +44,12 @@ export function acknowledgeRanges(
         offset = start - 1
       }
     }
-  for (const [offset, outcome] of held) partition.settle(offset, outcome, now)
+  for (const [offset, outcome] of held) partition.acknowledge(offset, outcome, now)
   return null
 }
 
 /**
- * Applies what a worker says of one job. Returns false if the job is lost to it. A repeat changes nothing, and gets the same
+ * Applies what a worker says of one job. A repeat changes nothing, and gets the same
  * result unless another worker has acquired the job since.
  */
 export function acknowledgeClaim(
@@ -57,23 +57,23 @@ export function acknowledgeClaim(
   { offset, stateEpoch, lock }: Claim,
   outcome: Outcome,
   now: number,
-): boolean {
-  partition.pass(now)
+): 'applied' | 'lockLost' {
+  partition.expireTimers(now)
   const { progress, jobs } = partition.state
-  if (stateEpoch !== progress.stateEpoch || !partition.hasHandedOut(offset, lock)) return false
+  if (stateEpoch !== progress.stateEpoch || !partition.hasHandedOut(offset, lock)) return 'lockLost'
   const job = jobs.get(offset)
   const { type } = outcome
-  if (job === undefined) return type !== 'renew'
-  if (job.state === 'dead') return job.lock === lock && type !== 'accept' && type !== 'renew'
-
+  if (job === undefined) return type === 'renew' ? 'lockLost' : 'applied'
   const isOwn = job.lock === lock
+  if (job.state === 'dead') return isOwn && type !== 'accept' && type !== 'renew' ? 'applied' : 'lockLost'
+
   // The work is done, however late. To run it again would help nobody.
   const isSameJob = isOwn || partition.isOwnLock(lock)
   const isLate =
     job.state === 'available' && ((type === 'accept' && isSameJob) || (type === 'reject' && isOwn))
   if (isLate || (isOwn && job.state === 'acquired')) {
-    partition.settle(offset, outcome, now)
-    return true
+    partition.acknowledge(offset, outcome, now)
+    return 'applied'
   }
-  return isOwn && type !== 'renew'
+  return isOwn && type !== 'renew' ? 'applied' : 'lockLost'
 }

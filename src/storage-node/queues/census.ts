@@ -62,11 +62,11 @@ export class Census {
   }
 
   /** Returns the standing of a job without regard to its key. */
-  #alone(offset: number, { state, until, count }: Job): Standing {
+  #alone(offset: number, job: Job): Standing {
     const { rules, now, logStart } = this.#moment
-    if (state === 'acquired' && until > now) return 'running'
-    if (state === 'dead' || count >= rules.deliveriesMax) return 'dying'
+    if (job.state === 'acquired' && job.lockExpiresAt > now) return 'running'
+    if (job.state === 'dead' || job.deliveryCount >= rules.deliveriesMax) return 'dying'
     if (offset < logStart) return 'deleted'
-    return until > now ? 'waiting' : 'available'
+    return job.state === 'available' && job.dueAt > now ? 'waiting' : 'available'
   }
 }

@@ -1,4 +1,4 @@
-import { type Cause, NEW_JOB } from './job.ts'
+import { availableJob, type Cause, deadJob, timeOf } from './job.ts'
 import type { JobRange, ShareState } from './share-state.ts'
 
 /** Consecutive unfinished offsets, as `dmq copy` takes them to another cluster. No lock means anything there. */
@@ -21,7 +21,8 @@ export function copiedJobsOf(state: ShareState): CopiedJobs[] {
   const all: CopiedJobs[] = []
   for (const { first, count, job, key } of state.whole().ranges) {
     const { state, cause, reason } = job!
-    const [deliveries, until] = state === 'acquired' ? [job!.count - 1, 0] : [job!.count, job!.until]
+    const deliveries = state === 'acquired' ? job!.deliveryCount - 1 : job!.deliveryCount
+    const until = state === 'acquired' ? 0 : timeOf(job!)
     const jobs = { first, count, deliveries, isDead: state === 'dead', until, key, cause, reason }
     // Equal states give equal lists, whichever jobs share an object.
     const last = all.at(-1)
@@ -47,11 +48,6 @@ export function rangeOf({
   cause,
   reason,
 }: CopiedJobs): JobRange {
-  const state = isDead ? 'dead' : 'available'
-  return {
-    first,
-    count,
-    key,
-    job: { ...NEW_JOB, state, count: deliveries, until, cause, reason: reason.toWellFormed() },
-  }
+  const history = { deliveryCount: deliveries, lock: 0, cause, reason: reason.toWellFormed() }
+  return { first, count, key, job: isDead ? deadJob(history, until) : availableJob(history, until) }
 }

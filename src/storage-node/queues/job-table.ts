@@ -1,12 +1,14 @@
+import { assert } from '../../shared/base/assert.ts'
 import { Heap } from '../../shared/base/heap.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
-import { type Hold, type Holder, isHeldBy, type Job } from './job.ts'
+import type { AcquiredJob, AvailableJob } from './job.ts'
+import { type Consumer, isHeldBy, type Job, type LockOwner } from './job.ts'
 import { KeyLines } from './key-lines.ts'
 import type { Progress, ShareChange, ShareState } from './share-state.ts'
 
-type Waiting = { readonly offset: number; readonly job: Job }
+type Waiting = { readonly offset: number; readonly job: AvailableJob }
 
-export function requestKey({ name, request }: Pick<Hold, 'name' | 'request'>): string {
+export function requestKey({ name, request }: Pick<LockOwner, 'name' | 'request'>): string {
   return `${request} ${name}`
 }
 
@@ -14,7 +16,7 @@ export function requestKey({ name, request }: Pick<Hold, 'name' | 'request'>): s
 const SPARE_ENTRIES = 1_000
 
 const ascending = (a: number, b: number): boolean => a < b
-const isDueBefore = (a: Waiting, b: Waiting): boolean => a.job.until < b.job.until
+const isDueBefore = (a: Waiting, b: Waiting): boolean => a.job.dueAt < b.job.dueAt
 
 /**
  * The state of a share partition at its leader, with the indexes that find the next job, and the offsets that have changed.
@@ -29,8 +31,8 @@ export class JobTable {
   readonly requests = new Map<string, number>()
   readonly #changed: Set<number>
   readonly #ready = new Heap<number>([], ascending)
-  readonly #readySuspects = new Heap<number>([], ascending)
-  readonly #heldSuspects = new Set<number>()
+  readonly #readyCandidates = new Heap<number>([], ascending)
+  readonly #heldCandidates = new Set<number>()
   #waiting = new Heap<Waiting>([], isDueBefore)
   readonly #lines = new KeyLines()
   /** Jobs that are due by this time are ready. */
@@ -62,15 +64,23 @@ export class JobTable {
     return this.state.jobs.get(offset)
   }
 
+  /** Returns a job that the caller knows to be acquired. */
+  acquiredAt(offset: number): AcquiredJob {
+    const job = this.job(offset)
+    assert(job?.state === 'acquired', 'the job is acquired')
+    return job
+  }
+
   /** Changes a job; null: it is done. `key` is given for an offset that has no job yet. */
   set(offset: number, job: Job | null, key = this.state.keyOf(offset)): void {
     const before = this.job(offset)
+    assert(before?.state !== 'dead' || job === null, 'a dead job can only be archived')
     this.state.set(offset, job, job?.state === 'dead' ? 0 : key)
     this.#changed.add(offset)
     if (before?.state === 'acquired') {
       this.acquired.delete(offset)
       this.#countRequest(before, -1)
-      this.#heldSuspects.delete(offset)
+      this.#heldCandidates.delete(offset)
     } else if (before?.state === 'dead') this.dead.delete(offset)
 
     if (job === null || job.state === 'dead') this.#leave(offset, key)
@@ -81,16 +91,18 @@ export class JobTable {
 
   /** The entry of a job that is finished during its backoff may come first only after a day. */
   #pruneWaiting(): void {
-    const waiting = Array.from(this.state.jobs, ([offset, job]) => ({ offset, job })).filter(
-      ({ offset, job }) => job.state === 'available' && job.until > this.#now && this.#isFirstOfKey(offset),
-    )
+    const waiting: Waiting[] = []
+    for (const [offset, job] of this.state.jobs)
+      if (job.state === 'available' && job.dueAt > this.#now && this.#isFirstOfKey(offset))
+        waiting.push({ offset, job })
     this.#waiting = new Heap(waiting, isDueBefore)
   }
 
-  #countRequest({ hold }: Job, more: number): void {
-    if (hold!.request === '') return
-    const request = requestKey(hold!)
+  #countRequest({ owner }: AcquiredJob, more: number): void {
+    if (owner.request === '') return
+    const request = requestKey(owner)
     const count = (this.requests.get(request) ?? 0) + more
+    assert(count >= 0, 'a request holds no fewer jobs than none')
     if (count === 0) this.requests.delete(request)
     else this.requests.set(request, count)
   }
@@ -109,11 +121,11 @@ export class JobTable {
     else if (job.state === 'acquired') {
       if (!this.acquired.has(offset)) this.#countRequest(job, 1)
       this.acquired.add(offset)
-      if (this.isSuspect(job)) this.#heldSuspects.add(offset)
-      this.firstLockEnd = Math.min(this.firstLockEnd, job.until)
+      if (this.isPoisonCandidate(job)) this.#heldCandidates.add(offset)
+      this.firstLockEnd = Math.min(this.firstLockEnd, job.lockExpiresAt)
     } else if (!this.#isFirstOfKey(offset)) return
-    else if (job.until > this.#now) this.#waiting.add({ offset, job })
-    else (this.isSuspect(job) ? this.#readySuspects : this.#ready).add(offset)
+    else if (job.dueAt > this.#now) this.#waiting.add({ offset, job })
+    else (this.isPoisonCandidate(job) ? this.#readyCandidates : this.#ready).add(offset)
   }
 
   #isFirstOfKey(offset: number): boolean {
@@ -127,27 +139,29 @@ export class JobTable {
 
   /**
    * True if the job may be one that kills its workers: its last holder fell silent, and half of its attempts are gone.
-   * Suspects are delivered singly, so that their neighbours do not die with them.
+   * Such jobs are delivered singly, so that their neighbours do not die with them.
    */
-  isSuspect({ cause, count, state }: Job): boolean {
-    const failed = state === 'acquired' ? count - 1 : count
+  isPoisonCandidate({ cause, deliveryCount, state }: Job): boolean {
+    const failed = state === 'acquired' ? deliveryCount - 1 : deliveryCount
     return (cause === 'lockExpired' || cause === 'sessionEnded') && failed >= this.rules.deliveriesMax >> 1
   }
 
   /** Returns the lowest offset of a job that this holder can acquire now; infinite: there is none. */
-  firstReady(holder: Holder): number {
+  firstReady(holder: Consumer): number {
     const first = this.#firstIn(this.#ready, false)
-    const suspect = this.#firstIn(this.#readySuspects, true)
-    if (first < suspect || suspect === Number.POSITIVE_INFINITY) return first
-    return this.#heldSuspects.values().some(offset => isHeldBy(this.job(offset)!, holder)) ? first : suspect
+    const candidate = this.#firstIn(this.#readyCandidates, true)
+    if (first < candidate || candidate === Number.POSITIVE_INFINITY) return first
+    return this.#heldCandidates.values().some(offset => isHeldBy(this.job(offset)!, holder))
+      ? first
+      : candidate
   }
 
-  #firstIn(heap: Heap<number>, isSuspect: boolean): number {
+  #firstIn(heap: Heap<number>, isPoisonCandidate: boolean): number {
     for (; heap.size > 0; heap.removeFirst()) {
       const job = this.job(heap.first)
-      if (job?.state !== 'available' || this.isSuspect(job) !== isSuspect) continue
+      if (job?.state !== 'available' || this.isPoisonCandidate(job) !== isPoisonCandidate) continue
       // It was ready until the clock was set back.
-      if (job.until > this.#now) this.#waiting.add({ offset: heap.first, job })
+      if (job.dueAt > this.#now) this.#waiting.add({ offset: heap.first, job })
       else if (this.#isFirstOfKey(heap.first)) return heap.first
     }
     return Number.POSITIVE_INFINITY
@@ -155,16 +169,16 @@ export class JobTable {
 
   /** About so many jobs are ready. */
   get readyCount(): number {
-    return this.#ready.size + Math.min(1, this.#readySuspects.size)
+    return this.#ready.size + Math.min(1, this.#readyCandidates.size)
   }
 
   /** The time at which the next waiting job is due. */
   get firstDue(): number {
-    return this.#waiting.size === 0 ? Number.POSITIVE_INFINITY : this.#waiting.first.job.until
+    return this.#waiting.size === 0 ? Number.POSITIVE_INFINITY : this.#waiting.first.job.dueAt
   }
 
   /** Makes the jobs ready that are due. */
-  pass(now: number): void {
+  expireTimers(now: number): void {
     this.#now = now
     while (this.firstDue <= now) {
       const { offset, job } = this.#waiting.first

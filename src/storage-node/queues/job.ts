@@ -12,16 +12,21 @@
  *
  * Jobs are immutable, so the records of one acquisition share one. Times are epoch milliseconds.
  */
-export type Job = {
-  readonly state: 'available' | 'acquired' | 'dead'
-  /** Deliveries so far. */
-  readonly count: number
-  /** Available: it is due then. Acquired: its lock ends then. Dead: it died then. */
-  readonly until: number
+export type Job = AvailableJob | AcquiredJob | DeadJob
+
+export type AvailableJob = History & { readonly state: 'available'; readonly dueAt: number }
+export type AcquiredJob = History & {
+  readonly state: 'acquired'
+  readonly lockExpiresAt: number
+  readonly owner: LockOwner
+}
+export type DeadJob = History & { readonly state: 'dead'; readonly diedAt: number }
+
+/** What a job keeps through all its states. */
+export type History = {
+  readonly deliveryCount: number
   /** The number of its last acquisition; 0: there was none. */
   readonly lock: number
-  /** Set while it is acquired. */
-  readonly hold: Hold | null
   /** How the last counted attempt ended. */
   readonly cause: Cause
   /** What the worker said of that. */
@@ -31,9 +36,9 @@ export type Job = {
 export type Cause = 'none' | 'released' | 'rejected' | 'lockExpired' | 'sessionEnded'
 
 /** A member with a share session, or a worker over HTTP. */
-export type Holder = { readonly name: string; readonly isSession: boolean }
+export type Consumer = { readonly name: string; readonly isSession: boolean }
 
-export type Hold = Holder & {
+export type LockOwner = Consumer & {
   readonly lockMs: number
   /** The worker's id of its request: a repeat gets the same jobs. Empty: there is none. */
   readonly request: string
@@ -41,23 +46,36 @@ export type Hold = Holder & {
   readonly call: string
 }
 
-export const NEW_JOB: Job = {
-  state: 'available',
-  count: 0,
-  until: 0,
-  lock: 0,
-  hold: null,
-  cause: 'none',
-  reason: '',
+export function availableJob({ deliveryCount, lock, cause, reason }: History, dueAt: number): AvailableJob {
+  return { state: 'available', deliveryCount, lock, cause, reason, dueAt }
 }
 
-/** Returns the time within which a lock must be handed out. Later it might end before its holder can renew it. */
+export function acquiredJob(
+  { deliveryCount, lock, cause, reason }: History,
+  owner: LockOwner,
+  lockExpiresAt: number,
+): AcquiredJob {
+  return { state: 'acquired', deliveryCount, lock, cause, reason, lockExpiresAt, owner }
+}
+
+export function deadJob({ deliveryCount, lock, cause, reason }: History, diedAt: number): DeadJob {
+  return { state: 'dead', deliveryCount, lock, cause, reason, diedAt }
+}
+
+export const NEW_JOB = availableJob({ deliveryCount: 0, lock: 0, cause: 'none', reason: '' }, 0)
+
+/** Returns the one time that each state has. Logs and backups store it in one field. */
+export function timeOf(job: Job): number {
+  return job.state === 'available' ? job.dueAt : job.state === 'acquired' ? job.lockExpiresAt : job.diedAt
+}
+
+/** Returns the time within which a lock must be handed out. Later it might end before its owner can renew it. */
 export function handOutMs(lockMs: number): number {
   return (2 / 3) * lockMs
 }
 
-export function isHeldBy({ hold }: Job, { name, isSession }: Holder): boolean {
-  return hold?.name === name && hold.isSession === isSession
+export function isHeldBy(job: Job, { name, isSession }: Consumer): job is AcquiredJob {
+  return job.state === 'acquired' && job.owner.name === name && job.owner.isSession === isSession
 }
 
 const CAUSES: Readonly<Record<Cause, string>> = {

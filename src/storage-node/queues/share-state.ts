@@ -5,8 +5,8 @@ export type Progress = {
   /** Changes when offsets get another meaning: at a reset, and when the log was truncated. Older receipts are void. */
   readonly stateEpoch: number
   /** The first offset that the group has not met. All before it is done, except for the jobs. */
-  readonly next: number
-  /** The leader epoch in whose log `next` lies. A later leader learns from it whether its log has lost those records. */
+  readonly nextOffset: number
+  /** The leader epoch in whose log `nextOffset` lies. A later leader learns from it whether its log has lost those records. */
   readonly nextEpoch: number
   /** The number of the last acquisition. Each leader counts on from the time, so a restored cluster repeats none. */
   readonly locks: number
@@ -50,7 +50,7 @@ export class ShareState {
 
   /** The first offset that is not done. It takes a look at all jobs. */
   get start(): number {
-    let start = this.progress.next
+    let start = this.progress.nextOffset
     for (const offset of this.#jobs.keys()) if (offset < start) start = offset
     return start
   }
@@ -66,7 +66,7 @@ export class ShareState {
 
   /** Returns the number of offsets before `end` that are not done. */
   lagAt(end: number): number {
-    return this.#jobs.size + Math.max(0, end - this.progress.next)
+    return this.#jobs.size + Math.max(0, end - this.progress.nextOffset)
   }
 
   keyOf(offset: number): number {
@@ -96,7 +96,9 @@ export class ShareState {
   changeOf(offsets: Iterable<number>): ShareChange {
     const ranges: { first: number; count: number; job: Job | null; key: number }[] = []
     for (const offset of Float64Array.from(offsets).sort()) {
-      const [last, job, key] = [ranges.at(-1), this.#jobs.get(offset) ?? null, this.keyOf(offset)]
+      const last = ranges.at(-1)
+      const job = this.#jobs.get(offset) ?? null
+      const key = this.keyOf(offset)
       if (last?.job === job && last.key === key && last.first + last.count === offset) last.count += 1
       else ranges.push({ first: offset, count: 1, job, key })
     }

@@ -1,3 +1,5 @@
+import { assert } from '../../shared/base/assert.ts'
+
 /** States of a transaction, named as in Kafka. The index of a state is its number in Kafka's records. */
 export const TRANSACTION_STATES = [
   'Empty',
@@ -80,6 +82,7 @@ export function owned(
     nextId: null,
   } as const
 
+  assert(newId >= 0 || !needsNewId(known), 'the caller has fetched a producer id where one is needed')
   if (known === null) return { ...fresh, producerId: newId, producerEpoch: 0, startedAt: now, previous: null }
   if (isEnding(known)) return 'CONCURRENT_TRANSACTIONS'
   if (claim !== null && known.previous !== null && isSame(claim, known.previous)) return known
@@ -167,6 +170,7 @@ export function decidedWithEpoch(
   const fault = faultOf(known, owner)
   if (fault !== null) return fault
   if (isCommitted && known!.state !== 'Ongoing') return 'INVALID_TXN_STATE'
+  assert(newId >= 0 || !needsNewId(known), 'the caller has fetched a producer id where one is needed')
 
   return {
     ...known!,
@@ -180,6 +184,7 @@ export function decidedWithEpoch(
 
 /** Completes a transaction: every partition knows how it has ended. */
 export function completed(known: Transaction, now: number): Transaction {
+  assert(isEnding(known), 'only a transaction that is decided can be completed')
   const state = known.state === 'PrepareCommit' ? 'CompleteCommit' : 'CompleteAbort'
   return { ...known, ...ownerOf(known), state, partitions: NO_PARTITIONS, changedAt: now, nextId: null }
 }

@@ -61,4 +61,4 @@ export function quorumObstacles(seats: readonly Seat[], { state }: Seat, what: s
   ]
 }
 
-const ABSENCES: Readonly<Record<string, string>> = { DOWN: 'away', BEHIND: 'behind', OUTSIDE: 'no voter' }
+const ABSENCES: Readonly<Record<string, string>> = { DOWN: 'away', BEHIND: 'behind', OUTSIDE: 'not a voter' }

@@ -3,16 +3,16 @@ import { bool, i8, i16, i32, i64, list, type Message, optional, struct, text, uu
 /** `storage-node/queues/job.ts` and `storage-node/queues/share-state.ts` explain these fields. States and causes are numbered. */
 const job = {
   state: i8,
-  count: i16,
-  until: i64,
+  deliveryCount: i16,
+  time: i64,
   lock: i64,
-  hold: optional(struct({ name: text, isSession: bool, lockMs: i32, request: text, call: text })),
+  owner: optional(struct({ name: text, isSession: bool, lockMs: i32, request: text, call: text })),
   cause: i8,
   reason: text,
 }
 
 export const shareChange = {
-  progress: struct({ stateEpoch: i64, next: i64, nextEpoch: i32, locks: i64, deleted: i64 }),
+  progress: struct({ stateEpoch: i64, nextOffset: i64, nextEpoch: i32, locks: i64, deleted: i64 }),
   /** A job that several ranges have stands here once. */
   jobs: list(struct(job)),
   /** `job`: its place in `jobs`; -1: these offsets are done. */

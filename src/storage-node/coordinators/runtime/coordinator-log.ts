@@ -1,3 +1,4 @@
+import { assert } from '../../../shared/base/assert.ts'
 import { type Clock, within } from '../../../shared/io/clock.ts'
 import { type EndMarker, markerBatch, readMarker } from '../../../shared/protocol/kafka/end-marker.ts'
 import {
@@ -103,6 +104,7 @@ export class CoordinatorLog<R> {
 
   /** Loads the state. Rejects if the log cannot be read. */
   async load(state: ShardState<R>): Promise<void> {
+    assert(this.#state === null, 'a shard is loaded once in each leader epoch')
     this.#state = state
     await state.load(this.#entries())
     this.#isLoaded = true

@@ -1,3 +1,4 @@
+import { assert } from '../../../shared/base/assert.ts'
 import { type Clock, sleep, type Timer } from '../../../shared/io/clock.ts'
 import type { TransactionRecord } from '../../../shared/protocol/kafka/transaction-records.ts'
 import {
@@ -254,6 +255,7 @@ export class TransactionShard implements Shard {
 
   /** Tells every partition how the transaction has ended. When all know, the next one may begin. */
   async #finish(kept: Kept): Promise<void> {
+    assert(isEnding(kept.transaction!), 'markers are written only after their decision is committed')
     const { markers, clock } = this.#parts
     const { producerId, producerEpoch, state, partitions } = kept.transaction!
     const marker = {

@@ -18,7 +18,8 @@ import type { Broker } from '../../broker/broker.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { ShareGroups } from '../../coordinators/groups/share/share-groups.ts'
 import { Census, type Moment } from '../../queues/census.ts'
-import { failureText, NEW_JOB } from '../../queues/job.ts'
+import type { Job } from '../../queues/job.ts'
+import { failureText, NEW_JOB, timeOf } from '../../queues/job.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { ShareState } from '../../queues/share-state.ts'
 import { unknownQueue } from '../workers/receiver.ts'
@@ -27,7 +28,7 @@ import { unknownQueue } from '../workers/receiver.ts'
 const LEADER_TIMEOUT_MS = 3_000
 const WORKERS_MAX = 1_000
 const NO_JOBS = new ShareState({
-  progress: { stateEpoch: 0, next: 0, nextEpoch: 0, locks: 0, deleted: 0 },
+  progress: { stateEpoch: 0, nextOffset: 0, nextEpoch: 0, locks: 0, deleted: 0 },
   ranges: [],
 })
 
@@ -86,7 +87,7 @@ export class CoordinatorSide {
       Array.from(rows, (_, partition) => {
         const key = { group, topicId, partition }
         const state = groups.share(key)?.state
-        return { ...key, topic: name, next: state?.progress.next ?? null, state: state ?? NO_JOBS }
+        return { ...key, topic: name, next: state?.progress.nextOffset ?? null, state: state ?? NO_JOBS }
       }),
     )
   }
@@ -172,15 +173,15 @@ export class CoordinatorSide {
     const moment = this.#moment(share.group, log?.start)
     const census = new Census(state, moment)
     const mayRead = readable.includes(topic)
-    const viewOf = (offset: number, standing: JobState, job = NEW_JOB): JobView => ({
+    const viewOf = (offset: number, standing: JobState, job: Job = NEW_JOB): JobView => ({
       topic,
       partition,
       offset,
       state: standing,
       sentAt: null,
-      deliveryCount: job.count,
-      worker: standing === 'running' ? job.hold!.name : null,
-      until: standing !== 'dying' && job.until > moment.now ? job.until : null,
+      deliveryCount: job.deliveryCount,
+      worker: job.state === 'acquired' && standing === 'running' ? job.owner.name : null,
+      until: standing !== 'dying' && timeOf(job) > moment.now ? timeOf(job) : null,
       failure: job.cause === 'none' ? null : failureText(mayRead ? job : { ...job, reason: '' }),
       record: null,
     })
@@ -194,7 +195,7 @@ export class CoordinatorSide {
     }
     const peek = {
       ...positionOf(share),
-      next: share.next === null ? null : state.progress.next,
+      next: share.next === null ? null : state.progress.nextOffset,
       offsets: [...jobs.keys()],
       from,
       unmet: (wanted ?? 'available') === 'available' ? max - jobs.size : 0,
@@ -242,7 +243,7 @@ function partitionOf(
   const { deleted, ...counts } = census.counts
   counts.available += log?.unmet ?? 0
   // The leader counts them only at its next fetch.
-  const deletedUnmet = next === null || log === null ? 0 : Math.max(0, log.start - state.progress.next)
+  const deletedUnmet = next === null || log === null ? 0 : Math.max(0, log.start - state.progress.nextOffset)
   return {
     topic,
     partition,
@@ -265,12 +266,13 @@ function workersIn(shares: readonly Share[], members: Iterable<string>, now: num
   const workers = new Map<string, QueueView['workers'][number]>()
   for (const name of members) workers.set(`kafka ${name}`, { name, protocol: 'kafka', running: 0 })
   for (const { state } of shares)
-    for (const { hold, until } of state.jobs.values()) {
-      if (hold === null || until <= now) continue
-      const protocol = hold.isSession ? 'kafka' : 'http'
-      const worker = workers.get(`${protocol} ${hold.name}`) ?? { name: hold.name, protocol, running: 0 }
+    for (const job of state.jobs.values()) {
+      if (job.state !== 'acquired' || job.lockExpiresAt <= now) continue
+      const { owner } = job
+      const protocol = owner.isSession ? 'kafka' : 'http'
+      const worker = workers.get(`${protocol} ${owner.name}`) ?? { name: owner.name, protocol, running: 0 }
       worker.running += 1
-      workers.set(`${protocol} ${hold.name}`, worker)
+      workers.set(`${protocol} ${owner.name}`, worker)
     }
   return [...workers.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, WORKERS_MAX)
 }

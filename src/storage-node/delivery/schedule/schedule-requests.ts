@@ -9,7 +9,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { idHash } from './led-schedule.ts'
+import { idHash } from './schedule-leader.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
 

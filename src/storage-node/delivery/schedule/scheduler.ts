@@ -1,3 +1,4 @@
+import { assert } from '../../../shared/base/assert.ts'
 import type { Timer } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -7,7 +8,7 @@ import { contentBytes, detached, type KeyAndValue } from '../../../shared/protoc
 import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { DueJob } from '../../queues/due-table.ts'
-import type { LedSchedule } from './led-schedule.ts'
+import type { ScheduleLeader } from './schedule-leader.ts'
 import { batchesOf, type TargetWriter } from './target-writer.ts'
 
 const ROUND_JOBS = 4_000
@@ -27,7 +28,7 @@ type Read = DueJob & { readonly key: Buffer; readonly record: KeyAndValue }
  * tombstones. A crash between the last two repeats jobs, and none loses one.
  */
 export class Scheduler {
-  readonly schedule: LedSchedule
+  readonly schedule: ScheduleLeader
   /** Why due jobs are not delivered; null: the last round went well. */
   fault: string | null = null
   delivered = 0
@@ -43,7 +44,7 @@ export class Scheduler {
   #queued: Promise<void> | null = null
 
   /** `renew` is called when the table does not follow the log any more, as after the marker of a transaction. */
-  constructor(broker: Broker, schedule: LedSchedule, writer: TargetWriter, renew: () => void) {
+  constructor(broker: Broker, schedule: ScheduleLeader, writer: TargetWriter, renew: () => void) {
     this.#renew = renew
     this.schedule = schedule
     this.#broker = broker
@@ -124,6 +125,10 @@ export class Scheduler {
   /** Resolves with why some of its jobs are not delivered; null: all are, or were refused. */
   async #round(): Promise<string | null> {
     const { schedule } = this
+    assert(
+      schedule.isLoaded && this.sending.size === 0,
+      'a round begins after the load, and after the last round',
+    )
     const target = this.#target()
     if (typeof target === 'string') return target
     // The time is taken first. So each cancel that was acknowledged before a job was due lies before the proof.

@@ -4,7 +4,7 @@ import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { BatchCache } from '../job-source.ts'
-import { LedSchedule } from './led-schedule.ts'
+import { ScheduleLeader } from './schedule-leader.ts'
 import { Scheduler } from './scheduler.ts'
 import { type Send, TargetWriter } from './target-writer.ts'
 
@@ -56,7 +56,7 @@ export class Schedules {
 
     const scheduler: Scheduler = new Scheduler(
       this.#broker,
-      new LedSchedule(this.#broker, held, this.#cache),
+      new ScheduleLeader(this.#broker, held, this.#cache),
       this.#writer,
       () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
     )

@@ -8,10 +8,11 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Unknown } from '../../broker/peer-client.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { acknowledgeClaim } from '../../queues/acknowledgements.ts'
-import { type Hold, handOutMs, type Job } from '../../queues/job.ts'
+import type { AcquiredJob } from '../../queues/job.ts'
+import { handOutMs, type LockOwner } from '../../queues/job.ts'
 import { acquire, keyHash, recordOf } from '../acquisition.ts'
 import type { Delivery, NoShare } from '../delivery.ts'
-import type { LedShare } from '../led-share.ts'
+import type { SharePartitionLeader } from '../share-partition-leader.ts'
 import type { AcknowledgeResult, ReopenResult } from './leaders.ts'
 
 /** A response takes no further record once it has this many bytes. */
@@ -21,7 +22,7 @@ const RESPONSE_BYTES = 2 * 1024 * 1024
 export class LeaderSide {
   readonly #delivery: Delivery
   /** The nodes at which workers wait for a share. */
-  readonly #waiting = new WeakMap<LedShare, Set<number>>()
+  readonly #waiting = new WeakMap<SharePartitionLeader, Set<number>>()
   /** Wakes that are about to be sent. */
   readonly #waking = new Set<string>()
 
@@ -49,7 +50,7 @@ export class LeaderSide {
     const all = await Promise.all(
       Array.from(rows, (_, partition) => this.#delivery.share({ group, topicId, partition }, true)),
     )
-    const ready = all.filter((share): share is LedShare => !('refused' in share) && share.isReady)
+    const ready = all.filter((share): share is SharePartitionLeader => !('refused' in share) && share.isReady)
     const partitions = ready.map(share => {
       const available = share.availableFor({ name: worker, isSession: false })
       if (available === 0 && wakes >= 0) this.#wakeLater(share, wakes)
@@ -63,7 +64,7 @@ export class LeaderSide {
   }
 
   /** A request that waited here would hold one of the few in-flight slots between two nodes. So the other node is called back. */
-  #wakeLater(share: LedShare, brokerId: number): void {
+  #wakeLater(share: SharePartitionLeader, brokerId: number): void {
     const known = this.#waiting.get(share)
     if (known !== undefined) return void known.add(brokerId)
     const nodes = new Set([brokerId])
@@ -74,7 +75,7 @@ export class LeaderSide {
     })
   }
 
-  #wake(brokerId: number, { group, topicId }: LedShare['key']): void {
+  #wake(brokerId: number, { group, topicId }: SharePartitionLeader['key']): void {
     const name = `${brokerId} ${topicId} ${group}`
     if (this.#waking.has(name)) return
     this.#waking.add(name)
@@ -89,20 +90,21 @@ export class LeaderSide {
   ): Promise<ResponseIn<typeof messages.acquireJobs>> {
     const { group, topicId, worker: name, request, call, isRedelivery } = asked
     const committing: Promise<DeliveredJob[] | null>[] = []
-    let [max, bytesMax] = [asked.max, RESPONSE_BYTES]
+    let { max } = asked
+    let bytesMax = RESPONSE_BYTES
     for (const partition of asked.partitions) {
       const share = this.#delivery.loaded({ group, topicId, partition })
       if (share === undefined) continue
-      const hold = {
+      const owner = {
         name,
         isSession: false,
         request,
         call,
         lockMs: asked.lockMs || share.partition.rules.lockMs,
       }
-      if (isRedelivery) committing.push(recall(share, hold).then(jobs => this.#committed(share, jobs)))
+      if (isRedelivery) committing.push(redeliver(share, owner).then(jobs => this.#committed(share, jobs)))
       else if (max > 0 && bytesMax > 0) {
-        const { jobs, bytes } = await acquire(share, { hold, max, bytesMax, form: 'records' })
+        const { jobs, bytes } = await acquire(share, { owner, max, bytesMax, form: 'records' })
         max -= jobs.length
         bytesMax -= bytes
         const taken = jobs.map(({ offset, job, record }) => deliveredJob(share, offset, job, record!))
@@ -114,7 +116,7 @@ export class LeaderSide {
   }
 
   /** Resolves with the jobs when their locks are committed. Null: not in time, and they are to be given back before the locks end. */
-  async #committed(share: LedShare, jobs: DeliveredJob[]): Promise<DeliveredJob[] | null> {
+  async #committed(share: SharePartitionLeader, jobs: DeliveredJob[]): Promise<DeliveredJob[] | null> {
     if (jobs.length === 0) return jobs
     const { clock } = this.#delivery.broker
     return (await within(share.commit(), handOutMs(jobs[0]!.lockMs), clock, false)) ? jobs : null
@@ -131,7 +133,7 @@ export class LeaderSide {
       (share, own) =>
         own.map(({ type, delayMs, reason, ...claim }) => {
           const outcome = { type: OUTCOMES[type]!, delayMs: delayMs < 0 ? undefined : delayMs, reason }
-          return acknowledgeClaim(share.partition, claim, outcome, share.now) ? 'applied' : 'lockLost'
+          return acknowledgeClaim(share.partition, claim, outcome, share.now)
         }),
     )
     return { results: results.map(result => ACKNOWLEDGE_RESULTS.indexOf(result)) }
@@ -143,8 +145,8 @@ export class LeaderSide {
     const { group, topicId, worker, call, partitions } = asked
     const places = partitions.map(partition => ({ topicId, partition }))
     const results = await this.#inShares(group, places, 'done', share => {
-      const isMeant = (hold: Hold): boolean =>
-        !hold.isSession && hold.name === worker && (call === null || hold.call === call)
+      const isMeant = (owner: LockOwner): boolean =>
+        !owner.isSession && owner.name === worker && (call === null || owner.call === call)
       share.partition.giveBack(isMeant, share.now)
       return ['done']
     })
@@ -176,7 +178,7 @@ export class LeaderSide {
     group: string,
     items: readonly Item[],
     ifGone: NoInfer<Result>,
-    apply: (share: LedShare, own: readonly Item[]) => Result[] | Promise<Result[]>,
+    apply: (share: SharePartitionLeader, own: readonly Item[]) => Result[] | Promise<Result[]>,
   ): Promise<(Result | Unknown)[]> {
     const results = new Map<Item, Result>()
     const byShare = Map.groupBy(items, ({ topicId, partition }) => `${topicId} ${partition}`)
@@ -201,28 +203,33 @@ function isGone({ refused }: NoShare): boolean {
   return refused === 'unknownGroup' || refused === 'noState'
 }
 
-async function recall(share: LedShare, hold: Hold): Promise<DeliveredJob[]> {
+async function redeliver(share: SharePartitionLeader, owner: LockOwner): Promise<DeliveredJob[]> {
   const records = new Map<number, ReadRecord | string | null>()
-  for (const offset of share.partition.heldFor(hold)) records.set(offset, await recordOf(share, offset))
-  const jobs = share.partition.recall(hold, share.now).flatMap(([offset, job]) => {
+  for (const offset of share.partition.heldFor(owner)) records.set(offset, await recordOf(share, offset))
+  const jobs = share.partition.redeliver(owner, share.now).flatMap(([offset, job]) => {
     const record = records.get(offset) ?? null
     if (record !== null && typeof record !== 'string') return deliveredJob(share, offset, job, record)
     // The worker cannot have it, and would never say what became of it.
-    share.partition.settle(offset, { type: 'giveBack' }, share.now)
+    share.partition.acknowledge(offset, { type: 'giveBack' }, share.now)
     return []
   })
   share.changed()
   return jobs.sort((a, b) => a.offset - b.offset)
 }
 
-function deliveredJob(share: LedShare, offset: number, job: Job, record: ReadRecord): DeliveredJob {
+function deliveredJob(
+  share: SharePartitionLeader,
+  offset: number,
+  job: AcquiredJob,
+  record: ReadRecord,
+): DeliveredJob {
   return {
     partition: share.key.partition,
     offset,
     stateEpoch: share.partition.state.progress.stateEpoch,
     lock: job.lock,
-    lockMs: job.hold!.lockMs,
-    deliveryCount: job.count,
+    lockMs: job.owner.lockMs,
+    deliveryCount: job.deliveryCount,
     timestamp: record.timestamp,
     key: record.key,
     value: record.value,
@@ -230,12 +237,16 @@ function deliveredJob(share: LedShare, offset: number, job: Job, record: ReadRec
   }
 }
 
-async function reopen(share: LedShare, offset: number, leaderEpoch: number): Promise<ReopenResult> {
-  const { held, partition } = share
-  if (offset >= held.end || held.epochAt(offset) !== leaderEpoch) return 'deleted'
+async function reopen(
+  share: SharePartitionLeader,
+  offset: number,
+  leaderEpoch: number,
+): Promise<ReopenResult> {
+  const { log, partition } = share
+  if (offset >= log.end || log.epochAt(offset) !== leaderEpoch) return 'deleted'
   const record = await recordOf(share, offset)
   if (record === null) return UNKNOWN
-  if (typeof record === 'string' || offset < held.start) return 'deleted'
+  if (typeof record === 'string' || offset < log.start) return 'deleted'
   const key = partition.rules.isOrdered ? keyHash(record.key) : 0
-  return partition.reopen(offset, key) ? 'reopened' : UNKNOWN
+  return partition.reopen(offset, key) === 'reopened' ? 'reopened' : UNKNOWN
 }

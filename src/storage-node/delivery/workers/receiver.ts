@@ -178,11 +178,11 @@ export class Receiver {
 
   /** Shares out `max` among the leaders. If the request has got jobs before, it gets only those. */
   #plan(offers: readonly Offer[], max: number) {
-    const recalled = offers.filter(({ hasRedelivery }) => hasRedelivery)
-    const isRedelivery = recalled.length > 0
+    const redelivered = offers.filter(({ hasRedelivery }) => hasRedelivery)
+    const isRedelivery = redelivered.length > 0
     const some = offers.filter(({ available }) => available > 0)
     const first = some.length === 0 ? 0 : this.#turn++ % some.length
-    const inTurn = isRedelivery ? recalled : [...some.slice(first), ...some.slice(0, first)]
+    const inTurn = isRedelivery ? redelivered : [...some.slice(first), ...some.slice(0, first)]
     let rest = max
     return [...Map.groupBy(inTurn, ({ brokerId }) => brokerId)].flatMap(([brokerId, own]) => {
       const share = Math.min(

@@ -1,3 +1,4 @@
+import { assert } from '../../../shared/base/assert.ts'
 import { Answers } from './answers.ts'
 import { type Joined, joinFault } from './join-fault.ts'
 import {
@@ -179,6 +180,7 @@ export class Group {
   }
 
   #add(member: Member, { protocolType }: JoinRequest, ticket: number, now: number): void {
+    assert(!this.#members.has(member.id), 'a member that is known joins again, and is not added')
     this.#protocolType = protocolType
     this.#members.set(member.id, member)
     member.joining = ticket
@@ -260,6 +262,7 @@ export class Group {
   stored(stored: StoredGroup, isKept: boolean, now: number): void {
     this.#answers.stored(stored, isKept)
     if (this.#round !== stored) return
+    assert(this.#state !== 'PreparingRebalance', 'a new rebalance discards the assignments of the last')
     if (isKept) this.#state = 'Stable'
     for (const member of this.#members.values()) {
       if (member.syncing === null) continue
@@ -354,6 +357,7 @@ export class Group {
   }
 
   #beginRound(now: number): void {
+    assert(this.#state !== 'PreparingRebalance', 'a rebalance that is under way is not begun again')
     for (const member of this.#members.values()) {
       if (member.syncing === null) continue
       this.#answers.refuseSync(member.syncing, 'REBALANCE_IN_PROGRESS')
@@ -384,6 +388,7 @@ export class Group {
 
   /** Ends a round. Members that have not joined are removed, but not static ones: they may be back before their sessions end. */
   #endRound(now: number): void {
+    assert(this.#state === 'PreparingRebalance', 'a generation ends only in a rebalance')
     for (const { id, joining, details } of this.#members.values())
       if (joining === null && details.instanceId === null) this.#members.delete(id)
 
@@ -414,6 +419,7 @@ export class Group {
   }
 
   #becomeEmpty(): void {
+    assert(this.#members.size === 0, 'an empty group has no members')
     this.#state = 'Empty'
     this.#protocol = null
     this.#leader = null

@@ -1,3 +1,4 @@
+import { assert } from '../../../shared/base/assert.ts'
 import { commonProtocols } from '../classic/member.ts'
 import type { Caller, GroupError } from '../classic/messages.ts'
 import { ASSIGNORS, type Sizes, type Subscriber, sizesOf } from './assignors.ts'
@@ -332,6 +333,10 @@ export class ConsumerGroup {
 
   #remove(member: ConsumerMember): void {
     const { id: memberId } = member
+    assert(
+      this.#members.get(memberId) === member,
+      'a member is removed once, or it would free the partitions of another',
+    )
     this.#members.delete(memberId)
     this.#holders.hasNot(memberId, allOf(member))
     for (const part of ['member', 'target', 'holding'] as const)

@@ -15,7 +15,7 @@ import {
 import { deliveredForm, dueOf, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { HEADERS_MAX } from '../../delivery/opened-batch.ts'
-import { type Entry, idHash } from '../../delivery/schedule/led-schedule.ts'
+import { type Entry, idHash } from '../../delivery/schedule/schedule-leader.ts'
 import { RECORD_OVERHEAD } from '../../delivery/schedule/target-writer.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'

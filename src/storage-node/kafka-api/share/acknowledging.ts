@@ -6,7 +6,7 @@ import {
   type shareAcknowledge,
 } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
-import { LedShare } from '../../delivery/led-share.ts'
+import { SharePartitionLeader } from '../../delivery/share-partition-leader.ts'
 import { acknowledgeRanges, type Outcome } from '../../queues/acknowledgements.ts'
 import { DONE, refusal } from '../admin/controller-change.ts'
 import { NOT_LEADER, type SessionRequest, shareAt } from './session-request.ts'
@@ -18,7 +18,7 @@ type Batch = Acknowledgements['topics'][number]['partitions'][number]['acknowled
 export type Applied = {
   readonly place: TopicIdPartition
   readonly error: ApiError
-  readonly share?: LedShare
+  readonly share?: SharePartitionLeader
 }
 
 const OUTCOMES: readonly Outcome[] = ACKNOWLEDGE_TYPES.map(type => ({ type }))
@@ -59,7 +59,7 @@ async function apply(
   const fault = batchesFault(batches, request.call.version, isRenewAck)
   if (fault !== null) return { place, error: refusal('INVALID_REQUEST', fault) }
   const share = await shareAt(request, place, false)
-  if (!(share instanceof LedShare)) return { place, error: share }
+  if (!(share instanceof SharePartitionLeader)) return { place, error: share }
   if (!share.partition.rules.mayRenew && batches.some(one => one.acknowledgeTypes.includes(RENEW)))
     return {
       place,

@@ -93,7 +93,7 @@ function offsetOf(
   if (share === undefined) return shareOffset
   const { state } = share
   const lag = end === undefined ? -1 : state.lagAt(end)
-  const unfinished = showsJobs ? { next: state.progress.next, jobs: copiedJobsOf(state) } : null
+  const unfinished = showsJobs ? { next: state.progress.nextOffset, jobs: copiedJobsOf(state) } : null
   return { ...shareOffset, startOffset: state.start, leaderEpoch: state.progress.nextEpoch, lag, unfinished }
 }
 

@@ -3,8 +3,8 @@ import type { Timer } from '../../../shared/io/clock.ts'
 import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import type { sharedPartition } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
-import { type AcquiredJob, acquire, type Demand } from '../../delivery/acquisition.ts'
-import { LedShare } from '../../delivery/led-share.ts'
+import { acquire, type Demand, type LockedRecord } from '../../delivery/acquisition.ts'
+import { SharePartitionLeader } from '../../delivery/share-partition-leader.ts'
 import { handOutMs } from '../../queues/job.ts'
 import { refusal } from '../admin/controller-change.ts'
 import type { KafkaContext } from '../handler.ts'
@@ -17,7 +17,7 @@ const DAMAGED = refusal('KAFKA_STORAGE_ERROR', 'the next records are damaged, an
 
 type Acquired = {
   readonly place: TopicIdPartition
-  readonly jobs: readonly AcquiredJob[]
+  readonly jobs: readonly LockedRecord[]
   readonly bytes: number
   readonly committing: Promise<boolean>
   isCommitted: boolean
@@ -32,9 +32,9 @@ export class JobFetch {
   readonly #request: SessionRequest
   readonly #demand: Demand
   readonly #own: NonNullable<ShareSession['fetch']>
-  readonly #acquired = new Map<LedShare, Acquired>()
+  readonly #acquired = new Map<SharePartitionLeader, Acquired>()
   /** What the last look has found. */
-  #shares: LedShare[] = []
+  #shares: SharePartitionLeader[] = []
   #errors: (ApiError & { readonly place: TopicIdPartition })[] = []
   #isLoading = false
   #isMisled = false
@@ -47,7 +47,7 @@ export class JobFetch {
     this.#context = context
     this.#request = request
     this.#demand = demand
-    this.#own = { call: demand.hold.call, wake: () => {} }
+    this.#own = { call: demand.owner.call, wake: () => {} }
     request.session.supersedeFetch()
     request.session.fetch = this.#own
   }
@@ -66,17 +66,17 @@ export class JobFetch {
     // Each fetch begins at another partition, so that a full one does not starve the others.
     const places = [...all.splice(session.epoch % Math.max(1, all.length)), ...all]
     const found = await Promise.all(places.map(place => shareAt(this.#request, place, true)))
-    this.#shares = found.filter(one => one instanceof LedShare)
+    this.#shares = found.filter(one => one instanceof SharePartitionLeader)
     this.#isLoading = found.includes(NOT_READY)
     this.#isMisled = found.includes(NOT_LEADER)
     this.#errors = found.flatMap((one, i) =>
-      one instanceof LedShare || one === NOT_READY ? [] : { ...one, place: places[i]! },
+      one instanceof SharePartitionLeader || one === NOT_READY ? [] : { ...one, place: places[i]! },
     )
     if (this.#hasWork) await this.#acquire()
   }
 
   get #hasWork(): boolean {
-    return this.#shares.some(share => share.availableFor(this.#demand.hold) > 0)
+    return this.#shares.some(share => share.availableFor(this.#demand.owner) > 0)
   }
 
   async #acquire(): Promise<void> {
@@ -86,7 +86,7 @@ export class JobFetch {
     let [count, bytes] = [0, 0]
     for (const share of this.#shares) {
       if (!this.#isWanted || count >= demand.max || (count > 0 && bytes >= demand.bytesMax)) break
-      if (share.availableFor(demand.hold) === 0) continue
+      if (share.availableFor(demand.owner) === 0) continue
       const place = { topicId: share.key.topicId, partition: share.key.partition }
       this.#request.session.noteLocks(place)
       const got = await acquire(share, {
@@ -109,7 +109,7 @@ export class JobFetch {
       bytes += got.bytes
     }
     this.#giveBackMemory(bytes)
-    if (count > 0) this.#giveBackAt(began + handOutMs(demand.hold.lockMs))
+    if (count > 0) this.#giveBackAt(began + handOutMs(demand.owner.lockMs))
   }
 
   /** A lock that ends during a slow commit would use an attempt of a job that nobody has got. */
@@ -123,7 +123,7 @@ export class JobFetch {
   }
 
   /** Returns the commit of what was acquired in a share; undefined: nothing was. */
-  commitOf(share: LedShare | undefined): Promise<boolean> | undefined {
+  commitOf(share: SharePartitionLeader | undefined): Promise<boolean> | undefined {
     return share && this.#acquired.get(share)?.committing
   }
 
@@ -183,14 +183,14 @@ export class JobFetch {
   #giveBack(): void {
     for (const [share, { isHandedOut }] of this.#acquired) {
       if (isHandedOut) continue
-      share.partition.giveBack(hold => hold.isSession && hold.call === this.#own.call, share.now)
+      share.partition.giveBack(owner => owner.isSession && owner.call === this.#own.call, share.now)
       share.changed()
     }
   }
 }
 
 /** One batch may have been read twice, so its offset says which it is. */
-function batchesOf(jobs: readonly AcquiredJob[]): Buffer[] {
+function batchesOf(jobs: readonly LockedRecord[]): Buffer[] {
   const batches: Buffer[] = []
   for (const { batch } of jobs) {
     const last = batches.at(-1)
@@ -200,12 +200,12 @@ function batchesOf(jobs: readonly AcquiredJob[]): Buffer[] {
   return batches
 }
 
-function rangesOf(jobs: readonly AcquiredJob[]): (typeof sharedPartition)['acquiredRecords'] {
+function rangesOf(jobs: readonly LockedRecord[]): (typeof sharedPartition)['acquiredRecords'] {
   const ranges: { firstOffset: number; lastOffset: number; deliveryCount: number }[] = []
   for (const { offset, job } of jobs) {
     const last = ranges.at(-1)
-    if (last?.lastOffset === offset - 1 && last.deliveryCount === job.count) last.lastOffset = offset
-    else ranges.push({ firstOffset: offset, lastOffset: offset, deliveryCount: job.count })
+    if (last?.lastOffset === offset - 1 && last.deliveryCount === job.deliveryCount) last.lastOffset = offset
+    else ranges.push({ firstOffset: offset, lastOffset: offset, deliveryCount: job.deliveryCount })
   }
   return ranges
 }

@@ -5,7 +5,7 @@ import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
 import type { Delivery, NoShare } from '../../delivery/delivery.ts'
-import type { LedShare } from '../../delivery/led-share.ts'
+import type { SharePartitionLeader } from '../../delivery/share-partition-leader.ts'
 import { refusal } from '../admin/controller-change.ts'
 import type { KafkaCall } from '../handler.ts'
 import { LeaderHints } from '../records/leader-hints.ts'
@@ -48,7 +48,7 @@ export async function shareAt(
   request: SessionRequest,
   place: TopicIdPartition,
   begins: boolean,
-): Promise<LedShare | ApiError> {
+): Promise<SharePartitionLeader | ApiError> {
   const fault = partitionFault(request, place)
   if (fault !== null) return fault
   const { topicId, partition } = place

@@ -92,7 +92,7 @@ async function serve(
 
   const { lockMs } = shareRulesOf(broker.place.image.cluster, session.group)
   const fetch = new JobFetch(context, request, {
-    hold: { ...session.holder, lockMs, request: '', call: shareSessions.newCall() },
+    owner: { ...session.holder, lockMs, request: '', call: shareSessions.newCall() },
     max: isLast ? 0 : asked.maxRecords,
     bytesMax: answerBytesMax(context, asked.maxBytes),
     form: asked.shareAcquireMode === ACQUIRE_MODES.recordLimit ? 'exact' : 'batches',

@@ -6,13 +6,13 @@ import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import { CLOSES_SESSION } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { shareName } from '../../coordinators/groups/share/share-groups.ts'
 import type { Delivery } from '../../delivery/delivery.ts'
-import type { Holder } from '../../queues/job.ts'
+import type { Consumer } from '../../queues/job.ts'
 import { refusal } from '../admin/controller-change.ts'
 
 /** What one member fetches at this broker. */
 export class ShareSession {
   readonly group: string
-  readonly holder: Holder
+  readonly holder: Consumer
   /** The connection with which it ends. */
   readonly client: Client
   /** The epoch of its next request. */
@@ -136,7 +136,7 @@ export class ShareSessions {
     const committing = shares.map(share => {
       // The member has not got these jobs, so their attempts do not count.
       if (fetch !== null)
-        share.partition.giveBack(hold => hold.isSession && hold.call === fetch.call, share.now)
+        share.partition.giveBack(owner => owner.isSession && owner.call === fetch.call, share.now)
       share.partition.endSession(holder.name, share.now)
       return share.commit()
     })

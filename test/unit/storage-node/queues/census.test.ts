@@ -10,8 +10,8 @@ const NOW = 1_000
 /** Returns the standings of jobs at the offsets 0, 1, …, all with one key. */
 function standingsOf(jobs: readonly Partial<Job>[], order: string, logStart = 0): string[] {
   const state = new ShareState({
-    progress: { stateEpoch: 0, next: jobs.length, nextEpoch: 0, locks: 0, deleted: 0 },
-    ranges: jobs.map((job, first) => ({ first, count: 1, job: { ...NEW_JOB, ...job }, key: 7 })),
+    progress: { stateEpoch: 0, nextOffset: jobs.length, nextEpoch: 0, locks: 0, deleted: 0 },
+    ranges: jobs.map((job, first) => ({ first, count: 1, job: { ...NEW_JOB, ...job } as Job, key: 7 })),
   })
   const census = new Census(state, {
     rules: shareRulesFrom({ 'dmq.share.order': order }),
@@ -23,17 +23,17 @@ function standingsOf(jobs: readonly Partial<Job>[], order: string, logStart = 0)
 
 test('census: a lock or a backoff that is over counts as available, and after the last attempt as dying', () => {
   const jobs: Partial<Job>[] = [
-    { state: 'acquired', count: 5, until: NOW + 1 },
-    { state: 'acquired', count: 4, until: NOW },
-    { state: 'acquired', count: 5, until: NOW },
-    { count: 1, until: NOW + 1 },
-    { count: 1, until: NOW },
+    { state: 'acquired', deliveryCount: 5, lockExpiresAt: NOW + 1 },
+    { state: 'acquired', deliveryCount: 4, lockExpiresAt: NOW },
+    { state: 'acquired', deliveryCount: 5, lockExpiresAt: NOW },
+    { deliveryCount: 1, dueAt: NOW + 1 },
+    { deliveryCount: 1, dueAt: NOW },
   ]
   assert.deepEqual(standingsOf(jobs, 'none'), ['running', 'available', 'dying', 'waiting', 'available'])
 })
 
 test('census: a running job heads its key, also before an earlier one that was redriven', () => {
-  const jobs: Partial<Job>[] = [{}, { state: 'acquired', until: NOW + 1 }, {}]
+  const jobs: Partial<Job>[] = [{}, { state: 'acquired', lockExpiresAt: NOW + 1 }, {}]
   assert.deepEqual(standingsOf(jobs, 'key'), ['blocked', 'running', 'blocked'])
 })
 

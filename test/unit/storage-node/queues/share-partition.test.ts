@@ -18,7 +18,7 @@ import { ShareState } from '../../../../src/storage-node/queues/share-state.ts'
 
 const LOCK_MS = 30_000
 const LETTERS = { 'errors.deadletterqueue.topic.name': 'dlq.q' }
-const FRESH = { progress: { stateEpoch: 1, next: 0, nextEpoch: 0, locks: 0, deleted: 0 }, ranges: [] }
+const FRESH = { progress: { stateEpoch: 1, nextOffset: 0, nextEpoch: 0, locks: 0, deleted: 0 }, ranges: [] }
 
 /** A leader with a log of `end` records, and its coordinator. */
 class Scene {
@@ -37,39 +37,41 @@ class Scene {
   /** Names that begin with m are members with a share session. */
   take(name: string, max = 1, request = '', call = 'c'): number[] {
     const { partition } = this
-    partition.pass(this.now)
-    const hold = { name, isSession: name.startsWith('m'), lockMs: LOCK_MS, request, call }
-    const [grant, taken] = [new Grant(hold), [] as number[]]
+    partition.expireTimers(this.now)
+    const owner = { name, isSession: name.startsWith('m'), lockMs: LOCK_MS, request, call }
+    const [grant, taken] = [new Grant(owner), [] as number[]]
     for (
-      let offset = partition.nextFor(hold);
+      let offset = partition.nextFor(owner);
       offset < this.end && taken.length < max;
-      offset = partition.nextFor(hold)
+      offset = partition.nextFor(owner)
     ) {
-      const goesAlone = partition.goesAlone(offset)
-      if (goesAlone && taken.length > 0) break
+      const isPoisonCandidate = partition.isPoisonCandidate(offset)
+      if (isPoisonCandidate && taken.length > 0) break
       const job = partition.acquire(offset, this.keys[offset] ?? 0, grant, this.now)
-      if (job === null) continue
+      if (job === 'blocked') continue
       this.#claims.set(`${name} ${offset}`, {
         offset,
         lock: job.lock,
         stateEpoch: partition.state.progress.stateEpoch,
       })
       taken.push(offset)
-      if (goesAlone) break
+      if (isPoisonCandidate) break
     }
     return taken
   }
 
   say(name: string, offset: number, type: Outcome['type'], more: Partial<Outcome> = {}): boolean {
-    return acknowledgeClaim(
-      this.partition,
-      this.#claims.get(`${name} ${offset}`)!,
-      { type, ...more },
-      this.now,
+    return (
+      acknowledgeClaim(
+        this.partition,
+        this.#claims.get(`${name} ${offset}`)!,
+        { type, ...more },
+        this.now,
+      ) === 'applied'
     )
   }
 
-  job(offset: number) {
+  job(offset: number): any {
     return this.partition.state.jobs.get(offset)
   }
 
@@ -87,7 +89,7 @@ test('a stuck job holds up no other, and what is done behind it takes no memory'
     for (const offset of taken) scene.say('w', offset, 'accept')
   const { state } = scene.partition
   assert.deepEqual(
-    [state.start, state.progress.next, state.jobs.size, state.lagAt(50_003)],
+    [state.start, state.progress.nextOffset, state.jobs.size, state.lagAt(50_003)],
     [0, 50_001, 1, 3],
   )
 })
@@ -125,7 +127,7 @@ test('a lock ends after its time unless it is renewed, and that attempt counts',
   assert.deepEqual(scene.take('other'), [])
   scene.now += 1
   assert.deepEqual(scene.take('other', 2), [0])
-  assert.equal(scene.job(0)!.count, 2)
+  assert.equal(scene.job(0)!.deliveryCount, 2)
   assert.equal(scene.say('w', 0, 'renew'), false)
 })
 
@@ -136,7 +138,7 @@ test('a late accept counts unless another worker holds the job; other late outco
   scene.take('other')
   for (const type of ['accept', 'release', 'giveBack', 'reject'] as const)
     assert.equal(scene.say('w', 0, type), false)
-  assert.equal(scene.job(0)!.hold!.name, 'other')
+  assert.equal(scene.job(0)!.owner!.name, 'other')
   assert.equal(scene.say('w', 1, 'accept'), true)
   assert.equal(scene.job(1), undefined)
 })
@@ -150,7 +152,7 @@ test('an acknowledgement that is repeated changes nothing', () => {
   scene.partition.takeChange()
   assert.deepEqual([sayAll(), scene.partition.hasChanged], [[true, true, true, true], false])
   assert.deepEqual(
-    [1, 2].map(offset => scene.job(offset)!.count),
+    [1, 2].map(offset => scene.job(offset)!.deliveryCount),
     [1, 0],
   )
 })
@@ -226,7 +228,7 @@ test('a new leader keeps the locks and backoffs of workers, and gives those of s
   scene.now += LOCK_MS - 1
   scene.failOver()
   scene.now += GRACE_MS - 1
-  assert.deepEqual([scene.take('other', 9), scene.job(4)!.count], [[4], 1])
+  assert.deepEqual([scene.take('other', 9), scene.job(4)!.deliveryCount], [[4], 1])
   assert.equal(scene.say('w', 0, 'accept'), true)
   scene.now += 1
   assert.deepEqual(scene.take('other', 9), [3])
@@ -247,9 +249,9 @@ test('a repeat of a request gets its jobs, which the first call then cannot give
   const scene = new Scene(4)
   scene.take('w', 2, 'r1', 'first')
   scene.take('w', 2, 'r2', 'second')
-  const hold = { name: 'w', isSession: false, lockMs: LOCK_MS, request: 'r1', call: 'repeat' }
+  const owner = { name: 'w', isSession: false, lockMs: LOCK_MS, request: 'r1', call: 'repeat' }
   assert.deepEqual(
-    scene.partition.recall(hold, scene.now).map(([offset]) => offset),
+    scene.partition.redeliver(owner, scene.now).map(([offset]) => offset),
     [0, 1],
   )
   const givenBack = ['first', 'repeat', 'second'].map(call =>
@@ -280,8 +282,8 @@ test('under order by key a job waits for the one before it, also in a backoff an
   scene.say('w', 0, 'reject')
   assert.deepEqual(scene.take('w', 9), [1])
 
-  scene.partition.bury(0)
-  assert.equal(scene.partition.reopen(0, 7), true)
+  scene.partition.archive(0)
+  assert.equal(scene.partition.reopen(0, 7), 'reopened')
   scene.failOver()
   assert.deepEqual(scene.take('other', 9), [], 'a redriven job waits for the one that runs')
   scene.partition.setRules(shareRulesFrom({}), scene.now)
@@ -305,11 +307,11 @@ test('whatever happens, the changes give the coordinator the state of the leader
       held.push(...scene.take(name, chance.between(1, 4)).map((offset): [string, number] => [name, offset]))
       for (const [who, offset] of held.splice(chance.between(0, held.length), 2))
         scene.say(who, offset, chance.pick(['accept', 'release', 'giveBack', 'reject', 'renew']))
-      for (const offset of scene.partition.dead) if (chance.happens(0.5)) scene.partition.bury(offset)
+      for (const offset of scene.partition.dead) if (chance.happens(0.5)) scene.partition.archive(offset)
       scene.now += chance.exponential(4_000)
 
       const running = [...scene.partition.state.jobs].flatMap(
-        ([at, { hold }]) => (hold && scene.keys[at]) || [],
+        ([at, { state }]) => (state === 'acquired' && scene.keys[at]) || [],
       )
       assert.equal(new Set(running).size, running.length, `seed ${seed}: a key has two locks`)
       if (chance.happens(0.3)) continue

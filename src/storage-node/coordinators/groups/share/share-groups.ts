@@ -1,3 +1,4 @@
+import { assert } from '../../../../shared/base/assert.ts'
 import type { Clock } from '../../../../shared/io/clock.ts'
 import type { AnyGroupRecord, ShareRecord } from '../../../../shared/protocol/kafka/group-records.ts'
 import type { SharePartitionKey, StoredChange } from '../../../../shared/protocol/kafka/share-records.ts'
@@ -128,6 +129,7 @@ export class ShareGroups {
       known.leaderEpoch = value.leaderEpoch
     }
     this.#bytes += shares.get(name)?.state.bytes ?? 0
+    assert(this.#bytes >= 0, 'the memory of jobs is released as it was counted')
   }
 
   loaded(): void {
@@ -202,7 +204,10 @@ export class ShareGroups {
 
   #fresh({ next, leaderEpoch, ranges = [] }: ShareReset, known?: KeptShare): ShareChange {
     const stateEpoch = Math.max((known?.state.progress.stateEpoch ?? 0) + 1, this.#fencing(known))
-    return { progress: { stateEpoch, next, nextEpoch: leaderEpoch, locks: 0, deleted: 0 }, ranges }
+    return {
+      progress: { stateEpoch, nextOffset: next, nextEpoch: leaderEpoch, locks: 0, deleted: 0 },
+      ranges,
+    }
   }
 
   /** Resolves with whether each write is taken, once that is committed. A repeat of the last write is taken again. */

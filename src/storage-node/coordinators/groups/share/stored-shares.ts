@@ -1,5 +1,6 @@
 import type { StoredChange } from '../../../../shared/protocol/kafka/share-records.ts'
 import type { Cause, Job } from '../../../queues/job.ts'
+import { acquiredJob, availableJob, deadJob, timeOf } from '../../../queues/job.ts'
 import type { ShareChange } from '../../../queues/share-state.ts'
 
 /** Logs have the places in these lists, so new ones go to their ends. */
@@ -11,11 +12,7 @@ export function storedChange({ progress, ranges }: ShareChange): StoredChange {
   for (const { job } of ranges) if (job !== null && !places.has(job)) places.set(job, places.size)
   return {
     progress,
-    jobs: Array.from(places.keys(), job => ({
-      ...job,
-      state: STATES.indexOf(job.state),
-      cause: CAUSES.indexOf(job.cause),
-    })),
+    jobs: Array.from(places.keys(), storedJob),
     ranges: ranges.map(({ first, count, job, key }) => ({
       first,
       count,
@@ -26,7 +23,7 @@ export function storedChange({ progress, ranges }: ShareChange): StoredChange {
 }
 
 export function changeIn({ progress, ranges, ...stored }: StoredChange): ShareChange {
-  const jobs = stored.jobs.map(job => ({ ...job, state: STATES[job.state]!, cause: CAUSES[job.cause]! }))
+  const jobs = stored.jobs.map(jobIn)
   return {
     progress,
     ranges: ranges.map(({ first, count, job, key }) => ({
@@ -36,4 +33,24 @@ export function changeIn({ progress, ranges, ...stored }: StoredChange): ShareCh
       job: job < 0 ? null : jobs[job]!,
     })),
   }
+}
+
+type StoredJob = StoredChange['jobs'][number]
+
+function storedJob(job: Job): StoredJob {
+  return {
+    state: STATES.indexOf(job.state),
+    deliveryCount: job.deliveryCount,
+    time: timeOf(job),
+    lock: job.lock,
+    owner: job.state === 'acquired' ? job.owner : null,
+    cause: CAUSES.indexOf(job.cause),
+    reason: job.reason,
+  }
+}
+
+function jobIn({ state, deliveryCount, time, lock, owner, cause, reason }: StoredJob): Job {
+  const history = { deliveryCount, lock, cause: CAUSES[cause]!, reason }
+  if (STATES[state] === 'acquired') return acquiredJob(history, owner!, time)
+  return STATES[state] === 'dead' ? deadJob(history, time) : availableJob(history, time)
 }

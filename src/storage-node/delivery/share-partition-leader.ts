@@ -1,3 +1,4 @@
+import { assert } from '../../shared/base/assert.ts'
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { type Timer, within } from '../../shared/io/clock.ts'
 import { type ShareRules, shareRulesOf } from '../../shared/metadata/share-config.ts'
@@ -6,8 +7,8 @@ import type { SharePartitionKey } from '../../shared/protocol/kafka/share-record
 import type { Broker } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import { COMMIT_TIMEOUT_MS } from '../broker/peer-client.ts'
-import type { Holder } from '../queues/job.ts'
-import { SharePartition, type Tally, UNFINISHED_MAX } from '../queues/share-partition.ts'
+import type { Consumer } from '../queues/job.ts'
+import { type JobCounters, SharePartition, UNFINISHED_MAX } from '../queues/share-partition.ts'
 import type { ShareChange, ShareState } from '../queues/share-state.ts'
 import { type BatchCache, JobSource } from './job-source.ts'
 import type { StateWriter, Writable } from './state-writer.ts'
@@ -19,17 +20,17 @@ const DAMAGE_REST_MS = 1_000
 const TIMER_MS_MIN = 5
 /** When memory is used up, each partition may still have so many jobs: one clogged queue does not stop the others. */
 const UNFINISHED_MIN = 64
-const ANYBODY: Holder = { name: '', isSession: false }
+const ANYBODY: Consumer = { name: '', isSession: false }
 
-export type LedShareParts = {
+export type SharePartitionLeaderParts = {
   readonly broker: Broker
   readonly writer: StateWriter
   readonly cache: BatchCache
-  readonly tally: Tally
+  readonly counters: JobCounters
   /** Counts a change of the memory for jobs. Returns whether that is used up. */
   readonly countBytes: (more: number) => boolean
-  readonly hasDead: (share: LedShare) => void
-  readonly ended: (share: LedShare) => void
+  readonly hasDead: (share: SharePartitionLeader) => void
+  readonly ended: (share: SharePartitionLeader) => void
 }
 
 /** `since`: monotonic milliseconds. */
@@ -39,15 +40,15 @@ type Commit = { readonly outcome: Deferred<boolean>; readonly since: number; inT
  * A share partition at its leader, from its load until another leader or a reset fences it. Callers change
  * {@link partition}, and then call {@link commit} or {@link changed}.
  */
-export class LedShare implements Writable {
+export class SharePartitionLeader implements Writable {
   readonly key: SharePartitionKey
-  readonly held: LocalPartition
+  readonly log: LocalPartition
   readonly partition: SharePartition
   source: JobSource
   isOver = false
   /** Why the last dead letters were not written; null: they were. */
   letterFault: string | null = null
-  readonly #parts: LedShareParts
+  readonly #parts: SharePartitionLeaderParts
   readonly #leaderEpoch: number
   #version: number
   #groupRules: ShareRules
@@ -65,22 +66,22 @@ export class LedShare implements Writable {
 
   constructor(
     key: SharePartitionKey,
-    held: LocalPartition,
+    log: LocalPartition,
     { state, version }: { readonly state: ShareState; readonly version: number },
-    parts: LedShareParts,
+    parts: SharePartitionLeaderParts,
   ) {
     this.key = key
-    this.held = held
+    this.log = log
     this.#parts = parts
-    this.#leaderEpoch = held.leaderEpoch
+    this.#leaderEpoch = log.leaderEpoch
     this.#version = version
     this.#groupRules = shareRulesOf(parts.broker.place.image.cluster, key.group)
     this.#isCopy = Boolean(parts.broker.place.image.topicById(key.topicId)?.config[COPY_OF])
-    this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.tally)
-    this.source = new JobSource(held, parts.cache, this.#groupRules.readsCommitted)
+    this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.counters)
+    this.source = new JobSource(log, parts.cache, this.#groupRules.readsCommitted)
 
-    const keptUpTo = Math.max(held.start, held.endOfEpoch(state.progress.nextEpoch)?.end ?? 0)
-    this.partition.takeOver({ leaderEpoch: held.leaderEpoch, keptUpTo }, this.now)
+    const keptUpTo = Math.max(log.start, log.endOfEpoch(state.progress.nextEpoch)?.end ?? 0)
+    this.partition.takeOver({ leaderEpoch: log.leaderEpoch, keptUpTo }, this.now)
     this.metadataChanged()
   }
 
@@ -103,7 +104,7 @@ export class LedShare implements Writable {
   }
 
   get isOurs(): boolean {
-    return !this.isOver && this.held.isLeader && this.held.leaderEpoch === this.#leaderEpoch
+    return !this.isOver && this.log.isLeader && this.log.leaderEpoch === this.#leaderEpoch
   }
 
   /** False while the coordinator stores nothing. The write that is stuck may be that of another share, behind which this one waits. */
@@ -122,7 +123,7 @@ export class LedShare implements Writable {
   }
 
   /** Returns about how many jobs this holder could acquire now. */
-  availableFor(holder: Holder): number {
+  availableFor(holder: Consumer): number {
     return this.isDelivering ? this.partition.availableFor(holder, this.source.end) : 0
   }
 
@@ -140,7 +141,7 @@ export class LedShare implements Writable {
       this.partition.setRules(this.#rulesHere(), this.now)
     if (rules.readsCommitted !== before.readsCommitted) {
       this.source.close()
-      this.source = new JobSource(this.held, cache, rules.readsCommitted)
+      this.source = new JobSource(this.log, cache, rules.readsCommitted)
     }
     this.changed()
   }
@@ -181,16 +182,18 @@ export class LedShare implements Writable {
   }
 
   beginWrite(): { readonly version: number; readonly change: ShareChange } {
-    this.#writing = { ...this.#next!, since: this.#monotonic }
+    assert(this.#writing === null && this.#next !== null, 'one write of a state is under way at a time')
+    this.#writing = { ...this.#next, since: this.#monotonic }
     this.#next = null
     return { version: this.#version, change: this.partition.takeChange() }
   }
 
   endWrite(isTaken: boolean, isFull: boolean): void {
     if (this.isOver || !isTaken) return this.end()
+    assert(this.#writing !== null, 'a write ends only after it has begun')
     this.#version += 1
     this.#isCoordinatorFull = isFull
-    this.#writing!.outcome.resolve(true)
+    this.#writing.outcome.resolve(true)
     this.#writing = null
     this.changed()
   }
@@ -205,7 +208,7 @@ export class LedShare implements Writable {
   }
 
   #watchLog(): void {
-    this.#stopWatching ??= this.held.whenMore(() => {
+    this.#stopWatching ??= this.log.whenMore(() => {
       this.#stopWatching = null
       if (!this.isOurs) this.end()
       else if (this.availableFor(ANYBODY) > 0) this.#wake()
@@ -227,7 +230,7 @@ export class LedShare implements Writable {
       this.#timer = null
       if (this.#monotonic >= this.#restsUntil) this.#restsUntil = 0
       else this.#wakeAt(this.now + DAMAGE_REST_MS)
-      this.partition.pass(this.now)
+      this.partition.expireTimers(this.now)
       if (this.partition.hasChanged || this.#isCoordinatorFull) return this.commit()
       return this.changed()
     })

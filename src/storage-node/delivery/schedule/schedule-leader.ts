@@ -32,7 +32,7 @@ export function idHash(key: Uint8Array): IdHash {
  * A schedule at its leader, in one leader epoch. Its table follows the log to its very end: each append here changes it in
  * the same turn. So the leader knows at any moment whether an id has a newer record.
  */
-export class LedSchedule {
+export class ScheduleLeader {
   readonly held: LocalPartition
   readonly jobs = new DueTable()
   readonly loading: Promise<void>
