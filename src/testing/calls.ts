@@ -1,3 +1,5 @@
+import { advance } from './advance.ts'
+import { CommonCalls } from './common-calls.ts'
 import { Gate } from './gate.ts'
 import { Nodes } from './nodes.ts'
 import { Progress } from './progress.ts'
@@ -7,32 +9,30 @@ import { restore } from './restore.ts'
 import { saslFlags, secure } from './secure.ts'
 import { settingsOf } from './settings.ts'
 import { decodedRecords } from './stored-records.ts'
+import { ThreadObserver } from './thread-observer.ts'
 import { Topics } from './topics.ts'
-import { topicsOf } from './topics-of.ts'
 import type {
   AdvanceOptions,
   ApiName,
   ClusterOptions,
   Failure,
   NewRecord,
-  QueueOptions,
   RecordsQuery,
   ResetOptions,
   StoredRecord,
   TopicOptions,
-  Within,
 } from './types.ts'
 
 /** Clients that have just disconnected may seem to be there for this long. */
 const LEAVING_MS = 50
 
 /** Methods that a test may call on its cluster. The calls come from another thread, with values that can be copied. */
-export class Calls {
+export class Calls extends CommonCalls {
   readonly #gate: Gate
   readonly #nodes: Nodes
   readonly #topics: Topics
-  readonly #progress: Progress
-  readonly #queues: Queues
+  protected readonly progress: Progress
+  protected readonly queues: Queues
   /** Configs of all brokers, and the topics and queues that the cluster began with. */
   readonly #first: Required<Pick<ClusterOptions, 'config' | 'topics' | 'queues'>>
 
@@ -52,7 +52,7 @@ export class Calls {
         await nodes.reached(nodes.image.version)
       }
       if (security !== undefined) await nodes.reached(await secure(nodes.controllerUrls, nodes.key, security))
-      await calls.#createFirstTopics()
+      await calls.createFirst(calls.#first)
       return calls
     } catch (error) {
       await calls.stop()
@@ -65,22 +65,18 @@ export class Calls {
     nodes: Nodes,
     first: Required<Pick<ClusterOptions, 'config' | 'topics' | 'queues'>>,
   ) {
+    super()
     this.#first = first
     this.#gate = gate
     this.#nodes = nodes
     this.#topics = new Topics(nodes)
-    this.#progress = new Progress(nodes, gate.fetches)
-    this.#queues = new Queues({
+    this.progress = new Progress(new ThreadObserver(nodes, gate.fetches))
+    this.queues = new Queues({
       nodes,
       key: nodes.key,
       now: nodes.ages.epoch,
       records: (topic, query) => this.records(topic, query),
     })
-  }
-
-  async #createFirstTopics(): Promise<void> {
-    for (const [name, spec] of topicsOf(this.#first.topics)) await this.createTopic(name, spec)
-    for (const [name, spec] of Object.entries(this.#first.queues)) await this.createQueue(name, spec)
   }
 
   restUrl = () => this.#nodes.controllerUrls.join()
@@ -91,7 +87,9 @@ export class Calls {
 
   addresses = () => this.#nodes.addresses
 
-  createTopic = (name: string, spec: TopicOptions) => this.#topics.create(name, spec)
+  createTopic(name: string, spec: TopicOptions): Promise<void> {
+    return this.#topics.create(name, spec)
+  }
 
   deleteTopic = (name: string) => this.#topics.delete(name)
 
@@ -103,25 +101,6 @@ export class Calls {
       ? this.#nodes.atRegistry(registry => decodedRecords(registry, topic, records))
       : records
   }
-
-  consumed = (group: string, within: Within) => this.#progress.consumed(group, within)
-
-  assigned = (group: string, query: Within & { readonly members?: number }) =>
-    this.#progress.assigned(group, query)
-
-  committed = (group: string) => this.#progress.committed(group)
-
-  createQueue = (name: string, spec: QueueOptions) => this.#queues.create(name, spec)
-
-  jobs = (queue: string) => this.#queues.jobs(queue)
-
-  drained = (queue: string, within: Within) => this.#queues.drained(queue, within)
-
-  idle = (queue: string, within: Within) => this.#queues.idle(queue, within)
-
-  deadLetters = (queue: string, query: RecordsQuery) => this.#queues.deadLetters(queue, query)
-
-  settled = (within: Within) => this.#progress.settled(within)
 
   leader = (topic: string, partition: number) => this.#topics.leader(topic, partition)
 
@@ -148,7 +127,7 @@ export class Calls {
   requests = (api?: ApiName) => this.#gate.seen(api)
 
   advance = (ms: number, options: AdvanceOptions) =>
-    this.#progress.advance(ms, options, memberId => this.#gate.hasMember(memberId))
+    advance(this.#nodes, ms, options, memberId => this.#gate.hasMember(memberId))
 
   async reset({ keepTopics = false }: ResetOptions): Promise<void> {
     this.#heal()
@@ -156,9 +135,9 @@ export class Calls {
     await this.#nodes.allActive()
     await this.#topics.deleteAll()
     await this.#topics.deleteQuotas()
-    if (this.#nodes.image.cluster.ownConfigs?.length) await this.#queues.deleteConfigs()
+    if (this.#nodes.image.cluster.ownConfigs?.length) await this.queues.deleteConfigs()
     await this.#topics.configure(this.#first.config)
-    if (keepTopics) await this.#createFirstTopics()
+    if (keepTopics) await this.createFirst(this.#first)
   }
 
   #heal(): void {
@@ -171,7 +150,7 @@ export class Calls {
   async stop(): Promise<readonly string[]> {
     this.#heal()
     const connected = await this.#gate.left(LEAVING_MS)
-    this.#queues.close()
+    this.queues.close()
     await this.#nodes.stop()
     return connected
   }

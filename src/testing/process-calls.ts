@@ -1,10 +1,9 @@
 import { authorize, ClusterKey } from '../shared/io/cluster-key.ts'
 import { HttpClient } from '../shared/io/http-client.ts'
-import { AUDIT_TOPIC, INTERNAL_TOPICS } from '../shared/metadata/internal-topics.ts'
+import { AUDIT_TOPIC } from '../shared/metadata/internal-topics.ts'
 import { isRegistryTopic, SCHEMAS_TOPIC } from '../shared/metadata/schemas-topic.ts'
 import type { NodeOptions } from '../shared/protocol/rest/call.ts'
 import { callNode, exchange, versionIn } from '../shared/protocol/rest/call.ts'
-import type { GroupView } from '../shared/protocol/rest/group-schemas.ts'
 import { linesIn } from '../shared/protocol/rest/lines.ts'
 import { bytesOf, contentOf as lineOf } from '../shared/protocol/rest/record-line.ts'
 import type { RecordLine, RecordsQuery } from '../shared/protocol/rest/record-schemas.ts'
@@ -13,28 +12,26 @@ import { requestOf } from '../shared/protocol/rest/request.ts'
 import { asFailure } from '../shared/protocol/rest/request-failed.ts'
 import type { AnswerOf, Route } from '../shared/protocol/rest/route.ts'
 import * as routes from '../shared/protocol/rest/routes.ts'
+import { CommonCalls } from './common-calls.ts'
 import { atFreePorts } from './free-ports.ts'
-import { inOrder, LATE_JOIN, partitionsOf, whyUnassigned } from './group-progress.ts'
 import { listed } from './listed.ts'
+import type { Observer, SeenGroup } from './observer.ts'
 import { KEY, ProcessNodes } from './process-nodes.ts'
+import { Progress } from './progress.ts'
 import { Queues } from './queues.ts'
 import { reachOf } from './reach.ts'
 import { restore } from './restore.ts'
 import { claimsFor, saslFlags, secure } from './secure.ts'
 import { settingsOf } from './settings.ts'
 import { contentOf, storedRecord, withJson } from './stored-records.ts'
-import { topicsOf } from './topics-of.ts'
 import type {
   Cluster,
   ClusterOptions,
-  CommittedOffset,
   NewRecord,
   Position,
-  QueueOptions,
   ResetOptions,
   StoredRecord,
   TopicOptions,
-  Within,
 } from './types.ts'
 import { PATIENCE_MS, until, WITHIN_MS } from './until.ts'
 
@@ -44,10 +41,11 @@ const REPLICAS = 3
  * Methods that a test may call on a cluster of real processes, over REST: `DMQ_TEST_PROCESSES=1`. Faults inside a node are not among them: requests that go
  * wrong, networks that are cut, and time that leaps.
  */
-export class ProcessCalls {
+export class ProcessCalls extends CommonCalls {
   readonly #nodes: ProcessNodes
   readonly #http = new HttpClient({ identify: claimsFor(new ClusterKey(KEY)) })
-  readonly #queues: Queues
+  protected readonly progress: Progress
+  protected readonly queues: Queues
   readonly #first: Pick<ClusterOptions, 'topics' | 'queues'>
 
   static start(options: ClusterOptions): Promise<ProcessCalls> {
@@ -77,7 +75,7 @@ export class ProcessCalls {
       }
       if (security !== undefined)
         await calls.#known(await secure(nodes.controllerUrls, new ClusterKey(KEY), security))
-      await calls.#createFirstTopics()
+      await calls.createFirst(options)
       return calls
     } catch (error) {
       await calls.stop()
@@ -86,20 +84,16 @@ export class ProcessCalls {
   }
 
   private constructor(nodes: ProcessNodes, first: Pick<ClusterOptions, 'topics' | 'queues'>) {
+    super()
+    this.progress = new Progress(this.#observer())
     this.#nodes = nodes
     this.#first = first
-    this.#queues = new Queues({
+    this.queues = new Queues({
       nodes,
       key: new ClusterKey(KEY),
       now: Date.now,
       records: (topic, query) => this.records(topic, query),
     })
-  }
-
-  async #createFirstTopics(): Promise<void> {
-    const { topics = {}, queues = {} } = this.#first
-    for (const [name, spec] of topicsOf(topics)) await this.createTopic(name, spec)
-    for (const [name, spec] of Object.entries(queues)) await this.createQueue(name, spec)
   }
 
   async #ready(): Promise<void> {
@@ -265,114 +259,56 @@ export class ProcessCalls {
     )
   }
 
-  // Groups.
-
-  async consumed(group: string, { withinMs = WITHIN_MS }: Within): Promise<void> {
-    let left: readonly string[] | null = null
-    await until(
-      async () => {
-        const view = await this.#group(group)
-        if (view) left = await this.#left(view, withinMs)
-        return left?.length === 0 || null
+  #observer(): Observer {
+    const calls = this
+    const describe = (name: string) =>
+      callNode(this.#at(this.#nodes.controllerUrl), routes.describeTopic, { params: { name } })
+    return {
+      get lastLogLines() {
+        return calls.#nodes.lastLogLines
       },
-      withinMs,
-      async () => {
-        const reasons = left ?? ['it has committed nothing', ...(await this.#contents())]
-        return `group ${group} is not done: ${reasons.join('\n')}\n${this.#nodes.lastLogLines}`
-      },
-    )
-  }
-
-  /** Undefined: there is no such group. Null: nobody can tell now. */
-  #group(groupId: string): Promise<GroupView | undefined | null> {
-    return callNode(this.#at(this.#nodes.controllerUrl), routes.describeGroup, { params: { groupId } }).catch(
-      error => (asFailure(error).answer?.status === 404 ? undefined : null),
-    )
-  }
-
-  /** Fetches cannot be seen from outside the nodes. So the members may still be looking for their positions. */
-  async assigned(
-    id: string,
-    { members = 1, withinMs = WITHIN_MS }: Within & { readonly members?: number },
-  ): Promise<void> {
-    let why: string | null = null
-    await until(
-      async () => {
-        why = whyUnassigned((await this.#group(id)) ?? undefined, members)
-        return why === null || null
-      },
-      withinMs,
-      () => `group ${id} does not read all its partitions: ${why}. ${this.#nodes.lastLogLines}`,
-    )
-  }
-
-  async committed(id: string): Promise<CommittedOffset[]> {
-    const view = await until(
-      () => this.#group(id),
-      WITHIN_MS,
-      () => `no broker coordinates group ${id}. ${this.#nodes.lastLogLines}`,
-    )
-    return inOrder(view?.offsets ?? [])
-  }
-
-  /** Returns what the group has not committed, in each partition that it has, or had. Null: it never had one. */
-  async #left({ members, offsets }: GroupView, withinMs: number): Promise<string[] | null> {
-    const assigned = members.flatMap(partitionsOf)
-    const all = new Map([...assigned, ...offsets].map(one => [`${one.topic}-${one.partition}`, one]))
-    if (all.size === 0) return null
-
-    const left = Array.from(all, async ([name, { topic, partition }]) => {
-      const committed = offsets.find(one => one.topic === topic && one.partition === partition)
-      const from = committed === undefined ? 'earliest' : committed.offset
-      const records = await this.#read(topic, { partition, from: `${from}` }, withinMs)
-      return records.length === 0 ? [] : `${records.length} records of ${name}${listed(records)}`
-    })
-    const lines = (await Promise.all(left)).flat()
-    return lines.length > 0 && offsets.length === 0
-      ? [...lines, `It has committed nothing. ${LATE_JOIN}`]
-      : lines
-  }
-
-  /** Returns what each topic holds, for people. */
-  async #contents(): Promise<string[]> {
-    const { topics } = await this.#controller(routes.listTopics)
-    const names = topics.map(({ topicName }) => topicName)
-    const contents = names
-      .filter(name => !INTERNAL_TOPICS.has(name))
-      .map(async name => {
-        const found = await this.#read(name)
-        return `topic ${name} has ${found.length} records${listed(found)}`
-      })
-    return Promise.all(contents)
-  }
-
-  async settled({ withinMs = WITHIN_MS }: Within): Promise<void> {
-    await until(
-      async () => {
-        const summary = await this.#controller(routes.summarizeCluster)
+      topicNames: async () =>
+        (await this.#controller(routes.listTopics)).topics.map(({ topicName }) => topicName),
+      partitionCount: name =>
+        describe(name).then(
+          ({ partitions }) => partitions.length,
+          () => 0,
+        ),
+      records: ({ topic, partition }, offset) =>
+        this.#read(topic, { partition, from: `${offset ?? 'earliest'}` }),
+      group: id => this.#group(id),
+      groups: async () => {
         const { groups } = await this.#controller(routes.listGroups)
-        const isStable = groups.every(({ state }) => ['Stable', 'Empty'].includes(state))
-        const { leaderless, underReplicated } = summary.partitions
-        const isWhole = underReplicated === 0 || this.#nodes.urls.length < this.#nodes.brokerIds.length
-        return (leaderless === 0 && isWhole && isStable) || null
+        return groups.map(({ groupId, state }) => ({ id: groupId, state, members: [], offsets: [] }))
       },
-      withinMs,
-      () => `not settled. ${this.#nodes.lastLogLines}`,
-    )
+      unsettledPartitions: async () => {
+        const { leaderless, underReplicated } = (await this.#controller(routes.summarizeCluster)).partitions
+        const allRun = this.#nodes.urls.length === this.#nodes.brokerIds.length
+        return [
+          ...(leaderless > 0 ? [`${leaderless} partitions have no leader`] : []),
+          ...(allRun && underReplicated > 0 ? [`${underReplicated} partitions are under-replicated`] : []),
+        ]
+      },
+    }
   }
 
-  // Queues.
-
-  createQueue = (name: string, spec: QueueOptions) => this.#queues.create(name, spec)
-
-  jobs = (queue: string) => this.#queues.jobs(queue)
-
-  drained = (queue: string, within: Within) => this.#queues.drained(queue, within)
-
-  idle = (queue: string, within: Within) => this.#queues.idle(queue, within)
-
-  deadLetters = (queue: string, query: Within & { readonly atLeast?: number }) =>
-    this.#queues.deadLetters(queue, query)
+  async #group(id: string): Promise<SeenGroup | 'noGroup' | 'unknown'> {
+    try {
+      const { state, members, offsets } = await callNode(
+        this.#at(this.#nodes.controllerUrl),
+        routes.describeGroup,
+        { params: { groupId: id } },
+      )
+      return {
+        id,
+        state,
+        offsets,
+        members: members.map(one => ({ ...one, topics: one.assignment.map(({ topic }) => topic) })),
+      }
+    } catch (error) {
+      return asFailure(error).answer?.status === 404 ? 'noGroup' : 'unknown'
+    }
+  }
 
   // Nodes.
 
@@ -405,8 +341,8 @@ export class ProcessCalls {
     for (const { topicName } of topics)
       if (topicName !== AUDIT_TOPIC && !(topicName === SCHEMAS_TOPIC && (await this.#clearRegistry())))
         await this.deleteTopic(topicName)
-    await this.#queues.deleteConfigs()
-    if (keepTopics) await this.#createFirstTopics()
+    await this.queues.deleteConfigs()
+    if (keepTopics) await this.createFirst(this.#first)
   }
 
   /** Its topic stays, and with it the highest id. False: the topic is not that of the registry. */
@@ -420,7 +356,7 @@ export class ProcessCalls {
 
   async stop(): Promise<readonly string[]> {
     this.#http.close()
-    this.#queues.close()
+    this.queues.close()
     await this.#nodes.stop()
     return []
   }

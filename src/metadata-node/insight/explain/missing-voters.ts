@@ -2,14 +2,12 @@ import { counted } from '../../../shared/base/counted.ts'
 import { httpUrl } from '../../../shared/base/node-address.ts'
 import type { Service } from '../../../shared/io/services.ts'
 import type { QuorumOverview } from '../../../shared/protocol/rest/overview-schemas.ts'
+import { votersOutside } from '../voters-outside.ts'
 import { type Finding, finding } from './finding.ts'
 
 type Newcomers = NonNullable<QuorumOverview['newcomers']>
 
-/**
- * Tells of a quorum that is smaller than its operator believes. Only the number of configured nodes counts, since a voter
- * may have been replaced by one with another id.
- */
+/** Tells of a quorum that is smaller than its operator believes. */
 export function missingVoters(
   voterIds: readonly number[],
   configured: readonly Service[],
@@ -24,12 +22,16 @@ export function missingVoters(
     const remedy = `restart it with all ${count} voters in --voters or services.json`
     return [finding('VOTERS_OUTDATED', what, { remedy })]
   }
-  if (count >= configured.length) {
+  const outside = votersOutside(
+    voterIds,
+    configured.map(({ id }) => id),
+  ).ids
+  if (outside.length === 0) {
     const remedy = 'start a third metadata node, and run dmq quorum add'
     return count === 2 ? [finding('VOTER_MISSING', `the quorum has 2 voters: ${margin}`, { remedy })] : []
   }
 
-  const missing = configured.filter(({ id }) => !voterIds.includes(id))
+  const missing = configured.filter(({ id }) => outside.includes(id))
   const { id, host, port } = missing[0]!
   const what = `the quorum has only ${counted(count, 'voter')} of ${configured.length}: ${margin}. Metadata nodes outside it: ${missing.map(one => one.id).join(', ')}`
   const remedy = `start metadata node ${id}, and run dmq quorum add ${id} --url ${httpUrl(host, port)}. If it is to stay out, take it out of --voters or services.json`

@@ -15,6 +15,7 @@ import { troublesOf } from '../explain/troubles.ts'
 import { storageNodesOf } from '../figures/storage-nodes.ts'
 import { Survey } from '../figures/survey.ts'
 import { judgeServers } from '../servers/servers.ts'
+import { votersOutside } from '../voters-outside.ts'
 import { brokerViews } from './broker-view.ts'
 import type { NodeParts } from './node-parts.ts'
 import { quorumOverview } from './quorum-view.ts'
@@ -95,7 +96,9 @@ export class Lookout {
   }
 
   get votersMissing(): number {
-    return Math.max(0, this.#configured.length - (this.#context.consensus.configuration?.voters.length ?? 0))
+    const idsOf = (nodes: readonly { readonly id: number }[]): number[] => nodes.map(({ id }) => id)
+    return votersOutside(idsOf(this.#context.consensus.configuration?.voters ?? []), idsOf(this.#configured))
+      .missing
   }
 
   #changed(): void {

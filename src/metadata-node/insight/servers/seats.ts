@@ -2,6 +2,7 @@ import { counted } from '../../../shared/base/counted.ts'
 import { addressOf } from '../../../shared/base/node-address.ts'
 import type { Obstacle } from '../../../shared/protocol/rest/server-schemas.ts'
 import type { Status } from '../../raft/status.ts'
+import { votersOutside } from '../voters-outside.ts'
 
 /** A voter that lacks more entries cannot stand in for another one at once. */
 const LAG_MAX = 1_000
@@ -27,8 +28,7 @@ export type Seat = {
 
 export function seatsOf({ status, wanted, urlOf, silentMs }: QuorumFacts): Seat[] {
   const voters = new Map(status.voters.map(voter => [voter.id, voter]))
-  // A voter may have been replaced by one with another id.
-  const outside = voters.size < wanted.length ? wanted.filter(id => !voters.has(id)) : []
+  const outside = votersOutside([...voters.keys()], wanted).ids
   return [...voters.keys(), ...outside].map(id => {
     const seat = (state: Seat['state'], trouble: string | null): Seat => ({
       id,
