@@ -1,12 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { linesIn } from '../../shared/protocol/rest/lines.ts'
-import type { WrittenLine } from '../../shared/protocol/rest/record-schemas.ts'
-import { isTicketVoid, isUndecided, ticketIn } from '../../shared/protocol/rest/record-writes.ts'
-import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
-import { RequestFailed } from '../../shared/protocol/rest/request-failed.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { WriteOutcome } from '../../shared/protocol/rest/ticket-writer.ts'
+import { TicketWriter } from '../../shared/protocol/rest/ticket-writer.ts'
 import { QueueError } from './errors.ts'
-import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
+import { type Nodes, queueErrorOf } from './nodes.ts'
 
 /** Characters of one request. Even at three bytes each they stay within the limit for a body. */
 const REQUEST_LENGTH = 2 ** 21
@@ -21,16 +17,6 @@ type Send = {
   readonly settle: (error: QueueError | null) => void
 }
 
-/** What became of a request, and of its repeats. */
-type Outcome = {
-  /** For the first lines: a node may take fewer than it gets. */
-  readonly results: readonly WrittenLine[]
-  /** Why the others have none. Null: they were not taken, and go with the next request. */
-  readonly failure: unknown
-  /** True: a line without a position may be stored all the same. */
-  readonly isDoubtful: boolean
-}
-
 /**
  * Writes the records of one topic in their order. One request is under way, and those that come meanwhile make up the next.
  * Each has a write ticket, so a repeat at any node is stored once.
@@ -38,10 +24,10 @@ type Outcome = {
 export class Sender {
   readonly #nodes: Nodes
   readonly #topic: string
+  readonly #writer: TicketWriter
   readonly #ifMissing: string
   #waiting: Send[] = []
   #waitingLength = 0
-  #ticket: string | null = null
   /** Null: nothing waits or is under way. */
   draining: Promise<void> | null = null
 
@@ -49,6 +35,7 @@ export class Sender {
   constructor(nodes: Nodes, topic: string, ifMissing: string) {
     this.#nodes = nodes
     this.#topic = topic
+    this.#writer = new TicketWriter(topic)
     this.#ifMissing = ifMissing
   }
 
@@ -91,7 +78,7 @@ export class Sender {
   }
 
   /** Returns the sends that have to go again. */
-  #settle(sends: readonly Send[], { results, failure, isDoubtful }: Outcome): Send[] {
+  #settle(sends: readonly Send[], { results, failure, isDoubtful }: WriteOutcome): Send[] {
     const refusals = results.filter(result => 'error' in result).length
     return sends.filter((send, i) => {
       const result = results[i]
@@ -130,57 +117,23 @@ export class Sender {
     return error
   }
 
-  async #write(body: string): Promise<Outcome> {
+  async #write(body: string): Promise<WriteOutcome> {
+    const nodes = this.#nodes
     const began = performance.now()
-    let ticket = this.#ticket
-    // A ticket is good for one body. Only a clear answer brings the next.
-    this.#ticket = null
-    let results: readonly WrittenLine[] = []
-    let isDoubtful = false
-    for (let failures = 1; ; failures++) {
-      try {
-        ticket ??= await this.#firstTicket()
-        const answer = await this.#nodes.ask(this.#request(ticket, body, !isDoubtful))
-        if (isTicketVoid(answer)) {
-          this.#ticket = ticketIn(answer)
-          return { results: [], failure: null, isDoubtful }
-        }
-        const latest = linesIn(routes.writeRecords, answer.body)
-        if (latest.length === 0 && isDoubtful)
-          throw new QueueError('MESSAGE_TOO_LARGE', 'max.message.bytes was lowered while a send was repeated')
-        results = latest.map((result, i) => ('offset' in (results[i] ?? {}) ? results[i]! : result))
-        const undecided = results.find(isUndecided)
-        if (undecided !== undefined && 'error' in undecided) throw this.#passing(undecided.error)
-        this.#ticket = ticketIn(answer)
-        return { results, failure: null, isDoubtful }
-      } catch (failure) {
-        isDoubtful ||= ticket !== null && failure instanceof RequestFailed && mayHaveWritten(failure)
-        if (!mayRetry(failure) || this.#nodes.isOver(failures, began + this.#nodes.timeoutMs))
-          return { results, failure: this.#nodes.withAllTried(failure, began), isDoubtful }
-        await this.#nodes.pauseAfter(failures, failure)
-      }
-    }
-  }
-
-  /** This node gets nowhere with a leader. Another may. */
-  #passing({ code, message }: { code: string; message: string }): RequestFailed {
-    this.#nodes.moveOn()
-    return new RequestFailed(code, message, undefined, { mayRetry: true, isOutcomeUnknown: true })
-  }
-
-  async #firstTicket(): Promise<string> {
-    const ticket = ticketIn(await this.#nodes.ask(this.#request('new', '')))
-    if (ticket !== null) return ticket
-    throw new QueueError('UNREACHABLE', 'the answer has no X-Next-Ticket; urls must name nodes of DMQ')
-  }
-
-  #request(ticket: string, body: string, firstAttempt?: boolean): RestRequest {
-    const parts = { params: { topic: this.#topic }, query: { ticket, firstAttempt }, body }
-    return { ...requestOf(routes.writeRecords, parts), isIdempotent: true }
+    let failures = 0
+    const outcome = await this.#writer.write(body, {
+      ask: request => (request.isIdempotent ? nodes.ask(request) : Promise.reject(noTicket())),
+      moveOn: () => nodes.moveOn(),
+      async backOff(failure) {
+        if (nodes.isOver(++failures, began + nodes.timeoutMs)) return false
+        await nodes.pauseAfter(failures, failure)
+        return true
+      },
+    })
+    return { ...outcome, failure: nodes.withAllTried(outcome.failure, began) }
   }
 }
 
-/** A node that breaks down in the middle of a request answers 500. */
-function mayHaveWritten({ isOutcomeUnknown, answer }: RequestFailed): boolean {
-  return isOutcomeUnknown || answer?.status === 500
+function noTicket(): QueueError {
+  return new QueueError('UNREACHABLE', 'the answer has no X-Next-Ticket; urls must name nodes of DMQ')
 }

@@ -2,13 +2,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { HttpClient } from '../../../shared/io/http-client.ts'
 import { exchange } from '../../../shared/protocol/rest/call.ts'
 import { retriable } from '../../../shared/protocol/rest/client.ts'
-import { linesIn } from '../../../shared/protocol/rest/lines.ts'
 import type { WrittenLine } from '../../../shared/protocol/rest/record-schemas.ts'
-import { isTicketVoid, isUndecided, ticketIn } from '../../../shared/protocol/rest/record-writes.ts'
-import type { RestAnswer } from '../../../shared/protocol/rest/request.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
-import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { ticketIn } from '../../../shared/protocol/rest/record-writes.ts'
+import type { RestAnswer, RestRequest } from '../../../shared/protocol/rest/request.ts'
+import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import type { Failover } from '../../../shared/protocol/rest/ticket-writer.ts'
+import { TicketWriter } from '../../../shared/protocol/rest/ticket-writer.ts'
 import type { Session } from '../session.ts'
 import { StorageNodes } from './storage-nodes.ts'
 
@@ -18,101 +17,88 @@ const RETRY_MS = 100
 /** A node that hangs takes all the time that there is. Others are tried all the same. */
 const ATTEMPTS_MIN = 3
 
-/** Sends records to one storage node. If that one is lost, it sends them to the next with the same ticket, so that each is written once. */
+/** Sends the records of a command to one storage node, and to the next if that one is lost. */
 export class RecordSender {
   readonly #http: HttpClient
   readonly #nodes: StorageNodes
-  readonly #topic: string
+  readonly #writer: TicketWriter
   readonly #timeoutMs: number
   #url: string | null = null
-  /** Null: the node gives none, as those of release 86b3d80. A request whose answer is lost is then not repeated. */
-  #ticket: string | null = null
 
   constructor(session: Session, topic: string) {
     this.#http = new HttpClient(session.credentials.http)
     this.#nodes = new StorageNodes(session)
-    this.#topic = topic
+    this.#writer = new TicketWriter(topic)
     this.#timeoutMs = session.timeoutMs
   }
 
   /** Finds a node that takes records for the topic. */
   async open(): Promise<void> {
-    this.#ticket = ticketIn(await this.#insist('', 'new'))
+    await this.send([])
   }
 
   /** Resolves with the results of the first lines: the node may take fewer than it gets. Throws if no node answers. */
-  async send(lines: readonly string[]): Promise<WrittenLine[]> {
-    if (this.#ticket === null) await this.open()
-    const answer = await this.#insist(lines.join('\n'), this.#ticket)
-    this.#ticket = ticketIn(answer)
-    return isTicketVoid(answer) ? this.send(lines) : linesIn(routes.writeRecords, answer.body)
+  async send(lines: readonly string[]): Promise<readonly WrittenLine[]> {
+    const { results, failure } = await this.#writer.write(lines.join('\n'), this.#failover())
+    if (failure !== null && results.length === 0) throw failure
+    return results
   }
 
   /** Tries one node after the other, until the time is over that began with the first failure. */
-  async #insist(body: string, ticket: string | null): Promise<RestAnswer> {
+  #failover(): Failover {
     let end: number | null = null
-    let mayBeStored = false
-    for (let attempts = 1; ; attempts++, await pause(RETRY_MS)) {
-      const isNew = this.#url === null
-      this.#url ??= await this.#nodes.next()
-      const refusal = isNew && ticket !== null && ticket !== 'new' ? await this.#ticketFault(this.#url) : null
-      const outcome: RestAnswer | RequestFailed =
-        refusal ?? (await this.#attempt(this.#url, body, ticket, !mayBeStored))
-      if (!(outcome instanceof RequestFailed) && (ticket === null || !mayPass(outcome))) {
-        // No line was taken, since the ticket is for larger batches. An earlier attempt may have written them all the same.
-        if (!mayBeStored || body === '' || outcome.body !== null || isTicketVoid(outcome)) return outcome
-        throw new RequestFailed(
-          'MESSAGE_TOO_LARGE',
-          'max.message.bytes was lowered while a request was repeated',
-        )
-      }
-
-      mayBeStored ||= refusal === null && (!(outcome instanceof RequestFailed) || outcome.isOutcomeUnknown)
-      this.#url = null
-      end ??= performance.now() + this.#timeoutMs
-      if (performance.now() < end || attempts < ATTEMPTS_MIN) continue
-      if (outcome instanceof RequestFailed) throw outcome
-      return outcome
+    let attempts = 0
+    return {
+      ask: request => this.#ask(request),
+      moveOn: () => {
+        this.#url = null
+      },
+      backOff: async () => {
+        end ??= performance.now() + this.#timeoutMs
+        if (++attempts >= ATTEMPTS_MIN && performance.now() >= end) return false
+        await pause(RETRY_MS)
+        return true
+      },
     }
   }
 
-  /** Says why a node cannot take over a request with a ticket. One of release 86b3d80 would ignore it, and write the records again. */
-  async #ticketFault(node: string): Promise<RequestFailed | null> {
-    const answer = await this.#attempt(node, '', 'new')
-    if (answer instanceof RequestFailed) return answer
-    return ticketIn(answer) === null
-      ? new RequestFailed('UNREACHABLE', `${node} is of an older release, and cannot take over`)
-      : null
+  async #ask(request: RestRequest): Promise<RestAnswer> {
+    const isNewNode = this.#url === null
+    const url = this.#url ?? (await this.#nodes.next())
+    this.#url = null
+    if (isNewNode && request.isIdempotent && request.body !== '') await this.#requireTickets(url)
+    const response = await this.#exchange(url, request)
+    this.#url = url
+    return response
   }
 
-  /** Returns a failure that another node may not have, and throws any other. */
-  async #attempt(
-    node: string,
-    body: string,
-    ticket: string | null,
-    firstAttempt?: boolean,
-  ): Promise<RestAnswer | RequestFailed> {
-    const timeoutMs = Math.max(this.#timeoutMs, ticket === null ? ANSWER_MS.without : ANSWER_MS.withTicket)
-    const parts = {
-      params: { topic: this.#topic },
-      query: ticket === null ? {} : { ticket, firstAttempt },
-      body,
-    }
-    const request = { ...requestOf(routes.writeRecords, parts), isIdempotent: ticket !== null }
-    const outcome = await exchange({ http: this.#http, url: node, timeoutMs }, request).catch(retriable)
-    if (!(outcome instanceof RequestFailed) || outcome.answer?.status !== 429) return outcome
+  /** A node of release 0.2 would ignore the ticket of a request that it takes over, and write the records again. */
+  async #requireTickets(url: string): Promise<void> {
+    const why = await this.#exchange(url, this.#writer.request('new')).then(
+      response =>
+        ticketIn(response) === null ? `${url} is of an older release, and cannot take over` : null,
+      error => retriable(error).message,
+    )
+    if (why !== null) throw new RequestFailed('UNREACHABLE', why, undefined, { mayRetry: true })
+  }
 
-    // A quota slows the command down, as it does a producer, and is no failure of the node.
-    await pause(1_000 * (Number(outcome.answer.headers['retry-after']) || 1))
-    return this.#attempt(node, body, ticket, firstAttempt)
+  async #exchange(url: string, request: RestRequest): Promise<RestAnswer> {
+    const timeoutMs = Math.max(
+      this.#timeoutMs,
+      request.isIdempotent ? ANSWER_MS.withTicket : ANSWER_MS.without,
+    )
+    try {
+      return await exchange({ http: this.#http, url, timeoutMs }, request)
+    } catch (error) {
+      const { answer } = asFailure(error)
+      if (answer?.status !== 429) throw error
+      // A quota slows the command down, as it does a producer, and is no failure of the node.
+      await pause(1_000 * (Number(answer.headers['retry-after']) || 1))
+      return this.#exchange(url, request)
+    }
   }
 
   close(): void {
     this.#http.close()
   }
-}
-
-function mayPass(answer: RestAnswer): boolean {
-  const hasError = typeof answer.body !== 'string' || answer.body.includes('"error"')
-  return hasError && linesIn(routes.writeRecords, answer.body).some(isUndecided)
 }
