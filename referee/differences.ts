@@ -239,7 +239,7 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   },
   {
     what: 'Authorization comes first. A request that is both unauthorized and invalid gets the authorization error, under the name that it gave. An unknown type of resource counts as the cluster',
-    why: 'Kafka checks some forms before the rights. Neither does what was asked',
+    why: 'Kafka checks some forms before the permissions. Neither does what was asked',
     where: [
       {
         isRefused: true,

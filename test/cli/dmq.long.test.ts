@@ -94,7 +94,7 @@ test('an address may be host and port; what is none, or no number there is, is r
       ['topic', 'list', '-b', 'nonsense'],
       /"nonsense" is not the address of a metadata node; http:\/\/host:9091/,
     ],
-    [['topic', 'list', '-b', 'localhost:9091,ftp://x'], /"ftp:\/\/x" is not a valid address/],
+    [['topic', 'list', '-b', 'localhost:9091,ftp://x'], /"ftp:\/\/x" is not the address of a metadata node/],
     [['history', '-n', '0'], /1 to 1000 is expected/],
     [['history', '-n', '5000'], /1 to 1000 is expected/],
     [['history', '--from', '5', '--to', '3'], /--from 5 is after --to 3/],
@@ -146,7 +146,7 @@ test('a change of members that names nobody is refused before anything is done',
   const nowhere = ['--url', 'http://localhost:1', '--timeout', '400']
   const replaced = await run('quorum', 'replace', '9', '4', ...nowhere)
   assert.match(replaced.err, /node 9 is not a voter; the voters are 1, 2, 3\n/)
-  assert.match((await run('quorum', 'remove', '9')).err, /node 9 is no member .* the voters are 1, 2, 3\n/)
+  assert.match((await run('quorum', 'remove', '9')).err, /node 9 is not a member .* the voters are 1, 2, 3\n/)
   assert.match((await run('quorum', 'add', '4', ...nowhere)).err, /no answer from .*tried for 400 ms/)
 })
 

@@ -119,7 +119,7 @@ test('REST refuses the same by line, and writes the other lines', async () => {
     ['{"value":{"base64":"_-8"}}', null],
     ['{"value":"\\ud800"}', /value has half a character/],
     ['{"headers":[{"name":"n","value":1}]}', /headers\[0\]\.value is a number/],
-    ['{"sum":12}', /"sum" is no field/],
+    ['{"sum":12}', /"sum" is not a field/],
     ['[{"value":"a"}]', /it is a list/],
     ['{"timestamp":"2026-12-24"}', /timestamp is a text/],
     ['{"timestamp":9000000000000}', /too far from the broker's clock/],

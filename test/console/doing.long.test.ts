@@ -94,7 +94,7 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
       rows.some(row => row.slice(0, 3).join() === 'retention.ms,604800000 7 days,default'),
     )
     await visit.press('Add partitions')
-    await visit.sees(/in all/)
+    await visit.sees(/Total partitions/)
     await runCommand(visit)
     await visit.press('Close')
     await visit.press('Change replicas')
@@ -202,7 +202,7 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
       ],
     )
     await visit.press('Reset offsets')
-    await visit.choose('Go on from', 'latest')
+    await visit.choose('Reset to', 'latest')
     await visit.rows('Preview', rows => rows.join(' ') === 'jobs-0,0,10 jobs-1,7,10')
     await visit.sees(/0 offsets will be read again, and 13 skipped/)
     await visit.isAccessible()
@@ -211,7 +211,7 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
     await visit.rows('Offsets', rows => rows.map(cells => cells.slice(2, 5)).join(' ') === '10,12,2 10,12,2')
 
     await visit.press('Reset offsets')
-    await visit.choose('Go on from', 'shift')
+    await visit.choose('Reset to', 'shift')
     await visit.rows('Preview', rows => rows.join(' ') === 'jobs-0,10,0 jobs-1,10,0')
     await runCommand(visit)
     await visit.rows('Offsets', rows => rows.every(cells => cells[2] === '0'))
@@ -250,7 +250,7 @@ describe('the console changes a cluster', unlessInstalled(CHROMIUM), () => {
     await visit.sees(/Groups \/ ""/, 'h1')
     await visit.rows('Offsets', ([row]) => row!.slice(2, 5).join() === '1,2,1')
     await visit.press('Reset offsets')
-    await visit.choose('Go on from', 'shift')
+    await visit.choose('Reset to', 'shift')
     await visit.fill({ 'Records; negative: back': 'one' })
     await visit.sees(/A whole number is expected/)
     await visit.fill({ 'Records; negative: back': '-1' })

@@ -222,7 +222,7 @@ describe('dmq copy of a queue', () => {
       reason: '',
     })
     for (const [topic, next, jobs, why] of [
-      ['live', 0, [], /no copy/],
+      ['live', 0, [], /not a copy/],
       ['a-copy', 9, [range(3, 2), range(4, 1)], /must ascend/],
       ['a-copy', 9, [range(8, 2)], /reach offset 9/],
       ['a-copy', 2 ** 40, [range(0, 2 ** 39)], /the limit is 100000/],

@@ -340,6 +340,7 @@ const AMONG_NODES = [
   'GET /api/v1/raft/status',
   'DELETE /api/v1/raft/members/{id}',
   `GET ${M}/security/report`,
+  `GET ${M}/processes`,
   ...['heartbeat', 'storage-heartbeat', 'sync'].map(name => `POST ${M}/${name}`),
 ]
 
