@@ -13,7 +13,9 @@ test('dmq/queue: its bundle has no dependency and nothing of the server, and ano
   t.after(() => rmSync(folder, { recursive: true }))
   const sources = await bundleQueue([folder])
   assert.deepEqual(
-    sources.filter(source => !/^(src\/(queue-client|protocol|base)\/|lean-routes:)/.test(source)),
+    sources.filter(
+      source => !/^(src\/(clients\/queue-library|shared\/(protocol|base))\/|lean-routes:)/.test(source),
+    ),
     [],
   )
   const file = join(folder, 'index.cjs')
