@@ -74,8 +74,8 @@ describe('explanations and metrics of queues', () => {
     const short = { unfinished: 64, unfinishedMax: 64 }
     assert.doesNotMatch(findingsWith({ unfinished: 99_999 }), /LIMIT_REACHED/)
     assert.match(findingsWith({ unfinished: 100_000 }), /100000 are unfinished, which is the limit/)
-    assert.match(findingsWith({ ...short, isLeaderFull: true }), /its leader has used up its memory/)
-    assert.match(findingsWith(short, true), /the coordinator, broker 1, has used up its memory/)
+    assert.match(findingsWith({ ...short, isLeaderFull: true }), /its leader has no more memory/)
+    assert.match(findingsWith(short, true), /the coordinator, broker 1, has no more memory/)
   })
 
   test('a key that blocks many jobs is named', async () => {

@@ -65,7 +65,10 @@ describe('scheduled records', () => {
 
     await scene.advance(2 * HOUR_MS)
     const [, far, ...more] = await scene.arrived('plain', 2)
-    assert.deepEqual([far!.key, headersOf(far!), more], ['ada', { trace: 't', 'dmq-job-id': 'far' }, []])
+    const { 'dmq-run-id': runId, 'dmq-due-at': dueAt, ...headers } = headersOf(far!)
+    assert.match(`${runId}`, /^\w+-0-\w+$/)
+    assert.ok(Math.abs(Number(dueAt) - now - 40 * DAY_MS) < HOUR_MS)
+    assert.deepEqual([far!.key, headers, more], ['ada', { trace: 't', 'dmq-job-id': 'far' }, []])
     await scene.advance(DAY_MS)
     assert.equal((await scene.arrived('plain', 3))[2]!.value, 'in 41 days')
   })

@@ -57,7 +57,7 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
       name: 'dmq_queue_memory_bytes',
       help: 'Memory of the unfinished jobs in partitions that this node leads.',
     },
-    () => delivery.jobBytes,
+    () => delivery.memory.used,
   )
 
   const ofEach = (name: string, help: string, figureOf: (scheduler: Scheduler) => number): void =>

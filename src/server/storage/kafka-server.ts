@@ -48,7 +48,7 @@ export type KafkaServerOptions = {
   readonly budgets: Pick<
     MemoryBudgets,
     'requestBytes' | 'fetchedPartitions' | 'jobBytes' | 'jobBatchBytes' | 'scheduledMax'
-  >
+  > & { readonly recordsPerIndex?: number }
   readonly sendsFiles: boolean
 }
 

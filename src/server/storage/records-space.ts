@@ -20,6 +20,8 @@ export class RecordsSpace {
   ) {
     const { folder, freeBytesMin } = options
     this.#reserve = 2 * freeBytesMin
+    // Retention waits for a dead job, so its dead letter is what frees the disk. Copies and acknowledgements keep the rest of the reserve.
+    broker.hasReserveFor = bytes => freeBytesIn(parts.disk, folder) - 2 * bytes >= 1.25 * freeBytesMin
     this.#forClients = new FreeSpaceWatch({ folder, freeBytesMin: 2 * freeBytesMin }, parts, {
       lowDisk(free, least) {
         broker.writeFault = `the disk of broker ${broker.place.brokerId} has ${free} bytes left, of which ${least} are its reserve`

@@ -17,7 +17,7 @@ import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { admitsStream } from '../../shared/rest/rights/callers.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
 import type { Security } from '../../shared/security/security.ts'
-import { Broker, type BrokerParts } from '../../storage-node/broker/broker.ts'
+import { Broker } from '../../storage-node/broker/broker.ts'
 import { KeptLogs } from '../../storage-node/broker/cleanup/kept-logs.ts'
 import { LedFigures } from '../../storage-node/broker/led-figures.ts'
 import type { Coordinators } from '../../storage-node/coordinators/coordinators.ts'
@@ -360,7 +360,8 @@ function newStorageNode(
       events: brokerLogger(log, keySource(options.clusterKeyFile, options.clusterKey)),
       strangers: loggedStrangers(log, clock),
       lastRegistration: registration,
-      recordsWrite: () => records.writing,
+      // A write that waits for room is not one that hangs: the node says that its disk is full, and goes on serving readers.
+      recordsWrite: () => (records.awaitedError === null ? records.writing : null),
     },
   )
 }

@@ -161,7 +161,12 @@ export const ERRORS = {
     false,
     'The Idempotency-Key was already used for a different request.',
   ),
-  VERSION_CHANGED: row(409, -1, false, 'The metadata has changed since the plan was made. Nothing was done.'),
+  VERSION_CHANGED: row(
+    409,
+    -1,
+    false,
+    'The metadata has changed since the plan was made, or a delayed job since the version that was named. Nothing was done.',
+  ),
   VERSION_COMPACTED: row(410, -1, false, 'The metadata changes since that version are no longer retained.'),
   BODY_TOO_LARGE: row(413, 10, false, 'The request body is over the limit.'),
   UNSUPPORTED_MEDIA_TYPE: row(415, -1, false, 'The request body is not JSON.'),

@@ -1,6 +1,13 @@
 import { type Checked, type ConfigRule, INT32_MAX, type IntegerRule, OTHER_TOPIC } from './config-rule.ts'
-import { CONFIGS_HAVE_OWNERS, FEATURES, GROUPS_HAVE_A_SIZE, TOPICS_ARE_QUEUES } from './features.ts'
+import {
+  CONFIGS_HAVE_OWNERS,
+  FEATURES,
+  GROUPS_HAVE_A_SIZE,
+  SHARE_GROUPS_HAVE_DEFAULTS,
+  TOPICS_ARE_QUEUES,
+} from './features.ts'
 import { MIN_INSYNC } from './min-isr.ts'
+import { SHARE_CONFIG, SHARE_DEFAULTS } from './share-config.ts'
 import type { Topic } from './topic.ts'
 import { checkedAt, TOPIC_CONFIG } from './topic-config.ts'
 
@@ -72,6 +79,12 @@ export const CLUSTER_CONFIG: Readonly<Record<string, ConfigRule>> = {
   'group.min.session.timeout.ms': integer(1, INT32_MAX, 6_000),
   'group.share.max.share.sessions': { ...integer(1, 100_000, 2_000), since: TOPICS_ARE_QUEUES },
   'group.share.max.size': { ...integer(1, 1_000, 200), since: TOPICS_ARE_QUEUES },
+  ...Object.fromEntries(
+    Object.entries(SHARE_DEFAULTS).map(([name, ofGroup]) => [
+      name,
+      { ...SHARE_CONFIG[ofGroup], since: SHARE_GROUPS_HAVE_DEFAULTS },
+    ]),
+  ),
   'num.partitions': integer(1, 10_000, 1),
   // Offsets are written in Kafka's format, which has 15 bits for the length.
   'offset.metadata.max.bytes': integer(0, 2 ** 15 - 1, 4_096),

@@ -1,6 +1,7 @@
 import { brokerNameOf } from './cluster-config.ts'
 import { GROUP_HEARTBEAT, GROUP_SESSION } from './own-config.ts'
 import type { SHARE_CONFIG } from './share-config.ts'
+import { SHARE_DEFAULTS } from './share-config.ts'
 
 const NO_TIERS = 'No effect: there is no tiered storage.'
 const NO_LIST = 'No effect: the reassignment throttle applies to all replicas that reassignments add.'
@@ -91,6 +92,12 @@ const OF_BROKERS: Readonly<Record<string, string>> = {
   'group.min.session.timeout.ms':
     'The shortest session timeout that a member of a consumer group may ask for.',
   'group.share.max.share.sessions': 'The largest number of share sessions at one broker.',
+  ...Object.fromEntries(
+    Object.entries(SHARE_DEFAULTS).map(([name, ofGroup]) => [
+      name,
+      `The default of ${ofGroup} for share groups.`,
+    ]),
+  ),
   'group.share.max.size': 'The largest number of members that a share group may have.',
   'inter.broker.protocol.version': 'The release of Apache Kafka whose APIs are served.',
   'leader.replication.throttled.rate':

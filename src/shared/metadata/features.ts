@@ -74,6 +74,9 @@ export const BROKERS_SHARE_HOSTS = 17
 export const VOTERS_JOIN_BY_THEMSELVES = 17
 export const PRODUCER_IDS_ARE_UNIQUE = 18
 export const SENDERS_NAME_THEIR_PROCESS = 18
+export const LATE_ACCEPTANCES_COUNT = 18
+export const SCHEDULES_KEEP_STATE = 18
+export const SHARE_GROUPS_HAVE_DEFAULTS = 18
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

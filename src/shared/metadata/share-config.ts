@@ -1,6 +1,6 @@
 import type { ClusterRow } from './cluster-row.ts'
 import { type ConfigRule, OTHER_TOPIC } from './config-rule.ts'
-import { TOPICS_ARE_QUEUES } from './features.ts'
+import { FEATURES, LATE_ACCEPTANCES_COUNT, TOPICS_ARE_QUEUES } from './features.ts'
 
 const since = TOPICS_ARE_QUEUES
 const HOUR_MS = 3_600_000
@@ -73,9 +73,16 @@ export type ShareRules = {
   readonly copiesRecords: boolean
   readonly sessionMs: number
   readonly heartbeatMs: number
+  /** False: jobs whose workers fell silent are delivered like any other. */
+  readonly isolatesSuspects: boolean
+  /** False below the level at which all nodes know accepted jobs that still run, and remember deaths. */
+  readonly countsLateAcceptances: boolean
 }
 
-export function shareRulesFrom(config: Readonly<Record<string, string>>): ShareRules {
+export function shareRulesFrom(
+  config: Readonly<Record<string, string>>,
+  level: number = FEATURES['metadata.version'].max,
+): ShareRules {
   const text = (name: keyof typeof SHARE_CONFIG): string => config[name] ?? SHARE_CONFIG[name].default
   return {
     startsAt: startIn(text('share.auto.offset.reset')),
@@ -95,6 +102,8 @@ export function shareRulesFrom(config: Readonly<Record<string, string>>): ShareR
     copiesRecords: text('errors.deadletterqueue.copy.record.enable') === 'true',
     sessionMs: Number(text('share.session.timeout.ms')),
     heartbeatMs: Number(text('share.heartbeat.interval.ms')),
+    isolatesSuspects: true,
+    countsLateAcceptances: level >= LATE_ACCEPTANCES_COUNT,
   }
 }
 
@@ -105,14 +114,35 @@ function startIn(text: string): ShareRules['startsAt'] {
   return Math.round(+days * DAY_MS + +hours * HOUR_MS + +minutes * 60_000 + +seconds * 1_000)
 }
 
-const DEFAULTS = shareRulesFrom({})
-/** The configs of all groups are one list, which each change replaces. Each list is parsed once. */
-const PARSED = new WeakMap<object, ReadonlyMap<string, ShareRules>>()
+/** Kafka's configs of all brokers that are the defaults of these configs of a group. */
+export const SHARE_DEFAULTS = {
+  'group.share.delivery.count.limit': 'share.delivery.count.limit',
+  'group.share.heartbeat.interval.ms': 'share.heartbeat.interval.ms',
+  'group.share.partition.max.record.locks': 'share.partition.max.record.locks',
+  'group.share.record.lock.duration.ms': 'share.record.lock.duration.ms',
+  'group.share.session.timeout.ms': 'share.session.timeout.ms',
+} as const
+
+/** Returns the defaults that the configs of all brokers give to groups, by the names of the groups' configs. */
+export function shareDefaultsOf({ config = {} }: Pick<ClusterRow, 'config'>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(SHARE_DEFAULTS).flatMap(([name, ofGroup]) =>
+      config[name] === undefined ? [] : [[ofGroup, config[name]]],
+    ),
+  )
+}
+
+type ParsedRules = { readonly usual: ShareRules; readonly own: ReadonlyMap<string, ShareRules> }
+
+/** Each change replaces the row of the cluster, so each row is parsed once. */
+const PARSED = new WeakMap<ClusterRow, ParsedRules>()
 
 const REDRIVE_PREFIX = '__redrive.'
 /** A letter must not get lost however often a redrive is killed, and those that a redrive passes over stay locked until its end. */
 const OF_REDRIVES: ShareRules = {
-  ...DEFAULTS,
+  ...shareRulesFrom({}),
+  isolatesSuspects: false,
+  countsLateAcceptances: false,
   startsAt: 'earliest',
   deliveriesMax: 2 ** 30,
   locksMax: 2 ** 30,
@@ -132,14 +162,32 @@ export function isRedriveGroup(group: string): boolean {
   return group.startsWith(REDRIVE_PREFIX)
 }
 
-export function shareRulesOf({ ownConfigs }: ClusterRow, group: string): ShareRules {
+export function shareRulesOf(cluster: ClusterRow, group: string): ShareRules {
   if (isRedriveGroup(group)) return OF_REDRIVES
-  if (ownConfigs === undefined) return DEFAULTS
-  let all = PARSED.get(ownConfigs)
-  if (all === undefined) {
-    const groups = ownConfigs.filter(({ kind }) => kind === 'group')
-    all = new Map(groups.map(({ name, config }) => [name, shareRulesFrom(config)]))
-    PARSED.set(ownConfigs, all)
+  let parsed = PARSED.get(cluster)
+  if (parsed === undefined) {
+    const defaults = shareDefaultsOf(cluster)
+    const rulesOf = (config: Readonly<Record<string, string>>): ShareRules =>
+      shareRulesFrom({ ...defaults, ...config }, cluster.features['metadata.version'])
+    const groups = (cluster.ownConfigs ?? []).filter(({ kind }) => kind === 'group')
+    parsed = { usual: rulesOf({}), own: new Map(groups.map(({ name, config }) => [name, rulesOf(config)])) }
+    PARSED.set(cluster, parsed)
   }
-  return all.get(group) ?? DEFAULTS
+  return parsed.own.get(group) ?? parsed.usual
+}
+
+/** Up to this share is added to each backoff, so that jobs that failed together do not return together. */
+export const JITTER = 0.2
+
+/** Returns the wait after attempt number `count`, without jitter. */
+export function plainBackoffMs({ mode, firstMs, maxMs }: Backoff, count: number): number {
+  if (mode === 'off') return 0
+  return mode === 'fixed' ? firstMs : Math.min(maxMs, firstMs * 2 ** Math.min(count - 1, 40))
+}
+
+/** Returns the mean time from a job's first failure to its death, if each attempt fails at once. */
+export function retryMsOf({ backoff, deliveriesMax }: ShareRules): number {
+  let ms = 0
+  for (let count = 1; count < deliveriesMax; count++) ms += plainBackoffMs(backoff, count)
+  return Math.round(ms * (1 + JITTER / 2))
 }

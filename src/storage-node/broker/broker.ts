@@ -91,6 +91,8 @@ export class Broker {
   #isStopping = false
   /** Reason why clients cannot write; null: they can. */
   writeFault: string | null = null
+  /** Returns whether dead letters of this size may be written although there is a {@link writeFault}. */
+  hasReserveFor: (bytes: number) => boolean = () => false
   /** Called when a replica that leads has followed new metadata, of its partition or of its topic. */
   onLeading: (held: LocalPartition) => void = () => {}
   /** Resolves when followers may copy again; null: they may. */

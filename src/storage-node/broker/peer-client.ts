@@ -17,6 +17,8 @@ export const RETRY_TIMEOUT_MS = 5_000
 export const COMMIT_TIMEOUT_MS = 5_000
 /** The first retries come soon, since most failovers are over in a moment. A long outage is not polled as often. */
 const BACKOFF_MS = { first: 20, max: 100, inLongOutage: 1_000 }
+/** How long the results of a partial call wait for a leader that is slower than the others. */
+const STRAGGLER_MS = 1_000
 /** A topic that this node does not know for so long is deleted, and not new. */
 const METADATA_LAG_MS = 1_000
 
@@ -35,8 +37,9 @@ export type LeaderCall<Item, Request, Response, Result> = {
   readonly resultsOf: (response: NoInfer<Response>, items: Item[]) => readonly (Result | Unknown)[]
   /** The result where the topic is deleted. */
   readonly ifDeleted: NoInfer<Result> | Unknown
-  /** 0: there is one attempt. */
   readonly timeoutMs?: number
+  /** True: once some items have results, the others are not retried, and are waited for only briefly. */
+  readonly isPartial?: boolean
 }
 
 /** Finds the leader of a partition or the coordinator of a group, and retries with a backoff until it responds. */
@@ -111,7 +114,14 @@ export class PeerClient {
   /** Asks the leaders of the items' partitions until each item has a result. */
   async askLeaders<Item extends TopicIdPartition, Request, Response, Result>(
     items: readonly Item[],
-    { message, requestOf, resultsOf, ifDeleted, timeoutMs }: LeaderCall<Item, Request, Response, Result>,
+    {
+      message,
+      requestOf,
+      resultsOf,
+      ifDeleted,
+      timeoutMs,
+      isPartial = false,
+    }: LeaderCall<Item, Request, Response, Result>,
   ): Promise<(Result | Unknown)[]> {
     assert(message.isIdempotent, `${message.name} must not be repeated`)
     const { clock, place } = this.#parts
@@ -136,13 +146,18 @@ export class PeerClient {
         items.filter(item => !results.has(item)),
         item => this.leaderOf(item),
       )
-      await Promise.all(
+      const someKnown = Promise.withResolvers<void>()
+      const all = Promise.all(
         Array.from(byLeader, async ([leader, own]) => {
           for (const [i, result] of (await resultsAt(leader, own)).entries())
             if (result !== UNKNOWN) results.set(own[i]!, result)
+          if (results.size > 0) someKnown.resolve()
         }),
       )
-      return items.every(item => results.has(item)) ? results : UNKNOWN
+      await (isPartial && byLeader.size > 1
+        ? Promise.race([all, someKnown.promise.then(() => within<unknown>(all, STRAGGLER_MS, clock, null))])
+        : all)
+      return (isPartial && results.size > 0) || items.every(item => results.has(item)) ? results : UNKNOWN
     }, timeoutMs)
     return items.map(item => (results.has(item) ? results.get(item)! : UNKNOWN))
   }

@@ -3,12 +3,10 @@ import { murmur2 } from '../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type ReadRecord } from '../../shared/protocol/kafka/records.ts'
 import type { AcquiredJob, LockOwner } from '../queues/job.ts'
 import { Grant } from '../queues/share-partition.ts'
+import type { HeldSuspects } from '../queues/suspects.ts'
 import type { JobSource, Piece } from './job-source.ts'
 import type { SharePartitionLeader } from './share-partition-leader.ts'
 
-/** Bytes that are read at a time for new records, and for one that comes again. */
-const NEW_BYTES = 256 * 1024
-const AGAIN_BYTES = 32 * 1024
 /** An acquisition ends after so many reads: a long run of aborted records must not hold up its node. */
 const READS_MAX = 64
 /** It ends after it has unpacked this much too: its records keep their whole batches in memory. */
@@ -18,6 +16,8 @@ const RECORD_BYTES_MAX = 16 * 1024 * 1024
 
 export type Demand = {
   readonly owner: LockOwner
+  /** Those that the worker holds in all partitions. */
+  readonly suspects: HeldSuspects
   readonly max: number
   /** The first record, or the first batch, comes whatever its size. */
   readonly bytesMax: number
@@ -40,6 +40,8 @@ export type Acquisition = {
   /** In the order of their offsets. */
   readonly jobs: readonly LockedRecord[]
   readonly bytes: number
+  /** Those that the worker holds now. */
+  readonly suspects: HeldSuspects
   /** True: it has ended at records that cannot be read. They wait for their repair. */
   readonly isDamaged: boolean
 }
@@ -77,15 +79,16 @@ class Acquirer {
     this.#share = share
     this.#source = share.source
     this.#demand = demand
-    this.#grant = new Grant(demand.owner)
+    this.#grant = new Grant(demand.owner, demand.suspects)
     this.#now = share.now
   }
 
   async run(): Promise<Acquisition> {
     const { partition } = this.#share
+    this.#share.applyMemoryLimit()
     // Others go on during each wait, so the next offset is asked for again after it.
     for (;;) {
-      const offset = partition.nextFor(this.#demand.owner)
+      const offset = partition.nextFor(this.#grant.suspects)
       const step = this.#stepAt(offset)
       if (step === 'finish') return this.#finish()
       if (step === 'read') await this.#read(offset)
@@ -104,14 +107,17 @@ class Acquirer {
       last !== undefined && offset >= Math.max(last.first, share.log.start) && offset < last.end
     const endsBatch = this.#demand.form === 'batches' && isSamePiece && last === this.#lockedPiece
     if (this.#jobs.size >= this.#demand.max && !endsBatch) return 'finish'
-    if (this.#jobs.size > 0 && share.partition.isPoisonCandidate(offset)) return 'finish'
 
-    const piece = isSamePiece ? last : this.#source.known(offset)
+    const piece = isSamePiece ? last : this.#source.known(offset, this.#needsBatches)
     this.#piece = piece
     if (piece === undefined) return this.#reads < READS_MAX ? 'read' : 'finish'
     if (piece.batch === null) return 'skipGap'
     if (!this.#needsRecords || piece.opened !== undefined) return 'lock'
     return this.#unpackedBytes < UNPACKED_BYTES_MAX ? 'decompress' : 'finish'
+  }
+
+  get #needsBatches(): boolean {
+    return this.#demand.form !== 'records'
   }
 
   get #needsRecords(): boolean {
@@ -121,7 +127,8 @@ class Acquirer {
   async #read(offset: number): Promise<void> {
     this.#reads += 1
     const isNew = offset >= this.#share.partition.state.progress.nextOffset
-    this.#piece = (await this.#source.read(offset, isNew ? NEW_BYTES : AGAIN_BYTES)) ?? undefined
+    this.#piece =
+      (await this.#source.read(offset, isNew ? 'sequential' : 'scattered', this.#needsBatches)) ?? undefined
     this.#isDamaged = this.#piece === undefined
     this.#now = this.#share.now
   }
@@ -145,7 +152,6 @@ class Acquirer {
     this.#isFull = this.#jobs.size > 0 && size > 0 && this.#bytes + size > bytesMax
     if (this.#isFull) return
 
-    const isAlone = partition.isPoisonCandidate(offset)
     const job = partition.acquire(
       offset,
       partition.rules.isOrdered ? keyHash(record?.key) : 0,
@@ -161,7 +167,6 @@ class Acquirer {
     this.#jobs.set(offset, { offset, job, batch: piece.batch!, record })
     this.#bytes += size
     this.#lockedPiece = piece
-    this.#isFull = isAlone
   }
 
   #finish(): Acquisition {
@@ -173,7 +178,12 @@ class Acquirer {
       const now = share.partition.state.jobs.get(offset)
       return now?.state === 'acquired' && now.owner === job.owner
     })
-    return { jobs: held.sort((a, b) => a.offset - b.offset), bytes: this.#bytes, isDamaged: this.#isDamaged }
+    return {
+      jobs: held.sort((a, b) => a.offset - b.offset),
+      bytes: this.#bytes,
+      suspects: this.#grant.suspects,
+      isDamaged: this.#isDamaged,
+    }
   }
 }
 
@@ -184,7 +194,7 @@ export async function recordOf(
   { source }: SharePartitionLeader,
   offset: number,
 ): Promise<ReadRecord | string | null> {
-  const piece = source.known(offset) ?? (await source.read(offset, AGAIN_BYTES))
+  const piece = source.known(offset) ?? (await source.read(offset, 'scattered'))
   if (piece === null) return null
   const opened = piece.batch === null ? null : (piece.opened ?? (await source.open(piece)))
   const record = opened?.recordAt(offset) ?? null

@@ -7,17 +7,16 @@ import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker, Refusal } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import { changeIn } from '../coordinators/groups/share/stored-shares.ts'
+import { JobMemory } from '../queues/job-memory.ts'
 import { type JobCounters, newJobCounters } from '../queues/share-partition.ts'
 import { ShareState } from '../queues/share-state.ts'
+import { BatchCache } from './batch-cache.ts'
 import { DeadLetters, type DeadLettersParts } from './dead-letters.ts'
-import { BatchCache } from './job-source.ts'
 import { SharePartitionLeader } from './share-partition-leader.ts'
 import { StateWriter } from './state-writer.ts'
 
 /** A load that takes longer holds up nobody: callers hear that the share is not ready. */
 const LOAD_MS_MAX = 500
-/** The memory of a share partition without jobs. */
-const SHARE_BYTES = 4_096
 
 export type DeliveryParts = DeadLettersParts & {
   /** Memory for unfinished jobs, and for the batches that were read last. */
@@ -37,7 +36,7 @@ export class Delivery {
   readonly broker: Broker
   /** What has happened here to the jobs of each group, while this node leads a partition of it. */
   readonly counters = new Map<string, JobCounters>()
-  readonly #parts: DeliveryParts
+  readonly memory: JobMemory
   readonly #shares = new Map<string, SharePartitionLeader>()
   readonly #loading = new Map<
     string,
@@ -46,14 +45,13 @@ export class Delivery {
   readonly #writer: StateWriter
   readonly #cache: BatchCache
   readonly #letters: DeadLetters
-  #jobBytes = 0
   #stopWatching: (() => void) | null = null
   #isStopped = false
 
   constructor(parts: DeliveryParts) {
     const { broker } = parts
     this.broker = broker
-    this.#parts = parts
+    this.memory = new JobMemory(parts.budgets.jobBytes)
     this.#writer = new StateWriter(broker)
     this.#cache = new BatchCache(broker.clock, parts.budgets.jobBatchBytes)
     this.#letters = new DeadLetters(parts)
@@ -67,16 +65,6 @@ export class Delivery {
 
   get shares(): Iterable<SharePartitionLeader> {
     return this.#shares.values()
-  }
-
-  /** The memory of the unfinished jobs. */
-  get jobBytes(): number {
-    return this.#jobBytes
-  }
-
-  /** True: the unfinished jobs have used up their memory. */
-  get isFull(): boolean {
-    return this.#jobBytes >= this.#parts.budgets.jobBytes
   }
 
   /** Returns a share partition if it is loaded. */
@@ -155,7 +143,6 @@ export class Delivery {
   ): SharePartitionLeader | NoShare {
     const counters = this.counters.get(key.group) ?? newJobCounters()
     this.counters.set(key.group, counters)
-    this.#jobBytes += SHARE_BYTES
     const share = new SharePartitionLeader(
       key,
       held,
@@ -165,15 +152,9 @@ export class Delivery {
         writer: this.#writer,
         cache: this.#cache,
         counters,
-        countBytes: more => {
-          this.#jobBytes += more
-          return this.isFull
-        },
+        memory: this.memory,
         hasDead: one => void this.#letters.write(one),
-        ended: () => {
-          this.#jobBytes -= SHARE_BYTES
-          this.#shares.delete(nameOf(key))
-        },
+        ended: () => void this.#shares.delete(nameOf(key)),
       },
     )
     if (share.isOver) return NOT_READY

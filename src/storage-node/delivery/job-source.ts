@@ -1,16 +1,26 @@
 import { lowerBound } from '../../shared/base/lower-bound.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
-import type { Clock } from '../../shared/io/clock.ts'
 import { isCover } from '../../shared/protocol/kafka/copied-batches.ts'
 import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../shared/protocol/kafka/record-batch.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import { isVisible, type ReadLimit } from '../broker/partition-reads.ts'
+import type { BatchCache, Cached } from './batch-cache.ts'
 import { OpenedBatch } from './opened-batch.ts'
 
-const SPANS_MAX = 4
+/** `sequential`: what follows will be wanted next. `scattered`: for a job that comes again, or is due. */
+export type Access = 'sequential' | 'scattered'
+
+const READ_BYTES: Readonly<Record<Access, number>> = { sequential: 256 * 1024, scattered: 32 * 1024 }
+/** Sequential reads soon pass what they have read, so only their last spans stay. */
+const SEQUENTIAL_SPANS_MAX = 4
+/**
+ * What stays of a large batch when it is evicted. In a backlog that was sent key by key, each key runs through batches of its own,
+ * and all of these together may not fit into the cache.
+ */
+const EXCERPT_BYTES = 32 * 1024
 /** A span that has more than this in opened batches closes them before it takes the next. */
 const OPENED_BYTES = 2 * 1024 * 1024
-/** The memory of a batch beside its bytes, and of a record that is parsed. */
+/** The memory of a batch beside its bytes. */
 const OBJECT_BYTES = 300
 
 /** A batch of the log, or offsets that have none. */
@@ -21,50 +31,27 @@ export type Piece = {
   readonly batch: Buffer | null
   /** True: it is null because records were deleted. Markers and aborted records were never jobs, nor are the gaps of a copy. */
   readonly isDeleted: boolean
+  /** True: it has only some records of its batch, so a Kafka client cannot get it. */
+  readonly isExcerpt?: true
   opening?: Promise<OpenedBatch> | undefined
   opened?: OpenedBatch | undefined
 }
 
-/** Pieces without a hole between them. */
-type Span = { readonly pieces: readonly Piece[]; bytes: number; openedBytes: number; readonly source: Span[] }
-
-/** The batches that were read last, for all share partitions of a node: workers take a few records of each at a time. */
-export class BatchCache {
-  readonly clock: Clock
-  /** A small batch may unpack to 32 MiB. */
-  readonly openings = new Semaphore(2)
-  readonly #bytesMax: number
-  readonly #spans = new Set<Span>()
-  #bytes = 0
-
-  constructor(clock: Clock, bytesMax: number) {
-    this.clock = clock
-    this.#bytesMax = bytesMax
-  }
-
-  /** Counts more bytes for a span, and drops the oldest others if there are too many. */
-  grow(span: Span, bytes: number): void {
-    if (!span.source.includes(span)) return
-    this.#spans.add(span)
-    span.bytes += bytes
-    this.#bytes += bytes
-    for (const oldest of this.#spans) {
-      if (this.#bytes <= this.#bytesMax) break
-      if (oldest !== span) this.drop(oldest)
-    }
-  }
-
-  drop(span: Span): void {
-    if (this.#spans.delete(span)) this.#bytes -= span.bytes
-    span.source.splice(span.source.indexOf(span), 1)
-  }
+/** Pieces without a hole between them. `lastOffset`: the one that was looked for last. */
+type Span = Cached & {
+  readonly pieces: readonly Piece[]
+  readonly access: Access
+  openedBytes: number
+  lastOffset: number
 }
 
 /** Reads the log of one share partition. */
 export class JobSource {
   readonly #held: LocalPartition
   readonly #cache: BatchCache
+  /** In the order of their offsets. None overlaps another. */
   readonly #spans: Span[] = []
+  readonly #sequential = new Set<Span>()
   readonly #reads = new Semaphore(1)
   readonly upTo: ReadLimit
   #isClosed = false
@@ -80,38 +67,50 @@ export class JobSource {
     return this.#held.offsetOf(this.upTo)
   }
 
-  /** Returns the piece with this offset, if that needs no read. */
-  known(offset: number): Piece | undefined {
+  /** Returns the piece with this offset, if that needs no read. `needsBatch`: an excerpt will not do. */
+  known(offset: number, needsBatch = false): Piece | undefined {
     const { start } = this.#held
     if (offset < start) return { first: offset, end: start, batch: null, isDeleted: true }
-    const pieces = this.#spanAt(offset)?.pieces
-    return pieces?.[lowerBound(pieces.length, i => pieces[i]!.end <= offset)]
+    const span = this.#spanAt(offset)
+    if (span === undefined) return undefined
+    this.#cache.touch(span)
+    span.lastOffset = offset
+    const piece = pieceAt(span, offset)
+    return needsBatch && piece.isExcerpt ? undefined : piece
+  }
+
+  /** Returns the index of the first span that ends behind an offset. */
+  #indexFrom(offset: number): number {
+    const spans = this.#spans
+    return lowerBound(spans.length, i => spans[i]!.pieces.at(-1)!.end <= offset)
   }
 
   #spanAt(offset: number): Span | undefined {
-    return this.#spans.find(({ pieces }) => pieces[0]!.first <= offset && offset < pieces.at(-1)!.end)
+    const span = this.#spans[this.#indexFrom(offset)]
+    return span !== undefined && span.pieces[0]!.first <= offset ? span : undefined
   }
 
-  /** Reads about so many bytes from an offset before {@link end} on. Null: it cannot be read now. */
-  read(offset: number, bytesMax: number): Promise<Piece | null> {
-    return this.#reads.run(async () => this.known(offset) ?? this.#read(offset, bytesMax))
+  /** Reads from an offset before {@link end} on. Null: it cannot be read now. */
+  read(offset: number, access: Access, needsBatch = false): Promise<Piece | null> {
+    return this.#reads.run(
+      async () => this.known(offset, needsBatch) ?? this.#read(offset, access, needsBatch),
+    )
   }
 
-  async #read(offset: number, bytesMax: number): Promise<Piece | null> {
+  async #read(offset: number, access: Access, needsBatch: boolean): Promise<Piece | null> {
     const { end, upTo } = this
     const { leaderEpoch } = this.#held
     if (offset >= end) return null
-    const found = await this.#held.read({ offset, bytesMax, upTo }).catch(() => null)
+    const found = await this.#held.read({ offset, bytesMax: READ_BYTES[access], upTo }).catch(() => null)
     // A log that this node leads no more may have been truncated, which looks like a gap.
     if (this.#isClosed || !this.#held.isLeader || this.#held.leaderEpoch !== leaderEpoch) return null
-    if (found?.kind !== 'records') return this.known(offset) ?? null
+    if (found?.kind !== 'records') return this.known(offset, needsBatch) ?? null
 
     const pieces: Piece[] = []
     const addGap = (until: number): void => {
       const first = pieces.at(-1)?.end ?? offset
       if (first < until) pieces.push({ first, end: until, batch: null, isDeleted: true })
     }
-    let bytes = 0
     for (const batch of found.batches) {
       addGap(baseOffsetOf(batch))
       const isSeen = isVisible(batch, found.aborted)
@@ -122,14 +121,65 @@ export class JobSource {
         batch: isSeen && !isEmpty ? batch : null,
         isDeleted: isSeen && isEmpty && !isCover(batch),
       })
-      bytes += batch.length + OBJECT_BYTES
     }
     if (pieces.length === 0) addGap(end)
 
-    const span = { pieces, bytes: 0, openedBytes: 0, source: this.#spans }
-    if (this.#spans.push(span) > SPANS_MAX) this.#cache.drop(this.#spans[0]!)
-    this.#cache.grow(span, bytes)
+    // What is known already stays, unless it lies in the very batch that is wanted.
+    const ownEnd = pieces.find(piece => piece.end > offset)?.end ?? offset
+    const at = this.#indexFrom(ownEnd)
+    const limit = this.#spans
+      .slice(at, at + 2)
+      .map(span => span.pieces[0]!.first)
+      .find(first => first >= ownEnd)
+    const bytes = found.batches.reduce((sum, { length }) => sum + length + OBJECT_BYTES, 0)
+    const span = this.#add(
+      pieces.filter(piece => piece.end <= (limit ?? piece.end)),
+      access,
+      bytes,
+    )
+    if (access === 'sequential' && this.#sequential.add(span).size > SEQUENTIAL_SPANS_MAX)
+      this.#drop(this.#sequential.values().next().value!)
+    this.#cache.makeRoom(span)
     return this.known(offset)!
+  }
+
+  #add(pieces: readonly Piece[], access: Access, bytes: number): Span {
+    const span: Span = {
+      pieces,
+      access,
+      bytes: 0,
+      openedBytes: 0,
+      lastOffset: pieces[0]!.first,
+      evict: () => this.#evict(span),
+    }
+    const at = this.#indexFrom(pieces[0]!.first)
+    while ((this.#spans[at]?.pieces[0]!.first ?? Number.POSITIVE_INFINITY) < pieces.at(-1)!.end)
+      this.#drop(this.#spans[at]!)
+    this.#spans.splice(at, 0, span)
+    this.#cache.count(span, bytes)
+    return span
+  }
+
+  #drop(span: Span): void {
+    this.#spans.splice(this.#indexFrom(span.pieces[0]!.first), 1)
+    this.#sequential.delete(span)
+    this.#cache.drop(span)
+  }
+
+  #evict(span: Span): void {
+    this.#drop(span)
+    if (span.access === 'sequential' || span.bytes <= 2 * EXCERPT_BYTES) return
+    const first = span.lastOffset
+    const excerpt = pieceAt(span, first).opened?.excerpt(first, EXCERPT_BYTES)
+    if (excerpt == null) return
+    const piece = {
+      ...excerpt,
+      first,
+      isDeleted: false,
+      isExcerpt: true,
+      opening: Promise.resolve(excerpt.opened),
+    } as const
+    this.#add([piece], 'scattered', excerpt.batch.length + OBJECT_BYTES)
   }
 
   /** Decompresses the batch of a piece, once. */
@@ -137,7 +187,7 @@ export class JobSource {
     piece.opening ??= this.#cache.openings.run(async () => {
       const opened = await OpenedBatch.of(piece.batch!, this.#cache.clock)
       const span = this.#spanAt(piece.end - 1)
-      if (span !== undefined) this.#keep(span, piece.batch!, opened)
+      if (span !== undefined && pieceAt(span, piece.end - 1) === piece) this.#keep(span, piece.batch!, opened)
       piece.opened = opened
       return opened
     })
@@ -152,12 +202,18 @@ export class JobSource {
       span.openedBytes = 0
     }
     const unpacked = opened.bytes === batch.length ? 0 : opened.bytes
-    span.openedBytes += unpacked + OBJECT_BYTES * Math.min(2_000, recordCountOf(batch))
-    this.#cache.grow(span, span.openedBytes - before)
+    span.openedBytes += unpacked + OBJECT_BYTES + recordCountOf(batch)
+    this.#cache.count(span, span.openedBytes - before)
+    this.#cache.makeRoom(span)
   }
 
   close(): void {
     this.#isClosed = true
-    for (const span of [...this.#spans]) this.#cache.drop(span)
+    for (const span of this.#spans.splice(0)) this.#cache.drop(span)
+    this.#sequential.clear()
   }
+}
+
+function pieceAt({ pieces }: Span, offset: number): Piece {
+  return pieces[lowerBound(pieces.length, i => pieces[i]!.end <= offset)]!
 }

@@ -4,30 +4,36 @@ import type { Clock } from '../../shared/io/clock.ts'
 import { nextTurn } from '../../shared/io/in-steps.ts'
 import { batchContentFault } from '../../shared/protocol/kafka/batch-content.ts'
 import { decompressed } from '../../shared/protocol/kafka/compression.ts'
-import { baseOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
-import { headerCounts, type ReadRecord, recordsOneByOne } from '../../shared/protocol/kafka/records.ts'
+import { BATCH_HEADER_BYTES } from '../../shared/protocol/kafka/record-batch.ts'
+import {
+  headerCounts,
+  type ReadRecord,
+  recordAtPosition,
+  recordHeadAt,
+} from '../../shared/protocol/kafka/records.ts'
 
-/** A batch may have millions of tiny records. Only so many are parsed at a time. */
-const WINDOW = 2_000
-/** The most headers of one record, and about the most that are parsed at a time. */
+/** A batch may have millions of tiny records. The position of only one in this many is remembered. */
+const MARK_EVERY = 64
+/** The most headers of one record. */
 export const HEADERS_MAX = 10_000
 const RECORDS_PER_TURN = 50_000
+
+/** `index`: of the record in its batch. No record before it has `offset` or a later one. */
+type Position = { readonly index: number; readonly position: number; readonly offset: number }
 
 /** The records of a batch, by their offsets. */
 export class OpenedBatch {
   /** Why its records cannot be read; null: they can. */
   readonly fault: string | null
   readonly #batch: Buffer
-  #rest: Generator<ReadRecord>
-  #window: ReadRecord[] = []
-  /** The window has all records from this offset to its last one. */
-  #from: number
+  /** Positions of records with their offsets, as far as the batch was walked. */
+  readonly #marks: Position[] = []
+  /** The record after the last one that was looked for, which is mostly the next one that is wanted. */
+  #next: Position = { index: 0, position: BATCH_HEADER_BYTES, offset: 0 }
 
   private constructor(batch: Buffer, fault: string | null) {
     this.fault = fault
     this.#batch = batch
-    this.#rest = recordsOneByOne(batch)
-    this.#from = baseOffsetOf(batch)
   }
 
   static async of(batch: Buffer, clock: Clock): Promise<OpenedBatch> {
@@ -46,32 +52,53 @@ export class OpenedBatch {
 
   /** Null: compaction has removed the record, or the batch has a fault. */
   recordAt(offset: number): ReadRecord | null {
-    if (this.fault !== null) return null
-    // Records that are passed over are not parsed.
-    if (offset < this.#from || offset > (this.#window.at(-1)?.offset ?? this.#from) + WINDOW) {
-      this.#rest = recordsOneByOne(this.#batch, offset - (WINDOW >> 1))
-      this.#window = []
-      this.#from = offset - (WINDOW >> 1)
-    }
-    while ((this.#window.at(-1)?.offset ?? -1) < offset) if (!this.#slide()) return null
-    const window = this.#window
-    const record = window[lowerBound(window.length, i => window[i]!.offset < offset)]!
-    return record.offset === offset ? record : null
+    const position = this.#positionOf(offset)
+    return position === null ? null : recordAtPosition(this.#batch, position)
   }
 
-  /** Returns false at the end of the batch. */
-  #slide(): boolean {
-    const window: ReadRecord[] = []
-    for (let headers = 0; window.length < WINDOW && headers < HEADERS_MAX; ) {
-      const { done, value } = this.#rest.next()
-      if (done === true) break
-      window.push(value)
-      headers += value.headers.length
+  /** Records that are passed over are not parsed. */
+  #positionOf(wanted: number): number | null {
+    if (this.fault !== null) return null
+    const marks = this.#marks
+    const mark = marks[lowerBound(marks.length, i => marks[i]!.offset <= wanted) - 1]
+    const isNextNearer = this.#next.offset <= wanted && this.#next.index >= (mark?.index ?? 0)
+    let { index, position } = isNextNearer ? this.#next : (mark ?? { index: 0, position: BATCH_HEADER_BYTES })
+    for (
+      let head = recordHeadAt(this.#batch, position);
+      head !== null && head.offset <= wanted;
+      head = recordHeadAt(this.#batch, position)
+    ) {
+      if (index === MARK_EVERY * marks.length) marks.push({ index, position, offset: head.offset })
+      index += 1
+      if (head.offset === wanted) {
+        this.#next = { index, position: head.end, offset: wanted + 1 }
+        return position
+      }
+      position = head.end
     }
-    if (window.length === 0) return false
-    if (this.#window.length > 0) this.#from = this.#window.at(-1)!.offset + 1
-    this.#window = window
-    return true
+    return null
+  }
+
+  /** Returns a copy of the records from an offset on, up to about this many bytes, and the offset after them. Null: there is no such record. */
+  excerpt(
+    offset: number,
+    bytesMax: number,
+  ): { readonly opened: OpenedBatch; readonly batch: Buffer; readonly end: number } | null {
+    const from = this.#positionOf(offset)
+    if (from === null) return null
+    let last = recordHeadAt(this.#batch, from)!
+    for (
+      let next = recordHeadAt(this.#batch, last.end);
+      next !== null && next.end - from <= bytesMax;
+      next = recordHeadAt(this.#batch, last.end)
+    )
+      last = next
+    if (last.end - from > bytesMax) return null
+    const batch = Buffer.concat([
+      this.#batch.subarray(0, BATCH_HEADER_BYTES),
+      this.#batch.subarray(from, last.end),
+    ])
+    return { opened: new OpenedBatch(batch, null), batch, end: last.offset + 1 }
   }
 }
 

@@ -7,10 +7,20 @@ import type { SharePartitionKey } from '../../shared/protocol/kafka/share-record
 import type { Broker } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import { COMMIT_TIMEOUT_MS } from '../broker/peer-client.ts'
-import type { Consumer } from '../queues/job.ts'
-import { type JobCounters, SharePartition, UNFINISHED_MAX } from '../queues/share-partition.ts'
+import type { JobMemory } from '../queues/job-memory.ts'
+import type { Offer } from '../queues/share-partition.ts'
+import {
+  availableIn,
+  type JobCounters,
+  NO_OFFER,
+  SharePartition,
+  UNFINISHED_MAX,
+} from '../queues/share-partition.ts'
 import type { ShareChange, ShareState } from '../queues/share-state.ts'
-import { type BatchCache, JobSource } from './job-source.ts'
+import { JOB_BYTES } from '../queues/share-state.ts'
+import { NO_SUSPECTS } from '../queues/suspects.ts'
+import type { BatchCache } from './batch-cache.ts'
+import { JobSource } from './job-source.ts'
 import type { StateWriter, Writable } from './state-writer.ts'
 
 /** Nothing is handed out while a write takes longer: its records would only be given back. */
@@ -20,15 +30,15 @@ const DAMAGE_REST_MS = 1_000
 const TIMER_MS_MIN = 5
 /** When memory is used up, each partition may still have so many jobs: one clogged queue does not stop the others. */
 const UNFINISHED_MIN = 64
-const ANYBODY: Consumer = { name: '', isSession: false }
+/** The coordinator tells its free memory only with each write, and all partitions of a group hear the same. So each takes a part at a time. */
+const NEW_JOBS_PER_WRITE = 16_384
 
 export type SharePartitionLeaderParts = {
   readonly broker: Broker
   readonly writer: StateWriter
   readonly cache: BatchCache
   readonly counters: JobCounters
-  /** Counts a change of the memory for jobs. Returns whether that is used up. */
-  readonly countBytes: (more: number) => boolean
+  readonly memory: JobMemory
   readonly hasDead: (share: SharePartitionLeader) => void
   readonly ended: (share: SharePartitionLeader) => void
 }
@@ -57,7 +67,9 @@ export class SharePartitionLeader implements Writable {
   #next: Commit | null = null
   #writing: Commit | null = null
   #bytes = 0
-  #isCoordinatorFull = false
+  /** The unfinished jobs of the last write that has begun, and the most that the coordinator has memory for. */
+  #writtenJobs = 0
+  #coordinatorJobsMax: number
   /** Monotonic milliseconds. */
   #restsUntil = 0
   #timer: { readonly at: number; readonly timer: Timer } | null = null
@@ -75,6 +87,7 @@ export class SharePartitionLeader implements Writable {
     this.#parts = parts
     this.#leaderEpoch = log.leaderEpoch
     this.#version = version
+    this.#coordinatorJobsMax = state.jobs.size + NEW_JOBS_PER_WRITE
     this.#groupRules = shareRulesOf(parts.broker.place.image.cluster, key.group)
     this.#isCopy = Boolean(parts.broker.place.image.topicById(key.topicId)?.config[COPY_OF])
     this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.counters)
@@ -122,9 +135,33 @@ export class SharePartitionLeader implements Writable {
     return this.#parts.broker.clock.monotonic()
   }
 
-  /** Returns about how many jobs this holder could acquire now. */
-  availableFor(holder: Consumer): number {
-    return this.isDelivering ? this.partition.availableFor(holder, this.source.end) : 0
+  /** What can be acquired now. */
+  get offer(): Offer {
+    if (!this.isDelivering) return NO_OFFER
+    this.applyMemoryLimit()
+    return this.partition.offer(this.source.end)
+  }
+
+  get #hasWork(): boolean {
+    return availableIn(this.offer, NO_SUSPECTS) > 0
+  }
+
+  /** Counts the memory of the jobs, and sets how many there may be. Other partitions change that all the time. */
+  applyMemoryLimit(): void {
+    if (this.isOver) return
+    const { memory } = this.#parts
+    const { bytes, jobs } = this.partition.state
+    if (bytes !== this.#bytes) memory.count(this.key.group, bytes - this.#bytes)
+    this.#bytes = bytes
+    const here = jobs.size + Math.floor(memory.roomOf(this.key.group) / JOB_BYTES)
+    this.partition.unfinishedMax = Math.max(
+      UNFINISHED_MIN,
+      Math.min(UNFINISHED_MAX, here, this.#coordinatorJobsMax),
+    )
+  }
+
+  get #isCoordinatorFull(): boolean {
+    return this.partition.state.jobs.size >= Math.max(UNFINISHED_MIN, this.#coordinatorJobsMax)
   }
 
   metadataChanged(): void {
@@ -153,15 +190,13 @@ export class SharePartitionLeader implements Writable {
     if (this.isOver) return
     const { partition } = this
     if (partition.hasChanged) this.#writeSoon()
-    const { bytes, jobs } = partition.state
-    const isFull = this.#parts.countBytes(bytes - this.#bytes) || this.#isCoordinatorFull
-    this.#bytes = bytes
-    partition.unfinishedMax = isFull ? UNFINISHED_MIN : UNFINISHED_MAX
-    // Only a write tells that there is memory again.
-    if (isFull && jobs.size >= UNFINISHED_MIN) this.#wakeAt(this.now + STALLED_MS)
+    this.applyMemoryLimit()
+    // Nobody tells that there is memory again.
+    const { size } = partition.state.jobs
+    if (size >= partition.unfinishedMax && size < UNFINISHED_MAX) this.#wakeAt(this.now + STALLED_MS)
     this.#wakeAt(partition.deadline)
     if (partition.dead.size > 0 && !this.#isCopy) this.#parts.hasDead(this)
-    if (this.#waiting.size > 0 && this.availableFor(ANYBODY) > 0) this.#wake()
+    if (this.#waiting.size > 0 && this.#hasWork) this.#wake()
   }
 
   /** Resolves with whether the present state is committed in time; after false it may still be. */
@@ -185,14 +220,15 @@ export class SharePartitionLeader implements Writable {
     assert(this.#writing === null && this.#next !== null, 'one write of a state is under way at a time')
     this.#writing = { ...this.#next, since: this.#monotonic }
     this.#next = null
+    this.#writtenJobs = this.partition.state.jobs.size
     return { version: this.#version, change: this.partition.takeChange() }
   }
 
-  endWrite(isTaken: boolean, isFull: boolean): void {
+  endWrite(isTaken: boolean, roomForJobs: number): void {
     if (this.isOver || !isTaken) return this.end()
     assert(this.#writing !== null, 'a write ends only after it has begun')
     this.#version += 1
-    this.#isCoordinatorFull = isFull
+    this.#coordinatorJobsMax = this.#writtenJobs + Math.min(roomForJobs, NEW_JOBS_PER_WRITE)
     this.#writing.outcome.resolve(true)
     this.#writing = null
     this.changed()
@@ -211,7 +247,7 @@ export class SharePartitionLeader implements Writable {
     this.#stopWatching ??= this.log.whenMore(() => {
       this.#stopWatching = null
       if (!this.isOurs) this.end()
-      else if (this.availableFor(ANYBODY) > 0) this.#wake()
+      else if (this.#hasWork) this.#wake()
       else if (this.#waiting.size > 0) this.#watchLog()
     })
   }
@@ -251,7 +287,7 @@ export class SharePartitionLeader implements Writable {
     this.#timer?.timer.cancel()
     this.#stopWatching?.()
     this.source.close()
-    this.#parts.countBytes(-this.#bytes)
+    this.#parts.memory.count(this.key.group, -this.#bytes)
     this.#parts.ended(this)
     for (const commit of [this.#writing, this.#next]) commit?.outcome.resolve(false)
     this.#wake()

@@ -17,8 +17,8 @@ export type Writable = {
   readonly isOver: boolean
   /** Returns all that has changed since the last write, and the version that this changes. */
   beginWrite(): { readonly version: number; readonly change: ShareChange }
-  /** `isTaken` false: another leader has loaded the state, or it was reset. `isFull`: the coordinator is short of memory. */
-  endWrite(isTaken: boolean, isFull: boolean): void
+  /** `isTaken` false: another leader has loaded the state, or it was reset. `roomForJobs`: the coordinator has memory for this many more. */
+  endWrite(isTaken: boolean, roomForJobs: number): void
 }
 
 /**
@@ -63,7 +63,11 @@ export class StateWriter {
         writes: open.map(({ write }) => write),
       })
       if (response?.errorCode !== KAFKA_ERRORS.NONE) return UNKNOWN
-      for (const [i, { share }] of open.entries()) share.endWrite(response.areTaken[i]!, response.isFull)
+      for (const [i, { share }] of open.entries())
+        share.endWrite(
+          response.areTaken[i]!,
+          response.roomForJobs?.[i] ?? (response.isFull ? 0 : Number.POSITIVE_INFINITY),
+        )
       return 'stored'
     }, Number.POSITIVE_INFINITY)
   }

@@ -50,7 +50,7 @@ export function acknowledgeRanges(
 
 /**
  * Applies what a worker says of one job. A repeat changes nothing, and gets the same
- * result unless another worker has acquired the job since.
+ * result. Only the repeat of a release is lost once another worker has acquired the job.
  */
 export function acknowledgeClaim(
   partition: SharePartition,
@@ -63,17 +63,24 @@ export function acknowledgeClaim(
   if (stateEpoch !== progress.stateEpoch || !partition.hasHandedOut(offset, lock)) return 'lockLost'
   const job = jobs.get(offset)
   const { type } = outcome
-  if (job === undefined) return type === 'renew' ? 'lockLost' : 'applied'
-  const isOwn = job.lock === lock
-  if (job.state === 'dead') return isOwn && type !== 'accept' && type !== 'renew' ? 'applied' : 'lockLost'
-
-  // The work is done, however late. To run it again would help nobody.
-  const isSameJob = isOwn || partition.isOwnLock(lock)
-  const isLate =
-    job.state === 'available' && ((type === 'accept' && isSameJob) || (type === 'reject' && isOwn))
-  if (isLate || (isOwn && job.state === 'acquired')) {
-    partition.acknowledge(offset, outcome, now)
-    return 'applied'
+  if (job === undefined || job.state === 'dead') {
+    const fate =
+      job === undefined
+        ? partition.state.deaths.judge({ offset, lock })
+        : job.lock === lock
+          ? 'lastAttempt'
+          : 'mayBeDead'
+    const isRepeat = fate === 'finished' || (fate === 'lastAttempt' && type !== 'accept')
+    return isRepeat && type !== 'renew' ? 'applied' : 'lockLost'
   }
-  return isOwn && type !== 'renew' ? 'applied' : 'lockLost'
+
+  const isOwn = job.lock === lock
+  if (isOwn && (job.state === 'acquired' || type === 'reject')) partition.acknowledge(offset, outcome, now)
+  else if (type !== 'accept') return isOwn && type !== 'renew' ? 'applied' : 'lockLost'
+  else if (lock < job.firstLock || lock > job.lock) return 'lockLost'
+  // The work is done, however late. To run it again would help nobody.
+  else if (job.state === 'available') partition.acknowledge(offset, outcome, now)
+  else if (partition.rules.countsLateAcceptances) partition.acceptLate(offset)
+  else return 'lockLost'
+  return 'applied'
 }

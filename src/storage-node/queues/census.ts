@@ -1,6 +1,7 @@
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { Job } from './job.ts'
 import type { ShareState } from './share-state.ts'
+import { NO_LIMIT, suspectLimitOf } from './suspects.ts'
 
 /** The state of a job as an operator sees it. */
 export type Standing = 'available' | 'running' | 'waiting' | 'blocked' | 'dying' | 'deleted'
@@ -21,6 +22,8 @@ export class Census {
     dying: 0,
     deleted: 0,
   }
+  /** Jobs that are kept apart from others, since their workers have died. */
+  isolated = 0
   /** The lowest offset of an available job. */
   firstAvailable: number | null = null
   /** The most jobs that wait for one, and the offset of that one. */
@@ -36,8 +39,10 @@ export class Census {
     if (moment.rules.isOrdered) for (const [offset, job] of state.jobs) this.#join(offset, job)
     for (const line of this.#lines.values())
       if (line.jobs > (this.longestLine?.jobs ?? 0)) this.longestLine = line
-    for (const offset of state.jobs.keys()) {
+    for (const [offset, job] of state.jobs) {
       const standing = this.standingOf(offset)
+      if (standing !== 'dying' && (suspectLimitOf(job, moment.rules) ?? NO_LIMIT) < NO_LIMIT)
+        this.isolated += 1
       this.counts[standing] += 1
       if (standing === 'available') this.firstAvailable = Math.min(this.firstAvailable ?? offset, offset)
     }
@@ -64,7 +69,7 @@ export class Census {
   /** Returns the standing of a job without regard to its key. */
   #alone(offset: number, job: Job): Standing {
     const { rules, now, logStart } = this.#moment
-    if (job.state === 'acquired' && job.lockExpiresAt > now) return 'running'
+    if (job.state === 'acquired' && (job.lockExpiresAt > now || job.cause === 'accepted')) return 'running'
     if (job.state === 'dead' || job.deliveryCount >= rules.deliveriesMax) return 'dying'
     if (offset < logStart) return 'deleted'
     return job.state === 'available' && job.dueAt > now ? 'waiting' : 'available'

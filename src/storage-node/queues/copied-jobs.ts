@@ -12,7 +12,7 @@ export type CopiedJobs = {
   /** When they are due, or have died. */
   readonly until: number
   readonly key: number
-  readonly cause: Cause
+  readonly cause: Exclude<Cause, 'accepted'>
   readonly reason: string
 }
 
@@ -21,6 +21,7 @@ export function copiedJobsOf(state: ShareState): CopiedJobs[] {
   const all: CopiedJobs[] = []
   for (const { first, count, job, key } of state.whole().ranges) {
     const { state, cause, reason } = job!
+    if (cause === 'accepted') continue
     const deliveries = state === 'acquired' ? job!.deliveryCount - 1 : job!.deliveryCount
     const until = state === 'acquired' ? 0 : timeOf(job!)
     const jobs = { first, count, deliveries, isDead: state === 'dead', until, key, cause, reason }
@@ -48,6 +49,6 @@ export function rangeOf({
   cause,
   reason,
 }: CopiedJobs): JobRange {
-  const history = { deliveryCount: deliveries, lock: 0, cause, reason: reason.toWellFormed() }
+  const history = { deliveryCount: deliveries, lock: 0, firstLock: 0, cause, reason: reason.toWellFormed() }
   return { first, count, key, job: isDead ? deadJob(history, until) : availableJob(history, until) }
 }

@@ -40,6 +40,11 @@ export class DueTable {
     return place < 0 ? undefined : this.#jobAt(place)
   }
 
+  /** Returns the offsets of all jobs, in no order. */
+  offsets(): Float64Array {
+    return Float64Array.from({ length: this.#size }, (_, place) => this.#entries[WIDTH * place + OFFSET]!)
+  }
+
   /** Yields the jobs in the order in which they are due. The table must not change meanwhile. */
   *inOrder(): Generator<DueJob> {
     const next = new Heap(this.#size === 0 ? [] : [0], (a, b) => this.#isBefore(a, b))

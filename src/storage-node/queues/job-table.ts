@@ -4,7 +4,10 @@ import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { AcquiredJob, AvailableJob } from './job.ts'
 import { type Consumer, isHeldBy, type Job, type LockOwner } from './job.ts'
 import { KeyLines } from './key-lines.ts'
+import type { Death } from './recent-deaths.ts'
 import type { Progress, ShareChange, ShareState } from './share-state.ts'
+import type { HeldSuspects, SuspectLimit } from './suspects.ts'
+import { NO_SUSPECTS, roomFor, SUSPECT_LIMITS, suspectLimitOf, together } from './suspects.ts'
 
 type Waiting = { readonly offset: number; readonly job: AvailableJob }
 
@@ -30,9 +33,13 @@ export class JobTable {
   /** The number of acquired jobs by {@link requestKey}. Most requests are no repeats, and then look at no job. */
   readonly requests = new Map<string, number>()
   readonly #changed: Set<number>
+  readonly #newDeaths: Death[]
   readonly #ready = new Heap<number>([], ascending)
-  readonly #readyCandidates = new Heap<number>([], ascending)
-  readonly #heldCandidates = new Set<number>()
+  /** By their limits, the highest first. */
+  readonly #readySuspects = new Map(SUSPECT_LIMITS.map(limit => [limit, new Heap<number>([], ascending)]))
+  readonly #heldSuspects = new Set<number>()
+  /** False: the heaps of suspects are empty, as they nearly always are. */
+  #mayHaveSuspects = false
   #waiting = new Heap<Waiting>([], isDueBefore)
   readonly #lines = new KeyLines()
   /** Jobs that are due by this time are ready. */
@@ -47,6 +54,7 @@ export class JobTable {
     this.rules = rules
     this.#now = now
     this.#changed = before === undefined ? new Set() : before.#changed
+    this.#newDeaths = before === undefined ? [] : before.#newDeaths
     this.#stored = before === undefined ? state.progress : before.#stored
 
     // A running job heads the line of its key, even if an earlier one was redriven.
@@ -80,13 +88,18 @@ export class JobTable {
     if (before?.state === 'acquired') {
       this.acquired.delete(offset)
       this.#countRequest(before, -1)
-      this.#heldCandidates.delete(offset)
+      this.#heldSuspects.delete(offset)
     } else if (before?.state === 'dead') this.dead.delete(offset)
 
     if (job === null || job.state === 'dead') this.#leave(offset, key)
     else if (before === undefined) this.#join(offset, key)
     if (job !== null) this.#index(offset, job)
     if (this.#waiting.size > 2 * this.state.jobs.size + SPARE_ENTRIES) this.#pruneWaiting()
+  }
+
+  rememberDeath(death: Death): void {
+    this.state.deaths.add(death)
+    this.#newDeaths.push(death)
   }
 
   /** The entry of a job that is finished during its backoff may come first only after a day. */
@@ -121,11 +134,17 @@ export class JobTable {
     else if (job.state === 'acquired') {
       if (!this.acquired.has(offset)) this.#countRequest(job, 1)
       this.acquired.add(offset)
-      if (this.isPoisonCandidate(job)) this.#heldCandidates.add(offset)
+      if (suspectLimitOf(job, this.rules) !== null) this.#heldSuspects.add(offset)
       this.firstLockEnd = Math.min(this.firstLockEnd, job.lockExpiresAt)
     } else if (!this.#isFirstOfKey(offset)) return
     else if (job.dueAt > this.#now) this.#waiting.add({ offset, job })
-    else (this.isPoisonCandidate(job) ? this.#readyCandidates : this.#ready).add(offset)
+    else this.#makeReady(offset, suspectLimitOf(job, this.rules))
+  }
+
+  #makeReady(offset: number, limit: SuspectLimit | null): void {
+    if (limit === null) return this.#ready.add(offset)
+    this.#readySuspects.get(limit)!.add(offset)
+    this.#mayHaveSuspects = true
   }
 
   #isFirstOfKey(offset: number): boolean {
@@ -137,29 +156,30 @@ export class JobTable {
     return this.#lines.firstOf(key) !== undefined
   }
 
-  /**
-   * True if the job may be one that kills its workers: its last holder fell silent, and half of its attempts are gone.
-   * Such jobs are delivered singly, so that their neighbours do not die with them.
-   */
-  isPoisonCandidate({ cause, deliveryCount, state }: Job): boolean {
-    const failed = state === 'acquired' ? deliveryCount - 1 : deliveryCount
-    return (cause === 'lockExpired' || cause === 'sessionEnded') && failed >= this.rules.deliveriesMax >> 1
+  suspectsHeldBy(consumer: Consumer): HeldSuspects {
+    let held = NO_SUSPECTS
+    for (const offset of this.#heldSuspects) {
+      const job = this.acquiredAt(offset)
+      if (isHeldBy(job, consumer))
+        held = together(held, { count: 1, limit: suspectLimitOf(job, this.rules)! })
+    }
+    return held
   }
 
-  /** Returns the lowest offset of a job that this holder can acquire now; infinite: there is none. */
-  firstReady(holder: Consumer): number {
-    const first = this.#firstIn(this.#ready, false)
-    const candidate = this.#firstIn(this.#readyCandidates, true)
-    if (first < candidate || candidate === Number.POSITIVE_INFINITY) return first
-    return this.#heldCandidates.values().some(offset => isHeldBy(this.job(offset)!, holder))
-      ? first
-      : candidate
+  /** Returns the lowest offset of a job that a worker with these suspects can acquire now; infinite: there is none. */
+  firstReady(held: HeldSuspects): number {
+    let first = this.#firstIn(this.#ready, null)
+    if (!this.#mayHaveSuspects) return first
+    for (const [limit, heap] of this.#readySuspects)
+      if (roomFor(limit, held) > 0) first = Math.min(first, this.#firstIn(heap, limit))
+    this.#mayHaveSuspects = this.#readySuspects.values().some(heap => heap.size > 0)
+    return first
   }
 
-  #firstIn(heap: Heap<number>, isPoisonCandidate: boolean): number {
+  #firstIn(heap: Heap<number>, limit: SuspectLimit | null): number {
     for (; heap.size > 0; heap.removeFirst()) {
       const job = this.job(heap.first)
-      if (job?.state !== 'available' || this.isPoisonCandidate(job) !== isPoisonCandidate) continue
+      if (job?.state !== 'available' || suspectLimitOf(job, this.rules) !== limit) continue
       // It was ready until the clock was set back.
       if (job.dueAt > this.#now) this.#waiting.add({ offset: heap.first, job })
       else if (this.#isFirstOfKey(heap.first)) return heap.first
@@ -167,9 +187,17 @@ export class JobTable {
     return Number.POSITIVE_INFINITY
   }
 
-  /** About so many jobs are ready. */
+  /** About this many jobs are ready that are no suspects. */
   get readyCount(): number {
-    return this.#ready.size + Math.min(1, this.#readyCandidates.size)
+    return this.#firstIn(this.#ready, null) === Number.POSITIVE_INFINITY ? 0 : this.#ready.size
+  }
+
+  /** Returns about how many suspects are ready, of those with the highest limit. Null: none is. */
+  readySuspects(): { readonly count: number; readonly limit: number } | null {
+    if (this.#mayHaveSuspects)
+      for (const [limit, heap] of this.#readySuspects)
+        if (this.#firstIn(heap, limit) !== Number.POSITIVE_INFINITY) return { count: heap.size, limit }
+    return null
   }
 
   /** The time at which the next waiting job is due. */
@@ -196,6 +224,8 @@ export class JobTable {
     const change = this.state.changeOf(this.#changed)
     this.#changed.clear()
     this.#stored = change.progress
-    return change
+    return this.#newDeaths.length === 0
+      ? change
+      : { ...change, deaths: this.state.deaths.changeOf(this.#newDeaths.splice(0)) }
   }
 }

@@ -27,13 +27,16 @@ export type History = {
   readonly deliveryCount: number
   /** The number of its last acquisition; 0: there was none. */
   readonly lock: number
+  /** The number of its first acquisition. Earlier receipts are of another life: from before a redrive, or a restore of the cluster. */
+  readonly firstLock: number
   /** How the last counted attempt ended. */
   readonly cause: Cause
   /** What the worker said of that. */
   readonly reason: string
 }
 
-export type Cause = 'none' | 'released' | 'rejected' | 'lockExpired' | 'sessionEnded'
+/** `accepted`: an earlier attempt has succeeded late. The job is done as soon as the attempt that holds it ends, in whichever way. */
+export type Cause = 'none' | 'released' | 'rejected' | 'lockExpired' | 'sessionEnded' | 'accepted'
 
 /** A member with a share session, or a worker over HTTP. */
 export type Consumer = { readonly name: string; readonly isSession: boolean }
@@ -46,23 +49,26 @@ export type LockOwner = Consumer & {
   readonly call: string
 }
 
-export function availableJob({ deliveryCount, lock, cause, reason }: History, dueAt: number): AvailableJob {
-  return { state: 'available', deliveryCount, lock, cause, reason, dueAt }
+export function availableJob(
+  { deliveryCount, lock, firstLock, cause, reason }: History,
+  dueAt: number,
+): AvailableJob {
+  return { state: 'available', deliveryCount, lock, firstLock, cause, reason, dueAt }
 }
 
 export function acquiredJob(
-  { deliveryCount, lock, cause, reason }: History,
+  { deliveryCount, lock, firstLock, cause, reason }: History,
   owner: LockOwner,
   lockExpiresAt: number,
 ): AcquiredJob {
-  return { state: 'acquired', deliveryCount, lock, cause, reason, lockExpiresAt, owner }
+  return { state: 'acquired', deliveryCount, lock, firstLock, cause, reason, lockExpiresAt, owner }
 }
 
-export function deadJob({ deliveryCount, lock, cause, reason }: History, diedAt: number): DeadJob {
-  return { state: 'dead', deliveryCount, lock, cause, reason, diedAt }
+export function deadJob({ deliveryCount, lock, firstLock, cause, reason }: History, diedAt: number): DeadJob {
+  return { state: 'dead', deliveryCount, lock, firstLock, cause, reason, diedAt }
 }
 
-export const NEW_JOB = availableJob({ deliveryCount: 0, lock: 0, cause: 'none', reason: '' }, 0)
+export const NEW_JOB = availableJob({ deliveryCount: 0, lock: 0, firstLock: 0, cause: 'none', reason: '' }, 0)
 
 /** Returns the one time that each state has. Logs and backups store it in one field. */
 export function timeOf(job: Job): number {
@@ -83,6 +89,7 @@ const CAUSES: Readonly<Record<Cause, string>> = {
   released: 'it was released',
   rejected: 'it was rejected',
   lockExpired: 'its lock expired',
+  accepted: 'an earlier attempt has succeeded after its lock had expired',
   sessionEnded: 'the share session of its consumer ended',
 }
 

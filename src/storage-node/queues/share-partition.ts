@@ -15,6 +15,8 @@ import {
 } from './job.ts'
 import { JobTable, requestKey } from './job-table.ts'
 import type { Progress, ShareChange, ShareState } from './share-state.ts'
+import type { HeldSuspects } from './suspects.ts'
+import { roomFor, suspectLimitOf, together } from './suspects.ts'
 
 /** A partition with so many unfinished jobs hands out no new records. */
 export const UNFINISHED_MAX = 100_000
@@ -39,16 +41,29 @@ export function newJobCounters(): JobCounters {
 /** The log in which a new leader goes on. `keptUpTo`: before this offset it has the same records as the log of `nextEpoch` had. */
 export type Succession = { readonly leaderEpoch: number; readonly keptUpTo: number }
 
+/** What a partition can hand out now. `suspectLimit`: that of these suspects. */
+export type Offer = { readonly ordinary: number; readonly suspects: number; readonly suspectLimit: number }
+
+export const NO_OFFER: Offer = { ordinary: 0, suspects: 0, suspectLimit: 0 }
+
+/** Returns how much of an offer a worker with these suspects may take. */
+export function availableIn({ ordinary, suspects, suspectLimit }: Offer, held: HeldSuspects): number {
+  return ordinary + Math.min(suspects, roomFor(suspectLimit, held))
+}
+
 /** One acquisition, which may get many records. */
 export class Grant {
   readonly owner: LockOwner
+  /** The suspects that its worker holds in all partitions, with those that it has got so far. */
+  suspects: HeldSuspects
   /** Its number; 0: it has no record yet. */
   lock = 0
   /** The last job that it has made, and the job before that. Neighbours with one history share the new job too. */
   made: { readonly from: Job; readonly job: AcquiredJob } | null = null
 
-  constructor(owner: LockOwner) {
+  constructor(owner: LockOwner, suspects: HeldSuspects) {
     this.owner = owner
+    this.suspects = suspects
   }
 }
 
@@ -115,12 +130,7 @@ export class SharePartition {
   hasHandedOut(offset: number, lock: number): boolean {
     const { nextOffset, locks } = this.state.progress
     if (offset >= nextOffset || lock > locks) return false
-    return offset < this.#takenOver.next || this.isOwnLock(lock)
-  }
-
-  /** Returns whether this leader has given out the lock. An earlier one may be of a cluster that was restored since. */
-  isOwnLock(lock: number): boolean {
-    return lock >= this.#takenOver.firstLock
+    return offset < this.#takenOver.next || lock >= this.#takenOver.firstLock
   }
 
   setRules(rules: ShareRules, now: number): void {
@@ -141,10 +151,10 @@ export class SharePartition {
 
   // Handing out.
 
-  /** Returns the offset that this holder gets next, which may lie at the end of the log; infinite: it gets nothing now. */
-  nextFor(holder: Consumer): number {
+  /** Returns the offset that a worker with these suspects gets next, which may lie at the end of the log; infinite: it gets nothing now. */
+  nextFor(held: HeldSuspects): number {
     if (this.freeLocks <= 0) return Number.POSITIVE_INFINITY
-    const ready = this.#table.firstReady(holder)
+    const ready = this.#table.firstReady(held)
     return this.#room > 0 ? Math.min(ready, this.state.progress.nextOffset) : ready
   }
 
@@ -156,17 +166,21 @@ export class SharePartition {
     return Math.max(0, this.unfinishedMax - this.state.jobs.size)
   }
 
-  /** Returns about how many jobs this holder could acquire from a log that ends here. */
-  availableFor(holder: Consumer, end: number): number {
-    if (this.nextFor(holder) >= end) return 0
+  /** Returns about how many jobs could be acquired from a log that ends here. */
+  offer(end: number): Offer {
+    const { freeLocks } = this
+    if (freeLocks <= 0) return NO_OFFER
     const fresh = Math.min(this.#room, Math.max(0, end - this.state.progress.nextOffset))
-    return Math.min(this.freeLocks, this.#table.readyCount + fresh)
+    const { count = 0, limit = 0 } = this.#table.readySuspects() ?? {}
+    return {
+      ordinary: Math.min(freeLocks, this.#table.readyCount + fresh),
+      suspects: Math.min(freeLocks, count),
+      suspectLimit: limit,
+    }
   }
 
-  /** True if the job at this offset is to be the only one of its acquisition. */
-  isPoisonCandidate(offset: number): boolean {
-    const job = this.#table.job(offset)
-    return job !== undefined && this.#table.isPoisonCandidate(job)
+  suspectsHeldBy(consumer: Consumer): HeldSuspects {
+    return this.#table.suspectsHeldBy(consumer)
   }
 
   /**
@@ -191,6 +205,8 @@ export class SharePartition {
     const job = this.#locked(from ?? NEW_JOB, grant, now)
     this.#table.set(offset, job, from === undefined ? key : undefined)
     this.#counters.delivered += 1
+    const limit = suspectLimitOf(job, this.rules)
+    if (limit !== null) grant.suspects = together(grant.suspects, { count: 1, limit })
     return job
   }
 
@@ -204,7 +220,7 @@ export class SharePartition {
     }
     const { owner, lock } = grant
     const job = acquiredJob(
-      { ...from, deliveryCount: from.deliveryCount + 1, lock },
+      { ...from, deliveryCount: from.deliveryCount + 1, lock, firstLock: from.firstLock || lock },
       owner,
       now + owner.lockMs,
     )
@@ -271,6 +287,7 @@ export class SharePartition {
   acknowledge(offset: number, { type, delayMs, reason = '' }: Outcome, now: number): void {
     const job = this.#table.job(offset)
     assert(job !== undefined && job.state !== 'dead', 'a job that is done or dead takes no acknowledgement')
+    if (job.cause === 'accepted' && type !== 'renew') return this.#table.set(offset, null)
     switch (type) {
       case 'gap':
         this.#table.set(offset, null)
@@ -298,11 +315,36 @@ export class SharePartition {
     }
   }
 
-  #failed({ deliveryCount, lock }: History, cause: Cause, reason = ''): History {
+  /**
+   * Finishes a job that an earlier attempt has done, while another holds it. That one still runs: its key must stay blocked, and
+   * Kafka's consumers would lose all their acknowledgements in the partition over one offset that they no longer hold.
+   */
+  acceptLate(offset: number): void {
+    const job = this.#table.acquiredAt(offset)
+    if (job.cause === 'accepted') return
+    this.#counters.accepted += 1
+    const staysLocked = job.owner.isSession || (this.rules.isOrdered && this.state.keyOf(offset) !== 0)
+    this.#table.set(
+      offset,
+      staysLocked
+        ? acquiredJob({ ...job, cause: 'accepted', reason: '' }, job.owner, job.lockExpiresAt)
+        : null,
+    )
+  }
+
+  /** Ends an attempt whose owner has fallen silent. */
+  #abandon(offset: number, cause: 'lockExpired' | 'sessionEnded', now: number): void {
+    const job = this.#table.acquiredAt(offset)
+    if (job.cause === 'accepted') this.#table.set(offset, null)
+    else this.#retry(offset, this.#failed(job, cause), 0, now)
+  }
+
+  #failed({ deliveryCount, lock, firstLock }: History, cause: Cause, reason = ''): History {
     const hasRoom = this.state.reasonLength < REASONS_LENGTH_MAX
     return {
       deliveryCount,
       lock,
+      firstLock,
       cause,
       reason: hasRoom ? reason.slice(0, REASON_LENGTH_MAX).toWellFormed() : '',
     }
@@ -316,6 +358,7 @@ export class SharePartition {
 
   #kill(offset: number, job: History, now: number): void {
     this.#counters.died += 1
+    if (this.rules.countsLateAcceptances) this.#table.rememberDeath({ offset, lock: job.lock })
     this.#table.set(offset, this.rules.letterTopic === null ? null : deadJob(job, now))
   }
 
@@ -329,7 +372,7 @@ export class SharePartition {
   /** Ends the locks of a member. Their attempts count: its jobs may be what has ended it. */
   endSession(member: string, now: number): void {
     for (const offset of this.#heldBy(owner => owner.isSession && owner.name === member))
-      this.#retry(offset, this.#failed(this.#table.acquiredAt(offset), 'sessionEnded'), 0, now)
+      this.#abandon(offset, 'sessionEnded', now)
   }
 
   /** The time at which {@link expireTimers} may have something to do. */
@@ -348,7 +391,7 @@ export class SharePartition {
       if (job.lockExpiresAt > now) table.firstLockEnd = Math.min(table.firstLockEnd, job.lockExpiresAt)
       else {
         this.#counters.expired += 1
-        this.#retry(offset, this.#failed(job, 'lockExpired'), 0, now)
+        this.#abandon(offset, 'lockExpired', now)
       }
     }
   }

@@ -1,4 +1,6 @@
 import type { Job } from './job.ts'
+import type { DeathsChange } from './recent-deaths.ts'
+import { DEATH_BYTES, RecentDeaths } from './recent-deaths.ts'
 
 /** What is known of a share partition beside its jobs. */
 export type Progress = {
@@ -23,7 +25,11 @@ export type JobRange = {
 }
 
 /** Sets the progress and the state of some offsets. To apply it twice does no harm. */
-export type ShareChange = { readonly progress: Progress; readonly ranges: readonly JobRange[] }
+export type ShareChange = {
+  readonly progress: Progress
+  readonly ranges: readonly JobRange[]
+  readonly deaths?: DeathsChange
+}
 
 /** The memory of a job without its texts, and more than it takes in a log. */
 export const JOB_BYTES = 120
@@ -34,6 +40,7 @@ export const JOB_BYTES = 120
  */
 export class ShareState {
   progress: Progress
+  readonly deaths = new RecentDeaths()
   readonly #jobs = new Map<number, Job>()
   readonly #keys = new Map<number, number>()
   #reasonLength = 0
@@ -61,7 +68,7 @@ export class ShareState {
   }
 
   get bytes(): number {
-    return JOB_BYTES * this.#jobs.size + 2 * this.#reasonLength
+    return JOB_BYTES * this.#jobs.size + 2 * this.#reasonLength + DEATH_BYTES * this.deaths.size
   }
 
   /** Returns the number of offsets before `end` that are not done. */
@@ -81,7 +88,8 @@ export class ShareState {
     else if (this.#keys.size > 0) this.#keys.delete(offset)
   }
 
-  apply({ progress, ranges }: ShareChange): void {
+  apply({ progress, ranges, deaths }: ShareChange): void {
+    if (deaths !== undefined) this.deaths.apply(deaths)
     this.progress = progress
     for (const { first, count, job, key } of ranges)
       for (let offset = first; offset < first + count; offset++) this.set(offset, job, key)
@@ -89,7 +97,8 @@ export class ShareState {
 
   /** Returns the change that makes this state from nothing. */
   whole(): ShareChange {
-    return this.changeOf(this.#jobs.keys())
+    const change = this.changeOf(this.#jobs.keys())
+    return this.deaths.size === 0 ? change : { ...change, deaths: this.deaths.changeOf() }
   }
 
   /** Returns the change that gives these offsets their present state. */

@@ -49,6 +49,7 @@ export function explainQueue(
       .filter(({ code }) => code !== 'HEALTHY'),
     ...holds,
     ...(holds.length === 0 ? lagging(queue) : []),
+    ...isolatedJobs(queue),
     ...blockingKeys(known),
     ...letters(known),
     ...lateSchedule(queue),
@@ -123,7 +124,7 @@ function limits(queue: QueueView): Finding[] {
       )
     const where = one.isLeaderFull ? 'its leader' : `the coordinator, broker ${queue.coordinator},`
     return reached(
-      `${name} hands out few new jobs: ${where} has used up its memory for the unfinished jobs of all queues`,
+      `${name} hands out few new jobs: ${where} has no more memory for the unfinished jobs of this queue`,
       'give that node more --memory, or finish the jobs that wait: dmq queue list shows where they are',
     )
   })
@@ -143,6 +144,22 @@ export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
         })
   const what = `a queue is behind by ${durationText(oldestAvailableMs)}: ${name} has ${counted(available, 'available job')}`
   return [finding('QUEUE_LAGS', what, { because: [why] })]
+}
+
+function isolatedJobs(queue: QueueView): Finding[] {
+  const count = queue.partitions.reduce((sum, { isolated = 0 }) => sum + isolated, 0)
+  if (count === 0) return []
+  const attempts = queue.settings?.attempts ?? 3
+  const what = `the workers of ${counted(count, 'job')} have died or lost their locks, perhaps by a poison job. So a worker gets only a few of these jobs at a time, and only one for a last attempt`
+  const more =
+    attempts < 3
+      ? `. With ${counted(attempts, 'attempt')}, every crash has this effect: ${command('create', queue, ' --attempts 3')}`
+      : ''
+  return [
+    finding('JOBS_ISOLATED', what, {
+      remedy: `look in the logs of the workers why they have died. A poison job ends in the dead-letter queue, and the others finish${more}`,
+    }),
+  ]
 }
 
 function contentText(content: Content): string {

@@ -45,6 +45,7 @@ export type FindingCode =
   | 'WORKERS_BUSY'
   | 'OLDEST_JOB'
   | 'LIMIT_REACHED'
+  | 'JOBS_ISOLATED'
   | 'TOPIC_IS_COPY'
   | 'KEY_BLOCKS'
   | 'LETTERS_UNWRITTEN'

@@ -76,6 +76,35 @@ export function* recordsOneByOne(batch: Buffer, from = Number.NEGATIVE_INFINITY)
   }
 }
 
+/** The record that begins at a position of an uncompressed batch: its offset, and the position of the next. Null: the batch ends there. */
+export function recordHeadAt(
+  batch: Buffer,
+  position: number,
+): { readonly offset: number; readonly end: number } | null {
+  const cursor = cursorAt(batch, position)
+  if (cursor === null) return null
+  varint(batch, cursor)
+  return { offset: baseOffsetOf(batch) + varint(batch, cursor), end: cursor.end }
+}
+
+/** Reads the record at a position that {@link recordHeadAt} has found. */
+export function recordAtPosition(batch: Buffer, position: number): ReadRecord {
+  const cursor = cursorAt(batch, position)!
+  const timestamp = timesIn(batch)(varint(batch, cursor))
+  const offset = baseOffsetOf(batch) + varint(batch, cursor)
+  const key = bytesAt(batch, cursor)
+  return { timestamp, offset, key, value: bytesAt(batch, cursor), headers: headersAt(batch, cursor) }
+}
+
+function cursorAt(batch: Buffer, position: number): Cursor | null {
+  if (position >= batch.length) return null
+  const head = { at: position, end: batch.length }
+  const length = varint(batch, head)
+  return length <= 0 || head.at + length > batch.length
+    ? null
+    : { at: head.at + ATTRIBUTES_BYTES, end: head.at + length }
+}
+
 /** Yields the number of headers that each record declares, without reading them. Two bytes are one, and each becomes an object. */
 export function* headerCounts(batch: Buffer): Generator<number> {
   for (const cursor of recordsOf(batch)) {

@@ -11,10 +11,15 @@ export const SCHEDULE_HEADERS = {
   key: 'dmq-key',
   /** The record has its id in this header when it reaches its target. */
   id: 'dmq-job-id',
+  /** It also gets a name for this run, which a duplicate has too and a later job with that id has not, and the time at which it was due. */
+  runId: 'dmq-run-id',
+  dueAt: 'dmq-due-at',
 } as const
 
 /** The leader of a schedule commits a tombstone of this key before it delivers anything. */
 export const RESERVED_ID = Buffer.from('\0dmq-round')
+/** The key of the leader's list of the jobs that wait. */
+export const INDEX_ID = Buffer.from('\0dmq-index')
 
 const NAMES: ReadonlySet<string> = new Set(Object.values(SCHEDULE_HEADERS))
 
@@ -37,9 +42,16 @@ function textOf(bytes: Buffer): string {
   return bytes.toString('utf8', 0, 100)
 }
 
-/** Returns a job as its target gets it. */
-export function deliveredForm(job: KeyAndValue): KeyAndValue {
+export type Run = { readonly runId: string; readonly dueAt: number }
+
+/** Returns a job as its target gets it. The id is its last header. */
+export function deliveredForm(job: KeyAndValue, run?: Run): KeyAndValue {
   const headers = (job.headers ?? []).filter(({ name }) => !NAMES.has(name))
+  if (run !== undefined)
+    headers.push(
+      { name: SCHEDULE_HEADERS.runId, value: Buffer.from(run.runId) },
+      { name: SCHEDULE_HEADERS.dueAt, value: Buffer.from(`${run.dueAt}`) },
+    )
   return {
     key: headerIn(job, SCHEDULE_HEADERS.key),
     value: job.value,

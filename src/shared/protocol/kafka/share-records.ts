@@ -9,6 +9,8 @@ const job = {
   owner: optional(struct({ name: text, isSession: bool, lockMs: i32, request: text, call: text })),
   cause: i8,
   reason: text,
+  /** 0: the same as `lock`. */
+  firstLock: i64.tagged(0, 0),
 }
 
 export const shareChange = {
@@ -17,6 +19,9 @@ export const shareChange = {
   jobs: list(struct(job)),
   /** `job`: its place in `jobs`; -1: these offsets are done. */
   ranges: list(struct({ first: i64, count: i32, job: i32, key: i64.tagged(0, 0) })),
+  deaths: optional(struct({ forgottenLock: i64, added: list(struct({ offset: i64, lock: i64 })) }))
+    .tagged(0, 0)
+    .omissible(),
 }
 export type StoredChange = Message<typeof shareChange>
 

@@ -6,5 +6,5 @@ export const OUTCOMES = ['accept', 'release', 'giveBack', 'reject', 'renew'] as 
 export const ACKNOWLEDGE_RESULTS = ['applied', 'lockLost', 'unknown'] as const
 /** `deleted`: the offset has no record any more, or another one. */
 export const REOPEN_RESULTS = ['reopened', 'deleted', 'unknown'] as const
-/** `missing`: no job waits with this id, or it is on its way. */
-export const MOVE_RESULTS = ['moved', 'missing', 'unknown'] as const
+/** `missing`: no job waits with this id, or it is on its way. `changed`: it was written after the version that the request names. */
+export const MOVE_RESULTS = ['moved', 'missing', 'unknown', 'changed'] as const

@@ -1,10 +1,12 @@
 // From the node that a worker asks over HTTP to the leaders of the partitions.
 
-import { bool, bytes, i8, i32, i64, list, struct, text, uuid } from '../kafka/fields.ts'
+import { bool, bytes, i8, i32, i64, list, optional, struct, text, uuid } from '../kafka/fields.ts'
 import { binaryMessage, type ResponseIn } from './message.ts'
 
 const queue = { group: text, topicId: uuid }
-const asker = { ...queue, worker: text, request: text }
+/** `ageMs`: for this long the worker's request has been at the node. If the worker has left since, it gets nothing. */
+const asker = { ...queue, worker: text, request: text, ageMs: i32.tagged(0, 0).omissible() }
+const heldSuspects = struct({ count: i32, limit: i32 })
 
 /**
  * Asks what the partitions that a node leads have for a worker, and locks nothing. `wakes`: the node that is to get
@@ -17,7 +19,19 @@ export const pollJobs = binaryMessage({
   request: { ...asker, wakes: i32 },
   response: {
     isUnknownGroup: bool,
-    partitions: list(struct({ partition: i32, available: i32, hasRedelivery: bool })),
+    partitions: list(
+      struct({
+        partition: i32,
+        /** As if the worker held no suspects in other partitions. */
+        available: i32,
+        hasRedelivery: bool,
+        /** Null: there are none, neither ready nor with this worker. `queues/suspects.ts` explains them. */
+        suspects: optional(
+          struct({ offer: struct({ ordinary: i32, suspects: i32, suspectLimit: i32 }), held: heldSuspects }),
+        ).tagged(0, 0),
+      }),
+    ),
+    hasLeft: bool.tagged(0, 0),
   },
 })
 
@@ -37,7 +51,16 @@ export const acquireJobs = binaryMessage({
   name: 'jobs-take',
   version: 0,
   isIdempotent: false,
-  request: { ...asker, call: text, lockMs: i32, max: i32, isRedelivery: bool, partitions: list(i32) },
+  request: {
+    ...asker,
+    call: text,
+    lockMs: i32,
+    max: i32,
+    isRedelivery: bool,
+    partitions: list(i32),
+    /** Those that the worker holds in all partitions. Null: only each partition knows its own. */
+    suspects: optional(heldSuspects).tagged(1, 0),
+  },
   response: {
     /** Set if a lock is not known to be committed. The next leader may have it. */
     isDoubtful: bool,

@@ -37,13 +37,13 @@ export const showSchedule = binaryMessage({
   },
 })
 
-/** Gives a delayed job another time. `result` is an index into `MOVE_RESULTS`. */
+/** Gives a delayed job another time. `result` is an index into `MOVE_RESULTS`. A version is an end offset of the schedule; -1: any. */
 export const moveScheduledJob = binaryMessage({
   name: 'schedule-move',
   version: 0,
   isIdempotent: true,
-  request: { topicId: uuid, id: bytes, dueAt: i64 },
-  response: { result: i8 },
+  request: { topicId: uuid, id: bytes, dueAt: i64, version: i64.or(-1).tagged(0, 0).omissible() },
+  response: { result: i8, version: i64.tagged(0, 0) },
 })
 
 export type ShownSchedule = NonNullable<ResponseIn<typeof showSchedule>['schedule']>

@@ -18,14 +18,20 @@ export const loadShare = binaryMessage({
 
 /**
  * A leader stores changes, for groups of one partition of `__consumer_offsets`. Each raises the version of its state by one,
- * and is refused if that state has another version. `isFull`: the coordinator has no memory for more jobs.
+ * and is refused if that state has another version. `roomForJobs`: how many more unfinished jobs the group of each write may have.
+ * Release 0.4 has only `isFull`, for all groups.
  */
 export const writeShares = binaryMessage({
   name: 'write-shares',
   version: 0,
   isIdempotent: true,
   request: { writes: list(struct({ ...sharePartitionKey, version: i64, change: struct(shareChange) })) },
-  response: { errorCode: i16, areTaken: list(bool), isFull: bool },
+  response: {
+    errorCode: i16,
+    areTaken: list(bool),
+    isFull: bool,
+    roomForJobs: list(i32).tagged(0, 0).omissible(),
+  },
 })
 
 /** A coordinator tells a leader that states were reset or deleted, or have work that no worker brings about. */

@@ -85,6 +85,7 @@ export function sentOf(
     timeoutMs,
     headers: {
       ...headers,
+      ...request.headers,
       ...(bodyType !== undefined && { 'content-type': bodyType }),
       ...(prove && { authorization: prove({ method, path, body: body ?? '' }) }),
     },

@@ -2,3 +2,6 @@
 
 /** The most jobs in one response, and in each list of acknowledgements. */
 export const JOBS_MAX = 1_000
+
+/** With this header, one partition without a leader does not fail a request. Its receipts are listed as `undecided`. */
+export const PREFER_PARTIAL = { prefer: 'partial' } as const

@@ -71,7 +71,15 @@ const lost = Type.Array(Type.String(), {
     'receipts that count no more: another worker has the job, or it is dead, or the queue was purged',
 })
 
-export const AcknowledgeAnswer = Type.Object({ lost })
+const undecided = Type.Optional(
+  Type.Array(Type.String(), {
+    description:
+      'only with the header `Prefer: partial`: receipts whose partitions have no leader now. Send them again',
+  }),
+)
+
+export const AcknowledgeAnswer = Type.Object({ lost, undecided })
+export type AcknowledgeAnswer = Static<typeof AcknowledgeAnswer>
 
 export const ReceiveBody = Type.Object(
   {
@@ -124,4 +132,4 @@ export const ReceivedJob = Type.Object({
 })
 export type ReceivedJob = Static<typeof ReceivedJob>
 
-export const ReceiveAnswer = Type.Object({ records: Type.Array(ReceivedJob), lost })
+export const ReceiveAnswer = Type.Object({ records: Type.Array(ReceivedJob), lost, undecided })

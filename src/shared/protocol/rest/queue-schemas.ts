@@ -46,6 +46,12 @@ export const CreatedQueue = Type.Object({
   scheduleTopic: Type.String(),
   isNew: Type.Boolean({ description: 'false: its share group was there already' }),
   createdTopics: Type.Array(Type.String()),
+  attempts: Type.Optional(Type.Integer({ description: 'the most that a job gets' })),
+  retryMs: Type.Optional(
+    Type.Integer({
+      description: 'about how long a job that fails at once is tried: the sum of its backoffs',
+    }),
+  ),
 })
 export type CreatedQueue = Static<typeof CreatedQueue>
 
@@ -80,6 +86,9 @@ export const QueuePartition = Type.Object({
   end: Nullable(count('null: no leader answers, and jobs that nobody has fetched yet are not counted')),
   unfinished: count('jobs that the group has met and not finished; they take memory'),
   unfinishedMax: count('with this number of them, the partition hands out no new job'),
+  isolated: Type.Optional(
+    count('jobs that a worker gets few at a time, since one of them may have killed their earlier workers'),
+  ),
   longestLine: Nullable(
     Type.Object(
       { offset: count('of the job that they wait for'), jobs: Type.Integer() },

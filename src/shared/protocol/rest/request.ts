@@ -29,6 +29,8 @@ export type RestRequest<R extends Route = Route> = {
   /** Follows the route's prefix, and has the query. */
   readonly path: string
   readonly body?: string | Buffer
+  /** Nodes of earlier releases ignore a header that they do not know, and refuse a field. */
+  readonly headers?: Readonly<Record<string, string>>
   /** To send it twice does no harm. A caller that knows more than the route, such as one with a ticket, may set this. */
   readonly isIdempotent: boolean
 }

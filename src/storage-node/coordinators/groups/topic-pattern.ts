@@ -1,6 +1,5 @@
 import { RE2JS } from 're2js'
 import type { Clock } from '../../../shared/io/clock.ts'
-import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 
 /** Largest program of a compiled pattern: the time for a name grows with it. Patterns that list a hundred names are smaller. */
 const PROGRAM_MAX = 2_000
@@ -67,6 +66,6 @@ export class TopicPattern {
   }
 
   matches(name: string): boolean {
-    return !INTERNAL_TOPICS.has(name) && this.#pattern?.matches(name) === true
+    return this.#pattern?.matches(name) === true
   }
 }

@@ -21,7 +21,7 @@ import { Census, type Moment } from '../../queues/census.ts'
 import type { Job } from '../../queues/job.ts'
 import { failureText, NEW_JOB, timeOf } from '../../queues/job.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
-import { ShareState } from '../../queues/share-state.ts'
+import { JOB_BYTES, ShareState } from '../../queues/share-state.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 
 /** A leader that takes longer is left out. */
@@ -144,7 +144,7 @@ export class CoordinatorSide {
     check(group, await groups.committed())
     return {
       coordinator: this.#broker.place.brokerId,
-      isCoordinatorFull: this.#groups.shareStore.isFull,
+      isCoordinatorFull: this.#groups.shareStore.roomOf(groups.group(group)) < JOB_BYTES,
       workers,
       partitions,
     }
@@ -255,6 +255,7 @@ function partitionOf(
     end: log?.end ?? null,
     unfinished: state.jobs.size,
     unfinishedMax: log?.unfinishedMax ?? UNFINISHED_MAX,
+    isolated: census.isolated,
     longestLine: census.longestLine,
     isLeaderFull: log?.isFull ?? false,
     waitsForTransaction: log?.waitsForTransaction ?? false,

@@ -9,8 +9,10 @@ import type { ShownRecord } from '../../../shared/protocol/rest/queue-schemas.ts
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { lagFrom, nextRecord } from '../../broker/positions.ts'
+import { JOB_BYTES } from '../../queues/share-state.ts'
+import { BatchCache } from '../batch-cache.ts'
 import type { Delivery } from '../delivery.ts'
-import { BatchCache, JobSource } from '../job-source.ts'
+import { JobSource } from '../job-source.ts'
 
 const READ_BYTES = 64 * 1024
 const READS_MAX = 1_000
@@ -69,7 +71,7 @@ async function factsOf(
     unmet: isMet ? 0 : Math.max(1, (await lagFrom(held, first)) - undecided),
     ageMs: Math.round(oldest?.ageMs ?? 0),
     waitsForTransaction: undecided > 0,
-    isFull: delivery.isFull,
+    isFull: delivery.memory.roomOf(key.group) < JOB_BYTES,
     unfinishedMax: delivery.loaded(key)?.partition.unfinishedMax ?? null,
     letterFault: delivery.loaded(key)?.letterFault ?? null,
   }
@@ -83,7 +85,8 @@ async function peek(
   let reads = 0
   /** Resolves with the offset at which the next record may be. */
   async function add(offset: number): Promise<number> {
-    const piece = source.known(offset) ?? (reads++ < READS_MAX ? await source.read(offset, READ_BYTES) : null)
+    const piece =
+      source.known(offset) ?? (reads++ < READS_MAX ? await source.read(offset, 'scattered') : null)
     if (piece === null) return source.end
     const opened = piece.batch === null ? null : await source.open(piece)
     if (opened?.fault !== null) return piece.end

@@ -1,17 +1,22 @@
 import { sleep, within } from '../../../shared/io/clock.ts'
 import { digestOf } from '../../../shared/io/fingerprint.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
-import { APPEND_TIME } from '../../../shared/protocol/kafka/record-batch.ts'
+import { SCHEDULES_KEEP_STATE } from '../../../shared/metadata/features.ts'
+import { configNumber } from '../../../shared/metadata/topic-config.ts'
+import { APPEND_TIME, BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, type KeyAndValue, type ReadRecord } from '../../../shared/protocol/kafka/records.ts'
-import { dueOf, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { dueOf, INDEX_ID, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { COMMIT_TIMEOUT_MS } from '../../broker/peer-client.ts'
 import { DueTable, type IdHash } from '../../queues/due-table.ts'
-import { type BatchCache, JobSource } from '../job-source.ts'
+import type { BatchCache } from '../batch-cache.ts'
+import type { Access, Piece } from '../job-source.ts'
+import { JobSource } from '../job-source.ts'
+import type { OpenedBatch } from '../opened-batch.ts'
+import { INDEXED_JOBS_MAX, indexIn, indexValue, offsetsIn, RECORDS_PER_INDEX } from './schedule-index.ts'
+import { RECORD_OVERHEAD } from './target-writer.ts'
 
-const LOAD_BYTES = 256 * 1024
-const RECORD_BYTES = 32 * 1024
 const RECORDS_PER_TURN = 2_000
 const REPAIR_MS = 1_000
 
@@ -45,9 +50,14 @@ export class ScheduleLeader {
   /** The table has the records from `#start` up to `#end`. */
   #start: number
   #end: number
+  /** The offset of the last index, or of the last attempt to write one. */
+  #indexedAt: number
+  readonly #recordsPerIndex: number
   #isOver = false
 
-  constructor(broker: Broker, held: LocalPartition, cache: BatchCache) {
+  constructor(broker: Broker, held: LocalPartition, cache: BatchCache, recordsPerIndex = RECORDS_PER_INDEX) {
+    this.#recordsPerIndex = recordsPerIndex
+    this.#indexedAt = held.start
     this.held = held
     this.#broker = broker
     this.#source = new JobSource(held, cache, false)
@@ -69,24 +79,92 @@ export class ScheduleLeader {
   }
 
   async #load(): Promise<void> {
-    const { clock } = this.#broker
     if (!(await this.#whenCommitted(this.#end))) return
-    for (let offset = this.#start; offset < this.#end && this.isOurs; ) {
-      const piece = this.#source.known(offset) ?? (await this.#source.read(offset, LOAD_BYTES))
-      // Without the damaged records, jobs that were cancelled might run.
-      if (piece === null) await sleep(clock, REPAIR_MS)
-      else {
-        const opened = piece.batch === null ? null : await this.#source.open(piece)
-        for (; opened !== null && offset < piece.end; offset++) {
-          const record = opened.recordAt(offset)
-          if (record?.key) this.#note(offset, entryOf(record, record.timestamp))
-          if (offset % RECORDS_PER_TURN === 0) await nextTurn(clock)
-        }
-        offset = piece.end
+    const index = await this.#lastIndex()
+    if (index !== null) this.#indexedAt = index.offset
+    let count = 0
+    for (const offset of index === null ? [] : offsetsIn(index.value)) {
+      const piece = this.#source.known(offset) ?? (await this.#pieceAt(offset, 'scattered'))
+      if (piece === null) return
+      if (piece.batch !== null) this.#noteStored(piece.opened ?? (await this.#source.open(piece)), offset)
+      if (++count % RECORDS_PER_TURN === 0) await nextTurn(this.#broker.clock)
+    }
+
+    for await (const piece of this.#piecesBetween(this.#indexedAt, this.#end)) {
+      const opened = await this.#source.open(piece)
+      for (let offset = Math.max(piece.first, this.#indexedAt); offset < piece.end; offset++) {
+        this.#noteStored(opened, offset)
+        if (offset % RECORDS_PER_TURN === 0) await nextTurn(this.#broker.clock)
       }
     }
     this.isLoaded = this.isOurs
     this.onJobs()
+  }
+
+  #noteStored(opened: OpenedBatch, offset: number): void {
+    const record = opened.recordAt(offset)
+    if (record?.key) this.#note(offset, entryOf(record, record.timestamp))
+  }
+
+  /** Searches backwards, as far as an index can lie. */
+  async #lastIndex(): Promise<{ readonly offset: number; readonly value: Buffer } | null> {
+    const floor = Math.max(this.#start, this.#end - 2 * INDEXED_JOBS_MAX)
+    for (let end = this.#end; end > floor; end -= this.#recordsPerIndex) {
+      let last = null
+      for await (const { first, batch } of this.#piecesBetween(
+        Math.max(floor, end - this.#recordsPerIndex),
+        end,
+      )) {
+        const value = indexIn(batch!)
+        if (value !== null) last = { offset: first, value }
+      }
+      if (last !== null) return last
+    }
+    return null
+  }
+
+  /** Yields the pieces that have batches. It ends early if this node leads no more. */
+  async *#piecesBetween(from: number, end: number): AsyncGenerator<Piece> {
+    for (let offset = from; offset < end; ) {
+      const piece = await this.#pieceAt(offset, 'sequential')
+      if (piece === null) return
+      if (piece.batch !== null) yield piece
+      offset = piece.end
+    }
+  }
+
+  /** Waits for the repair of damaged records: without them, jobs that were cancelled might run. Null: this node leads no more. */
+  async #pieceAt(offset: number, access: Access): Promise<Piece | null> {
+    for (; this.isOurs; await sleep(this.#broker.clock, REPAIR_MS)) {
+      const piece = this.#source.known(offset, true) ?? (await this.#source.read(offset, access, true))
+      if (piece !== null) return piece
+    }
+    return null
+  }
+
+  #indexIfDue(): void {
+    const { size } = this.jobs
+    if (size > INDEXED_JOBS_MAX || this.#end - this.#indexedAt < Math.max(this.#recordsPerIndex, size)) return
+    this.#indexedAt = this.#end
+    // Not within the append that has made it due.
+    this.#broker.clock.afterPending(() => {
+      if (!this.keepsState || !this.held.isCommitting || this.#broker.writeFault !== null) return
+      const value = indexValue(this.jobs.offsets())
+      if (BATCH_HEADER_BYTES + RECORD_OVERHEAD + INDEX_ID.length + value.length <= this.batchBytesMax)
+        this.append([{ key: INDEX_ID, value }])
+    })
+  }
+
+  /** False below the level at which all nodes know the leader's own records, and the headers of a run. */
+  get keepsState(): boolean {
+    return this.#broker.place.image.cluster.features['metadata.version']! >= SCHEDULES_KEEP_STATE
+  }
+
+  /** A copy of the schedule must take its batches. */
+  get batchBytesMax(): number {
+    const { image, brokerId } = this.#broker.place
+    const topic = image.topicById(this.held.topicId)
+    return configNumber(topic === undefined ? {} : image.configOf(topic, brokerId), 'max.message.bytes')
   }
 
   #note(offset: number, { id, due }: Entry): void {
@@ -98,6 +176,7 @@ export class ScheduleLeader {
   appended(baseOffset: number, entries: readonly Entry[]): void {
     if (baseOffset !== this.#end) return
     for (const entry of entries) this.#note(this.#end++, entry)
+    this.#indexIfDue()
     this.onJobs()
   }
 
@@ -116,6 +195,7 @@ export class ScheduleLeader {
     const result = this.held.appendAsLeader(batch, { needsMinIsr: false })
     if (result.kind !== 'appended') return false
     for (const record of records) this.#note(this.#end++, entryOf(record, timestamp))
+    this.#indexIfDue()
     return true
   }
 
@@ -138,7 +218,7 @@ export class ScheduleLeader {
   /** Reads a committed record. `gone`: it was deleted. Null: it cannot be read now. */
   async recordAt(offset: number): Promise<ReadRecord | 'gone' | null> {
     const source = this.#source
-    const piece = source.known(offset) ?? (await source.read(offset, RECORD_BYTES))
+    const piece = source.known(offset) ?? (await source.read(offset, 'scattered'))
     if (piece === null) return null
     const opened = piece.batch === null ? null : (piece.opened ?? (await source.open(piece)))
     return opened?.recordAt(offset) ?? 'gone'

@@ -30,7 +30,7 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
     // The clock of the node that asks may be ahead, and a record whose time is beyond the limit is no job.
     const dueAt = Math.min(request.dueAt, Math.floor(broker.ages.epoch()) + DELAY_MS_MAX)
     const result = scheduler === null ? UNKNOWN : await move(scheduler, { ...request, dueAt })
-    return { result: MOVE_RESULTS.indexOf(result) }
+    return { result: MOVE_RESULTS.indexOf(result), version: scheduler?.schedule.held.highWatermark ?? 0 }
   })
 }
 
@@ -71,14 +71,17 @@ async function show(
 
 async function move(
   scheduler: Scheduler,
-  { id, dueAt }: RequestIn<typeof messages.moveScheduledJob>,
+  { id, dueAt, version = -1 }: RequestIn<typeof messages.moveScheduledJob>,
 ): Promise<(typeof MOVE_RESULTS)[number]> {
   const { schedule } = scheduler
   const hash = idHash(id)
+  const isChanged = (): boolean => version >= 0 && (schedule.jobs.get(hash)?.offset ?? -1) >= version
+  if (isChanged()) return (await schedule.committed()) ? 'changed' : UNKNOWN
   // A leader that was replaced must not call a job missing that its successor has taken.
   if ((await schedule.prove()) === null) return UNKNOWN
   const job = schedule.jobs.get(hash)
   if (job === undefined) return 'missing'
+  if (isChanged()) return UNKNOWN
   const record = await schedule.recordAt(job.offset)
   if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return UNKNOWN
   if (record === 'gone' || scheduler.sending.has(job.offset)) return 'missing'

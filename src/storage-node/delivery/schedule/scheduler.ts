@@ -4,12 +4,15 @@ import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
+import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
+import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { contentBytes, detached, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
-import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { DueJob } from '../../queues/due-table.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
-import { batchesOf, type TargetWriter } from './target-writer.ts'
+import { idHash } from './schedule-leader.ts'
+import { batchesOf, RECORD_OVERHEAD, type TargetWriter } from './target-writer.ts'
 
 const ROUND_JOBS = 4_000
 const ROUND_BYTES = 4 * 1024 * 1024
@@ -142,7 +145,7 @@ export class Scheduler {
       if (job.due > now || due.length === ROUND_JOBS) break
       if (job.offset < provenEnd) due.push(job)
     }
-    const { jobs, isDamaged } = await this.#read(due)
+    const { jobs, isDamaged } = await this.#read(due, target)
     const hasMore = due.length === ROUND_JOBS || jobs.length < due.length
     if (!schedule.isOurs) return null
 
@@ -167,19 +170,12 @@ export class Scheduler {
         if (hasMore) schedule.jobs.set({ id: job.id, offset: job.offset, due: now + 1 })
       }
     }
-    for (const batch of batchesOf(tombstones, this.#batchBytes)) schedule.append(batch)
+    for (const batch of batchesOf(tombstones, schedule.batchBytesMax)) schedule.append(batch)
     return fault
   }
 
   get #topic(): Topic | undefined {
     return this.#broker.place.image.topicById(this.schedule.held.topicId)
-  }
-
-  /** A copy of the schedule must take its batches. */
-  get #batchBytes(): number {
-    const { image, brokerId } = this.#broker.place
-    const topic = this.#topic
-    return configNumber(topic === undefined ? {} : image.configOf(topic, brokerId), 'max.message.bytes')
   }
 
   #target(): Topic | string {
@@ -192,20 +188,33 @@ export class Scheduler {
   }
 
   /** Reads as many of these jobs as a round takes, in the order of the log, and returns them in their own. */
-  async #read(due: readonly DueJob[]): Promise<{ jobs: Read[]; isDamaged: boolean }> {
+  async #read(due: readonly DueJob[], target: Topic): Promise<{ jobs: Read[]; isDamaged: boolean }> {
     const jobs: Read[] = []
-    let [bytes, isDamaged] = [0, false]
+    const { image, brokerId } = this.#broker.place
+    const bytesMax =
+      configNumber(image.configOf(target, brokerId), 'max.message.bytes') -
+      BATCH_HEADER_BYTES -
+      RECORD_OVERHEAD
+    let bytes = 0
+    let isDamaged = false
     for (const job of due.toSorted((a, b) => a.offset - b.offset)) {
       const found = await this.schedule.recordAt(job.offset)
       if (found === null) isDamaged = true
       else if (found !== 'gone') {
-        const record = deliveredForm(detached(found))
+        const record = this.#deliveredForm(detached(found), bytesMax)
         jobs.push({ ...job, key: Buffer.from(found.key!), record })
         bytes += contentBytes(record)
       } else if (this.#isCurrent(job)) this.schedule.jobs.delete(job.id)
       if (bytes >= ROUND_BYTES || !this.schedule.isOurs) break
     }
     return { jobs: jobs.sort((a, b) => a.due - b.due || a.offset - b.offset), isDamaged }
+  }
+
+  /** A job that was taken without the headers of its run in mind goes without them, if they would make it too large. */
+  #deliveredForm(job: ReadRecord, bytesMax: number): KeyAndValue {
+    const runId = `${job.timestamp.toString(36)}-${job.offset.toString(36)}-${idHash(job.key!)[0].toString(36)}`
+    const stamped = deliveredForm(job, { runId, dueAt: Math.ceil(dueOf(job, job.timestamp) as number) })
+    return this.schedule.keepsState && contentBytes(stamped) <= bytesMax ? stamped : deliveredForm(job)
   }
 
   #putAside(job: Read, reason: string): void {

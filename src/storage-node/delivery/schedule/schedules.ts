@@ -3,7 +3,7 @@ import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
-import { BatchCache } from '../job-source.ts'
+import { BatchCache } from '../batch-cache.ts'
 import { ScheduleLeader } from './schedule-leader.ts'
 import { Scheduler } from './scheduler.ts'
 import { type Send, TargetWriter } from './target-writer.ts'
@@ -14,7 +14,11 @@ const LOAD_MS_MAX = 1_000
 export type SchedulesParts = {
   readonly broker: Broker
   readonly send: Send
-  readonly budgets: { readonly scheduledMax: number; readonly jobBatchBytes: number }
+  readonly budgets: {
+    readonly scheduledMax: number
+    readonly jobBatchBytes: number
+    readonly recordsPerIndex?: number
+  }
 }
 
 /** The schedules that this node leads. Each is loaded when the node begins to lead it. */
@@ -23,6 +27,7 @@ export class Schedules {
   readonly jobsMax: number
   readonly #broker: Broker
   readonly #cache: BatchCache
+  readonly #recordsPerIndex: number | undefined
   readonly #writer: TargetWriter
   /** By the id of the topic. */
   readonly #schedulers = new Map<string, Scheduler>()
@@ -32,6 +37,7 @@ export class Schedules {
   constructor({ broker, send, budgets }: SchedulesParts) {
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
+    this.#recordsPerIndex = budgets.recordsPerIndex
     this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes)
     this.#writer = new TargetWriter(broker, send)
     broker.onLeading = held => void this.of(held)
@@ -56,7 +62,7 @@ export class Schedules {
 
     const scheduler: Scheduler = new Scheduler(
       this.#broker,
-      new ScheduleLeader(this.#broker, held, this.#cache),
+      new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex),
       this.#writer,
       () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
     )

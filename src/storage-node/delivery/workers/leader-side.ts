@@ -10,9 +10,11 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { acknowledgeClaim } from '../../queues/acknowledgements.ts'
 import type { AcquiredJob } from '../../queues/job.ts'
 import { handOutMs, type LockOwner } from '../../queues/job.ts'
+import { availableIn } from '../../queues/share-partition.ts'
 import { acquire, keyHash, recordOf } from '../acquisition.ts'
 import type { Delivery, NoShare } from '../delivery.ts'
 import type { SharePartitionLeader } from '../share-partition-leader.ts'
+import { Departures } from './departures.ts'
 import type { AcknowledgeResult, ReopenResult } from './leaders.ts'
 
 /** A response takes no further record once it has this many bytes. */
@@ -25,9 +27,11 @@ export class LeaderSide {
   readonly #waiting = new WeakMap<SharePartitionLeader, Set<number>>()
   /** Wakes that are about to be sent. */
   readonly #waking = new Set<string>()
+  readonly #departures: Departures
 
   constructor(delivery: Delivery) {
     this.#delivery = delivery
+    this.#departures = new Departures(delivery.broker.clock)
   }
 
   serve(): void {
@@ -45,19 +49,25 @@ export class LeaderSide {
     worker,
     request,
     wakes,
+    ageMs = 0,
   }: RequestIn<typeof messages.pollJobs>): Promise<ResponseIn<typeof messages.pollJobs>> {
+    if (this.#departures.hasLeftSince(group, worker, this.#delivery.broker.clock.monotonic() - ageMs))
+      return { partitions: [], isUnknownGroup: false, hasLeft: true }
     const rows = this.#delivery.broker.place.image.topicById(topicId)?.rows ?? []
     const all = await Promise.all(
       Array.from(rows, (_, partition) => this.#delivery.share({ group, topicId, partition }, true)),
     )
     const ready = all.filter((share): share is SharePartitionLeader => !('refused' in share) && share.isReady)
     const partitions = ready.map(share => {
-      const available = share.availableFor({ name: worker, isSession: false })
-      if (available === 0 && wakes >= 0) this.#wakeLater(share, wakes)
+      const { offer } = share
+      const held = share.partition.suspectsHeldBy({ name: worker, isSession: false })
+      if (offer.ordinary === 0 && wakes >= 0) this.#wakeLater(share, wakes)
       const hasRedelivery = request !== '' && share.partition.heldFor({ name: worker, request }).length > 0
-      return { partition: share.key.partition, available, hasRedelivery }
+      const suspects = offer.suspects + held.count === 0 ? null : { offer, held }
+      return { partition: share.key.partition, available: availableIn(offer, held), hasRedelivery, suspects }
     })
     return {
+      hasLeft: false,
       partitions,
       isUnknownGroup: all.some(share => 'refused' in share && share.refused === 'unknownGroup'),
     }
@@ -90,7 +100,8 @@ export class LeaderSide {
   ): Promise<ResponseIn<typeof messages.acquireJobs>> {
     const { group, topicId, worker: name, request, call, isRedelivery } = asked
     const committing: Promise<DeliveredJob[] | null>[] = []
-    let { max } = asked
+    const began = this.#delivery.broker.clock.monotonic() - (asked.ageMs ?? 0)
+    let { max, suspects } = asked
     let bytesMax = RESPONSE_BYTES
     for (const partition of asked.partitions) {
       const share = this.#delivery.loaded({ group, topicId, partition })
@@ -104,7 +115,15 @@ export class LeaderSide {
       }
       if (isRedelivery) committing.push(redeliver(share, owner).then(jobs => this.#committed(share, jobs)))
       else if (max > 0 && bytesMax > 0) {
-        const { jobs, bytes } = await acquire(share, { owner, max, bytesMax, form: 'records' })
+        const held = suspects ?? share.partition.suspectsHeldBy(owner)
+        const { jobs, bytes, ...got } = await acquire(share, {
+          owner,
+          suspects: held,
+          max,
+          bytesMax,
+          form: 'records',
+        })
+        suspects &&= got.suspects
         max -= jobs.length
         bytesMax -= bytes
         const taken = jobs.map(({ offset, job, record }) => deliveredJob(share, offset, job, record!))
@@ -112,7 +131,9 @@ export class LeaderSide {
       }
     }
     const all = await Promise.all(committing)
-    return { jobs: all.flatMap(jobs => jobs ?? []), isDoubtful: all.includes(null) }
+    // The node that asks gives back what is in doubt.
+    const isDoubtful = all.includes(null) || this.#departures.hasLeftSince(group, name, began)
+    return { jobs: all.flatMap(jobs => jobs ?? []), isDoubtful }
   }
 
   /** Resolves with the jobs when their locks are committed. Null: not in time, and they are to be given back before the locks end. */
@@ -143,6 +164,7 @@ export class LeaderSide {
     asked: RequestIn<typeof messages.giveBackJobs>,
   ): Promise<ResponseIn<typeof messages.giveBackJobs>> {
     const { group, topicId, worker, call, partitions } = asked
+    if (call === null) this.#departures.add(group, worker)
     const places = partitions.map(partition => ({ topicId, partition }))
     const results = await this.#inShares(group, places, 'done', share => {
       const isMeant = (owner: LockOwner): boolean =>

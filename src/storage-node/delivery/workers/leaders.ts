@@ -21,12 +21,18 @@ export class Leaders {
     this.#client = client
   }
 
-  acknowledge(group: string, all: readonly Acknowledgement[]): Promise<AcknowledgeResult[]> {
+  /** `isPartial`: the results of healthy partitions do not wait for one that has no leader. */
+  acknowledge(
+    group: string,
+    all: readonly Acknowledgement[],
+    isPartial = false,
+  ): Promise<AcknowledgeResult[]> {
     return this.#client.askLeaders(all, {
       message: messages.acknowledgeJobs,
       requestOf: own => ({ group, jobs: own.map(wireFormOf) }),
       resultsOf: ({ results }) => results.map(code => ACKNOWLEDGE_RESULTS[code]!),
       ifDeleted: 'lockLost',
+      isPartial,
     })
   }
 

@@ -7,6 +7,8 @@ import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import { handOutMs } from '../../queues/job.ts'
 import type { Leaders } from './leaders.ts'
+import type { LeaderPlan, PartitionOffer } from './receive-plan.ts'
+import { planReceive } from './receive-plan.ts'
 import { nextStep } from './receive-steps.ts'
 import { WaitingLine } from './waiting-line.ts'
 
@@ -40,12 +42,8 @@ export type Receiving = {
   readonly beside?: () => Promise<void>
 }
 
-type Offer = {
-  readonly brokerId: number
-  readonly partition: number
-  readonly available: number
-  readonly hasRedelivery: boolean
-}
+/** A request with the time at which it has come, in monotonic milliseconds. */
+type Running = Receiving & { readonly began: number }
 type Taken = {
   readonly jobs: readonly DeliveredJob[]
   readonly giveBack: () => void
@@ -79,6 +77,12 @@ export class Receiver {
     for (const line of this.#lines.values()) line.wake()
   }
 
+  /** Called after acknowledgements. A worker that has finished a suspect may get the next, which no leader of another partition knows. */
+  acknowledged(group: string, topicId: string): void {
+    const line = this.#lines.get(`${topicId} ${group}`)
+    if (line?.awaitsSuspects === true) line.wake()
+  }
+
   /** Counts a response until `over` aborts. */
   sending(group: string, bytes: number, over: AbortSignal): void {
     const count = (more: number): void => {
@@ -97,7 +101,7 @@ export class Receiver {
     this.#lines.set(name, line)
     line.users += 1
     try {
-      return await this.#receive(asked, line)
+      return await this.#receive({ ...asked, began: this.#broker.clock.monotonic() }, line)
     } finally {
       line.users -= 1
       if (line.users === 0) this.#lines.delete(name)
@@ -105,20 +109,23 @@ export class Receiver {
     }
   }
 
-  async #receive(asked: Receiving, line: WaitingLine): Promise<DeliveredJob[]> {
+  async #receive(asked: Running, line: WaitingLine): Promise<DeliveredJob[]> {
     const { clock } = this.#broker
     const waitEnd = clock.monotonic() + asked.waitMs
     const retryEnd = clock.monotonic() + RETRY_TIMEOUT_MS
-    const isWanted = ({ partition }: Offer): boolean => asked.partitions?.includes(partition) ?? true
+    const isWanted = ({ partition }: PartitionOffer): boolean => asked.partitions?.includes(partition) ?? true
     for (let { beside } = asked; !asked.left.aborted; beside = undefined) {
       const { wakes } = line
-      const { offers, isWhole } = await this.#poll(asked)
+      const { offers, isWhole, hasLeft } = await this.#poll(asked)
       const mayRetry = clock.monotonic() < retryEnd && !this.#isStopped
       const awaitsLeaders = mayRetry && !isWhole && (asked.isRepeat || offers.length === 0)
       const isClogged = (this.#unsent.get(asked.group) ?? 0) >= UNSENT_BYTES_MAX
-      const plan = awaitsLeaders || isClogged ? [] : this.#plan(offers.filter(isWanted), asked.max)
-      const jobs = await this.#acquireAll(asked, plan, beside)
-      if (jobs.length > 0) return jobs
+      const plan =
+        awaitsLeaders || isClogged ? [] : planReceive(offers.filter(isWanted), asked.max, this.#turn)
+      if (plan.length > 0) this.#turn += 1
+      const jobs = await this.#acquireAll(asked, hasLeft ? [] : plan, beside)
+      if (jobs.length > 0 || hasLeft) return jobs
+      line.awaitsSuspects = offers.some(({ suspects }) => suspects !== null && suspects.offer.suspects > 0)
 
       const leftMs = this.#isStopped ? 0 : waitEnd - clock.monotonic()
       const step = nextStep({
@@ -149,7 +156,7 @@ export class Receiver {
   }
 
   /** Asks all leaders what they have. `isWhole`: every partition has answered. */
-  async #poll({ group, topicId, worker, request, waitMs, checkRights }: Receiving) {
+  async #poll({ group, topicId, worker, request, waitMs, began, checkRights }: Running) {
     const { place, clock } = this.#broker
     checkRights()
     const topic = place.image.topicById(topicId)
@@ -157,6 +164,8 @@ export class Receiver {
       throw new DmqError('UNKNOWN_TOPIC', `the topic of the queue ${group} was deleted`)
     const leaders = new Set(topic.rows.map(row => place.image.partition(row).leader))
     const wakes = waitMs > 0 ? place.brokerId : -1
+    const ageMs = Math.floor(clock.monotonic() - began)
+    let hasLeft = false
     const looking = Array.from(leaders, async brokerId => {
       if (brokerId === null) return []
       const asking = this.#broker.peers.ask(brokerId, messages.pollJobs, {
@@ -165,39 +174,26 @@ export class Receiver {
         worker,
         request,
         wakes,
+        ageMs,
       })
       const answer = await (brokerId === place.brokerId
         ? asking
         : within(asking, POLL_TIMEOUT_MS, clock, null))
       if (answer?.isUnknownGroup === true) throw unknownQueue(group)
-      return answer?.partitions.map((one): Offer => ({ ...one, brokerId })) ?? []
+      hasLeft ||= answer?.hasLeft === true
+      return answer?.partitions.map((one): PartitionOffer => ({ ...one, brokerId })) ?? []
     })
     const offers = (await Promise.all(looking)).flat()
-    return { offers, isWhole: new Set(offers.map(({ partition }) => partition)).size >= topic.rows.length }
-  }
-
-  /** Shares out `max` among the leaders. If the request has got jobs before, it gets only those. */
-  #plan(offers: readonly Offer[], max: number) {
-    const redelivered = offers.filter(({ hasRedelivery }) => hasRedelivery)
-    const isRedelivery = redelivered.length > 0
-    const some = offers.filter(({ available }) => available > 0)
-    const first = some.length === 0 ? 0 : this.#turn++ % some.length
-    const inTurn = isRedelivery ? redelivered : [...some.slice(first), ...some.slice(0, first)]
-    let rest = max
-    return [...Map.groupBy(inTurn, ({ brokerId }) => brokerId)].flatMap(([brokerId, own]) => {
-      const share = Math.min(
-        rest,
-        own.reduce((sum, { available }) => sum + available, 0),
-      )
-      rest -= share
-      const partitions = own.map(({ partition }) => partition)
-      return share > 0 || isRedelivery ? { brokerId, max: share, isRedelivery, partitions } : []
-    })
+    return {
+      offers,
+      hasLeft,
+      isWhole: new Set(offers.map(({ partition }) => partition)).size >= topic.rows.length,
+    }
   }
 
   async #acquireAll(
-    asked: Receiving,
-    plan: readonly Take[],
+    asked: Running,
+    plan: readonly LeaderPlan[],
     beside: Receiving['beside'],
   ): Promise<DeliveredJob[]> {
     const besides = beside?.()
@@ -217,14 +213,23 @@ export class Receiver {
   }
 
   async #acquire(
-    { group, topicId, worker, request, lockMs }: Receiving,
-    { brokerId, ...take }: Take,
+    { group, topicId, worker, request, lockMs, began }: Running,
+    { brokerId, ...take }: LeaderPlan,
   ): Promise<Taken> {
     const call = `${this.#broker.place.incarnationId.slice(0, 8)}${(this.#calls++).toString(36)}`
     const giveBack = (): void =>
       void this.#leaders.giveBack({ group, topicId, worker, call }, take.partitions)
     const askedAt = this.#broker.clock.monotonic()
-    const asked = { group, topicId, worker, request, call, lockMs, ...take }
+    const asked = {
+      group,
+      topicId,
+      worker,
+      request,
+      call,
+      lockMs,
+      ageMs: Math.floor(askedAt - began),
+      ...take,
+    }
     const response = await this.#broker.peerClient.askOnce(brokerId, messages.acquireJobs, asked)
     // The leader may have locked jobs of which nobody will hear.
     const isUnknown = response === UNKNOWN || response.isDoubtful
@@ -232,13 +237,6 @@ export class Receiver {
     const jobs = isUnknown ? [] : response.jobs
     return { jobs, giveBack, staleAt: askedAt + handOutMs(jobs[0]?.lockMs ?? 0) }
   }
-}
-
-type Take = {
-  readonly brokerId: number
-  readonly max: number
-  readonly isRedelivery: boolean
-  readonly partitions: readonly number[]
 }
 
 export function unknownQueue(group: string): DmqError {

@@ -9,6 +9,8 @@ export class WaitingLine {
   wakes = 0
   /** Requests that are under way, waiting or not. */
   users = 0
+  /** True: the last worker that found nothing had no room for the suspects that are ready. */
+  awaitsSuspects = false
   readonly #clock: Clock
   readonly #waiting = new Set<() => void>()
   #poll: { readonly at: number; readonly timer: Timer } | null = null

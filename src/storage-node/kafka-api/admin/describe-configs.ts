@@ -3,6 +3,7 @@ import { purposeOf } from '../../../shared/metadata/config-purposes.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUP_CONFIG, GROUP_HEARTBEAT, ownConfigOf } from '../../../shared/metadata/own-config.ts'
 import { settledReplicas } from '../../../shared/metadata/reassignment.ts'
+import { shareDefaultsOf } from '../../../shared/metadata/share-config.ts'
 import {
   type DescribedConfig,
   describeConfigs,
@@ -91,17 +92,18 @@ const WITHOUT_DEFAULT_AT_BROKERS = /^(dmq\.|errors\.|share\.(auto\.offset\.reset
 
 function groupConfigs({ broker, groups }: KafkaContext, groupId: string): DescribedConfig[] {
   const own = ownConfigOf(broker.place.image.cluster, { kind: 'group', name: groupId }) ?? {}
+  const ofCluster = shareDefaultsOf(broker.place.image.cluster)
   return Object.entries(GROUP_CONFIG).map(([name, rule]) => {
     const usual = {
       name: WITHOUT_DEFAULT_AT_BROKERS.test(name) ? name : `group.${name}`,
       value: name === GROUP_HEARTBEAT ? `${groups.heartbeatMs}` : rule.default,
       source: SOURCE.default,
     }
-    return configOfValues(
-      name,
-      typeOf(rule),
-      name in own ? [{ name, value: own[name]!, source: SOURCE.group }, usual] : [usual],
-    )
+    return configOfValues(name, typeOf(rule), [
+      ...(name in own ? [{ name, value: own[name]!, source: SOURCE.group }] : []),
+      ...(name in ofCluster ? [{ ...usual, value: ofCluster[name]!, source: SOURCE.cluster }] : []),
+      usual,
+    ])
   })
 }
 

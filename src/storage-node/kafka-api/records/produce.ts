@@ -3,7 +3,7 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { isRegistryTopic } from '../../../shared/metadata/schemas-topic.ts'
-import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import { COPY_OF, TAKES_DEAD_LETTERS } from '../../../shared/metadata/topic-config.ts'
 import type { RequestOf, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import {
   PRODUCE_ADDS_PARTITIONS_FROM,
@@ -40,6 +40,8 @@ type Request = {
   readonly acks: number
   readonly transactionalId: string | null
   readonly version: number
+  /** True: a storage node writes in its own name. */
+  readonly isOwn: boolean
   readonly turn: Turn
   readonly outcomes: Outcomes
 }
@@ -75,13 +77,20 @@ const guard: Guard<typeof produce> = async (request, { access, client, image, ve
 export const handleProduce = handler(
   produce,
   guard,
-  async (context, { acks, topics, transactionalId, timeoutMs }, { version, client, tookEffect }) => {
+  async (context, { acks, topics, transactionalId, timeoutMs }, { version, client, access, tookEffect }) => {
     const { broker } = context
     const capacity = broker.capacity()
     if (capacity !== null) await capacity
 
     const outcomes = new Outcomes(acks)
-    const taken = await take(context, topics, { acks, transactionalId, version, turn: new Turn(), outcomes })
+    const taken = await take(context, topics, {
+      acks,
+      transactionalId,
+      version,
+      isOwn: access.caller.mechanism === 'node',
+      turn: new Turn(),
+      outcomes,
+    })
     if (acks === 0) return withoutAcks(taken, client)
     noteRefused(context, topics, taken)
     tookEffect()
@@ -181,7 +190,10 @@ function judge(
   if ('refused' in led) return fault(codeOf(led))
   const tooEarly = levelFault(image, recordsFromLevel)
   if (tooEarly !== null) return fault(KAFKA_ERRORS.NOT_ENOUGH_REPLICAS, tooEarly)
-  if (broker.writeFault !== null) return fault(KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
+  const mayUseReserve = (): boolean =>
+    request.isOwn && topic.config[TAKES_DEAD_LETTERS] === 'true' && broker.hasReserveFor(records?.length ?? 0)
+  if (broker.writeFault !== null && !mayUseReserve())
+    return fault(KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
 
   const { config, limits: topicLimits, validatesSchemas } = rulesOf(image, topic, brokerId)
   const limits = limitsAt(topicLimits, version, broker.ages.epoch(), transactionalId !== null)

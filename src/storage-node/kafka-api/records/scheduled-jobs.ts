@@ -12,7 +12,12 @@ import {
   type KeyAndValue,
   recordsOneByOne,
 } from '../../../shared/protocol/kafka/records.ts'
-import { deliveredForm, dueOf, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import {
+  deliveredForm,
+  dueOf,
+  INDEX_ID,
+  RESERVED_ID,
+} from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { HEADERS_MAX } from '../../delivery/opened-batch.ts'
 import { type Entry, idHash } from '../../delivery/schedule/schedule-leader.ts'
@@ -44,7 +49,7 @@ export function jobJudgeOf(image: Image, topic: Topic, brokerId: number): JobJud
   )
   return (record, now) => {
     if (record.key === null) return invalid('a record of a schedule needs a key: that is the id of its job')
-    if (record.key.equals(RESERVED_ID))
+    if (record.key.equals(RESERVED_ID) || record.key.equals(INDEX_ID))
       return invalid('this key is reserved for the scheduler; choose another id')
     if (record.value === null) return null
     const due = dueOf(record, now)

@@ -6,6 +6,9 @@ import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { acquire, type Demand, type LockedRecord } from '../../delivery/acquisition.ts'
 import { SharePartitionLeader } from '../../delivery/share-partition-leader.ts'
 import { handOutMs } from '../../queues/job.ts'
+import { availableIn } from '../../queues/share-partition.ts'
+import type { HeldSuspects } from '../../queues/suspects.ts'
+import { NO_SUSPECTS, together } from '../../queues/suspects.ts'
 import { refusal } from '../admin/controller-change.ts'
 import type { KafkaContext } from '../handler.ts'
 import { NOT_LEADER, NOT_READY, partitionFault, type SessionRequest, shareAt } from './session-request.ts'
@@ -30,7 +33,7 @@ type Fetched = Partial<typeof sharedPartition> & { readonly place: TopicIdPartit
 export class JobFetch {
   readonly #context: KafkaContext
   readonly #request: SessionRequest
-  readonly #demand: Demand
+  readonly #demand: Omit<Demand, 'suspects'>
   readonly #own: NonNullable<ShareSession['fetch']>
   readonly #acquired = new Map<SharePartitionLeader, Acquired>()
   /** What the last look has found. */
@@ -43,7 +46,7 @@ export class JobFetch {
   #staleAt = Number.POSITIVE_INFINITY
   #staleTimer: Timer | null = null
 
-  constructor(context: KafkaContext, request: SessionRequest, demand: Demand) {
+  constructor(context: KafkaContext, request: SessionRequest, demand: Omit<Demand, 'suspects'>) {
     this.#context = context
     this.#request = request
     this.#demand = demand
@@ -76,24 +79,36 @@ export class JobFetch {
   }
 
   get #hasWork(): boolean {
-    return this.#shares.some(share => share.availableFor(this.#demand.owner) > 0)
+    const suspects = this.#heldSuspects
+    return this.#shares.some(share => availableIn(share.offer, suspects) > 0)
+  }
+
+  /** A member fetches from each leader by itself, so only the partitions of this one can be known. */
+  get #heldSuspects(): HeldSuspects {
+    return this.#shares
+      .map(({ partition }) => partition.suspectsHeldBy(this.#demand.owner))
+      .reduce(together, NO_SUSPECTS)
   }
 
   async #acquire(): Promise<void> {
     const demand = this.#demand
     this.#giveBackMemory = await this.#context.memory.reserve(demand.bytesMax)
     const began = this.#context.broker.ages.monotonic()
-    let [count, bytes] = [0, 0]
+    let count = 0
+    let bytes = 0
+    let suspects = this.#heldSuspects
     for (const share of this.#shares) {
       if (!this.#isWanted || count >= demand.max || (count > 0 && bytes >= demand.bytesMax)) break
-      if (share.availableFor(demand.owner) === 0) continue
+      if (availableIn(share.offer, suspects) === 0) continue
       const place = { topicId: share.key.topicId, partition: share.key.partition }
       this.#request.session.noteLocks(place)
       const got = await acquire(share, {
         ...demand,
+        suspects,
         max: demand.max - count,
         bytesMax: demand.bytesMax - bytes,
       })
+      suspects = got.suspects
       if (got.isDamaged && got.jobs.length === 0) this.#errors.push({ ...DAMAGED, place })
       if (got.jobs.length === 0) continue
       const committing = share.commit()

@@ -93,7 +93,7 @@ async function serve(
   const { lockMs } = shareRulesOf(broker.place.image.cluster, session.group)
   const fetch = new JobFetch(context, request, {
     owner: { ...session.holder, lockMs, request: '', call: shareSessions.newCall() },
-    max: isLast ? 0 : asked.maxRecords,
+    max: isLast || asked.maxBytes === 0 ? 0 : asked.maxRecords,
     bytesMax: answerBytesMax(context, asked.maxBytes),
     form: asked.shareAcquireMode === ACQUIRE_MODES.recordLimit ? 'exact' : 'batches',
   })

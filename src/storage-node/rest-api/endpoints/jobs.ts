@@ -4,15 +4,20 @@ import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
-import type { AcknowledgeBody, ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
+import type {
+  AcknowledgeAnswer,
+  AcknowledgeBody,
+  ReceivedJob,
+} from '../../../shared/protocol/rest/job-schemas.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { Call } from '../../../shared/rest/endpoint.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { type Need, onGroup, onTopic } from '../../../shared/security/acl.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import type { Acknowledgement } from '../../delivery/workers/leaders.ts'
+import type { Acknowledgement, AcknowledgeResult } from '../../delivery/workers/leaders.ts'
 import { receiptIn, receiptText } from '../../delivery/workers/receipt.ts'
 import { unknownQueue } from '../../delivery/workers/receiver.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
@@ -25,9 +30,9 @@ export const handleReceiveJobs = storageEndpoint(routes.receiveJobs, async (cont
   const group = nameIn(call.params.groupId, call.query)
   const { id: topicId, name } = topicOf(context, group, body.topic)
   const acknowledgements = acknowledgementsIn(context, caller, group, body)
-  let lost: string[] = []
+  let outcome: AcknowledgeAnswer = { lost: [] }
   const acknowledgeAll = async (): Promise<void> => {
-    lost = await acknowledge(context, group, acknowledgements)
+    outcome = await acknowledge(context, group, acknowledgements, call)
   }
 
   const client = context.records().client.as(caller)
@@ -49,7 +54,7 @@ export const handleReceiveJobs = storageEndpoint(routes.receiveJobs, async (cont
   const bytes = jobs.reduce((sum, job) => sum + bytesOf(job), 0)
   client.countFetched(bytes)
   if (left !== undefined) receiver.sending(group, bytes, left)
-  return { records: jobs.map(job => receivedJob(group, topicId, job)), lost }
+  return { records: jobs.map(job => receivedJob(group, topicId, job)), ...outcome }
 })
 
 export const handleAcknowledgeJobs = storageEndpoint(routes.acknowledgeJobs, async (context, call) => {
@@ -60,13 +65,13 @@ export const handleAcknowledgeJobs = storageEndpoint(routes.acknowledgeJobs, asy
   if (leave !== undefined) requireRights(context, caller, [onTopic('READ', leave.topic ?? group)])
   const topic = leave && topicOf(context, group, leave.topic)
 
-  const lost = await acknowledge(context, group, acknowledgements)
+  const outcome = await acknowledge(context, group, acknowledgements, call)
   if (topic !== undefined) {
     const request = { group, topicId: topic.id, worker: leave!.worker.toWellFormed(), call: null }
     if ((await context.records().leaders.giveBack(request, [...topic.rows.keys()])) === UNKNOWN)
       throw notConfirmed(group)
   }
-  return { lost }
+  return outcome
 })
 
 function bytesOf({ key, value, headers }: DeliveredJob): number {
@@ -139,15 +144,24 @@ function acknowledgementsIn(
   return all
 }
 
-/** Resolves with the receipts that are lost. */
+/** A worker that has not asked for a partial result takes every receipt for confirmed that is not listed as lost. */
 async function acknowledge(
   context: StorageContext,
   group: string,
   all: ReadonlyMap<string, Acknowledgement>,
-): Promise<string[]> {
-  const results = await context.records().leaders.acknowledge(group, [...all.values()])
-  if (results.includes(UNKNOWN)) throw notConfirmed(group)
-  return [...all.keys()].filter((_, i) => results[i] === 'lockLost')
+  { headers }: Pick<Call, 'headers'>,
+): Promise<AcknowledgeAnswer> {
+  const { leaders, receiver } = context.records()
+  const isPartial = /\bpartial\b/.test(`${headers.prefer}`)
+  const acknowledgements = [...all.values()]
+  const results = await leaders.acknowledge(group, acknowledgements, isPartial)
+  if (acknowledgements.length > 0) receiver.acknowledged(group, acknowledgements[0]!.topicId)
+  const receiptsWith = (result: AcknowledgeResult): string[] =>
+    [...all.keys()].filter((_, i) => results[i] === result)
+  const lost = receiptsWith('lockLost')
+  if (!results.includes(UNKNOWN)) return { lost }
+  if (isPartial) return { lost, undecided: receiptsWith(UNKNOWN) }
+  throw notConfirmed(group)
 }
 
 function notConfirmed(group: string): DmqError {

@@ -1,10 +1,12 @@
 import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
+import { SCHEDULES_KEEP_STATE } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { SCHEDULE_VERSION } from '../../../shared/protocol/rest/move-job.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
@@ -49,18 +51,31 @@ export const handleShowSchedule = storageEndpoint(
 
 export const handleMoveScheduledJob = storageEndpoint(
   routes.moveScheduledJob,
-  async (context, { params, body }) => {
+  async (context, { params, body, headers }) => {
     const topic = scheduleOf(context, params.topic)
     const { client } = context.records()
     const dueAt = dueAtOf(body, Math.floor(client.broker.ages.epoch()))
-    const request = { topicId: topic.id, id: Buffer.from(body.id), dueAt }
-    const result = await client.broker.peerClient.askLeader(
+    const request = {
+      topicId: topic.id,
+      id: Buffer.from(body.id),
+      dueAt,
+      version: versionOf(context, headers[SCHEDULE_VERSION]),
+    }
+    const response = await client.broker.peerClient.askLeader(
       { topicId: topic.id, partition: 0 },
       messages.moveScheduledJob,
       request,
-      ({ result }) => MOVE_RESULTS[result]!,
+      found => (MOVE_RESULTS[found.result] === UNKNOWN ? UNKNOWN : found),
     )
-    if (result === UNKNOWN) throw notServed(topic, 'COMMIT_TIMEOUT')
+    if (response === UNKNOWN) throw notServed(topic, 'COMMIT_TIMEOUT')
+    const { version } = response
+    const result = MOVE_RESULTS[response.result]
+    if (result === 'changed')
+      throw new DmqError(
+        'VERSION_CHANGED',
+        `the job was written after version ${request.version} of ${topic.name}, and is not moved. Name version ${version}`,
+        { version },
+      )
     if (result === 'moved') return { dueAt }
     throw new DmqError(
       'UNKNOWN_JOB',
@@ -68,6 +83,17 @@ export const handleMoveScheduledJob = storageEndpoint(
     )
   },
 )
+
+/** A leader of an earlier release would ignore the version. */
+function versionOf({ broker }: StorageContext, header: unknown): number {
+  if (header === undefined || broker.image.cluster.features['metadata.version']! < SCHEDULES_KEEP_STATE)
+    return -1
+  if (/^\d{1,15}$/.test(`${header}`)) return Number(header)
+  throw new DmqError(
+    'INVALID_REQUEST',
+    `X-Schedule-Version is ${JSON.stringify(header)}; expected 0, or the version of the last refusal`,
+  )
+}
 
 function dueAtOf(
   { deliverAt, delayMs }: { readonly deliverAt?: number | string; readonly delayMs?: number | string },

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batch, CODECS, record } from '../../../../harness/kafka/requests.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
-import { BatchCache, JobSource } from '../../../../src/storage-node/delivery/job-source.ts'
+import { BatchCache } from '../../../../src/storage-node/delivery/batch-cache.ts'
+import { JobSource } from '../../../../src/storage-node/delivery/job-source.ts'
 import { OpenedBatch } from '../../../../src/storage-node/delivery/opened-batch.ts'
 
 test('each record of a batch with very many is found, in any order', async () => {
@@ -35,7 +36,7 @@ test('of small batches that unpack to much, only the last one stays open', async
   const read = async () => ({ kind: 'records', batches, aborted: [] })
   const held: any = { start: 0, isLeader: true, offsetOf: () => 3, read }
   const source = new JobSource(held, new BatchCache(nodeClock, 2 ** 30), false)
-  for (const offset of [0, 1, 2]) await source.open((await source.read(offset, 1_000))!)
+  for (const offset of [0, 1, 2]) await source.open((await source.read(offset, 'sequential'))!)
   assert.deepEqual(
     [0, 1, 2].map(offset => source.known(offset)!.opened !== undefined),
     [false, false, true],

@@ -8,6 +8,7 @@ import {
   type Outcome,
 } from '../../../../src/storage-node/queues/acknowledgements.ts'
 import { backoffMs } from '../../../../src/storage-node/queues/backoff.ts'
+import { DEATH_BYTES, DEATHS_MAX } from '../../../../src/storage-node/queues/recent-deaths.ts'
 import {
   GRACE_MS,
   Grant,
@@ -29,9 +30,9 @@ class Scene {
   readonly stored = new ShareState(FRESH)
   readonly #claims = new Map<string, { offset: number; stateEpoch: number; lock: number }>()
 
-  constructor(end: number, config: Record<string, string> = {}) {
+  constructor(end: number, config: Record<string, string> = {}, level?: number) {
     this.end = end
-    this.partition = new SharePartition(new ShareState(FRESH), shareRulesFrom(config), this.now)
+    this.partition = new SharePartition(new ShareState(FRESH), shareRulesFrom(config, level), this.now)
   }
 
   /** Names that begin with m are members with a share session. */
@@ -39,14 +40,12 @@ class Scene {
     const { partition } = this
     partition.expireTimers(this.now)
     const owner = { name, isSession: name.startsWith('m'), lockMs: LOCK_MS, request, call }
-    const [grant, taken] = [new Grant(owner), [] as number[]]
+    const [grant, taken] = [new Grant(owner, partition.suspectsHeldBy(owner)), [] as number[]]
     for (
-      let offset = partition.nextFor(owner);
+      let offset = partition.nextFor(grant.suspects);
       offset < this.end && taken.length < max;
-      offset = partition.nextFor(owner)
+      offset = partition.nextFor(grant.suspects)
     ) {
-      const isPoisonCandidate = partition.isPoisonCandidate(offset)
-      if (isPoisonCandidate && taken.length > 0) break
       const job = partition.acquire(offset, this.keys[offset] ?? 0, grant, this.now)
       if (job === 'blocked') continue
       this.#claims.set(`${name} ${offset}`, {
@@ -55,7 +54,6 @@ class Scene {
         stateEpoch: partition.state.progress.stateEpoch,
       })
       taken.push(offset)
-      if (isPoisonCandidate) break
     }
     return taken
   }
@@ -131,8 +129,8 @@ test('a lock ends after its time unless it is renewed, and that attempt counts',
   assert.equal(scene.say('w', 0, 'renew'), false)
 })
 
-test('a late accept counts unless another worker holds the job; other late outcomes leave the new holder alone', () => {
-  const scene = new Scene(2)
+test('below level 18 a late accept counts unless another worker holds the job', () => {
+  const scene = new Scene(2, {}, 17)
   scene.take('w', 2)
   scene.now += LOCK_MS
   scene.take('other')
@@ -141,6 +139,55 @@ test('a late accept counts unless another worker holds the job; other late outco
   assert.equal(scene.job(0)!.owner!.name, 'other')
   assert.equal(scene.say('w', 1, 'accept'), true)
   assert.equal(scene.job(1), undefined)
+})
+
+test('a late accept finishes the job that another worker holds; other late outcomes leave that worker alone', () => {
+  const scene = new Scene(1)
+  scene.take('w')
+  scene.now += LOCK_MS
+  scene.take('other')
+  for (const type of ['release', 'giveBack', 'reject'] as const) assert.equal(scene.say('w', 0, type), false)
+  assert.equal(scene.job(0)!.owner!.name, 'other')
+  assert.deepEqual([scene.say('w', 0, 'accept'), scene.job(0)], [true, undefined])
+  assert.deepEqual([scene.say('other', 0, 'renew'), scene.say('other', 0, 'accept')], [false, true])
+})
+
+for (const end of ['release', 'reject', 'expiry'] as const)
+  test(`after a late accept the key stays blocked until the ${end} of the other attempt, which leaves the job finished`, () => {
+    const scene = new Scene(2, { ...LETTERS, 'dmq.share.order': 'key' })
+    scene.keys = [7, 7]
+    scene.take('w', 2)
+    scene.now += LOCK_MS
+    assert.deepEqual(scene.take('other', 2), [0])
+    assert.equal(scene.say('w', 0, 'accept'), true)
+    scene.failOver()
+    assert.deepEqual([scene.take('third'), scene.say('other', 0, 'renew')], [[], true])
+    if (end === 'expiry') scene.now += LOCK_MS
+    else scene.say('other', 0, end)
+    assert.deepEqual([scene.take('third', 2), scene.job(0)], [[1], undefined])
+  })
+
+test('the accept of a dead job is lost, also once its letter is written and after a redrive; that of a finished job is confirmed', () => {
+  const scene = new Scene(2, { ...LETTERS, 'share.delivery.count.limit': '1' })
+  scene.take('w', 2)
+  scene.say('w', 1, 'accept')
+  scene.now += LOCK_MS
+  const acceptBoth = () => [0, 1].map(offset => scene.say('w', offset, 'accept'))
+  assert.deepEqual(acceptBoth(), [false, true])
+  scene.partition.archive(0)
+  scene.failOver()
+  assert.deepEqual(acceptBoth(), [false, true])
+  scene.partition.reopen(0, 0)
+  assert.deepEqual([acceptBoth(), scene.take('other')], [[false, true], [0]])
+  assert.deepEqual(acceptBoth(), [false, true])
+})
+
+test('deaths are remembered within a bound, and a receipt that is older than a forgotten death is lost', () => {
+  const scene = new Scene(DEATHS_MAX + 2)
+  for (let offset = 0; offset <= DEATHS_MAX; offset++) scene.say('w', scene.take('w')[0]!, 'reject')
+  assert.deepEqual([scene.partition.state.deaths.size, scene.say('w', 0, 'accept')], [DEATHS_MAX, false])
+  const [last] = scene.take('w')
+  assert.deepEqual([scene.say('w', last!, 'accept'), scene.say('w', last!, 'accept')], [true, true])
 })
 
 test('an acknowledgement that is repeated changes nothing', () => {
@@ -201,6 +248,25 @@ test('a record that kills every worker dies alone', () => {
     }
     assert.deepEqual([[...scene.partition.state.jobs.keys()], [...scene.partition.dead]], [[4], [4]])
   }
+})
+
+test('after one crash its jobs run side by side again', () => {
+  const scene = new Scene(100)
+  scene.take('crashed', 100)
+  scene.now += LOCK_MS
+  assert.equal(scene.take('w', 100).length, 100)
+})
+
+test('the more often jobs have lost their worker, the fewer of them a worker gets, but new jobs come beside them', () => {
+  const scene = new Scene(20, { 'share.delivery.count.limit': '10' })
+  const taken = [0, 1, 2, 3, 4, 5].map(life => {
+    scene.now += LOCK_MS
+    return scene.take(`w${life}`, 50).length
+  })
+  assert.deepEqual(taken.slice(0, 3), [20, 20, 8])
+  assert.deepEqual([scene.job(0).deliveryCount, scene.take('w5', 50)], [6, []])
+  scene.end = 22
+  assert.deepEqual(scene.take('w5', 50), [20, 21])
 })
 
 test("a member's acknowledgements are applied all or none, and those before the start offset pass", () => {
@@ -319,7 +385,7 @@ test('whatever happens, the changes give the coordinator the state of the leader
       assert.deepEqual(scene.stored.whole(), scene.partition.state.whole(), `seed ${seed}`)
       if (chance.happens(0.1)) scene.failOver()
     }
-    assert.equal(scene.partition.state.bytes, 0)
+    assert.equal(scene.partition.state.bytes, DEATH_BYTES * scene.partition.state.deaths.size)
   }
 })
 

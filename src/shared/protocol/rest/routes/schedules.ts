@@ -74,7 +74,7 @@ export const moveScheduledJob = storageRoute({
   schema: {
     summary: 'Gives a scheduled job another time.',
     description:
-      'It answers UNKNOWN_JOB if no job waits with this id: it was delivered or cancelled, or is on its way.',
+      'It answers UNKNOWN_JOB if no job waits with this id: it was delivered or cancelled, or is on its way. With the header `X-Schedule-Version`, a request that arrives late changes nothing: send 0, and then the `version` in the details of VERSION_CHANGED.',
     params: RecordsParams,
     body: Type.Object(
       {

@@ -26,6 +26,8 @@ export class KeptShareGroup extends ShareGroup {
   readonly id: string
   /** By {@link shareName}. */
   readonly shares = new Map<string, KeptShare>()
+  /** The memory of its unfinished jobs. */
+  bytes = 0
 
   constructor(id: string) {
     super()
@@ -115,10 +117,11 @@ export class ShareGroups {
     }
   }
 
-  #applyToShare({ shares }: KeptShareGroup, { key, value }: ShareRecord & { kind: 'sharePartition' }): void {
+  #applyToShare(group: KeptShareGroup, { key, value }: ShareRecord & { kind: 'sharePartition' }): void {
+    const { shares } = group
     const name = shareName(key)
     const known = shares.get(name)
-    this.#bytes -= known?.state.bytes ?? 0
+    const bytesBefore = known?.state.bytes ?? 0
     if (value === null) shares.delete(name)
     else if (value.isWhole) {
       const { version, leaderEpoch, change } = value
@@ -128,7 +131,9 @@ export class ShareGroups {
       known.version = value.version
       known.leaderEpoch = value.leaderEpoch
     }
-    this.#bytes += shares.get(name)?.state.bytes ?? 0
+    const more = (shares.get(name)?.state.bytes ?? 0) - bytesBefore
+    group.bytes += more
+    this.#bytes += more
     assert(this.#bytes >= 0, 'the memory of jobs is released as it was counted')
   }
 
@@ -191,7 +196,7 @@ export class ShareGroups {
 
     const version = this.#fencing(known)
     const state = storedChange(known?.state.whole() ?? this.#fresh({ ...key, leaderEpoch, next: start! }))
-    const change = known === undefined ? state : { ...state, jobs: [], ranges: [] }
+    const change = known === undefined ? state : { ...state, jobs: [], ranges: [], deaths: null }
     const committing = this.#commit([shareRecord({ key, version, leaderEpoch }, known === undefined, change)])
     this.#parts.shareEvents.statesAppeared()
     return (await committing) ?? { version, state }

@@ -4,8 +4,12 @@ import { KAFKA_ERRORS } from '../../../../shared/protocol/kafka/error-codes.ts'
 import { type SharePartitionKey } from '../../../../shared/protocol/kafka/share-records.ts'
 import * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../../broker/broker.ts'
+import { roomForGroup } from '../../../queues/job-memory.ts'
+import { UNFINISHED_MAX } from '../../../queues/share-partition.ts'
+import { JOB_BYTES } from '../../../queues/share-state.ts'
 import type { Shards } from '../../runtime/shards.ts'
 import type { GroupShard } from '../group-shard.ts'
+import type { KeptShareGroup } from './share-groups.ts'
 import { type KeptShare, NOT_LOADED } from './share-groups.ts'
 
 /** Time between two looks for jobs that no leader has loaded. */
@@ -38,16 +42,34 @@ export class ShareStore {
     })
     broker.peers.serve(messages.writeShares, async ({ writes }) => {
       const shard = await shards().shardOf(writes[0]!.group)
-      const areTaken = typeof shard === 'string' ? shard : await shard.shares.write(writes)
-      return typeof areTaken === 'string'
-        ? { errorCode: KAFKA_ERRORS[areTaken], areTaken: [], isFull: false }
-        : { errorCode: KAFKA_ERRORS.NONE, areTaken, isFull: this.isFull }
+      const refusal = (error: keyof typeof KAFKA_ERRORS) => ({
+        errorCode: KAFKA_ERRORS[error],
+        areTaken: [],
+        isFull: false,
+      })
+      if (typeof shard === 'string') return refusal(shard)
+      const areTaken = await shard.shares.write(writes)
+      if (typeof areTaken === 'string') return refusal(areTaken)
+      const used = this.#bytes
+      const roomForJobs = writes.map(({ group }) =>
+        Math.min(UNFINISHED_MAX, Math.floor(this.roomOf(shard.shares.group(group), used) / JOB_BYTES)),
+      )
+      return { errorCode: KAFKA_ERRORS.NONE, areTaken, isFull: used >= this.#bytesMax, roomForJobs }
     })
+  }
+
+  get #bytes(): number {
+    return this.#shards().loaded.reduce((sum, { shares }) => sum + shares.bytes, 0)
   }
 
   /** True: the unfinished jobs of the groups that are coordinated here have used up their memory. */
   get isFull(): boolean {
-    return this.#shards().loaded.reduce((sum, { shares }) => sum + shares.bytes, 0) >= this.#bytesMax
+    return this.#bytes >= this.#bytesMax
+  }
+
+  /** Returns how many more bytes of unfinished jobs a group may have. */
+  roomOf(group: KeptShareGroup | undefined, used = this.#bytes): number {
+    return roomForGroup(this.#bytesMax, used, group?.bytes ?? 0)
   }
 
   stop(): void {

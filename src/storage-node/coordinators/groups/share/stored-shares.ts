@@ -5,13 +5,14 @@ import type { ShareChange } from '../../../queues/share-state.ts'
 
 /** Logs have the places in these lists, so new ones go to their ends. */
 const STATES: readonly Job['state'][] = ['available', 'acquired', 'dead']
-const CAUSES: readonly Cause[] = ['none', 'released', 'rejected', 'lockExpired', 'sessionEnded']
+const CAUSES: readonly Cause[] = ['none', 'released', 'rejected', 'lockExpired', 'sessionEnded', 'accepted']
 
-export function storedChange({ progress, ranges }: ShareChange): StoredChange {
+export function storedChange({ progress, ranges, deaths }: ShareChange): StoredChange {
   const places = new Map<Job, number>()
   for (const { job } of ranges) if (job !== null && !places.has(job)) places.set(job, places.size)
   return {
     progress,
+    deaths,
     jobs: Array.from(places.keys(), storedJob),
     ranges: ranges.map(({ first, count, job, key }) => ({
       first,
@@ -22,10 +23,11 @@ export function storedChange({ progress, ranges }: ShareChange): StoredChange {
   }
 }
 
-export function changeIn({ progress, ranges, ...stored }: StoredChange): ShareChange {
+export function changeIn({ progress, ranges, deaths, ...stored }: StoredChange): ShareChange {
   const jobs = stored.jobs.map(jobIn)
   return {
     progress,
+    ...(deaths && { deaths }),
     ranges: ranges.map(({ first, count, job, key }) => ({
       first,
       count,
@@ -46,11 +48,12 @@ function storedJob(job: Job): StoredJob {
     owner: job.state === 'acquired' ? job.owner : null,
     cause: CAUSES.indexOf(job.cause),
     reason: job.reason,
+    firstLock: job.firstLock === job.lock ? 0 : job.firstLock,
   }
 }
 
-function jobIn({ state, deliveryCount, time, lock, owner, cause, reason }: StoredJob): Job {
-  const history = { deliveryCount, lock, cause: CAUSES[cause]!, reason }
+function jobIn({ state, deliveryCount, time, lock, firstLock, owner, cause, reason }: StoredJob): Job {
+  const history = { deliveryCount, lock, firstLock: firstLock || lock, cause: CAUSES[cause]!, reason }
   if (STATES[state] === 'acquired') return acquiredJob(history, owner!, time)
   return STATES[state] === 'dead' ? deadJob(history, time) : availableJob(history, time)
 }

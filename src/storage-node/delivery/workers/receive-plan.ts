@@ -1,0 +1,50 @@
+import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { availableIn } from '../../queues/share-partition.ts'
+import type { HeldSuspects } from '../../queues/suspects.ts'
+import { NO_ROOM_FOR_SUSPECTS, NO_SUSPECTS, together } from '../../queues/suspects.ts'
+
+/** What one partition has for a worker, as its leader has told. */
+export type PartitionOffer = ResponseIn<typeof messages.pollJobs>['partitions'][number] & {
+  readonly brokerId: number
+}
+
+/** What one leader is asked for. */
+export type LeaderPlan = {
+  readonly brokerId: number
+  readonly max: number
+  readonly isRedelivery: boolean
+  readonly partitions: readonly number[]
+  readonly suspects: HeldSuspects
+}
+
+/**
+ * Shares out `max` among the leaders, beginning at another partition in each `turn`. If the request has got jobs before, it gets only
+ * those. Leaders do not know what the others hand out, so only one of them may hand out suspects.
+ */
+export function planReceive(offers: readonly PartitionOffer[], max: number, turn: number): LeaderPlan[] {
+  const held = offers.map(({ suspects }) => suspects?.held ?? NO_SUSPECTS).reduce(together, NO_SUSPECTS)
+  const availableAt = ({ available, suspects }: PartitionOffer, room: HeldSuspects): number =>
+    suspects === null ? available : availableIn(suspects.offer, room)
+
+  const redelivered = offers.filter(({ hasRedelivery }) => hasRedelivery)
+  const isRedelivery = redelivered.length > 0
+  const some = offers.filter(one => availableAt(one, held) > 0)
+  const first = turn % Math.max(1, some.length)
+  const inTurn = isRedelivery ? redelivered : [...some.slice(first), ...some.slice(0, first)]
+  const withSuspects = (
+    inTurn.find(one => availableAt(one, held) > availableAt(one, NO_ROOM_FOR_SUSPECTS)) ?? inTurn[0]
+  )?.brokerId
+
+  let rest = max
+  return [...Map.groupBy(inTurn, ({ brokerId }) => brokerId)].flatMap(([brokerId, own]) => {
+    const suspects = brokerId === withSuspects ? held : NO_ROOM_FOR_SUSPECTS
+    const share = Math.min(
+      rest,
+      own.reduce((sum, one) => sum + availableAt(one, suspects), 0),
+    )
+    rest -= share
+    const partitions = own.map(({ partition }) => partition)
+    return share > 0 || isRedelivery ? { brokerId, max: share, isRedelivery, partitions, suspects } : []
+  })
+}
