@@ -46,7 +46,7 @@ test('failover: a node that does not know the cluster yet says so, and not that 
   const node = cluster.storage[0]!
   node.start()
   await answers(node, '/health/live')
-  await using connection = connect({ urls: node.url, timeoutMs: 1 })
+  await using connection = connect({ urls: node.url, timeoutMs: 2_000 })
   const { code } = await until('the node answers', async () => {
     const error = await failureOf(connection.queue('mails').send(1))
     return error.code !== 'UNREACHABLE' && error

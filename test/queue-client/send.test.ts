@@ -52,29 +52,23 @@ test('send: a lost answer is repeated with its ticket, and the job is stored onc
 
 test('send: says that a job may be stored if no answer comes, and does not reuse that ticket', async () => {
   const relay = await scene.relay()
-  const queue = scene.connect({ urls: relay.url, timeoutMs: 1 }).queue<string>(await scene.newQueue())
-  // With so little patience a send may fail for other reasons too.
-  const failing = async (value: string, isOver: () => boolean): Promise<QueueError | null> => {
-    for (;;) {
-      const error = await queue.send(value).then(
-        () => null,
-        (error: QueueError) => error,
-      )
-      if (isOver()) return error
-    }
-  }
+  const queue = scene.connect({ urls: relay.url }).queue<string>(await scene.newQueue())
+  const abort = new AbortController()
   relay.fate = exchange => (isWritten(exchange) ? 'drop' : 'pass')
-  const error = await failing('doubtful', () => relay.seen.some(isWritten))
-  assert.deepEqual([error?.code, error?.mayBeStored], ['UNREACHABLE', true])
+  const failure = failureOf(queue.send('doubtful', { signal: abort.signal }))
+  await until('the job is written', async () => relay.seen.some(isWritten))
+  abort.abort('too late')
+  const { code, mayBeStored, cause } = await failure
+  assert.deepEqual([code, mayBeStored, cause], ['ABORTED', true, 'too late'])
 
   relay.fate = () => 'pass'
-  await failing('next', () => relay.seen.some(one => isWritten(one) && one.body.includes('next')))
-  assert.deepEqual([...new Set(await valuesOf(queue.name))], ['doubtful', 'next'])
+  await queue.send('next')
+  assert.deepEqual(await valuesOf(queue.name), ['doubtful', 'next'])
 })
 
 test('send: says that a job is not stored if no node is reached', async () => {
   const [port] = await freePorts(1)
-  const queue = scene.connect({ urls: `http://127.0.0.1:${port}`, timeoutMs: 30 }).queue('any')
+  const queue = scene.connect({ urls: `http://127.0.0.1:${port}`, timeoutMs: 3_000 }).queue('any')
   const error = await failureOf(queue.send(1))
   assert.ok(error instanceof QueueError)
   assert.deepEqual([error.code, error.mayBeStored], ['UNREACHABLE', false])
@@ -83,7 +77,7 @@ test('send: says that a job is not stored if no node is reached', async () => {
 
 test('wrong ports: the error names each address, the time, and what urls must be', async () => {
   const urls = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`)
-  const queue = scene.connect({ urls, timeoutMs: 30 }).queue('any')
+  const queue = scene.connect({ urls, timeoutMs: 3_000 }).queue('any')
   const reported = new Promise<Error>(resolve => {
     queue.work(() => {}, { onError: error => resolve(error as Error) })
   })
@@ -96,7 +90,7 @@ test('wrong ports: the error names each address, the time, and what urls must be
 
 test('a node that has answered before: the error does not doubt its address', async () => {
   const relay = await scene.relay()
-  const queue = scene.connect({ urls: relay.url, timeoutMs: 30 }).queue('nowhere')
+  const queue = scene.connect({ urls: relay.url, timeoutMs: 3_000 }).queue('nowhere')
   await until('an answer', async () => (await failureOf(queue.send(1))).code === 'UNKNOWN_TOPIC')
   relay.close()
   assert.match((await failureOf(queue.send(1))).message, /^no answer from http:(?!.*urls must).*tried for/)

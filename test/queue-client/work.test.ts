@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { after, afterEach, before, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until, within } from '../../harness/until.ts'
@@ -19,7 +20,11 @@ after(() => scene?.[Symbol.asyncDispose]())
 const statesOf = async (queue: string) =>
   (await cluster.jobs(queue)).map(({ value, state, attempts }) => `${value} ${state} ${attempts}`)
 const lettersOf = async (queue: string) =>
-  (await cluster.deadLetters(queue)).map(({ value, attempts, reason }) => [value, attempts, reason])
+  (await cluster.deadLetters(queue)).map(({ value, attempts, reason }) => [
+    value,
+    attempts,
+    reason?.split('; at ')[0],
+  ])
 const hasJobs = ({ answer }: { answer?: string }): boolean => answer?.includes('"receipt"') === true
 
 test('work: a handler gets the value, id, key and headers of its job, and returning accepts it', async () => {
@@ -97,7 +102,7 @@ test('work: a throw is retried up to the limit, a Reject is dead at once, and on
   assert.deepEqual((await lettersOf(queue.name)).sort(), [
     ['rejects', 1, 'no address'],
     ['throws null', 3, 'null'],
-    ['throws', 3, 'fetch failed: no route'],
+    ['throws', 3, 'Error: fetch failed; caused by Error: no route'],
   ])
   assert.equal(heard.length, 7)
 })
@@ -154,7 +159,7 @@ test('work: goes on when onError throws', async t => {
   await queue.send(1)
   queue.work(() => assert.fail('no'), { onError: async () => assert.fail('worse') })
   await cluster.drained(queue.name, PATIENTLY)
-  assert.deepEqual(await lettersOf(queue.name), [[1, 2, 'no']])
+  assert.deepEqual(await lettersOf(queue.name), [[1, 2, 'AssertionError: no (ERR_ASSERTION)']])
 })
 
 test('work: says that its queue does not exist, and begins when it does', async () => {
@@ -287,4 +292,62 @@ test('stop without a cluster: ends, and reports the outcomes that are not confir
   )
   await within('the stop', stopping.promise)
   assert.match(errors.at(-1)!.message, /outcomes of 1 jobs; they may run again/)
+})
+
+test('work: each job begins in the context of the call of work, whatever the job before has entered', async () => {
+  const queue = scene.connect().queue<string>(await scene.newQueue())
+  await queue.sendMany(['ada', 'bob', 'eve'].map(value => ({ value })))
+  const tenant = new AsyncLocalStorage<string>()
+  const found: unknown[] = []
+  const handler = async ({ value }: Job<string>) => {
+    found.push(tenant.getStore())
+    tenant.enterWith(value)
+    await null
+    found.push(tenant.getStore())
+  }
+  tenant.run('of work', () => queue.work(handler))
+  await cluster.drained(queue.name, PATIENTLY)
+  assert.deepEqual(found, ['of work', 'ada', 'of work', 'bob', 'of work', 'eve'])
+})
+
+test('work: runId is equal in all attempts of a job, and differs between jobs with one id', async () => {
+  const queue = scene.connect().queue<number>(await scene.newQueue())
+  const seen: Job<number>[] = []
+  queue.work(job => seen.push(job) && assert.equal(job.attempt, 2), QUIETLY)
+  const at = Date.now() - HOUR_MS
+  for (const [i, options] of [{ id: 'same', at }, { id: 'same' }, {}].entries()) {
+    await queue.send(i, options)
+    await until('both attempts', async () => seen.length === 2 * (i + 1))
+    await cluster.drained(queue.name, PATIENTLY)
+  }
+  const runIds = seen.map(({ runId }) => runId)
+  assert.deepEqual(
+    runIds.map(one => runIds.indexOf(one)),
+    [0, 0, 2, 2, 4, 4],
+  )
+  assert.deepEqual([seen[0]!.dueAt, seen[4]!.dueAt, seen[4]!.runId], [at, seen[4]!.timestamp, seen[4]!.id])
+})
+
+test('work: takes no more jobs while its outcomes do not get through', async () => {
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url }).queue<number>(await scene.newQueue())
+  await queue.sendMany(Array.from({ length: 50 }, (_, value) => ({ value })))
+  relay.fate = ({ body }) => (body.includes('"accept"') ? 'drop' : 'pass')
+  let runs = 0
+  queue.work(() => ++runs, QUIETLY)
+  await until('three jobs', async () => runs >= 3)
+  const repeats = relay.bodiesOf('/acknowledge').length
+  await until('more repeats', async () => relay.bodiesOf('/acknowledge').length > repeats + 10)
+  assert.equal(runs, 3)
+})
+
+test('stop behind a proxy that keeps its request open: the stopped worker takes no later job', async () => {
+  const name = await scene.newQueue()
+  const url = `${cluster.urls[0]}/api/v1/storage/queues/${name}`
+  const post = (verb: string, body: object) => ask('POST', `${url}/${verb}`, body)
+  const waiting = post('receive', { worker: 'old', requestId: '1', waitMs: 30_000 })
+  await post('acknowledge', { leave: { worker: 'old' } })
+  await scene.connect().queue(name).send(1)
+  assert.deepEqual((await waiting).body.records, [])
+  assert.deepEqual(await statesOf(name), ['1 available 0'])
 })

@@ -1,13 +1,18 @@
-import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
-import type { AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
+import { setTimeout as pause } from 'node:timers/promises'
+import { JOBS_MAX, PREFER_PARTIAL } from '../../shared/protocol/rest/job-limits.ts'
+import type { AcknowledgeAnswer, AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
+import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { QueueError } from './errors.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
+import { isTooLarge, RequestSize } from './request-size.ts'
 import type { Verdict } from './verdicts.ts'
 
 /** With two, a request that waits for a missing leader does not hold up all others. */
 const REQUESTS_MAX = 2
+const UNDECIDED_PAUSE_MS = 100
+/** What an acknowledgement takes in a body, beside its receipt and reason. */
+const FRAME_LENGTH = 64
 
 export type Acknowledgement = {
   readonly receipt: string
@@ -32,9 +37,18 @@ export class Acknowledger {
   #requests = 0
   /** Those that wait, and those that are under way. */
   unconfirmed = 0
+  /** Those whose partitions had no leader. They are repeated in requests of their own, so that they hold up no others. */
+  #undecided: Acknowledgement[] = []
+  #repeating = 0
+  readonly #size = new RequestSize()
 
   constructor(parts: Parts) {
     this.#parts = parts
+  }
+
+  /** Of the unconfirmed ones. */
+  get undecided(): number {
+    return this.#undecided.length + this.#repeating
   }
 
   add(acknowledgement: Acknowledgement): void {
@@ -44,17 +58,48 @@ export class Acknowledger {
 
   /** Hands out a request's worth. The caller ends with {@link confirm} or {@link putBack}. */
   take(): Acknowledgement[] {
-    return this.#waiting.splice(0, JOBS_MAX)
+    return this.#takeFrom(this.#waiting)
+  }
+
+  #takeFrom(list: Acknowledgement[]): Acknowledgement[] {
+    let [count, length] = [0, 0]
+    for (const acknowledgement of list) {
+      length += lengthOf(acknowledgement)
+      if (count === JOBS_MAX || (count > 0 && length > this.#size.max)) break
+      count += 1
+    }
+    return list.splice(0, count)
   }
 
   putBack(taken: readonly Acknowledgement[]): void {
     this.#waiting = [...taken, ...this.#waiting]
   }
 
-  confirm(taken: readonly Acknowledgement[], lost: readonly string[]): void {
-    this.unconfirmed -= taken.length
-    const receipts = new Set(lost)
-    for (const { receipt, onLost } of taken) if (receipts.has(receipt)) onLost()
+  confirm(taken: readonly Acknowledgement[], answer: AcknowledgeAnswer): void {
+    const [lost, undecided] = [new Set(answer.lost), new Set(answer.undecided)]
+    for (const acknowledgement of taken) {
+      if (undecided.has(acknowledgement.receipt)) this.#undecided.push(acknowledgement)
+      else this.unconfirmed -= 1
+      if (lost.has(acknowledgement.receipt)) acknowledgement.onLost()
+    }
+    this.#repeatUndecided()
+  }
+
+  #repeatUndecided(): void {
+    const { signal, changed } = this.#parts
+    if (this.#repeating > 0 || this.#undecided.length === 0 || signal.aborted) return
+    const taken = this.#takeFrom(this.#undecided)
+    this.#repeating = taken.length
+    void pause(UNDECIDED_PAUSE_MS, null, { signal })
+      .then(
+        () => this.#send(taken),
+        () => {},
+      )
+      .then(() => {
+        this.#repeating = 0
+        this.#repeatUndecided()
+        changed()
+      })
   }
 
   /** Sends those that wait in requests of their own. */
@@ -70,21 +115,38 @@ export class Acknowledger {
 
   async #send(taken: readonly Acknowledgement[]): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
-    const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: bodyOf(taken) })
+    const request = acknowledgeRequest(queue, bodyOf(taken))
     for (let failures = 1; !signal.aborted; failures++) {
       try {
-        return this.confirm(taken, (await nodes.ask(request, { signal })).body.lost)
+        return this.confirm(taken, (await nodes.ask(request, { signal })).body)
       } catch (error) {
         if (mayRetry(error)) await nodes.pauseAfter(failures, error, signal)
-        else {
+        else if (isTooLarge(error) && taken.length > 1) {
+          this.#size.refused(taken.reduce((sum, one) => sum + lengthOf(one), 0))
+          return this.putBack(taken)
+        } else {
           const { code, message } = queueErrorOf(error)
           report(
             new QueueError(code, `${taken.length} jobs are not acknowledged, and may run again: ${message}`),
           )
-          return this.confirm(taken, [])
+          return this.confirm(taken, { lost: [] })
         }
       }
     }
+  }
+}
+
+function lengthOf({ receipt, verdict }: Acknowledgement): number {
+  return FRAME_LENGTH + receipt.length + (('reason' in verdict && verdict.reason?.length) || 0)
+}
+
+export function acknowledgeRequest(
+  queue: string,
+  body: AcknowledgeBody,
+): RestRequest<typeof routes.acknowledgeJobs> {
+  return {
+    ...requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body }),
+    headers: PREFER_PARTIAL,
   }
 }
 

@@ -5,8 +5,11 @@ import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
 import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
 import { QueueError, textOf } from './errors.ts'
 import type { Locks } from './locks.ts'
+import { messageOf, reasonOf } from './reasons.ts'
 import type { Handler, Job, QueueOptions } from './types.ts'
-import { chosenVerdict, reasonOf, type Verdict } from './verdicts.ts'
+import { chosenVerdict, type Verdict } from './verdicts.ts'
+
+const OWN_HEADERS: readonly string[] = [SCHEDULE_HEADERS.id, SCHEDULE_HEADERS.runId, SCHEDULE_HEADERS.dueAt]
 
 export const GIVE_BACK: Verdict = { type: 'release', counts: false }
 
@@ -46,7 +49,7 @@ export class Attempt<Value> {
       const json = jsonIn(this.record.value)
       value = parse === undefined ? (json as Value) : await parse(json)
     } catch (cause) {
-      const reason = reasonOf(cause)
+      const reason = messageOf(cause)
       const message = `job ${this.#place} is rejected: ${reason}`
       if (this.#end({ type: 'reject', reason })) report(new QueueError('INVALID_VALUE', message, { cause }))
       return
@@ -70,7 +73,7 @@ export class Attempt<Value> {
     return `${this.record.partition}-${this.record.offset}`
   }
 
-  /** The handler keeps its place until it ends: an acceptance still counts, unless another worker has the job by then. */
+  /** The handler keeps its place until it ends: a late acceptance still finishes the job. */
   lose(why: string): void {
     if (this.#isLost) return
     this.#isLost = true
@@ -124,11 +127,16 @@ function textIn(content: Content): string | null {
 
 function jobOf<Value>(record: ReceivedJob, value: Value, abort: AbortController): Job<Value> {
   const { partition, offset, timestamp, deliveryCount } = record
-  const id = record.headers.findLast(({ name }) => name === SCHEDULE_HEADERS.id)?.value
-  const others = record.headers.filter(({ name }) => name !== SCHEDULE_HEADERS.id)
+  const own = (name: string): string | null =>
+    textIn(record.headers.findLast(header => header.name === name)?.value ?? null)
+  const others = record.headers.filter(({ name }) => !OWN_HEADERS.includes(name))
+  const id = own(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
+  const dueAt = Number(own(SCHEDULE_HEADERS.dueAt) ?? timestamp)
   return {
     value,
-    id: textIn(id ?? null) ?? `${partition}-${offset}`,
+    id,
+    runId: own(SCHEDULE_HEADERS.runId) ?? id,
+    dueAt: Number.isFinite(dueAt) ? dueAt : timestamp,
     key: textIn(record.key),
     headers: Object.fromEntries(others.map(({ name, value }) => [name, textIn(value) ?? ''])),
     attempt: deliveryCount,

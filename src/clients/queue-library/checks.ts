@@ -38,6 +38,8 @@ const ANY: Rule = { expected: 'anything', fits: () => true }
 const TEXT: Rule = { expected: 'a text', fits: isText }
 const NAME: Rule = { expected: 'a text that is not empty', fits: value => isText(value) && value !== '' }
 const FUNCTION: Rule = { expected: 'a function', fits: value => typeof value === 'function' }
+const BOOLEAN: Rule = { expected: 'true or false', fits: value => typeof value === 'boolean' }
+const SIGNAL: Rule = { expected: 'an AbortSignal', fits: value => isObject(value) && 'aborted' in value }
 const PEM: Rule = {
   expected: 'the contents of a PEM file, as readFileSync returns them, and not its path',
   fits: value => (isText(value) ? value.includes('-----BEGIN') : ArrayBuffer.isView(value)),
@@ -66,7 +68,7 @@ const SHAPES = {
     timeoutMs: whole(1, TIMER_MS_MAX),
   } satisfies Shape<ConnectOptions>,
   tls: { ca: PEM, cert: PEM, key: PEM } satisfies Shape<TlsOptions>,
-  queue: { parse: FUNCTION, topic: NAME } satisfies Shape<QueueOptions<unknown>>,
+  queue: { parse: FUNCTION, topic: NAME, lossyJson: BOOLEAN } satisfies Shape<QueueOptions<unknown>>,
   send: {
     key: TEXT,
     id: NAME,
@@ -75,20 +77,22 @@ const SHAPES = {
       fits: value => isObject(value) && !(Symbol.iterator in value) && Object.values(value).every(isText),
     },
     ...WHEN,
+    signal: SIGNAL,
   } satisfies Shape<SendOptions>,
+  sendMany: { signal: SIGNAL },
   reschedule: WHEN satisfies Shape<When>,
   work: {
     concurrency: whole(1, 100_000),
     timeoutMs: whole(1, TIMER_MS_MAX),
     lockMs: whole(1_000, 12 * 3_600_000),
     name: NAME,
-    signal: { expected: 'an AbortSignal', fits: value => isObject(value) && 'aborted' in value },
+    signal: SIGNAL,
     onError: FUNCTION,
   } satisfies Shape<WorkOptions>,
   stop: { graceMs: whole(0, TIMER_MS_MAX) } satisfies Shape<StopOptions>,
   Retry: {
     ...DELAY,
-    counts: { expected: 'true or false', fits: value => typeof value === 'boolean' },
+    counts: BOOLEAN,
     cause: ANY,
   } satisfies Shape<RetryOptions>,
 }

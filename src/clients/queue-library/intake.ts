@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { PREFER_PARTIAL } from '../../shared/protocol/rest/job-limits.ts'
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -10,7 +11,7 @@ import { ANSWER_MS, mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
 const WAIT_MS = 5_000
 /** A failover is over by then, and is not worth a report. */
 const TROUBLE_MS = 3_000
-/** Pauses after a refusal, such as of the login. Somebody may mend its cause, so the worker goes on asking. */
+/** Pauses after a refusal, such as of the login. Somebody may fix its cause, so the worker goes on asking. */
 const REFUSED_MS = { first: 100, max: 10_000 }
 
 type Parts = {
@@ -51,7 +52,7 @@ export class Intake {
     this.state = isPrompt ? 'prompt' : 'waiting'
     try {
       const answer = await this.#ask({ max, requestId, waitMs: isPrompt ? 0 : WAIT_MS, ...bodyOf(carried) })
-      acknowledger.confirm(carried, answer.lost)
+      acknowledger.confirm(carried, answer)
       records = answer.records
     } catch (error) {
       acknowledger.putBack(carried)
@@ -95,8 +96,12 @@ export class Intake {
       params: { groupId: queue },
       body: { topic, worker, lockMs, ...asked },
     })
-    return (await nodes.ask(request, { answerMs: asked.waitMs + ANSWER_MS, signal: this.#hangUp.signal }))
-      .body
+    return (
+      await nodes.ask(
+        { ...request, headers: PREFER_PARTIAL },
+        { answerMs: asked.waitMs + ANSWER_MS, signal: this.#hangUp.signal },
+      )
+    ).body
   }
 
   /** Hangs up on a request that waits. A prompt one may end: its jobs can then go back at once, by their receipts. */

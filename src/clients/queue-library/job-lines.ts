@@ -1,19 +1,25 @@
 import { randomUUID } from 'node:crypto'
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
 import { WRITE_BYTES_MAX } from '../../shared/protocol/rest/record-writes.ts'
-import { checked, shown } from './checks.ts'
-import { invalid, QueueError, textOf } from './errors.ts'
+import { checked } from './checks.ts'
+import { invalid, QueueError } from './errors.ts'
+import { jsonOf } from './job-value.ts'
 import type { SendOptions } from './types.ts'
 import { type Due, dueOf } from './when.ts'
 
 const OWN_HEADERS: readonly string[] = Object.values(SCHEDULE_HEADERS)
 
 /** A job as a line for the topic of its queue, or for its schedule. */
-export type JobLine = { readonly id: string; readonly line: string; readonly isScheduled: boolean }
+export type JobLine = {
+  readonly id: string
+  readonly line: string
+  readonly isScheduled: boolean
+  readonly signal?: AbortSignal | undefined
+}
 
-export function jobLine(given: unknown, options: SendOptions): JobLine {
-  const { key, id = randomUUID(), headers: named = {} } = checked('send', options)
-  const value = jsonOf(given)
+export function jobLine(given: unknown, options: SendOptions, isLossy: boolean): JobLine {
+  const { key, id = randomUUID(), headers: named = {}, signal } = checked('send', options)
+  const value = jsonOf(given, isLossy)
   const headers = Object.entries(named).map(([name, value]) => ({ name, value }))
   const own = headers.find(({ name }) => OWN_HEADERS.includes(name))
   if (own !== undefined)
@@ -23,11 +29,11 @@ export function jobLine(given: unknown, options: SendOptions): JobLine {
   const due = dueOf(options) ?? (options.id === undefined ? null : { delayMs: 0 })
   if (due === null) {
     headers.push({ name: SCHEDULE_HEADERS.id, value: id })
-    return { id, line: lineOf({ key, value, headers }), isScheduled: false }
+    return { id, line: lineOf({ key, value, headers }), isScheduled: false, signal }
   }
   headers.push(headerOf(due))
   if (key !== undefined) headers.push({ name: SCHEDULE_HEADERS.key, value: key })
-  return { id, line: lineOf({ key: id, value, headers }), isScheduled: true }
+  return { id, line: lineOf({ key: id, value, headers }), isScheduled: true, signal }
 }
 
 export function cancelLine(id: string): string {
@@ -38,17 +44,6 @@ function headerOf(due: Due): { name: string; value: string } {
   return 'delayMs' in due
     ? { name: SCHEDULE_HEADERS.delay, value: `${due.delayMs}` }
     : { name: SCHEDULE_HEADERS.deliverAt, value: `${due.deliverAt}` }
-}
-
-function jsonOf(value: unknown): string {
-  let json: string | undefined
-  try {
-    json = JSON.stringify(value)
-  } catch (error) {
-    throw invalid(`the value cannot be written as JSON: ${textOf(error)}`)
-  }
-  if (json === undefined) throw invalid(`the value is ${shown(value)}; expected something that JSON can hold`)
-  return json
 }
 
 function lineOf(record: object): string {

@@ -1,12 +1,10 @@
 import { clearTimeout, setTimeout } from 'node:timers'
 import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
+import { acknowledgeRequest } from './acknowledger.ts'
 import type { QueueError } from './errors.ts'
-import { ANSWER_MS, mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
+import { ANSWER_MS, ANSWER_MS_MIN, mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
 
 const REPEAT_MS = 100
-const ANSWER_MS_MIN = 1_000
 
 /** Times are those of `performance.now()`. */
 type Lock = {
@@ -78,15 +76,19 @@ export class Locks {
   async #renew(locks: readonly Lock[], now: number): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
     const renew = locks.map(({ receipt }) => receipt)
-    const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: { renew } })
+    const request = acknowledgeRequest(queue, { renew })
     // A silent node must leave time to ask another.
     const answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, locks[0]!.lockMs / 4)))
     try {
-      const lost = new Set((await nodes.ask(request, { answerMs, signal })).body.lost)
+      const { body } = await nodes.ask(request, { answerMs, signal })
+      const [lost, undecided] = [new Set(body.lost), new Set(body.undecided)]
       for (const lock of locks) {
         if (lost.has(lock.receipt)) this.#lose(lock, 'it has expired, or the queue was purged')
-        lock.endsAt = now + lock.lockMs
-        lock.renewsAt = now + lock.lockMs / 3
+        else if (undecided.has(lock.receipt)) lock.renewsAt = performance.now() + REPEAT_MS
+        else {
+          lock.endsAt = now + lock.lockMs
+          lock.renewsAt = now + lock.lockMs / 3
+        }
       }
     } catch (error) {
       if (mayRetry(error)) for (const lock of locks) lock.renewsAt = performance.now() + REPEAT_MS

@@ -18,17 +18,22 @@ import { type Login, loginOf } from './login.ts'
 import { Transport } from './transport.ts'
 import type { ConnectOptions } from './types.ts'
 
-/** A node that is silent for so long counts as gone. One that lacks a leader says so after 5 s. */
+/** A node that is silent for this long counts as gone. One that lacks a leader says so after 5 s. */
 export const ANSWER_MS = 10_000
+export const ANSWER_MS_MIN = 1_000
 const TIMEOUT_MS = 30_000
 const PAUSE_MS = { first: 25, max: 500 }
 
 type Attempt = { readonly answerMs?: number; readonly signal?: AbortSignal | undefined }
 
+type Ask = <R extends Route>(request: RestRequest<R>) => Promise<Success<R>>
+
 /** The storage nodes of a connection. All requests go to one of them until it fails, and then to the next. */
 export class Nodes {
   /** How long a call of the user goes on trying. */
   readonly timeoutMs: number
+  /** How long such a call waits for a silent node: time must be left to ask others. */
+  readonly answerMs: number
   readonly #transport: Transport
   readonly #login: Login
   readonly #given: readonly string[]
@@ -42,6 +47,7 @@ export class Nodes {
 
   constructor(options: ConnectOptions) {
     this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS
+    this.answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, this.timeoutMs / 3)))
     this.#login = loginOf(options)
     this.#given = urlsOf(options)
     this.#transport = new Transport(checked('tls', options.tls ?? {}))
@@ -65,19 +71,26 @@ export class Nodes {
     }
   }
 
-  /** Repeats a request for as long as the rule of retries and {@link timeoutMs} allow. Throws a `QueueError`. */
-  async insist<R extends Route>(request: RestRequest<R>): Promise<Success<R>> {
+  /** Repeats each request of a call for as long as the rule of retries and {@link timeoutMs} allow. Throws a `QueueError`. */
+  async insist<T>(call: (ask: Ask) => Promise<T>): Promise<T> {
     const began = performance.now()
+    const leftMs = (): number => Math.ceil(began + this.timeoutMs - performance.now())
     let mayBeStored = false
-    for (let failures = 1; ; failures++) {
-      try {
-        return await this.ask(request)
-      } catch (error) {
-        mayBeStored ||= error instanceof RequestFailed && error.isOutcomeUnknown
-        if (!mayRetry(error) || this.isOver(failures, began + this.timeoutMs))
-          throw queueErrorOf(this.withAllTried(error, began), mayBeStored)
-        await this.pauseAfter(failures, error)
+    const ask: Ask = async request => {
+      for (let failures = 1; ; failures++) {
+        try {
+          return await this.ask(request, { answerMs: Math.max(1, Math.min(this.answerMs, leftMs())) })
+        } catch (error) {
+          mayBeStored ||= error instanceof RequestFailed && error.isOutcomeUnknown
+          if (!mayRetry(error) || this.pauseMs(failures, error) >= leftMs()) throw error
+          await this.pauseAfter(failures, error)
+        }
       }
+    }
+    try {
+      return await call(ask)
+    } catch (error) {
+      throw queueErrorOf(this.withAllTried(error, began), mayBeStored)
     }
   }
 
@@ -92,19 +105,27 @@ export class Nodes {
     return error.reworded({ message })
   }
 
-  /** Each node is tried once, however long another has been silent. */
-  isOver(failures: number, end: number): boolean {
-    return performance.now() >= end && failures >= this.#urls.length
+  /** Returns the failure of a call whose time ends before its first request does. */
+  silence(): RequestFailed {
+    const message = `no answer from ${this.#urls[0]} within timeoutMs`
+    return new RequestFailed('UNREACHABLE', message, undefined, { mayRetry: true, cause: new Error(message) })
   }
 
-  /** Waits before a repeat: not at all while there are nodes that were not tried, and as long as a quota demands. */
+  hasTriedAll(failures: number): boolean {
+    return failures >= this.#urls.length
+  }
+
   async pauseAfter(failures: number, error: unknown, signal?: AbortSignal): Promise<void> {
+    await pause(this.pauseMs(failures, error), null, { signal }).catch(() => {})
+  }
+
+  /** The wait before a repeat: none while there are nodes that were not tried, and as long as a quota demands. */
+  pauseMs(failures: number, error: unknown): number {
     const asked = error instanceof RequestFailed ? Number(error.answer?.headers['retry-after']) : 0
     const isQuota = error instanceof RequestFailed && error.answer?.status === 429 && asked > 0
     const rounds = Math.floor(failures / this.#urls.length)
     const usual = rounds === 0 ? 0 : Math.min(PAUSE_MS.max, PAUSE_MS.first * rounds)
-    const ms = isQuota ? Math.min(1_000 * asked, this.timeoutMs) : usual
-    await pause(ms, null, { signal }).catch(() => {})
+    return isQuota ? Math.min(1_000 * asked, this.timeoutMs) : usual
   }
 
   /** Turns to the next node, though the last one has answered. */
@@ -191,6 +212,8 @@ function adviceFor({ cause, code, message, answer }: RequestFailed, url: string)
     return `${url} has no such endpoint; leave its path out`
   if (/socket hang up/.test(message))
     return `${message}. If that is the port for Kafka's clients, give the one for REST`
+  if (code === 'HTTP_413')
+    return `a proxy at ${url} has refused the request as too large. Raise its limit (client_max_body_size in nginx), or send less`
   if (code.startsWith('HTTP_')) return `${url} ${message}, and not as a node of DMQ does`
   return null
 }

@@ -1,6 +1,5 @@
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
-import { requestOf } from '../../shared/protocol/rest/request.ts'
-import * as routes from '../../shared/protocol/rest/routes.ts'
+import { moveJob } from '../../shared/protocol/rest/move-job.ts'
 import { checked, checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { cancelLine, type JobLine, jobLine } from './job-lines.ts'
@@ -24,14 +23,16 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly #topic: string | undefined
   readonly #shared: Shared
   readonly #parse: QueueOptions<Value>['parse']
+  readonly #isLossy: boolean
   readonly #now: Sender
   readonly #later: Sender
 
-  constructor(shared: Shared, name: string, { parse, topic }: QueueOptions<Value>) {
+  constructor(shared: Shared, name: string, { parse, topic, lossyJson = false }: QueueOptions<Value>) {
     this.name = name
     this.#topic = topic
     this.#shared = shared
     this.#parse = parse
+    this.#isLossy = lossyJson
     const remedy = `Look for it with dmq queue list, or create it with: dmq queue create ${name}${topic === undefined ? '' : ` --topic ${topic}`}`
     this.#now = shared.sender(topic ?? name, `there is no queue ${name}. ${remedy}`)
     this.#later = shared.sender(
@@ -45,7 +46,7 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async send(value: Value, options: SendOptions = {}): Promise<string> {
-    const job = jobLine(value, options)
+    const job = jobLine(value, options, this.#isLossy)
     await this.#write(job)
     return job.id
   }
@@ -58,18 +59,24 @@ export class JobQueue<Value> implements Queue<Value> {
     this.#shared.requireOpen('send')
     const sender = this.#senderOf(job)
     sender.requireRoom()
-    const error = await sender.send(job.line)
+    const error = await sender.send(job.line, job.signal)
     if (error === null) return
     // Many sends may have failed in one request. The stack is to show this one's caller.
     Error.captureStackTrace(error)
     throw error
   }
 
-  async sendMany(given: Iterable<NewJob<Value>>): Promise<string[]> {
-    const jobs = linesOf(given)
+  async sendMany(
+    given: Iterable<NewJob<Value>>,
+    options: Pick<SendOptions, 'signal'> = {},
+  ): Promise<string[]> {
+    const { signal } = checked('sendMany', options)
+    const jobs = linesOf(given, this.#isLossy)
     this.#shared.requireOpen('send')
     for (const sender of new Set(jobs.map(job => this.#senderOf(job)))) sender.requireRoom()
-    const errors = await Promise.all(jobs.map(job => this.#senderOf(job).send(job.line)))
+    const errors = await Promise.all(
+      jobs.map(job => this.#senderOf(job).send(job.line, job.signal ?? signal)),
+    )
     const failed = errors.filter(error => error !== null)
     if (failed.length === 0) return jobs.map(({ id }) => id)
 
@@ -89,12 +96,9 @@ export class JobQueue<Value> implements Queue<Value> {
     const due = dueOf(checked('reschedule', when))
     if (due === null) throw invalid('reschedule needs one of delay, delayMs and at')
     const body = { id: checkedName('the id', id), ...due }
-    const request = requestOf(routes.moveScheduledJob, {
-      params: { topic: scheduleNameOf(this.#topic ?? this.name) },
-      body,
-    })
+    const schedule = scheduleNameOf(this.#topic ?? this.name)
     try {
-      return new Date((await this.#shared.nodes.insist(request)).body.dueAt)
+      return new Date((await this.#shared.nodes.insist(ask => moveJob(ask, schedule, body))).dueAt)
     } catch (error) {
       if ((error as QueueError).code === 'UNKNOWN_JOB') return null
       throw error
@@ -116,7 +120,7 @@ export class JobQueue<Value> implements Queue<Value> {
 }
 
 /** Checks all jobs before any is sent. */
-function linesOf(jobs: Iterable<NewJob<unknown>>): JobLine[] {
+function linesOf(jobs: Iterable<NewJob<unknown>>, isLossy: boolean): JobLine[] {
   if (typeof jobs !== 'object' || !(Symbol.iterator in (jobs ?? {})))
     throw invalid(`sendMany takes a list of { value, key, ... }; got ${shown(jobs)}`)
   return Array.from(jobs, (job, i) => {
@@ -124,7 +128,7 @@ function linesOf(jobs: Iterable<NewJob<unknown>>): JobLine[] {
       if (typeof job !== 'object' || job === null || !('value' in job))
         throw invalid(`it is ${shown(job)}; expected { value }, with any options of send beside it`)
       const { value, ...options } = job
-      return jobLine(value, options)
+      return jobLine(value, options, isLossy)
     } catch (error) {
       const { code, message } = error as QueueError
       throw new QueueError(code, `nothing is sent, because of the job at index ${i}: ${message}`)

@@ -1,20 +1,32 @@
+import { clearTimeout, setTimeout } from 'node:timers'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { WriteOutcome } from '../../shared/protocol/rest/ticket-writer.ts'
 import { TicketWriter } from '../../shared/protocol/rest/ticket-writer.ts'
+import { AbortWatch } from './abort-watch.ts'
 import { QueueError } from './errors.ts'
 import { type Nodes, queueErrorOf } from './nodes.ts'
+import { isTooLarge, RequestSize } from './request-size.ts'
 
-/** Characters of one request. Even at three bytes each they stay within the limit for a body. */
-const REQUEST_LENGTH = 2 ** 21
-/** Sends are refused while so many characters wait, or an outage would use up the memory of the process. */
+/** Sends are refused while this many characters wait, or an outage would use up the memory of the process. */
 const WAITING_LENGTH_MAX = 2 ** 27
+/** No attempt begins this close to a deadline. Cut short, it would turn "not stored" into "may be stored". */
+const LAST_ATTEMPT = { ms: 500, share: 1 / 4 }
 
 type Send = {
   readonly line: string
   readonly since: number
+  readonly signal: AbortSignal | undefined
   /** The most lines of a request that has this one. */
   linesMax: number
   readonly settle: (error: QueueError | null) => void
+}
+
+/** A request with all its attempts. */
+type Write = {
+  /** Those of its sends that have not ended. */
+  readonly open: Set<Send>
+  mayBeStored: boolean
+  readonly hangUp: AbortController
 }
 
 /**
@@ -26,8 +38,18 @@ export class Sender {
   readonly #topic: string
   readonly #writer: TicketWriter
   readonly #ifMissing: string
-  #waiting: Send[] = []
+  readonly #size = new RequestSize()
+  readonly #signals = new AbortWatch<Send>((send, cause) =>
+    this.#giveUp(send, new QueueError('ABORTED', 'the signal of the send was aborted', { cause })),
+  )
+  #waiting = new Set<Send>()
   #waitingLength = 0
+  #write: Write | null = null
+  /** When a node has last taken lines. Sends behind others do not fail while those move. */
+  #movedAt = 0
+  /** Of the last attempt since then. */
+  #failure: unknown = null
+  #deadline: NodeJS.Timeout | undefined
   /** Null: nothing waits or is under way. */
   draining: Promise<void> | null = null
 
@@ -46,68 +68,135 @@ export class Sender {
   }
 
   /** Resolves with null when the line is stored, or with its error. */
-  send(line: string): Promise<QueueError | null> {
+  send(line: string, signal?: AbortSignal): Promise<QueueError | null> {
     return new Promise(settle => {
-      this.#waiting.push({ line, since: performance.now(), linesMax: Number.POSITIVE_INFINITY, settle })
+      const send = { line, signal, since: performance.now(), linesMax: Number.POSITIVE_INFINITY, settle }
+      this.#waiting.add(send)
       this.#waitingLength += line.length
       this.draining ??= this.#drain()
+      if (signal !== undefined) this.#signals.add(signal, send)
     })
   }
 
   async #drain(): Promise<void> {
     // Those who hear of a success often send again at once. A turn later they all share a request.
-    for (await nextTurn(); this.#waiting.length > 0; await nextTurn()) {
+    for (await nextTurn(); this.#waiting.size > 0; await nextTurn()) {
       const sends = this.#take()
-      const outcome = await this.#write(sends.map(({ line }) => line).join('\n'))
-      const again = this.#settle(sends, outcome)
-      if (again.length > 0) this.#waiting = again.concat(this.#waiting)
-      if (outcome.failure !== null) this.#failOverdue(outcome.failure)
+      const write = { open: new Set(sends), mayBeStored: false, hangUp: new AbortController() }
+      this.#write = write
+      this.#watchDeadline()
+      this.#settle(write, sends, await this.#attempts(write, sends.map(({ line }) => line).join('\n')))
+      clearTimeout(this.#deadline)
+      this.#write = null
+      if (write.open.size > 0) this.#waiting = new Set([...write.open, ...this.#waiting])
     }
+    this.#failure = null
     this.draining = null
   }
 
   #take(): Send[] {
-    let [count, length, countMax] = [0, 0, Number.POSITIVE_INFINITY]
-    for (const { line, linesMax } of this.#waiting) {
-      length += line.length + 1
-      countMax = Math.min(countMax, linesMax)
-      if (count > 0 && (length > REQUEST_LENGTH || count >= countMax)) break
-      count += 1
+    const sends: Send[] = []
+    let [length, countMax] = [0, Number.POSITIVE_INFINITY]
+    for (const send of this.#waiting) {
+      length += send.line.length + 1
+      countMax = Math.min(countMax, send.linesMax)
+      if (sends.length > 0 && (length > this.#size.max || sends.length >= countMax)) break
+      sends.push(send)
     }
-    return this.#waiting.splice(0, count)
+    for (const send of sends) this.#waiting.delete(send)
+    return sends
   }
 
-  /** Returns the sends that have to go again. */
-  #settle(sends: readonly Send[], { results, failure, isDoubtful }: WriteOutcome): Send[] {
-    const refusals = results.filter(result => 'error' in result).length
-    return sends.filter((send, i) => {
-      const result = results[i]
-      if (result === undefined) return failure === null || this.#end(send, this.#errorOf(failure, isDoubtful))
-      if (!('error' in result)) return this.#end(send, null)
-      // A leader refuses a whole batch for one record. Halving finds that one, and lets the others through.
-      if (refusals > 1 && !isDoubtful) {
-        send.linesMax = Math.ceil(refusals / 2)
-        return true
-      }
-      return this.#end(
-        send,
-        new QueueError(result.error.code, result.error.message, { mayBeStored: isDoubtful }),
-      )
+  async #attempts(write: Write, body: string): Promise<WriteOutcome> {
+    const nodes = this.#nodes
+    const { signal } = write.hangUp
+    const began = performance.now()
+    let failures = 0
+    const outcome = await this.#writer.write(body, {
+      ask: request =>
+        request.isIdempotent && !signal.aborted
+          ? nodes.ask(request, { answerMs: nodes.answerMs, signal })
+          : Promise.reject(noTicket()),
+      moveOn: () => nodes.moveOn(),
+      mayBeStored: is => {
+        write.mayBeStored = is
+      },
+      backOff: async failure => {
+        if (signal.aborted) return false
+        this.#failure = failure
+        await nodes.pauseAfter(++failures, failure, signal)
+        this.#failOverdue(Math.min(LAST_ATTEMPT.ms, nodes.timeoutMs * LAST_ATTEMPT.share))
+        return !signal.aborted
+      },
     })
+    if (outcome.failure === null) {
+      this.#movedAt = performance.now()
+      this.#failure = null
+      this.#size.took(body.length, (this.#movedAt - began) / nodes.answerMs)
+    } else if (isTooLarge(outcome.failure)) this.#size.refused(body.length)
+    return outcome
   }
 
-  #end({ line, settle }: Send, error: QueueError | null): false {
-    this.#waitingLength -= line.length
-    settle(error)
-    return false
+  /** The sends that stay open have to go again. */
+  #settle(write: Write, sends: readonly Send[], { results, failure, isDoubtful }: WriteOutcome): void {
+    const refusals = results.filter(result => 'error' in result).length
+    const goesAgain =
+      failure === null ||
+      write.hangUp.signal.aborted ||
+      (isTooLarge(failure) && sends.length > 1 && !isDoubtful)
+    for (const [i, send] of sends.entries()) {
+      const result = results[i]
+      if (!write.open.has(send)) continue
+      if (result === undefined) {
+        if (!goesAgain) this.#end(send, this.#errorOf(failure, isDoubtful))
+      } else if (!('error' in result)) this.#end(send, null)
+      // A leader refuses a whole batch for one record. Halving finds that one, and lets the others through.
+      else if (refusals > 1 && !isDoubtful) send.linesMax = Math.ceil(refusals / 2)
+      else
+        this.#end(send, new QueueError(result.error.code, result.error.message, { mayBeStored: isDoubtful }))
+    }
   }
 
-  /** Those that have waited behind a failed request for all their time were never sent. */
-  #failOverdue(failure: unknown): void {
-    const tooOld = performance.now() - this.#nodes.timeoutMs
-    this.#waiting = this.#waiting.filter(
-      send => send.since > tooOld || this.#end(send, this.#errorOf(failure, false)),
-    )
+  #end(send: Send, error: QueueError | null): void {
+    if (!this.#write?.open.delete(send)) this.#waiting.delete(send)
+    if (send.signal !== undefined) this.#signals.delete(send.signal, send)
+    this.#waitingLength -= send.line.length
+    send.settle(error)
+  }
+
+  /** Ends a send before its request has an outcome. */
+  #giveUp(send: Send, failure: unknown): void {
+    const write = this.#write?.open.has(send) ? this.#write : null
+    const mayBeStored = write !== null && write.mayBeStored
+    this.#end(send, this.#errorOf(failure, mayBeStored))
+    // A ticket is good for one body. So a request that may be stored is repeated whole for its other sends; any other is made again.
+    if (write !== null && (!mayBeStored || write.open.size === 0)) write.hangUp.abort()
+  }
+
+  #deadlineOf({ since }: Send): number {
+    return Math.max(since, this.#movedAt) + this.#nodes.timeoutMs
+  }
+
+  #watchDeadline(): void {
+    const [oldest] = this.#write!.open
+    if (oldest === undefined) return
+    const look = (): void => {
+      this.#failOverdue(0)
+      // Its request was cut short, so nothing else has turned away from a silent node.
+      if (this.#write!.open.size === 0) this.#nodes.moveOn()
+      this.#watchDeadline()
+    }
+    this.#deadline = setTimeout(look, Math.max(1, this.#deadlineOf(oldest) - performance.now()))
+  }
+
+  #failOverdue(aheadMs: number): void {
+    const end = performance.now() + aheadMs
+    for (const sends of [this.#write!.open, this.#waiting])
+      for (const send of sends) {
+        if (this.#deadlineOf(send) > end) return
+        const began = this.#deadlineOf(send) - this.#nodes.timeoutMs
+        this.#giveUp(send, this.#nodes.withAllTried(this.#failure ?? this.#nodes.silence(), began))
+      }
   }
 
   #errorOf(failure: unknown, mayBeStored: boolean): QueueError {
@@ -115,22 +204,6 @@ export class Sender {
     if (error.code === 'UNKNOWN_TOPIC') return new QueueError(error.code, this.#ifMissing, { mayBeStored })
     error.message += mayBeStored ? '. The job may be stored, or not' : '. The job is not stored'
     return error
-  }
-
-  async #write(body: string): Promise<WriteOutcome> {
-    const nodes = this.#nodes
-    const began = performance.now()
-    let failures = 0
-    const outcome = await this.#writer.write(body, {
-      ask: request => (request.isIdempotent ? nodes.ask(request) : Promise.reject(noTicket())),
-      moveOn: () => nodes.moveOn(),
-      async backOff(failure) {
-        if (nodes.isOver(++failures, began + nodes.timeoutMs)) return false
-        await nodes.pauseAfter(failures, failure)
-        return true
-      },
-    })
-    return { ...outcome, failure: nodes.withAllTried(outcome.failure, began) }
   }
 }
 

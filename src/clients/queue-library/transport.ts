@@ -1,4 +1,4 @@
-import { Agent, request } from 'node:http'
+import { Agent, type ClientRequest, request } from 'node:http'
 import { Agent as SecureAgent } from 'node:https'
 import { clearTimeout, setTimeout } from 'node:timers'
 import { bodyIn } from '../../shared/base/body-text.ts'
@@ -8,6 +8,7 @@ import type { RestAnswer } from '../../shared/protocol/rest/request.ts'
 import type { TlsOptions } from './types.ts'
 
 const CONNECT_MS = 3_000
+const PIECE_BYTES = 2 ** 16
 /** Sockets have no limit, since each idle worker keeps one waiting. An unused one closes before its node would close it. */
 const SOCKETS = { keepAlive: true, timeout: 30_000 }
 
@@ -21,19 +22,27 @@ export class Transport {
     this.#secure = new SecureAgent({ ...SOCKETS, ca: pem(ca), cert: pem(cert), key: pem(key) })
   }
 
-  /** Resolves with an answer of any status. Throws if none comes. */
+  /** Resolves with an answer of any status. Throws if none comes: `timeoutMs` is the time in which no byte moves. */
   send({ method, url, body, headers, timeoutMs }: Sent, signal?: AbortSignal): Promise<RestAnswer> {
     const timers: NodeJS.Timeout[] = []
     return new Promise<RestAnswer>((resolve, reject) => {
       const agent = url.startsWith('https:') ? this.#secure : this.#plain
-      const type = body === undefined ? {} : { 'content-type': 'application/json' }
+      const type =
+        body === undefined
+          ? {}
+          : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
       const sent = request(url, { method, agent, signal, headers: { ...type, ...headers } }, response => {
         const chunks: Buffer[] = []
-        response.on('data', chunk => chunks.push(chunk))
+        response.on('data', chunk => {
+          chunks.push(chunk)
+          silence.refresh()
+        })
         response.on('error', reject)
         response.on('end', () => {
           const body = bodyIn(Buffer.concat(chunks).toString())
           resolve({ status: response.statusCode!, headers: response.headers, body })
+          // A proxy refuses a large body before it has all of it.
+          if (!sent.writableEnded) sent.destroy()
         })
       })
       const giveUp = (error: Error): void => {
@@ -45,9 +54,15 @@ export class Transport {
           giveUp(Object.assign(new Error('no connection in time'), { code: CONNECT_TIMEOUT }))
       }
       if (!sent.reusedSocket) timers.push(setTimeout(checkConnection, Math.min(CONNECT_MS, timeoutMs)))
-      timers.push(setTimeout(() => giveUp(new Error(`silent for ${timeoutMs} ms`)), timeoutMs))
+      const silence = setTimeout(() => {
+        // If a NAT has forgotten this idle socket, it has forgotten the others too.
+        if (sent.reusedSocket) for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy()
+        giveUp(new Error(`silent for ${timeoutMs} ms`))
+      }, timeoutMs)
+      timers.push(silence)
       sent.on('error', reject)
-      sent.end(body)
+      if (body === undefined || body.length <= PIECE_BYTES) sent.end(body)
+      else writeInPieces(sent, Buffer.from(body), () => silence.refresh())
     }).finally(() => {
       for (const timer of timers) clearTimeout(timer)
     })
@@ -57,4 +72,13 @@ export class Transport {
     this.#plain.destroy()
     this.#secure.destroy()
   }
+}
+
+function writeInPieces(sent: ClientRequest, rest: Buffer, moved: () => void): void {
+  if (rest.length <= PIECE_BYTES) return void sent.end(rest)
+  sent.write(rest.subarray(0, PIECE_BYTES), error => {
+    if (error || sent.destroyed) return
+    moved()
+    writeInPieces(sent, rest.subarray(PIECE_BYTES), moved)
+  })
 }

@@ -16,7 +16,7 @@ export type ConnectOptions = {
   readonly token?: string | (() => string | Promise<string>) | undefined
   /** For `https://` addresses. */
   readonly tls?: TlsOptions | undefined
-  /** How long a send, or the end of a `stop()`, goes on trying while no node takes it, in milliseconds. Default: 30,000. */
+  /** A send, or the end of a `stop()`, fails when no node has taken anything for this many milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -41,6 +41,8 @@ export type QueueOptions<Value> = {
   readonly topic?: string | undefined
   /** Checks the parsed JSON of each job before its handler runs. If it throws, the job is rejected with that message. */
   readonly parse?: ((json: unknown) => Value | Promise<Value>) | undefined
+  /** True: `send` takes a Set, Map, Error, Promise or NaN, which then arrives as `{}` or null. Default: it refuses them. */
+  readonly lossyJson?: boolean | undefined
 }
 
 export interface Queue<Value> {
@@ -48,7 +50,7 @@ export interface Queue<Value> {
   /** Resolves with the id of the job when all in-sync replicas have it. Throws a `QueueError`. */
   send(value: Value, options?: SendOptions): Promise<string>
   /** Sends the jobs in their order, and resolves with their ids. It is not atomic: the error has an outcome for each. */
-  sendMany(jobs: Iterable<NewJob<Value>>): Promise<string[]>
+  sendMany(jobs: Iterable<NewJob<Value>>, options?: Pick<SendOptions, 'signal'>): Promise<string[]>
   /** Cancels the scheduled job with this id, if one still waits. */
   cancel(id: string): Promise<void>
   /** Gives a scheduled job another time, and resolves with that. Null: no job with this id waits. */
@@ -76,6 +78,8 @@ export type SendOptions = When & {
   /** The job replaces a scheduled one with this id that still waits. Default: a random id. */
   readonly id?: string | undefined
   readonly headers?: Readonly<Record<string, string>> | undefined
+  /** Ends the send at once, with `ABORTED`. The error's `mayBeStored` says whether the job can still run. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export type NewJob<Value> = SendOptions & { readonly value: Value }
@@ -84,6 +88,10 @@ export type Job<Value> = {
   readonly value: Value
   /** What `send` has returned. For a record that another producer wrote: its partition and offset, as `0-17`. */
   readonly id: string
+  /** The key for idempotence: equal in all attempts and duplicates of this job, and different for a later job with its id. */
+  readonly runId: string
+  /** When a scheduled job was due, in epoch milliseconds. For any other job: its timestamp. */
+  readonly dueAt: number
   readonly key: string | null
   /** As text. Of a name that comes twice, the last one. */
   readonly headers: Readonly<Record<string, string>>

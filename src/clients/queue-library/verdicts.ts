@@ -1,13 +1,12 @@
 import { checked } from './checks.ts'
-import { invalid, textOf } from './errors.ts'
+import { invalid } from './errors.ts'
+import { messageOf } from './reasons.ts'
 import { shareAcrossCopies } from './shared-class.ts'
 import type { RetryOptions } from './types.ts'
 import { delayOf } from './when.ts'
 
 /** The longest backoff of a queue. */
 const DELAY_MS_MAX = 86_400_000
-/** The cluster keeps no more of a reason. */
-const REASON_LENGTH = 1_024
 /** A process may load this library twice, by `import` and by `require`. So errors are known by this, and not by their class. */
 const VERDICT = Symbol.for('dmq.queue.verdict')
 
@@ -53,12 +52,5 @@ shareAcrossCopies(Retry, 'Retry')
 /** Returns the verdict that a handler has chosen by what it threw. Null: it has just failed. */
 export function chosenVerdict(thrown: unknown): Verdict | null {
   const chosen = (thrown as { [VERDICT]?: { type: 'reject' | 'release' } } | null | undefined)?.[VERDICT]
-  return chosen === undefined ? null : { ...chosen, reason: reasonOf(thrown) }
-}
-
-export function reasonOf(thrown: unknown): string {
-  const cause = (thrown as Error | null | undefined)?.cause
-  const [text, more] = [textOf(thrown), cause === undefined ? '' : textOf(cause)]
-  // "fetch failed" says nothing without its cause.
-  return (text.includes(more) ? text : `${text}: ${more}`).slice(0, REASON_LENGTH)
+  return chosen === undefined ? null : { ...chosen, reason: messageOf(thrown) }
 }

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks'
 import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { hostname } from 'node:os'
@@ -15,8 +16,9 @@ import { QueueError } from './errors.ts'
 import { Intake } from './intake.ts'
 import { Locks } from './locks.ts'
 import { mayRetry, type Nodes } from './nodes.ts'
+import { messageOf, reasonOf } from './reasons.ts'
 import type { Handler, Job, QueueOptions, StopOptions, Worker, WorkOptions } from './types.ts'
-import { reasonOf, type Verdict } from './verdicts.ts'
+import type { Verdict } from './verdicts.ts'
 
 /** It leaves time for the last acknowledgements within the 30 s that Kubernetes grants a pod. */
 const GRACE_MS = 25_000
@@ -42,6 +44,8 @@ export class QueueWorker<Value> implements Worker {
   readonly #acknowledger: Acknowledger
   readonly #intake: Intake
   readonly #running = new Set<Attempt<Value>>()
+  /** The asynchronous context of the caller of `work`. */
+  readonly #context = new AsyncResource('dmq.worker')
   /** Ends all requests and timers. */
   readonly #giveUp = new AbortController()
   readonly #stopped = deferred<void>()
@@ -103,10 +107,12 @@ export class QueueWorker<Value> implements Worker {
 
   #step(): void {
     if (this.#phase === 'leaving') return
-    const { unconfirmed } = this.#acknowledger
+    const { unconfirmed, undecided } = this.#acknowledger
     const free = this.#concurrency - this.#running.size
-    // While outcomes do not get through, more jobs would only be more that run twice.
-    const mayReceive = this.#phase === 'working' && free > 0 && unconfirmed <= 2 * this.#concurrency
+    // While outcomes do not get through, more jobs would only be more that run twice. One absent partition is no reason to stop.
+    const isStuck =
+      unconfirmed - undecided > 2 * this.#concurrency || undecided > JOBS_MAX + 2 * this.#concurrency
+    const mayReceive = this.#phase === 'working' && free > 0 && !isStuck
     if (mayReceive && !this.#isReceiving) void this.#receive(Math.min(free, JOBS_MAX))
     // While a prompt request is open, outcomes wait for the next one: they then share its commit.
     if (this.#intake.state !== 'prompt') this.#acknowledger.flush()
@@ -124,15 +130,20 @@ export class QueueWorker<Value> implements Worker {
   #begin(record: ReceivedJob): void {
     if (this.#phase !== 'working')
       return this.#acknowledger.add({ receipt: record.receipt, verdict: GIVE_BACK, onLost: () => {} })
-    const attempt = new Attempt(record, this.#attemptParts)
-    this.#running.add(attempt)
-    void attempt.run(() => this.#phase === 'working')
+    // This code runs in the context of the job that ended last. No store of an AsyncLocalStorage may pass from there to the next.
+    this.#context
+      .runInAsyncScope(() => new AsyncResource('dmq.job'))
+      .runInAsyncScope(() => {
+        const attempt = new Attempt(record, this.#attemptParts)
+        this.#running.add(attempt)
+        void attempt.run(() => this.#phase === 'working')
+      })
   }
 
   #ended(attempt: Attempt<Value>, verdict: Verdict): void {
     this.#running.delete(attempt)
     const onLost = (): void =>
-      attempt.lose('another worker had the job when its outcome arrived, or the queue was purged')
+      attempt.lose('when its outcome arrived, the job was dead, purged, or with another worker')
     this.#acknowledger.add({ receipt: attempt.record.receipt, verdict, onLost })
     this.#changed()
   }
@@ -163,7 +174,7 @@ export class QueueWorker<Value> implements Worker {
     const request = requestOf(routes.acknowledgeJobs, { params: { groupId: this.#queue }, body })
     for (let failures = 1; !signal.aborted; failures++) {
       const isRepeatable = await this.#nodes.ask(request, { signal }).then(() => false, mayRetry)
-      if (!isRepeatable || this.#nodes.isOver(failures, 0)) break
+      if (!isRepeatable || this.#nodes.hasTriedAll(failures)) break
     }
     this.#end()
   }
@@ -190,7 +201,8 @@ export class QueueWorker<Value> implements Worker {
 
   #print(error: unknown, job?: Job<Value>): void {
     const which = job === undefined ? '' : `, job ${job.id}, attempt ${job.attempt}`
-    console.error(printable(`dmq/queue: ${this.#queue}${which}: ${reasonOf(error)}`))
+    const text = error instanceof QueueError ? messageOf(error) : reasonOf(error)
+    console.error(printable(`dmq/queue: ${this.#queue}${which}: ${text}`))
   }
 
   [Symbol.asyncDispose](): Promise<void> {

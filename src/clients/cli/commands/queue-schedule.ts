@@ -3,6 +3,7 @@ import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
+import { moveJob } from '../../../shared/protocol/rest/move-job.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import type { ScheduleView } from '../../../shared/protocol/rest/routes.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -61,7 +62,7 @@ export function scheduleCommands(group: Command): void {
         const deliverAt = at === undefined ? undefined : new Date(at).toISOString()
         const body = { id: command.args[1]!, deliverAt, delayMs: delay }
         const answer = await inSchedule(session, queue, topic =>
-          client.call(routes.moveScheduledJob, { params: { topic }, body }),
+          moveJob(request => client.exchange(request), topic, body),
         )
         session.print(answer, () => `job ${printable(body.id)} is due at ${timeText(answer.dueAt)}`)
       }),

@@ -1,0 +1,60 @@
+import { shown } from './checks.ts'
+import { invalid, QueueError, textOf } from './errors.ts'
+
+/** JSON has nothing of these but their enumerable fields, and those are not their contents. */
+const HOLLOW: ReadonlySet<string> = new Set(['Set', 'Map', 'Error', 'Promise'])
+const WHOLE: ReadonlySet<string> = new Set(['Object', 'Array', 'String', 'Number', 'Boolean'])
+const ADVICE: Readonly<Record<string, string>> = {
+  Set: 'Send [...set]',
+  Map: 'Send Object.fromEntries(map)',
+  Error: 'Send its message',
+  Promise: 'Await it first',
+}
+
+/** Returns the JSON of a job's value. Unless `isLossy`, it refuses what would arrive as `{}` or null. */
+export function jsonOf(value: unknown, isLossy: boolean): string {
+  let json: string | undefined
+  try {
+    json = JSON.stringify(value, isLossy ? undefined : refusingLosses())
+  } catch (error) {
+    throw error instanceof QueueError
+      ? error
+      : invalid(`the value cannot be written as JSON: ${textOf(error)}`)
+  }
+  if (json === undefined) throw invalid(`the value is ${shown(value)}; expected something that JSON can hold`)
+  return json
+}
+
+/** A replacer sees each value after its `toJSON`, depth first. */
+function refusingLosses(): (this: object, key: string, value: unknown) => unknown {
+  const open: { readonly holder: object; readonly key: string; readonly value: unknown }[] = []
+  return function (key, value) {
+    const loss = lossOf(value, this)
+    if (loss === null && typeof value !== 'object') return value
+    while (open.length > 0 && open.at(-1)!.value !== this) open.pop()
+    open.push({ holder: this, key, value })
+    if (loss === null) return value
+    const path = open.slice(1).map(({ holder, key }) => stepOf(holder, key))
+    const what = typeof value === 'number' ? loss : `of type ${loss}`
+    const advice = ADVICE[loss] ?? 'Send plain objects, lists, strings and finite numbers'
+    throw invalid(
+      `value${path.join('')} is ${what}, which JSON cannot hold. ${advice}, or let it arrive as ${typeof value === 'object' ? '{}' : 'null'} with queue(name, { lossyJson: true })`,
+    )
+  }
+}
+
+/** Returns the name of what JSON would lose. Tags tell it also for values of another realm, as under Jest. */
+function lossOf(value: unknown, holder: object): string | null {
+  if (typeof value === 'number') return Number.isFinite(value) ? null : `${value}`
+  if (typeof value === 'function' || typeof value === 'symbol')
+    return Array.isArray(holder) ? typeof value : null
+  if (typeof value !== 'object' || value === null) return null
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  if (WHOLE.has(tag) || (ArrayBuffer.isView(value) && tag !== 'DataView')) return null
+  return HOLLOW.has(tag) || Object.keys(value).length === 0 ? tag : null
+}
+
+function stepOf(holder: object, key: string): string {
+  if (Array.isArray(holder)) return `[${key}]`
+  return /^[A-Za-z_$][\w$]{0,99}$/.test(key) ? `.${key}` : `[${shown(key)}]`
+}

@@ -1,0 +1,111 @@
+// The library behind a real proxy, and on links that have gone silent.
+
+import assert from 'node:assert/strict'
+import { after, afterEach, before, test } from 'node:test'
+import { LACKS_NGINX, Nginx } from '../../harness/nginx.ts'
+import { until } from '../../harness/until.ts'
+import { Reject } from '../../src/clients/queue-library/index.ts'
+import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start()
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+const valuesOf = async (topic: string) =>
+  (await scene.cluster.records(topic, PATIENTLY)).map(({ value }) => JSON.parse(value!))
+
+for (const [name, settings, count] of [
+  ['its defaults', '', 12_000],
+  ['a small limit for bodies', 'client_max_body_size 16k;', 600],
+] as const)
+  test(`nginx with ${name}: a burst of sends is stored once and in order, and all outcomes get through`, {
+    skip: LACKS_NGINX,
+  }, async () => {
+    await using nginx = await Nginx.before(scene.cluster.urls[0]!, settings)
+    await using connection = scene.connect({ urls: nginx.url })
+    const queue = connection.queue<{ n: number; text: string }>(await scene.newQueue())
+    const numbers = Array.from({ length: count }, (_, n) => n)
+    await Promise.all(numbers.map(n => queue.send({ n, text: 'x'.repeat(500) })))
+    assert.deepEqual(
+      (await valuesOf(queue.name)).map(({ n }) => n),
+      numbers,
+    )
+    assert.match(nginx.errors(), /too large body/)
+
+    let runs = 0
+    const handler = ({ value }: { value: { n: number } }) => {
+      runs += 1
+      if (value.n < 500) throw new Reject('語'.repeat(1_000))
+    }
+    queue.work(handler, { concurrency: 1_000, ...QUIETLY })
+    await scene.cluster.drained(queue.name, PATIENTLY)
+    assert.deepEqual([runs, (await scene.cluster.deadLetters(queue.name)).length], [count, 500])
+  })
+
+test('nginx: a job beyond its limit fails alone, and the error names the proxy', {
+  skip: LACKS_NGINX,
+}, async () => {
+  await using nginx = await Nginx.before(scene.cluster.urls[0]!)
+  await using connection = scene.connect({ urls: nginx.url })
+  const queue = connection.queue<string>(await scene.newQueue())
+  const { outcomes } = await failureOf(
+    queue.sendMany(['a', 'x'.repeat(3_000_000), 'b'].map(value => ({ value }))),
+  )
+  assert.match(`${outcomes![1]}`, /a proxy at .* too large.*client_max_body_size.*not stored/)
+  assert.deepEqual(await valuesOf(queue.name), ['a', 'b'])
+})
+
+test('silent nodes: a send ends at its deadline, before it has waited for each', async () => {
+  const relays = await Promise.all(Array.from({ length: 5 }, () => scene.relay()))
+  for (const relay of relays) relay.fate = () => 'hold'
+  const queue = scene.connect({ urls: relays.map(({ url }) => url), timeoutMs: 2_000 }).queue('any')
+  const { code, mayBeStored } = await failureOf(queue.send(1))
+  assert.deepEqual([code, mayBeStored], ['UNREACHABLE', false])
+  assert.ok(relays.filter(({ seen }) => seen.length > 0).length <= 2)
+  assert.equal((await failureOf(queue.reschedule('a', { delayMs: 0 }))).code, 'UNREACHABLE')
+})
+
+test('a socket that has died while idle: the send is repeated on another within its time', async () => {
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url, timeoutMs: 20_000 }).queue<number>(await scene.newQueue())
+  await queue.send(1)
+  relay.once('hold', () => true)
+  await queue.send(2)
+  assert.deepEqual(await valuesOf(queue.name), [1, 2])
+})
+
+test('signal: an aborted send that has not left is never stored, and those beside it are', async () => {
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url }).queue<string>(await scene.newQueue())
+  const abort = new AbortController()
+  const { signal } = abort
+  relay.fate = () => 'drop'
+  const [aborted, kept] = [failureOf(queue.send('in the request', { signal })), queue.send('kept')]
+  await until('a ticket is asked for', async () => relay.seen.length > 0)
+  const behind = failureOf(queue.sendMany([{ value: 'behind it' }], { signal }))
+  abort.abort()
+  relay.fate = () => 'pass'
+  for (const error of await Promise.all([aborted, behind, failureOf(queue.send('later', { signal }))]))
+    assert.deepEqual([error.code, error.mayBeStored], ['ABORTED', false])
+  await kept
+  assert.deepEqual(await valuesOf(queue.name), ['kept'])
+})
+
+test('an outage: sends are refused when 128 MiB wait, and taken again when those have ended', async () => {
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url }).queue<string>(await scene.newQueue())
+  relay.fate = () => 'drop'
+  const abort = new AbortController()
+  const value = 'x'.repeat(2 ** 20)
+  const sends = Array.from({ length: 129 }, () => failureOf(queue.send(value, { signal: abort.signal })))
+  abort.abort()
+  assert.deepEqual(
+    (await Promise.all(sends)).map(({ code }) => code),
+    [...Array(128).fill('ABORTED'), 'OVERLOADED'],
+  )
+  relay.fate = () => 'pass'
+  await queue.send('small')
+})
