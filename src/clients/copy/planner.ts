@@ -16,6 +16,7 @@ import { type CopyOptions, matches } from './options.ts'
 import type { Outages, Subject } from './outages.ts'
 import { PartitionCopy } from './partition-copy.ts'
 import { PAUSE_MS } from './patience.ts'
+import { QueueParts } from './queue-parts.ts'
 import { renamedTopicConfig } from './renaming.ts'
 import {
   checkEnds,
@@ -56,6 +57,7 @@ export class Planner {
   readonly #refused = new Map<string, string>()
   /** Topics that were planned, and that the source no longer shows. */
   readonly #deleted = new Set<string>()
+  readonly #queueParts: QueueParts
   #missing: readonly string[] = []
   /** Whether the target had topics at the first look. */
   hadTopics: boolean | null = null
@@ -65,6 +67,7 @@ export class Planner {
     this.#target = target
     this.#outages = outages
     this.#options = options
+    this.#queueParts = new QueueParts(options, topic => outages.insist(() => source.facts(topic)))
   }
 
   get topics(): PlannedTopic[] {
@@ -117,18 +120,22 @@ export class Planner {
   async lookAtSource(isNeeded: (place: TopicPartition) => boolean): Promise<SourceTopic[]> {
     const { topics: patterns, isFollowing, clock } = this.#options
     const names = patterns.filter(one => !one.endsWith('*'))
+    const isNamed = (name: string): boolean =>
+      names.includes(name) || (!name.startsWith('__') && matches(patterns, name))
     const isWanted = (name: string): boolean => {
-      const isNamed = names.includes(name) || (!name.startsWith('__') && matches(patterns, name))
-      if (!isNamed && name === SCHEMAS_TOPIC) this.#options.tell(SCHEMAS_ARE_LEFT_OUT)
-      return isNamed
+      if (isNamed(name)) return true
+      if (name === SCHEMAS_TOPIC) this.#options.tell(SCHEMAS_ARE_LEFT_OUT)
+      const owner = QueueParts.ownerOf(name)
+      return owner !== null && isNamed(owner)
     }
     // To ask every broker each second would be too much for a large cluster.
     const asksAll = !isFollowing || this.hadTopics === null || this.#hasPartitionAhead
     for (;;) {
-      const { topics, refused } = await this.#outages.insist(() =>
+      const { topics: found, refused } = await this.#outages.insist(() =>
         this.#source.topics(isWanted, names, asksAll),
       )
       this.#missing = refused
+      const topics = await this.#queueParts.chosenOf(found, isNamed)
       if (!this.#noteAbsences(topics, isNeeded)) return topics
       await sleep(clock, PAUSE_MS)
     }

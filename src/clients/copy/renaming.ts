@@ -7,7 +7,7 @@ import type { Config } from './ends.ts'
 type Renamed = ReadonlyMap<string, string>
 type Mapped = { readonly config: Config; readonly notes: readonly string[] }
 
-const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+export const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
 /** Returns the id that a share group has at the target. */
 export function shareGroupName(renamed: Renamed, groupId: string): string {

@@ -3,7 +3,7 @@ import type { CopiedShare } from '../../shared/protocol/rest/copy-schemas.ts'
 import { type CopiedShareGroup, nameOf, type SourceGroup, type SourceShares, type Target } from './ends.ts'
 import type { CopyOptions } from './options.ts'
 import type { Planner } from './planner.ts'
-import { renamedGroupConfig, shareGroupName } from './renaming.ts'
+import { LETTER_TOPIC, renamedGroupConfig, shareGroupName } from './renaming.ts'
 
 export type ShareCopyParts = {
   readonly target: Target
@@ -58,6 +58,9 @@ export class ShareCopy {
     const { renamed, isFollowing, tell } = this.#parts.options
     for (const { groupId, shares } of shareGroupsIn(groups)) {
       const notes = [...shares.notes, ...renamedGroupConfig(renamed, groupId, shares.config ?? {}).notes]
+      const letters = shares.config?.[LETTER_TOPIC]
+      if (letters && this.#parts.planner.topic(letters) === undefined)
+        notes.push(`its dead-letter queue is not copied. Add --topic ${letters}`)
       // While the source is at work, the number would be another in each round.
       for (const note of [...notes, ...(isFollowing ? [] : this.#repeats(shares))])
         tell(`group ${groupId}: ${note}`)

@@ -48,7 +48,7 @@ function assertAnswered(groupId: string, errorCode: number): void {
     throw new Later(`group ${groupId}: the source says ${errorNameOf(errorCode)}`)
 }
 
-/** Also those that the source's brokers give to all groups: a cluster of DMQ has no such defaults. */
+/** Also those that the source's brokers give to all groups: the target may have other defaults. */
 async function configOf(
   client: KafkaClient,
   broker: number,

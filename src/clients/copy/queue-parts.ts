@@ -1,0 +1,61 @@
+import { scheduleNameOf, scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
+import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
+import type { SourceTopic, TopicFacts } from './ends.ts'
+import type { CopyOptions } from './options.ts'
+
+/** The usual name of a dead-letter queue. One with another name is reported when its group is copied. */
+const LETTER_PREFIX = 'dlq.'
+
+/** A queue is three topics. Whoever names the one with its jobs also means its scheduled jobs and its dead-letter queue. */
+export class QueueParts {
+  readonly #options: CopyOptions
+  readonly #factsOf: (topic: SourceTopic) => Promise<TopicFacts | string>
+  /** By origin, for the topics whose names fit. */
+  readonly #isPart = new Map<string, boolean>()
+
+  constructor(options: CopyOptions, factsOf: (topic: SourceTopic) => Promise<TopicFacts | string>) {
+    this.#options = options
+    this.#factsOf = factsOf
+  }
+
+  /** Returns the topic to which one of this name would belong; null: none. */
+  static ownerOf(name: string): string | null {
+    const suffix = scheduleNameOf('')
+    if (name.endsWith(suffix)) return name.slice(0, -suffix.length)
+    return name.startsWith(LETTER_PREFIX) ? name.slice(LETTER_PREFIX.length) : null
+  }
+
+  /** Returns the named topics, and those of the others that are parts of their queues. */
+  async chosenOf(found: readonly SourceTopic[], isNamed: (name: string) => boolean): Promise<SourceTopic[]> {
+    const { renamed, tell } = this.#options
+    const chosen: SourceTopic[] = []
+    for (const topic of found) {
+      const { name } = topic
+      if (isNamed(name)) chosen.push(topic)
+      else {
+        const owner = found.find(one => one.name === QueueParts.ownerOf(name))
+        if (owner === undefined || !(await this.#belongs(topic, owner))) continue
+        // Under its old name it would be part of the old queue.
+        if (renamed.has(owner.name) && !renamed.has(name))
+          tell(
+            `${name}: it belongs to the queue ${owner.name}, and is not copied. Add --rename ${name}=NEW_NAME`,
+          )
+        else chosen.push(topic)
+      }
+    }
+    return chosen
+  }
+
+  async #belongs(topic: SourceTopic, owner: SourceTopic): Promise<boolean> {
+    const known = this.#isPart.get(topic.origin)
+    if (known !== undefined) return known
+    const [facts, ofOwner] = [await this.#factsOf(topic), await this.#factsOf(owner)]
+    const belongs =
+      typeof facts !== 'string' &&
+      typeof ofOwner !== 'string' &&
+      (scheduleTargetOf(facts) === owner.name ||
+        (facts.config[TAKES_DEAD_LETTERS] === 'true' && ofOwner.config[RETENTION_WAITS_FOR] === owner.name))
+    this.#isPart.set(topic.origin, belongs)
+    return belongs
+  }
+}
