@@ -27,7 +27,8 @@ describe('dmq queue', () => {
   test('a job is sent, looked at, rejected, redriven and accepted; its text stays text', async () => {
     assert.equal(
       await queue('create', 'mails', '--attempts', '3', '--lock', '1h', '--backoff-max', '10m'),
-      'queue mails created; new topics: dlq.mails, mails, mails.scheduled\n',
+      'queue mails created; new topics: dlq.mails, mails, mails.scheduled\n' +
+        'a failing job gets 3 attempts over about 7 seconds, and then goes to dlq.mails. --attempts and --backoff-max change that\n',
     )
     assert.equal(await queue('send', 'mails', '-k', 'ada', '--value', 'hi\x1b[2J'), '1 job sent to mails\n')
     assert.match(await queue('receive', 'mails', '--wait', '60s'), /0 +0 +1 +ada +hi\\u001b\[2J\n/)

@@ -1,8 +1,11 @@
+import { randomUUID } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
+import { durationText } from '../../../shared/base/duration.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { CreatedQueue, CreateQueueBody, JobState } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { duration, wholeNumber } from '../arguments.ts'
@@ -123,9 +126,13 @@ function configText(text: string, before: Record<string, string>): Record<string
   return Object.fromEntries(entries.map(([key, value]) => [key, value ?? '']))
 }
 
-function createdText({ name, isNew, createdTopics }: CreatedQueue): string {
+function createdText({ name, isNew, createdTopics, attempts, retryMs, letterTopic }: CreatedQueue): string {
   const topics = createdTopics.length === 0 ? '' : `; new topics: ${createdTopics.join(', ')}`
-  return `queue ${name} ${isNew ? 'created' : 'exists, and has the settings that were given'}${topics}`
+  const head = `queue ${name} ${isNew ? 'created' : 'exists, and has the settings that were given'}${topics}`
+  if (attempts === undefined || retryMs === undefined) return head
+  const time = retryMs === 0 ? '' : ` over about ${durationText(retryMs)}`
+  const end = letterTopic === null ? 'is dropped' : `goes to ${letterTopic}`
+  return `${head}\na failing job gets ${counted(attempts, 'attempt')}${time}, and then ${end}. --attempts and --backoff-max change that`
 }
 
 type JobsFlags = {
@@ -200,7 +207,12 @@ function pause(group: Command): void {
   ] as const)
     queueCommand(group, verb, description, 'emails').action(
       onQueue(async ({ client, print }, groupId) => {
-        const answer = await client.call(route, { params: { groupId } })
+        // With a key, a request that arrives after its own repeat does not undo a later command.
+        const headers = { 'idempotency-key': randomUUID() }
+        const { body: answer } = await client.exchange({
+          ...requestOf(route, { params: { groupId } }),
+          headers,
+        })
         print(answer, () => `queue ${printable(groupId)} is ${verb}d`)
       }),
     )

@@ -1,6 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import { writesBy } from '../../../shared/protocol/rest/needs.ts'
 import type { CreatedQueue, OpenQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
@@ -53,7 +54,9 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
 
   const createdTopics = plan.newTopics.map(({ topicName }) => topicName).sort()
   const { topic, letterTopic, scheduleTopic } = plan
-  const created: CreatedQueue = { name, topic, letterTopic, scheduleTopic, isNew, createdTopics }
+  const rules = shareRulesOf(metadata.image.cluster, name)
+  const retries = { attempts: rules.deliveriesMax, retryMs: retryMsOf(rules) }
+  const created: CreatedQueue = { name, topic, letterTopic, scheduleTopic, isNew, createdTopics, ...retries }
   return new Answer(isNew ? 201 : 200, created)
 })
 

@@ -7,7 +7,7 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { askAll } from '../../node/storage-requests.ts'
 import { metadataEndpoint } from '../context.ts'
-import { unkeyedWriteOf } from '../write.ts'
+import { writeOf } from '../write.ts'
 import { onJobs, requireAll } from './rights.ts'
 import { askAbout, queueOf } from './views.ts'
 
@@ -17,7 +17,7 @@ function pausing(route: typeof routes.pauseQueue, isPaused: boolean) {
     const name = nameIn(call.params.groupId, call.query)
     await queueOf(context, name)
     const config = { 'dmq.share.paused': isPaused ? 'true' : null }
-    await proposer.submit(unkeyedWriteOf(context, call), () => ({
+    await proposer.submit(writeOf(context, { ...call, query: {} }), () => ({
       type: 'ChangeOwnConfigCommand',
       kind: 'group',
       name,

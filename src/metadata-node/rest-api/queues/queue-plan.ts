@@ -8,7 +8,11 @@ import {
   scheduleTopicConfig,
 } from '../../../shared/metadata/schedule-topic.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
-import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../../shared/metadata/topic-config.ts'
+import {
+  configNumber,
+  RETENTION_WAITS_FOR,
+  TAKES_DEAD_LETTERS,
+} from '../../../shared/metadata/topic-config.ts'
 import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
 import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
@@ -18,6 +22,10 @@ import { configOf } from '../topics/update-topic.ts'
 /** The topic's config `dmq.retention.wait.for` takes no longer name. */
 const NAME_LENGTH_MAX = 200
 const LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+
+const JOB_BYTES = 'max.message.bytes'
+/** Room for the headers that a dead letter has beyond its job. */
+const LETTER_EXTRA_BYTES = 16 * 1024
 
 type Config = Readonly<Record<string, string>>
 
@@ -54,16 +62,28 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const wanted: TopicRequest[] = []
   const add = (topicName: string, numPartitions: number, config: Config): void =>
     void wanted.push({ topicName, numPartitions, replicationFactor, config })
-  if (letterTopic !== null) add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true' })
+  const given = configOf(body.topicConfig ?? {}) as Config
+  /** A job that the queue takes must also fit into its schedule and its dead letter. Neither limit is lowered: jobs may wait. */
+  const roomIn = (topicName: string, extraBytes: number): Config => {
+    const other = image.topic(topicName)
+    const asked = given[JOB_BYTES] ?? (other === undefined ? known?.config[JOB_BYTES] : undefined)
+    const bytes = Math.min(2 ** 31 - 1, Number(asked) + extraBytes)
+    return bytes > configNumber(other?.config ?? {}, JOB_BYTES) ? { [JOB_BYTES]: `${bytes}` } : {}
+  }
+  if (letterTopic !== null)
+    add(letterTopic, 1, { [TAKES_DEAD_LETTERS]: 'true', ...roomIn(letterTopic, LETTER_EXTRA_BYTES) })
   add(topic, body.partitions ?? defaults.numPartitions, {
     // Retention waits for one group. A second queue on the topic does not take that from the first.
     [RETENTION_WAITS_FOR]: known?.config[RETENTION_WAITS_FOR] ?? name,
-    ...(configOf(body.topicConfig ?? {}) as Config),
+    ...given,
   })
   const scheduleTopic = scheduleNameOf(topic)
   const schedule = image.topic(scheduleTopic)
-  if (schedule === undefined) add(scheduleTopic, 1, scheduleTopicConfig(topic))
-  else if (scheduleTargetOf(schedule) !== topic)
+  add(scheduleTopic, 1, {
+    ...(schedule === undefined && scheduleTopicConfig(topic)),
+    ...roomIn(scheduleTopic, 0),
+  })
+  if (schedule !== undefined && scheduleTargetOf(schedule) !== topic)
     throw new DmqError(
       'TOPIC_ALREADY_EXISTS',
       `the scheduled jobs of ${topic} would wait in ${scheduleTopic}, but that topic exists and is not its schedule. Delete it, or choose another name`,
@@ -100,6 +120,12 @@ function checkNames(name: string, topic: string): void {
 /** Senders and workers look for a queue in the topic of its name first, and a worker takes the jobs of only one topic. */
 function checkTopic(image: Image, name: string, topic: string, topics: readonly string[]): void {
   if (topics.includes(topic)) return
+  const target = scheduleTargetOf(image.topic(topic) ?? { config: {} })
+  if (target !== null)
+    throw new DmqError(
+      'INVALID_TOPIC',
+      `${topic} holds the scheduled jobs of ${target}, and workers would take them before they are due. Choose another name`,
+    )
   if (topics.length > 0)
     throw new DmqError(
       'INVALID_REQUEST',

@@ -35,7 +35,10 @@ export type Route = {
    * rights, or only for those to describe.
    */
   readonly audit?: 'change' | 'use' | 'none'
-  /** To do it twice does no harm, so a client repeats it when the outcome is unknown. That holds for every GET. */
+  /**
+   * To do it twice does no harm, so a client repeats it when the outcome is unknown. That holds for every GET.
+   * The first request may also arrive after its repeat, and must not undo what was done since.
+   */
   readonly isIdempotent?: true
   /**
    * A storage node may call it in the name of a Kafka client. A node that was taken over can name any user, so such a route

@@ -294,7 +294,6 @@ export const setRegistryConfig = registryRoute({
   method: 'PUT',
   path: '/config',
   needs: clusterRight('ALTER_CONFIGS'),
-  isIdempotent: true,
   schema: {
     summary: 'Sets the compatibility level of the registry.',
     querystring,
@@ -333,7 +332,6 @@ export const setSubjectConfig = registryRoute({
   method: 'PUT',
   path: '/config/:subject',
   needs: onSubject('ALTER_CONFIGS'),
-  isIdempotent: true,
   schema: {
     summary: 'Sets the compatibility level of a subject.',
     params: SubjectParams,
@@ -369,7 +367,6 @@ export const setRegistryMode = registryRoute({
   method: 'PUT',
   path: '/mode',
   needs: clusterRight('ALTER_CONFIGS'),
-  isIdempotent: true,
   schema: {
     summary: 'Sets the mode of the registry.',
     querystring,
