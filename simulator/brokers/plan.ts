@@ -41,7 +41,11 @@ export type BrokerPlan = {
   /** Shorter timers of the clock of ages keep their length, as those of locks must. Left out: all are hastened. */
   readonly hastyFromMs?: number
   /** Memory for unfinished jobs, and for the batches that they are read from. Left out: plenty. */
-  readonly budgets?: { readonly jobBytes: number; readonly jobBatchBytes: number }
+  readonly budgets?: {
+    readonly jobBytes: number
+    readonly jobBatchBytes: number
+    readonly recordsPerIndex: number
+  }
 }
 
 /** Faults of metadata nodes. Faults that remove one for good are left to the runs that are about metadata nodes. */

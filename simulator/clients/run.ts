@@ -72,6 +72,7 @@ export class ClientsRun extends BrokerRun {
     this.trace.note(0, 'plan', () => JSON.stringify(this.clientPlan))
     await this.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
     await this.createTopic(TRANSACTIONS_TOPIC, INTERNAL_PARTITIONS)
+    await this.whileHealthy()
     await this.createTopic(INPUT, this.clientPlan.inputs)
     await this.createTopic(OUTPUT, this.clientPlan.outputs)
     const { changelog, hasPlainProducers } = this.clientPlan
@@ -83,6 +84,9 @@ export class ClientsRun extends BrokerRun {
     if (hasPlainProducers) this.records.start()
     this.#compareLater()
   }
+
+  /** For scenarios that need the coordinators, and no other work or fault beside them. */
+  protected async whileHealthy(): Promise<void> {}
 
   #compareLater(): void {
     this.timeline.after(COMPARE_MS, () => {

@@ -21,6 +21,7 @@ type History = {
   readonly deliveries: Delivery[]
   /** Set once a worker has said that the job is done, whether that was heard or not. */
   mayBeAccepted: boolean
+  isAccepted: boolean
   /** From these times on: the job never comes again; it comes no earlier than `due`; it comes with a higher count. */
   finishedAt: number
   released: { readonly at: number; readonly due: number; readonly count: number } | null
@@ -54,6 +55,7 @@ export class QueueInvariants {
   #of(offset: number): History {
     const none = {
       mayBeAccepted: false,
+      isAccepted: false,
       finishedAt: Number.POSITIVE_INFINITY,
       released: null,
       isRedriven: false,
@@ -140,9 +142,18 @@ export class QueueInvariants {
   }
 
   /** An accept or a reject was confirmed. */
-  finished({ offset, askedAt }: Delivery, now: number): void {
+  finished({ offset, askedAt }: Delivery, now: number, isAccept = false): void {
     const job = this.#of(offset)
-    if (askedAt >= this.#since) job.finishedAt = Math.min(job.finishedAt, now)
+    if (askedAt < this.#since) return
+    job.finishedAt = Math.min(job.finishedAt, now)
+    job.isAccepted ||= isAccept
+  }
+
+  /** `isDead` must know the job by its value, and no reset may have let it run twice. */
+  checkAcceptedAreNotDead(isDead: (value: string) => boolean): void {
+    for (const [offset, { isAccepted, isRedriven }] of this.#jobs)
+      if (isAccepted && !isRedriven && isDead(this.#committed()[offset]!.record.value))
+        this.#wrong('Q8', offset, 'its acceptance was confirmed, and it has a dead letter')
   }
 
   /** A release was confirmed, and is known to have come before the end of its lock. */

@@ -78,4 +78,28 @@ export const QUEUES_BUGS: readonly Mutation[] = [
     'if (!this.#isCurrent(job)) continue',
     'if (false) continue',
   ),
+  mutation(
+    'a partition without a leader fails the acknowledgements of all',
+    'storage-node/rest-api/endpoints/jobs.ts',
+    'if (isPartial) return { lost, undecided',
+    'if (false) return { lost, undecided',
+  ),
+  mutation(
+    'a worker of 0.4 takes undecided receipts for confirmed',
+    'storage-node/rest-api/endpoints/jobs.ts',
+    'if (isPartial) return { lost, undecided',
+    'return { lost, undecided',
+  ),
+  mutation(
+    'a suspect shares its last attempt with others',
+    'storage-node/queues/suspects.ts',
+    'failed >= rules.deliveriesMax - 1) return 1',
+    'failed >= rules.deliveriesMax - 1) return 8',
+  ),
+  mutation(
+    'the acceptance of a dead job is confirmed',
+    'storage-node/queues/recent-deaths.ts',
+    'const last = this.#locks.get(offset)',
+    'const last = undefined',
+  ),
 ]

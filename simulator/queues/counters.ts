@@ -14,5 +14,10 @@ export const QUEUE_COUNTERS = {
   jobsScheduled: 'must',
   jobsCancelledInTime: 'must',
   clocksJumped: 'must',
+  receiptsUndecided: 'must',
+  partitionsAbsent: 'must',
+  backlogsBeside: 'must',
+  poisonJobsAlone: 'must',
+  originalsLate: 'must',
   queuesDrained: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

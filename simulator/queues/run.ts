@@ -16,9 +16,11 @@ import { drawQueuePlan, groupConfigOf, JOBS, LETTERS, SCHEDULE } from './plan.ts
 import { QueueOperator } from './queue-operator.ts'
 import { Senders } from './senders.ts'
 import { consumeShared } from './share-consumer.ts'
+import { Trials } from './trials.ts'
 import { Worker } from './worker.ts'
 
 const LOOK_EVERY_MS = 50
+const TRIAL_MS = 600_000
 
 /** A share group on one topic, with a judge for each partition. */
 export type Queue = {
@@ -51,7 +53,11 @@ export class QueuesRun extends ClientsRun {
   }
 
   protected override drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
-    const budgets = { jobBytes: chance.pick([1, 2 ** 24]), jobBatchBytes: chance.pick([1, 2 ** 20]) }
+    const budgets = {
+      jobBytes: chance.pick([1, 2 ** 17, 2 ** 24]),
+      jobBatchBytes: chance.pick([1, 2 ** 20]),
+      recordsPerIndex: chance.pick([5, 50]),
+    }
     const skewMs = chance.pick([0, 0, 100, 1_500])
     return { ...super.drawBrokerPlan(chance, brokers), skewMs, hastyFromMs: 5_000, budgets }
   }
@@ -104,6 +110,15 @@ export class QueuesRun extends ClientsRun {
     for (const name of [JOBS, OUTPUT]) this.#guard(this.#serve(name))
     this.#guard(this.#createLetters())
     this.#lookLater()
+  }
+
+  protected override async whileHealthy(): Promise<void> {
+    let isOver = false
+    const ended = (): void => {
+      isOver = true
+    }
+    this.#guard(new Trials(this, this.chance.fork()).runOne().then(ended))
+    await this.until(() => isOver, TRIAL_MS, 'the trial is over')
   }
 
   async #serve(name: string): Promise<void> {

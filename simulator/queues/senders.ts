@@ -113,7 +113,11 @@ export class Senders {
 }
 
 /** Resolves with whether the records are acknowledged. */
-async function write(client: KafkaClient, place: Place, all: readonly KeyAndValue[]): Promise<boolean> {
+export async function write(
+  client: KafkaClient,
+  place: Place,
+  all: readonly KeyAndValue[],
+): Promise<boolean> {
   const records = batchWith(all, { timestamp: client.epoch })
   const topics = [{ name: place.topic, partitions: [{ index: place.partition, records }] }]
   const answer = await client.ask(place, produce, 9, {

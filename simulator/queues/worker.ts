@@ -1,5 +1,10 @@
 import type { Chance } from '../../harness/chance.ts'
-import type { AcknowledgeBody, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import { PREFER_PARTIAL } from '../../src/shared/protocol/rest/job-limits.ts'
+import type {
+  AcknowledgeAnswer,
+  AcknowledgeBody,
+  ReceivedJob,
+} from '../../src/shared/protocol/rest/job-schemas.ts'
 import type { Delivery, QueueInvariants } from '../invariants/queues.ts'
 import { violated } from '../invariants/violation.ts'
 import type { Queue, QueuesRun } from './run.ts'
@@ -11,8 +16,8 @@ const TRIES = 3
 const PASSING = [503, 504]
 
 type Held = { readonly receipt: string; readonly delivery: Delivery; readonly judge: QueueInvariants }
-type Said = { readonly body: AcknowledgeBody; readonly heard: (lost: readonly string[]) => void }
-type Answer = { readonly records?: readonly ReceivedJob[]; readonly lost: readonly string[] }
+type Said = { readonly body: AcknowledgeBody; readonly heard: (answer: AcknowledgeAnswer) => void }
+type Answer = AcknowledgeAnswer & { readonly records?: readonly ReceivedJob[] }
 
 /** A worker over HTTP. It asks any node, and does everything that a worker may: it also forgets jobs, and is late. */
 export class Worker {
@@ -67,7 +72,7 @@ export class Worker {
       const answer = await this.#post(`${group}/receive`, { ...asked, isRepeat: tries > 0 })
       if (answer === null) continue
       const gotAt = run.timeline.now
-      unsaid?.heard(answer.lost)
+      unsaid?.heard(answer)
       const held = answer.records!.map(
         ({ receipt, partition, offset, value, deliveryCount: count, lockMs }): Held => {
           const judge = judges[partition]!
@@ -121,15 +126,16 @@ export class Worker {
         ...(delayMs === undefined ? {} : { delayMs }),
       })),
     }
-    const heard = (lost: readonly string[]): void => {
+    const heard = ({ lost, undecided = [] }: AcknowledgeAnswer): void => {
       const { now } = run.timeline
       for (const { receipt, delivery, judge, type, heldUntil, delayMs = run.queuePlan.backoffMs } of all)
-        if (lost.includes(receipt)) {
+        if (undecided.includes(receipt)) run.coverage.add('receiptsUndecided')
+        else if (lost.includes(receipt)) {
           run.coverage.add('receiptsLost')
           // A release that is repeated finds its job with the next worker.
           if (type === 'accept') judge.lost(delivery, heldUntil, now)
         } else if (type === 'accept' || type === 'reject') {
-          judge.finished(delivery, now)
+          judge.finished(delivery, now, type === 'accept')
           run.coverage.add('jobsAccepted')
         } else if (type === 'release' && now < heldUntil) judge.released(delivery, sentAt, delayMs, now)
     }
@@ -139,10 +145,10 @@ export class Worker {
   #renewalOf(held: readonly Held[]): Said {
     const run = this.#run
     const sentAt = run.timeline.now
-    const heard = (lost: readonly string[]): void => {
+    const heard = ({ lost, undecided = [] }: AcknowledgeAnswer): void => {
       for (const { receipt, delivery, judge } of held)
         if (lost.includes(receipt)) judge.lost(delivery, delivery.heldUntil, run.timeline.now)
-        else {
+        else if (!undecided.includes(receipt)) {
           delivery.heldUntil = judge.lockEnd(sentAt, run.queuePlan.lockMs)
           run.coverage.add('locksRenewed')
         }
@@ -160,7 +166,7 @@ export class Worker {
   async #acknowledge({ body, heard }: Said): Promise<void> {
     for (let tries = 0; tries < TRIES; tries++) {
       const answer = await this.#post(`${this.#queue.group}/acknowledge`, body)
-      if (answer !== null) return heard(answer.lost)
+      if (answer !== null) return heard(answer)
     }
   }
 
@@ -168,7 +174,14 @@ export class Worker {
   async #post(path: string, body: object): Promise<Answer | null> {
     const run = this.#run
     const { id } = this.#chance.pick(run.world.machines)
-    const request = { method: 'POST', path: `/api/v1/storage/queues/${path}`, body: JSON.stringify(body) }
+    // Workers of 0.4 know no undecided receipts.
+    const headers = this.#chance.happens(0.5) ? PREFER_PARTIAL : {}
+    const request = {
+      method: 'POST',
+      path: `/api/v1/storage/queues/${path}`,
+      body: JSON.stringify(body),
+      headers,
+    }
     const answer = await run.records.ask(id, request, this.#chance.pick(TIMEOUTS_MS))
     run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
     if (answer?.status === 200) return answer.body as Answer
