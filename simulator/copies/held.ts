@@ -46,7 +46,7 @@ export async function heldInFolder(disk: MemoryDisk): Promise<Held> {
   }
 }
 
-export function heldInCluster(truth: Truth, client: KafkaClient, renamed: ReadonlyMap<string, string>): Held {
+export function heldInCluster(truth: Truth, client: KafkaClient, renamed: Map<string, string>): Held {
   return {
     records: async ({ topic, partition }) =>
       truth.committed({ topic: renamed.get(topic)!, partition }).map(({ record }) => record),

@@ -24,7 +24,7 @@ export type JobPlan = {
   readonly to: CommandLine['to']
   readonly topics: readonly string[]
   /** Names at the target. */
-  readonly renamed: ReadonlyMap<string, string>
+  readonly renamed: Map<string, string>
 }
 
 /** What the source had at the moment for which a run answers. */

@@ -115,6 +115,7 @@ describe('dmq copy of a queue', () => {
       [LETTERS]: 'dlq.then',
     })
     assert.equal((await source.read('/topics/then')).body.config['dmq.retention.wait.for'], 'then')
+    assert.equal((await source.read('/topics/then.scheduled')).body.config['dmq.schedule.target'], 'then')
     assert.deepEqual(statesOf(await here!.jobs('hooks')), statesOf(before))
   })
 
@@ -201,6 +202,21 @@ describe('dmq copy of a queue', () => {
       await refusedCopy(`${line} shared`),
       /consumer group shared cannot be created: a share group has its id/,
     )
+  })
+
+  test('--topic takes the schedule and the dead-letter queue of a queue along, and no topic that only has such a name', async () => {
+    await here!.create({ name: 'whole' })
+    for (const topicName of ['plain', 'dlq.plain', 'plain.scheduled'])
+      await here!.write('POST', '/topics', { topicName, numPartitions: 1, replicationFactor: 1 })
+    await source.caughtUp()
+    await copy(`${from} --to ${folder}/whole --topic whole --topic plain`)
+    const { topics } = JSON.parse(readFileSync(join(folder, 'whole', 'copy.json'), 'utf8'))
+    assert.deepEqual(topics.map(({ name }: any) => name).sort(), [
+      'dlq.whole',
+      'plain',
+      'whole',
+      'whole.scheduled',
+    ])
   })
 
   test('states are refused for a topic that is no copy, and with ranges that make no sense', async () => {

@@ -8,8 +8,8 @@ export type CopyOptions = LaneOptions &
     readonly topics: readonly string[]
     /** The same; null: none. */
     readonly groups: readonly string[] | null
-    /** Names at the target, by those at the source. */
-    readonly renamed: ReadonlyMap<string, string>
+    /** Names at the target, by those at the source. The parts of a renamed queue are added when they are found. */
+    readonly renamed: Map<string, string>
     /** For new topics, in place of what the source has. */
     readonly config: Config
     readonly replicationFactor?: number | undefined

@@ -1,6 +1,6 @@
 import { scheduleNameOf, scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
-import type { SourceTopic, TopicFacts } from './ends.ts'
+import type { SourceTopic, TargetTopic, TopicFacts } from './ends.ts'
 import type { CopyOptions } from './options.ts'
 
 /** The usual name of a dead-letter queue. One with another name is reported when its group is copied. */
@@ -27,26 +27,37 @@ export class QueueParts {
 
   /** Returns the named topics, and those of the others that are parts of their queues. */
   async chosenOf(found: readonly SourceTopic[], isNamed: (name: string) => boolean): Promise<SourceTopic[]> {
-    const { renamed, tell } = this.#options
     const chosen: SourceTopic[] = []
     for (const topic of found) {
-      const { name } = topic
-      if (isNamed(name)) chosen.push(topic)
-      else {
-        const owner = found.find(one => one.name === QueueParts.ownerOf(name))
-        if (owner === undefined || !(await this.#belongs(topic, owner))) continue
-        // Under its old name it would be part of the old queue.
-        if (renamed.has(owner.name) && !renamed.has(name))
-          tell(
-            `${name}: it belongs to the queue ${owner.name}, and is not copied. Add --rename ${name}=NEW_NAME`,
-          )
-        else chosen.push(topic)
+      if (!isNamed(topic.name)) {
+        if (!(await this.#isPartIn(found, topic))) continue
+        this.#followRename(topic.name)
       }
+      chosen.push(topic)
     }
     return chosen
   }
 
-  async #belongs(topic: SourceTopic, owner: SourceTopic): Promise<boolean> {
+  /** In a restore beside the live queue, the parts of the renamed one cannot keep their names. */
+  async renameTaken(topics: readonly SourceTopic[], there: ReadonlyMap<string, TargetTopic>): Promise<void> {
+    for (const topic of topics)
+      if (there.get(topic.name)?.origin === null && (await this.#isPartIn(topics, topic)))
+        this.#followRename(topic.name)
+  }
+
+  #followRename(name: string): void {
+    const { renamed, tell } = this.#options
+    const owner = QueueParts.ownerOf(name)!
+    const into = renamed.get(owner)
+    if (into === undefined || renamed.has(name)) return
+    renamed.set(name, name === scheduleNameOf(owner) ? scheduleNameOf(into) : `${LETTER_PREFIX}${into}`)
+    tell(`${name}: it belongs to the queue ${owner}, and is copied as ${renamed.get(name)}`)
+  }
+
+  async #isPartIn(topics: readonly SourceTopic[], topic: SourceTopic): Promise<boolean> {
+    const ownerName = QueueParts.ownerOf(topic.name)
+    const owner = ownerName === null ? undefined : topics.find(({ name }) => name === ownerName)
+    if (owner === undefined) return false
     const known = this.#isPart.get(topic.origin)
     if (known !== undefined) return known
     const [facts, ofOwner] = [await this.#factsOf(topic), await this.#factsOf(owner)]
