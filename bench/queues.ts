@@ -12,20 +12,35 @@ import { startBullMq } from './lib/queues/bullmq.ts'
 import { DmqQueues } from './lib/queues/dmq.ts'
 import { type BenchQueue, latenessOf, rateOf } from './lib/queues/jobs.ts'
 import {
+  backlogCost,
   finishJobs,
   inBulks,
   loadSchedule,
   MONTH_MS,
   pauseAfterKill,
   residentMiB,
+  scheduledCost,
   stickJob,
 } from './lib/queues/own-rows.ts'
 import { startRabbitMq } from './lib/queues/rabbitmq.ts'
 import { PARTITIONS, readFromStart, ShareGroup } from './lib/queues/share-groups.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
 
-const ROWS = { bullmq, rabbitmq, kafka, stuck, finished, failover, scheduled, lateness, keys }
+const ROWS = {
+  bullmq,
+  rabbitmq,
+  kafka,
+  stuck,
+  finished,
+  failover,
+  scheduled,
+  lateness,
+  keys,
+  backlog,
+  scattered,
+}
 const CONCURRENCY = 64
+const CUSTOMERS = 50
 
 const values = benchOptions(
   'queues',
@@ -38,6 +53,7 @@ const values = benchOptions(
     finished: [10_000_000, 'jobs that a queue has behind it'],
     scheduled: [1_000_000, 'jobs that wait for a later time'],
     keys: [10_000, 'keys for the order by key'],
+    backlog: [50_000, 'jobs that are sent before a worker starts'],
     seconds: [10, 'of a round that measures lateness'],
   },
 )
@@ -156,6 +172,23 @@ async function keys(folder: string): Promise<void> {
     await dmq.newQueue('order by key', { keys, order: 'key' }),
   ]
   await compare(`${keys} keys`, both, rate)
+}
+
+async function backlog(folder: string): Promise<void> {
+  await using dmq = await DmqQueues.start(folder, 1)
+  const both = [await dmq.newQueue('DMQ'), await dmq.newQueue('order by key', { order: 'key' })]
+  const key = (n: number): string => `customer-${Math.floor((CUSTOMERS * n) / values.backlog)}`
+  await compare(`a backlog of ${CUSTOMERS} keys, sent key by key`, both, queue =>
+    backlogCost(queue, values.backlog, n => ({ key: key(n) })),
+  )
+}
+
+async function scattered(folder: string): Promise<void> {
+  await using dmq = await DmqQueues.start(folder, 1)
+  const [inOrder, atRandom] = [await dmq.newQueue('due in order'), await dmq.newQueue('due at random')]
+  await compare('scheduled jobs', [inOrder, atRandom], queue =>
+    scheduledCost(queue, values.backlog, n => (queue === inOrder ? n / values.backlog : Math.random())),
+  )
 }
 
 const names = values.only.split(',')

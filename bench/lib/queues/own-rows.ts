@@ -4,13 +4,16 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { numberIn } from '../../../harness/proc.ts'
 import type { ServerProcess } from '../../../harness/server-process.ts'
 import { untilSteadily, within } from '../../../harness/until.ts'
+import type { SendOptions } from '../../../src/clients/queue-library/index.ts'
 import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
 import type { Figures } from '../rows.ts'
 import { request } from '../servers.ts'
 import type { DmqQueue, DmqQueues } from './dmq.ts'
-import type { Value } from './jobs.ts'
+import { costOf, PAYLOAD, type Value } from './jobs.ts'
 
 const BULK = 5_000
+/** Scheduled jobs are all sent within the first, and fall due within the second. */
+const DUE_MS = { after: 10_000, within: 5_000 }
 export const MONTH_MS = 30 * 86_400_000
 
 /** Sends small jobs by the thousand. */
@@ -39,6 +42,50 @@ export async function finishJobs({ queue, work }: DmqQueue, count: number): Prom
   await inBulks(count, values => queue.sendMany(values.map(value => ({ value }))))
   await done.promise
   await stop()
+}
+
+async function sendBacklog(
+  { queue }: DmqQueue,
+  count: number,
+  optionsOf: (n: number) => SendOptions,
+): Promise<void> {
+  let n = 0
+  await inBulks(count, some =>
+    queue.sendMany(some.map(() => ({ value: { text: PAYLOAD }, ...optionsOf(n++) }))),
+  )
+}
+
+function workCost({ servers, work }: DmqQueue, count: number): Promise<Figures> {
+  return costOf(servers, async () => {
+    const done = Promise.withResolvers<void>()
+    let handled = 0
+    const stop = await work(64, () => ++handled === count && done.resolve())
+    await done.promise
+    await stop()
+    return count
+  })
+}
+
+/** Measures the work on jobs that were all sent before. */
+export async function backlogCost(
+  queue: DmqQueue,
+  count: number,
+  optionsOf: (n: number) => SendOptions,
+): Promise<Figures> {
+  await sendBacklog(queue, count, optionsOf)
+  return workCost(queue, count)
+}
+
+/** Measures from the time at which the first job is due. `shareOf`: when a job is due, from 0 for the first to 1 for the last. */
+export async function scheduledCost(
+  queue: DmqQueue,
+  count: number,
+  shareOf: (n: number) => number,
+): Promise<Figures> {
+  const first = Date.now() + DUE_MS.after
+  await sendBacklog(queue, count, n => ({ at: first + Math.round(DUE_MS.within * shareOf(n)) }))
+  await pause(Math.max(0, first - Date.now()))
+  return workCost(queue, count)
 }
 
 /** Kills the leader of a busy queue. Measures until a handler has a job that was sent after the kill. */
