@@ -5,10 +5,14 @@ const isRoot = process.getuid?.() === 0 && process.platform === 'linux'
 export const asRoot = isRoot ? {} : { skip: 'mounting a small disk takes root on Linux' }
 
 /** Mounts a small disk at a folder. Returns null if that is not allowed (a container without the right to mount). */
-export function mountSmallDisk(folder: string, bytes: number): Disposable | null {
+export function mountSmallDisk(folder: string, bytes: number, inodes = 0): Disposable | null {
   mkdirSync(folder)
   try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${bytes}`, 'tmpfs', folder], { stdio: 'ignore' })
+    execFileSync(
+      'mount',
+      ['-t', 'tmpfs', '-o', `size=${bytes}${inodes === 0 ? '' : `,nr_inodes=${inodes}`}`, 'tmpfs', folder],
+      { stdio: 'ignore' },
+    )
   } catch {
     return null
   }

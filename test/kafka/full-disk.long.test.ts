@@ -11,6 +11,7 @@ import { until } from '../../harness/until.ts'
 import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
+import { HANGS_MS } from '../../src/storage-node/node/disk-watch.ts'
 import { asRoot, mountSmallDisk } from '../cluster/small-disk.ts'
 
 const MIB = 1024 * 1024
@@ -174,6 +175,29 @@ test(
     assert.equal(created.body.error.code, 'STORAGE_FULL')
     await cluster.dmq('topic', 'alter', 'orders', '-c', 'retention.ms=1000')
     await cluster.dmq('topic', 'delete', 'orders')
+    await node.end('SIGKILL')
+  },
+)
+
+test(
+  'a disk without inodes: a write that waits for room is not taken for a disk that hangs',
+  asRoot,
+  async t => {
+    await using cluster = await Cluster.prepare({ metadata: 1, storage: 1 })
+    const node = cluster.storage[0]!
+    node.ownArgs = ['--kafka-port', '0']
+    using disk = mountSmallDisk(node.folder, 2_000 * MIB, 60)
+    if (disk === null) return t.skip('this machine does not allow a mount')
+    await cluster.startAll()
+    await createTopic(cluster, 'orders', { config: { 'segment.bytes': '300000' } })
+    const large = batchWith([{ key: null, value: Buffer.alloc(200_000) }], { timestamp: Date.now() })
+    const { send, close } = await producer(cluster, large)
+    await until('a write waits', async () => (await send()).errorCode !== KAFKA_ERRORS.NONE)
+    for (const end = performance.now() + 1.5 * HANGS_MS; performance.now() < end; ) await send()
+    assert.deepEqual(node.logged('disk.hangs'), [])
+    assert.match(await cluster.dmq('explain', 'broker', '101').catch(String), /disk is full/)
+    assert.match(await cluster.dmq('consume', 'orders', '-n', '1', '--json'), /"offset":0/)
+    close()
     await node.end('SIGKILL')
   },
 )

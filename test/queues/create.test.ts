@@ -35,6 +35,21 @@ describe('creating queues', () => {
     })
   })
 
+  test('a job that the queue takes fits into its schedule and its dead letter, and a schedule is no queue', async () => {
+    const limitsAfter = async (bytes: number) => {
+      await scene.create({ name: 'large', topicConfig: { 'max.message.bytes': bytes } })
+      const all = await Promise.all(['large', 'large.scheduled', 'dlq.large'].map(configOf))
+      return all.map(config => Number(config['max.message.bytes']))
+    }
+    assert.deepEqual(await limitsAfter(5_000_000), [5_000_000, 5_000_000, 5_016_384])
+    assert.deepEqual(await limitsAfter(2_000_000), [2_000_000, 5_000_000, 5_016_384])
+    for (const body of [{ name: 'large.scheduled' }, { name: 'other', topic: 'large.scheduled' }])
+      assert.match(
+        (await cluster.write('POST', '/queues', body)).body.error.message,
+        /scheduled jobs of large/,
+      )
+  })
+
   test('a repeat adds what is missing, and keeps jobs and the settings that it does not give', async () => {
     await scene.create({ name: 'again', attempts: 7, backoff: 'fixed' })
     await scene.send('again', ['a', 'b'])

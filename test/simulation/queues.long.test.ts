@@ -1,12 +1,34 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runQueuesSeed } from '../../simulator/queues/run.ts'
+import { QueuesRun, runQueuesSeed } from '../../simulator/queues/run.ts'
+import { resultOf } from '../../simulator/run.ts'
+import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../src/shared/metadata/internal-topics.ts'
 
 /** For more: npm run simulate -- --brokers 4 --queues. */
-for (const seed of [3, 5])
+for (const seed of [3, 6])
   test(`queues: in seed ${seed}, no job is lost, locked twice, or delivered early`, async () => {
     const { failure, counts } = await runQueuesSeed({ seed, nodes: null, brokers: 4, write: null })
     const replay = `npm run simulate -- --seed ${seed} --brokers 4 --queues --trace`
     assert.equal(failure, null, `${failure?.text}\nreplay: ${replay}`)
     assert.ok(counts.jobsAccepted! > 0 && counts.jobsScheduled! > 0)
   })
+
+class TrialRun extends QueuesRun {
+  protected override async phases(): Promise<void> {
+    await this.boot()
+    await this.createTopic(GROUPS_TOPIC, INTERNAL_PARTITIONS)
+    await this.whileHealthy()
+  }
+}
+
+test('queues: an absent partition and a backlog hold up no others, a poison job dies alone, and a late original does nothing', async () => {
+  const missing = new Set(['partitionsAbsent', 'backlogsBeside', 'poisonJobsAlone', 'originalsLate'] as const)
+  for (let seed = 1; missing.size > 0; seed++) {
+    const { failure, counts } = await resultOf(
+      new TrialRun({ seed, nodes: null, brokers: 4, write: null }),
+      seed,
+    )
+    assert.equal(failure, null, `seed ${seed}: ${failure?.text}`)
+    for (const name of missing) if (counts[name]! > 0) missing.delete(name)
+  }
+})

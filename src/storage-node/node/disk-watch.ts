@@ -2,7 +2,7 @@ import type { Clock } from '../../shared/io/clock.ts'
 import type { BrokerEvents } from './events.ts'
 
 /** A disk hangs when one write takes this long. */
-const HANGS_MS = 10_000
+export const HANGS_MS = 10_000
 /** A write must outlast more looks than this. With fewer, this process may have stood still, and not the disk. */
 const LOOKS = 5
 

@@ -8,11 +8,16 @@ import {
 } from '../../../../../src/storage-node/coordinators/groups/topic-pattern.ts'
 import { FakeClock } from '../../../metadata-node/consensus/fake-clock.ts'
 
-test('a pattern names all topics that match as a whole, but internal ones', () => {
+test('a pattern names all topics that match as a whole, internal ones too', () => {
   const pattern = new TopicPattern('orders-[0-9]{2}|.*s', new FakeClock())
   const names = ['__consumer_offsets', 'all', 'orders-12', 'orders-123', 'users']
-  assert.deepEqual(pattern.matching(names), ['orders-12', 'users'])
-  assert.deepEqual(pattern.matching([...names, 'visits']), ['orders-12', 'users', 'visits'])
+  assert.deepEqual(pattern.matching(names), ['__consumer_offsets', 'orders-12', 'users'])
+  assert.deepEqual(pattern.matching([...names, 'visits']), [
+    '__consumer_offsets',
+    'orders-12',
+    'users',
+    'visits',
+  ])
 })
 
 test('a pattern that could keep everybody waiting is refused', () => {
