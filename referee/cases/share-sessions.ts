@@ -32,6 +32,7 @@ const limits: Case = {
       const request = scene.request('m', [], { ...PATIENT, maxRecords: 3, shareAcquireMode })
       await stage.ask(mode, shareFetch, 2, request, answer => acquiredIn(answer, true))
     }
+    await scene.fetch('no bytes', 'm', { maxBytes: 0 })
     await scene.fetch('one byte', 'm', { ...PATIENT, maxBytes: 1 })
     await scene.fetch('nothing is left', 'm')
   },
