@@ -42,10 +42,10 @@ test('a mail is tried five times in an hour, and one without an address only onc
   await cluster.drained('emails', patiently)
 
   assert.deepEqual(
-    (await cluster.deadLetters('emails')).map(({ attempts, reason }) => [attempts, reason]),
+    (await cluster.deadLetters('emails')).map(({ attempts, reason }) => [attempts, reason.split('; at ')[0]]),
     [
       [1, 'nobody is no address'],
-      [5, 'mailbox full'],
+      [5, 'Error: mailbox full'],
     ],
   )
 })

@@ -1,5 +1,5 @@
 import { advance } from './advance.ts'
-import { CommonCalls } from './common-calls.ts'
+import { ClusterCalls } from './cluster-calls.ts'
 import { Gate } from './gate.ts'
 import { Nodes } from './nodes.ts'
 import { Progress } from './progress.ts'
@@ -27,7 +27,7 @@ import type {
 const LEAVING_MS = 50
 
 /** Methods that a test may call on its cluster. The calls come from another thread, with values that can be copied. */
-export class Calls extends CommonCalls {
+export class Calls extends ClusterCalls {
   readonly #gate: Gate
   readonly #nodes: Nodes
   readonly #topics: Topics

@@ -6,7 +6,7 @@ import type { ClusterOptions, QueueOptions, RecordsQuery, TopicOptions, Within }
 export type First = Pick<ClusterOptions, 'topics' | 'queues'>
 
 /** The methods of a cluster that are the same for nodes in a thread and in processes. */
-export abstract class CommonCalls {
+export abstract class ClusterCalls {
   protected abstract readonly progress: Progress
   protected abstract readonly queues: Queues
 

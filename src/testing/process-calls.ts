@@ -12,7 +12,7 @@ import { requestOf } from '../shared/protocol/rest/request.ts'
 import { asFailure } from '../shared/protocol/rest/request-failed.ts'
 import type { AnswerOf, Route } from '../shared/protocol/rest/route.ts'
 import * as routes from '../shared/protocol/rest/routes.ts'
-import { CommonCalls } from './common-calls.ts'
+import { ClusterCalls } from './cluster-calls.ts'
 import { atFreePorts } from './free-ports.ts'
 import { listed } from './listed.ts'
 import type { Observer, SeenGroup } from './observer.ts'
@@ -41,7 +41,7 @@ const REPLICAS = 3
  * Methods that a test may call on a cluster of real processes, over REST: `DMQ_TEST_PROCESSES=1`. Faults inside a node are not among them: requests that go
  * wrong, networks that are cut, and time that leaps.
  */
-export class ProcessCalls extends CommonCalls {
+export class ProcessCalls extends ClusterCalls {
   readonly #nodes: ProcessNodes
   readonly #http = new HttpClient({ identify: claimsFor(new ClusterKey(KEY)) })
   protected readonly progress: Progress

@@ -37,8 +37,11 @@ test('five attempts in an hour need no sleep, and end in a dead letter', async (
     await cluster.advance(15 * MINUTE_MS)
   }
   await cluster.drained('mails', PATIENTLY)
-  assert.deepEqual(await cluster.deadLetters('mails'), [
-    { id, key: 'ada', value: { to: 'ada' }, headers: { trace: 't-1' }, attempts: 5, reason: 'refused 5' },
+  const letters = await cluster.deadLetters('mails')
+  const reason = letters[0]!.reason!
+  assert.match(reason, /^AssertionError: refused 5 .*; at .*queues\.test\.ts/)
+  assert.deepEqual(letters, [
+    { id, key: 'ada', value: { to: 'ada' }, headers: { trace: 't-1' }, attempts: 5, reason },
   ])
 })
 
@@ -82,7 +85,7 @@ test('drained: its failure lists the jobs, and says why they are left', async ()
   await cluster.idle('mails', PATIENTLY)
   await assert.rejects(
     cluster.drained('mails', { withinMs: 0 }),
-    /is waiting for \d+ ms; attempts: 1, last failure: mailbox full\n(.*\n)?cluster\.advance/,
+    /is waiting for \d+ ms; attempts: 1, last failure: AssertionError: mailbox full.*\n(.*\n)?cluster\.advance/,
   )
   await assert.rejects(cluster.drained('mials'), /there is no queue "mials"/)
 })

@@ -4,8 +4,9 @@ import { bool, bytes, i8, i32, i64, list, optional, struct, text, uuid } from '.
 import { binaryMessage, type ResponseIn } from './message.ts'
 
 const queue = { group: text, topicId: uuid }
-/** `ageMs`: for this long the worker's request has been at the node. If the worker has left since, it gets nothing. */
-const asker = { ...queue, worker: text, request: text, ageMs: i32.tagged(0, 0).omissible() }
+const asker = { ...queue, worker: text, request: text }
+/** For this long the worker's request has been at the node. If the worker has left since, it gets nothing. */
+const ageMs = i32.tagged(0, 0).omissible()
 const heldSuspects = struct({ count: i32, limit: i32 })
 
 /**
@@ -16,7 +17,7 @@ export const pollJobs = binaryMessage({
   name: 'jobs-look',
   version: 0,
   isIdempotent: true,
-  request: { ...asker, wakes: i32 },
+  request: { ...asker, wakes: i32, ageMs },
   response: {
     isUnknownGroup: bool,
     partitions: list(
@@ -58,6 +59,7 @@ export const acquireJobs = binaryMessage({
     max: i32,
     isRedelivery: bool,
     partitions: list(i32),
+    ageMs,
     /** Those that the worker holds in all partitions. Null: only each partition knows its own. */
     suspects: optional(heldSuspects).tagged(1, 0),
   },

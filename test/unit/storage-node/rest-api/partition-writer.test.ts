@@ -4,6 +4,7 @@ import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { KAFKA_ERRORS } from '../../../../src/shared/protocol/kafka/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
+import { PeerClient } from '../../../../src/storage-node/broker/peer-client.ts'
 import type { LeaderClient } from '../../../../src/storage-node/kafka-api/leader-client.ts'
 import { PartitionWriter } from '../../../../src/storage-node/rest-api/records/partition-writer.ts'
 
@@ -14,7 +15,7 @@ function leader(errorOf: (values: string) => number = () => KAFKA_ERRORS.NONE) {
   const [writer, batches] = [new PartitionWriter(async () => 1), [] as string[]]
   let end = 0
   const clientOf = (caller: string) => ({
-    broker: { clock: nodeClock },
+    broker: { clock: nodeClock, peerClient: new PeerClient({ clock: nodeClock } as never) },
     leaderOf: () => 1,
     async ask(_brokerId: number, _api: unknown, _version: number, request: any) {
       const values = recordsIn(request.topics[0].partitions[0].records)
