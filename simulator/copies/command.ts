@@ -26,6 +26,8 @@ import { VirtualClock } from '../world/virtual-clock.ts'
 
 export const FOLDER = '/backup'
 const FILE_BYTES = 1_500
+/** A backup passes through both formats, and its files through rounds and pages. */
+const LISTS = { inlineFilesMax: 4, roundsMax: 2, pageFiles: 3 }
 
 export type Kind = 'once' | 'follow' | 'finish'
 
@@ -94,7 +96,7 @@ export class Command implements Caller {
     const { wire, cluster, plan } = this.#world
     if (to === 'folder') {
       const disk = brokerDisk(this.#machine, this.life, cluster.timeline, plan.diskMs)
-      const options = { now: () => this.#clock.epoch(), tell, fileBytes: FILE_BYTES }
+      const options = { now: () => this.#clock.epoch(), tell, fileBytes: FILE_BYTES, ...LISTS }
       return FolderTarget.open(new DirectoryStore(disk, FOLDER, this.#clock), options)
     }
     const http = new VirtualHttp(wire, this)

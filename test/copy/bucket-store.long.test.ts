@@ -30,6 +30,7 @@ describe('a backup in a bucket of SeaweedFS', unlessInstalled(SEAWEEDFS), () => 
       clock: nodeClock,
       owner: `run ${Math.random()}`,
       leaseMs: 240,
+      timeoutMs: 0,
       tell,
       temporaryFile,
       ...more,
@@ -152,7 +153,7 @@ describe('a backup in a bucket of SeaweedFS', unlessInstalled(SEAWEEDFS), () => 
     const fates = [503, 'lost', null, 409, null] as const
     let puts = 0
     using front = await proxy(({ method }) => (method === 'PUT' ? fates[puts++ % fates.length]! : null))
-    await using store = await opened('retries', { leaseMs: 600_000 }, front.url)
+    await using store = await opened('retries', { leaseMs: 24_000, timeoutMs: 600_000 }, front.url)
     for (const [i, text] of ['a', 'b', 'c'].entries()) {
       await store.append(LOG, i, [Buffer.from(text)])
       await store.sync()
@@ -174,14 +175,5 @@ describe('a backup in a bucket of SeaweedFS', unlessInstalled(SEAWEEDFS), () => 
     await store.append(LOG, 4, [Buffer.from(', again')])
     await store.sync()
     assert.equal(`${await store.readFile(LOG)}`, 'kept, again')
-  })
-
-  test('a server without conditional writes is used, with a warning', async () => {
-    using front = await proxy(({ headers }) =>
-      'if-match' in headers || 'if-none-match' in headers ? 501 : null,
-    )
-    await using store = await opened('unconditional', {}, front.url)
-    await store.replaceFile('copy.json', Buffer.from('{}'))
-    assert.match(store.notes.join(), /ignores conditional writes/)
   })
 })

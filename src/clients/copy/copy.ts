@@ -37,6 +37,8 @@ export class Copy {
   readonly #wholeAt = new Map<string, number>()
   /** The bytes that were copied when the source was last looked at. */
   #bytesAtLook = 0
+  #bytesAtCommit = 0
+  #commitsWithRecords = 0
 
   constructor(source: Source, target: Target, given: CopyOptions) {
     const told = new Set<string>()
@@ -123,7 +125,7 @@ export class Copy {
   async run(signal?: AbortSignal, withGroups = true): Promise<void> {
     await this.#createTopics()
     await this.#mender.findDamage(this.partitions)
-    for (const patience = new Patience(this.options); ; )
+    for (let [patience, commits] = [new Patience(this.options), this.#commitsWithRecords]; ; )
       try {
         const bytesBefore = this.totals.bytes
         await this.#copyRecords(signal)
@@ -134,6 +136,9 @@ export class Copy {
         if (!(error instanceof AppendsLost)) throw error
         for (const copy of this.partitions) copy.end = null
         if (this.options.isFollowing) throw error
+        // The timeout is for a time without progress.
+        if (commits < this.#commitsWithRecords)
+          [patience, commits] = [new Patience(this.options), this.#commitsWithRecords]
         await patience.wait(error)
       }
     for (const copy of this.partitions.filter(({ source }) => source.end < source.written))
@@ -244,7 +249,10 @@ export class Copy {
         .commit(state)
         .catch(error => (error instanceof AppendsLost ? error : Promise.reject(error))),
     )
+    const hasRecords = this.totals.bytes > this.#bytesAtCommit
+    this.#bytesAtCommit = this.totals.bytes
     if (lost) throw lost
+    if (hasRecords) this.#commitsWithRecords += 1
   }
 
   /** True: a look after the last append shows the same end for every partition as the copy has, and no open transaction. */

@@ -210,7 +210,7 @@ export interface Target {
   /** Returns how many replicas a new topic gets that wants so many. */
   replicasFor(wanted: number): number
   /** For a dry run: returns a line for everything that a commit would delete of this topic. */
-  deletionsIn?(topic: NewTopic, starts: readonly number[], oldest: number | null): string[]
+  deletionsIn?(topic: NewTopic, starts: readonly number[], oldest: number | null): Promise<string[]>
   /** Creates the topic, or gives it more partitions. */
   ensure(topic: NewTopic, isNew: boolean): Promise<void>
   /** Returns something for each piece, in the same order, and keeps no batch. Null: the topic takes no more. */

@@ -1,5 +1,5 @@
 import { isExplained, messageOf } from '../../shared/base/errors.ts'
-import { Later, Patience, type Timing } from './patience.ts'
+import { Later, LockLost, Patience, type Timing } from './patience.ts'
 
 export type OutageOptions = Timing & {
   /** True: the copy runs in rounds until it is told to end. */
@@ -79,6 +79,8 @@ export class Outages {
   }
 
   mayPass(error: unknown): boolean {
-    return error instanceof Later || (this.outlastsRefusals && isExplained(error))
+    return (
+      error instanceof Later || (this.outlastsRefusals && isExplained(error) && !(error instanceof LockLost))
+    )
   }
 }

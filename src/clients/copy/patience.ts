@@ -18,7 +18,7 @@ export class Patience {
   /** Waits before the next try. Throws {@link GaveUp} when the time is over. */
   async wait(failure: Later): Promise<void> {
     const { clock, timeoutMs } = this.#timing
-    this.#failingSince ??= clock.monotonic()
+    this.#failingSince ??= clock.monotonic() - failure.lastedMs
     if (clock.monotonic() - this.#failingSince >= timeoutMs)
       throw new GaveUp(`${failure.message} (tried for ${timeoutMs} ms)`, { cause: failure })
     await sleep(clock, PAUSE_MS)
@@ -37,7 +37,18 @@ export class Patience {
 }
 
 /** A node is away, or a leader has changed. */
-export class Later extends Error {}
+export class Later extends Error {
+  /** For how long the work has been tried already. */
+  readonly lastedMs: number
+
+  constructor(message: string, lastedMs = 0) {
+    super(message)
+    this.lastedMs = lastedMs
+  }
+}
+
+/** Another run has taken over the backup. What this one knows of it is out of date, so not even a copy that follows goes on. */
+export class LockLost extends FatalError {}
 
 /** That has lasted too long. Its cause is the last {@link Later}. */
 export class GaveUp extends FatalError {}

@@ -25,7 +25,7 @@ export async function runCopy(copy: Copy, mode: Mode): Promise<string[]> {
   assertSomethingToCopy(copy)
   const doubts = doubtsOfBackup(copy)
   if (mode.kind === 'dryRun') {
-    tellDeletions(copy)
+    await tellDeletions(copy)
     return [...doubts, ...copy.faults]
   }
   assertNone(doubts)
@@ -66,9 +66,9 @@ function doubtsOfBackup({ source, options, topics, partitions }: Copy): string[]
   return []
 }
 
-function tellDeletions({ target, options, topics }: Copy): void {
+async function tellDeletions({ target, options, topics }: Copy): Promise<void> {
   for (const { topic, partitions, facts } of topics) {
     const starts = partitions.map(({ source }) => source.start)
-    for (const line of target.deletionsIn?.(topic, starts, facts.oldest) ?? []) options.tell(line)
+    for (const line of (await target.deletionsIn?.(topic, starts, facts.oldest)) ?? []) options.tell(line)
   }
 }

@@ -1,3 +1,5 @@
+import { FatalError } from '../base/errors.ts'
+
 /** A body that can be sent more than once. `md5`: in base64; the server refuses bytes that do not match it. */
 export type Upload = {
   readonly bytes: number
@@ -7,6 +9,12 @@ export type Upload = {
 
 /** A write takes place only if the object has this ETag; null: only if there is no such object. */
 export type Precondition = string | null
+
+/** Called before the last byte of each try is sent. If it throws, that write does not take place. */
+export type Guard = () => Promise<unknown>
+
+/** Only the names behind `after`, and before `before`. */
+export type ListRange = { readonly after?: string; readonly before?: string }
 
 export type Listed = { readonly name: string; readonly bytes: number }
 
@@ -20,21 +28,25 @@ export interface Bucket {
   read(key: string, position: number, target: Buffer): Promise<number | null>
   etagOf(key: string): Promise<string | null>
   /** Atomic and durable. Returns false if the precondition does not hold; that may be because an earlier try of this call got through. */
-  put(key: string, body: Buffer | Upload, precondition: Precondition): Promise<boolean>
+  put(key: string, body: Buffer | Upload, precondition: Precondition, guard?: Guard): Promise<boolean>
+  /** Finds out, by writing an object, whether the server heeds preconditions. If it does not, every `put` takes place. */
+  hasConditions(): Promise<boolean>
   copy(from: string, to: string): Promise<void>
   /** Returns the objects and folders directly in a folder, all pages of them. The empty name is the prefix itself. */
-  list(folder: string): Promise<Listed[]>
+  list(folder: string, range?: ListRange): Promise<Listed[]>
   /** Does nothing if there is no such object. */
   remove(key: string): Promise<void>
   close(): void
 }
 
-export class BucketError extends Error {
-  /** True: the server was away or busy, and a later try may succeed. */
-  readonly mayPass: boolean
+/** `passing`: the server was away or busy, and a later try may succeed. `archived`: the object is in a class that cannot be read. */
+export type Trouble = 'passing' | 'archived' | 'refused'
 
-  constructor(message: string, mayPass: boolean) {
+export class BucketError extends FatalError {
+  readonly trouble: Trouble
+
+  constructor(message: string, trouble: Trouble) {
     super(message)
-    this.mayPass = mayPass
+    this.trouble = trouble
   }
 }

@@ -1,18 +1,18 @@
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { Readable } from 'node:stream'
 import {
   CopyObjectCommand,
   DeleteObjectCommand,
   GetObjectCommand,
-  HeadObjectCommand,
   ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
 } from '@aws-sdk/client-s3'
-import { messageOf } from '../base/errors.ts'
-import { type Bucket, BucketError, type Listed, type Precondition, type Upload } from './bucket.ts'
+import { awsSettings } from './aws-settings.ts'
+import type { Bucket, Guard, Listed, ListRange, Precondition, Upload } from './bucket.ts'
 import { sleep } from './clock.ts'
 import { nodeClock } from './node-clock.ts'
+import { bucketErrorOf, ForeignResponse, isAbsent, regionIn, statusOf } from './s3-errors.ts'
 
 /** `prefix` is empty, or ends with a slash. `timeoutMs`: how long a connection may be silent. */
 export type S3Address = {
@@ -25,56 +25,43 @@ export type S3Address = {
 /** The SDK does not repeat a request whose body is a stream, nor a response that breaks off. So all tries are made here. */
 const TRIES = 4
 const BACKOFF_MS = 200
-const PASSING_CODES =
-  /^(RequestTimeout|RequestTimeTooSkewed|BadDigest|IncompleteBody|ExpiredToken|TimeoutError)$/
-const NETWORK_CODES = /^(E[A-Z_]+|ERR_STREAM_PREMATURE_CLOSE)$/
 
-const ACCESS =
-  'The credentials need s3:ListBucket and s3:GetObject; to write a backup, also s3:PutObject and s3:DeleteObject'
-const CREDENTIALS = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE'
-const REGION = 'Set AWS_REGION to the region of the bucket'
-const REMEDIES: Readonly<Record<string, string>> = {
-  AccessDenied: ACCESS,
-  AuthorizationHeaderMalformed: REGION,
-  CredentialsProviderError: CREDENTIALS,
-  InvalidAccessKeyId: CREDENTIALS,
-  NoSuchBucket: 'Create the bucket first, or check its name and the endpoint',
-  PermanentRedirect: REGION,
-  SignatureDoesNotMatch: CREDENTIALS,
-}
+/** How a server takes the ETag of a conditional write. Ceph's gateway knows it only without quotes, and some servers have none. */
+type Conditions = 'quoted' | 'unquoted' | 'none'
 
-type Failure = Error & { readonly code?: string; readonly $metadata?: { readonly httpStatusCode?: number } }
+/** Carries the error of a guard past the tries. */
+class Guarded extends Error {}
 
-const statusOf = (error: unknown): number | undefined => (error as Failure).$metadata?.httpStatusCode
-const isAbsent = (error: unknown): boolean =>
-  statusOf(error) === 404 && (error as Failure).name !== 'NoSuchBucket'
-
-/** A bucket of Amazon S3, or of a server with its API. Credentials, region and endpoint are found as by AWS's own tools. */
+/** A bucket of Amazon S3, or of a server with its API. Credentials, region and endpoint are found as by the AWS CLI. */
 export class S3Bucket implements Bucket {
   readonly #client: S3Client
   readonly #bucket: string
   readonly #prefix: string
-  /** False once the server has said that it has no conditional writes. */
-  #sendsPreconditions = true
+  #conditions: Promise<Conditions> | null = null
+  #region: string | undefined
 
+  /** Throws `BucketError`. */
   constructor({ bucket, prefix, endpoint, timeoutMs }: S3Address) {
+    const { profile, credentials, region, addressing, ca } = awsSettings()
     this.#bucket = bucket
     this.#prefix = prefix
-    const defaults = new S3Client({}).config
+    this.#region = region
+    const defaults = new S3Client(profile === undefined ? {} : { profile }).config
     this.#client = new S3Client({
-      ...(endpoint === undefined ? {} : { endpoint }),
-      region: () => defaults.region().catch(() => process.env.AWS_DEFAULT_REGION || 'us-east-1'),
-      // Other servers than Amazon's rarely have a host name for each bucket.
-      endpointProvider: (parameters, context) =>
-        defaults.endpointProvider(
-          { ...parameters, ForcePathStyle: parameters.Endpoint !== undefined },
-          context,
-        ),
+      ...(endpoint !== undefined && { endpoint }),
+      ...(profile !== undefined && { profile }),
+      ...(credentials !== undefined && { credentials }),
+      region: async () => this.#region ?? defaults.region().catch(() => 'us-east-1'),
+      endpointProvider: (parameters, context) => {
+        const ForcePathStyle =
+          addressing === 'auto' ? parameters.Endpoint !== undefined : addressing === 'path'
+        return defaults.endpointProvider({ ...parameters, ForcePathStyle }, context)
+      },
       // The SDK's own checksums need a trailer that many servers refuse. Content-MD5 does the same work.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       maxAttempts: 1,
-      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs },
+      requestHandler: { connectionTimeout: timeoutMs, socketTimeout: timeoutMs, httpsAgent: { ca } },
       logger: { debug() {}, info() {}, warn() {}, error() {} },
     })
   }
@@ -90,87 +77,133 @@ export class S3Bucket implements Bucket {
   get(key: string): ReturnType<Bucket['get']> {
     return this.#orNull('read', key, async () => {
       const { Body, ETag } = await this.#client.send(new GetObjectCommand(this.#at(key)))
-      return { content: Buffer.concat(await (Body as Readable).toArray()), etag: ETag! }
+      return { content: Buffer.concat(await (Body as Readable).toArray()), etag: requireEtag(ETag) }
     })
   }
 
   read(key: string, position: number, target: Buffer): Promise<number | null> {
+    return this.#orNull('read', key, async () => (await this.#readRange(key, position, target)).filled)
+  }
+
+  /** Too few bytes would be taken for damage, so they count only if the server says that the object ends there. */
+  async #readRange(
+    key: string,
+    position: number,
+    target: Buffer,
+  ): Promise<{ filled: number; etag?: string }> {
     const Range = `bytes=${position}-${position + Math.max(1, target.length) - 1}`
-    return this.#orNull('read', key, async () => {
-      const response = await this.#client
-        .send(new GetObjectCommand({ ...this.#at(key), Range }))
-        .catch(error => {
-          // The range begins at the object's end, or behind it.
-          if (statusOf(error) === 416) return null
-          throw error
-        })
-      let filled = 0
-      for await (const chunk of (response?.Body ?? []) as AsyncIterable<Buffer>)
-        filled += chunk.copy(target, filled)
-      return filled
+    const response = await this.#client
+      .send(new GetObjectCommand({ ...this.#at(key), Range }))
+      .catch(error => {
+        // The range begins at the object's end, or behind it.
+        if (statusOf(error) === 416) return null
+        throw error
+      })
+    if (response === null) return { filled: 0 }
+    // A server or a cache may ignore the range, and send the whole object.
+    const [, from = 0, size = response.ContentLength] =
+      /^bytes (\d+)-\d+\/(\d+)$/.exec(response.ContentRange ?? '') ?? []
+    let [at, filled] = [Number(from), 0]
+    for await (const chunk of response.Body as AsyncIterable<Buffer>) {
+      if (at <= position + filled) filled += chunk.subarray(position + filled - at).copy(target, filled)
+      at += chunk.length
+    }
+    const etag = requireEtag(response.ETag)
+    if (filled < target.length && !(position + filled >= Number(size)))
+      throw new ForeignResponse(
+        `the response has ${filled} of the ${target.length} bytes that were asked for`,
+      )
+    return { filled, etag }
+  }
+
+  /** Not by HEAD, whose response has no error code. */
+  async etagOf(key: string): Promise<string | null> {
+    const found = await this.#orNull('read', key, () => this.#readRange(key, 0, Buffer.alloc(1)))
+    return found && (found.etag ?? (await this.get(key))?.etag ?? null)
+  }
+
+  async put(key: string, body: Buffer | Upload, precondition: Precondition, guard?: Guard): Promise<boolean> {
+    const condition = conditionOf(await this.#foundConditions(), precondition)
+    return this.#trying('write', key, () => this.#upload(key, body, condition, guard))
+  }
+
+  async hasConditions(): Promise<boolean> {
+    return (await this.#foundConditions()) !== 'none'
+  }
+
+  #foundConditions(): Promise<Conditions> {
+    this.#conditions ??= this.#probe(`lock.probe-${randomUUID()}`).catch(error => {
+      this.#conditions = null
+      throw error
     })
+    return this.#conditions
   }
 
-  etagOf(key: string): Promise<string | null> {
-    return this.#orNull(
-      'read',
-      key,
-      async () => (await this.#client.send(new HeadObjectCommand(this.#at(key)))).ETag!,
-    )
-  }
-
-  put(key: string, body: Buffer | Upload, precondition: Precondition): Promise<boolean> {
-    const condition = precondition === null ? { IfNoneMatch: '*' } : { IfMatch: precondition }
-    const send = async (): Promise<boolean> => {
-      const isConditional = this.#sendsPreconditions
-      try {
-        await this.#upload(key, body, isConditional ? condition : {})
-        return true
-      } catch (error) {
-        if (statusOf(error) === 412 || (isAbsent(error) && precondition !== null)) return false
-        if (statusOf(error) !== 501 || !isConditional) throw error
-        this.#sendsPreconditions = false
-        return send()
-      }
+  /** A server has conditions only if it refuses both wrong ones, and takes a right one. */
+  async #probe(key: string): Promise<Conditions> {
+    const body = Buffer.from('dmq finds out whether this server has conditional writes\n')
+    const takes = (conditions: Conditions, precondition: Precondition): Promise<boolean | null> =>
+      this.#trying('write', key, () =>
+        this.#upload(key, body, conditionOf(conditions, precondition)).catch(error =>
+          conditions !== 'none' && [400, 501].includes(statusOf(error)!) && regionIn(error) === undefined
+            ? null
+            : Promise.reject(error),
+        ),
+      )
+    await takes('none', null)
+    try {
+      if ((await takes('quoted', null)) !== false) return 'none'
+      for (const conditions of ['quoted', 'unquoted'] as const)
+        if (await takes(conditions, (await this.etagOf(key)) ?? ''))
+          return (await takes(conditions, `"${'0'.repeat(32)}"`)) === false ? conditions : 'none'
+      return 'none'
+    } finally {
+      await this.remove(key).catch(() => {})
     }
-    return this.#trying('write', key, send)
   }
 
-  async #upload(key: string, body: Buffer | Upload, condition: object): Promise<void> {
-    const request = { ...this.#at(key), ...condition }
-    if (Buffer.isBuffer(body)) {
-      const ContentMD5 = createHash('md5').update(body).digest('base64')
-      return void (await this.#client.send(new PutObjectCommand({ ...request, Body: body, ContentMD5 })))
-    }
-
+  /** Resolves with false if the condition does not hold. */
+  async #upload(key: string, body: Buffer | Upload, condition: object, guard?: Guard): Promise<boolean> {
+    const { bytes, md5, chunks } = Buffer.isBuffer(body) ? uploadOf(body) : body
+    const checked = () => guard?.().catch(cause => Promise.reject(new Guarded('', { cause })))
+    if (bytes === 0) await checked()
+    const isPlain = Buffer.isBuffer(body) && (guard === undefined || bytes === 0)
     // The SDK neither listens for the errors of a body, nor ends one that the server has refused.
     const failure = new AbortController()
-    const Body = Readable.from(body.chunks(), { objectMode: false }).on('error', error =>
-      failure.abort(error),
-    )
+    const stream = isPlain
+      ? null
+      : Readable.from(guard === undefined ? chunks() : holdingLastByte(chunks(), bytes, checked), {
+          objectMode: false,
+        }).on('error', error => failure.abort(error))
     const command = new PutObjectCommand({
-      ...request,
-      Body,
-      ContentLength: body.bytes,
-      ContentMD5: body.md5,
+      ...this.#at(key),
+      ...condition,
+      Body: stream ?? (body as Buffer),
+      ContentLength: bytes,
+      ContentMD5: md5,
     })
     try {
-      await this.#client.send(command, { abortSignal: failure.signal })
+      requireEtag((await this.#client.send(command, { abortSignal: failure.signal })).ETag)
+      return true
     } catch (error) {
+      if (statusOf(error) === 412 || (isAbsent(error) && 'IfMatch' in condition)) return false
       throw failure.signal.reason ?? error
     } finally {
-      Body.destroy()
+      stream?.destroy()
     }
   }
 
   async copy(from: string, to: string): Promise<void> {
     const CopySource = `${this.#bucket}/${this.#prefix}${from}`.split('/').map(encodeURIComponent).join('/')
-    await this.#trying('write', to, () =>
-      this.#client.send(new CopyObjectCommand({ ...this.#at(to), CopySource })),
-    )
+    await this.#trying('write', to, async () => {
+      const { CopyObjectResult } = await this.#client.send(
+        new CopyObjectCommand({ ...this.#at(to), CopySource }),
+      )
+      requireEtag(CopyObjectResult?.ETag)
+    })
   }
 
-  async list(folder: string): Promise<Listed[]> {
+  async list(folder: string, { after = '', before }: ListRange = {}): Promise<Listed[]> {
     const Prefix = this.#prefix + (folder === '' ? '' : `${folder}/`)
     const all: Listed[] = []
     let ContinuationToken: string | undefined
@@ -180,16 +213,23 @@ export class S3Bucket implements Bucket {
         Prefix,
         Delimiter: '/',
         ContinuationToken,
+        ...(after !== '' && { StartAfter: Prefix + after }),
       })
-      const page = await this.#trying('list', folder, () => this.#client.send(command))
+      const page = await this.#trying('list', folder, async () => {
+        const response = await this.#client.send(command)
+        if (response.IsTruncated === undefined)
+          throw new ForeignResponse('the response is not a list of objects')
+        return response
+      })
       for (const { Key, Size = 0 } of page.Contents ?? [])
         all.push({ name: Key!.slice(Prefix.length), bytes: Size })
       for (const common of page.CommonPrefixes ?? [])
         all.push({ name: common.Prefix!.slice(Prefix.length, -1), bytes: 0 })
-      ContinuationToken = page.IsTruncated ? page.NextContinuationToken : undefined
+      const isPast = before !== undefined && (page.Contents?.at(-1)?.Key ?? '') >= Prefix + before
+      ContinuationToken = page.IsTruncated && !isPast ? page.NextContinuationToken : undefined
     } while (ContinuationToken !== undefined)
     // Web consoles make an empty object that stands for a folder.
-    return all.filter(({ name }) => name !== '')
+    return all.filter(({ name }) => name > after && (before === undefined || name < before))
   }
 
   async remove(key: string): Promise<void> {
@@ -207,29 +247,58 @@ export class S3Bucket implements Bucket {
   }
 
   async #trying<T>(verb: string, key: string, request: () => Promise<T>): Promise<T> {
-    for (let tries = 1; ; tries++)
+    for (let tries = 1; ; tries++) {
+      const region = this.#region
       try {
         return await request()
       } catch (error) {
-        const { name, code = '' } = error as Failure
-        const status = statusOf(error) ?? 0
-        // 409: two conditional writes of a key have met.
-        const mayPass =
-          status >= 500 ||
-          status === 429 ||
-          status === 409 ||
-          PASSING_CODES.test(name) ||
-          NETWORK_CODES.test(code)
-        if (!mayPass || tries === TRIES) {
-          const remedy = REMEDIES[name] ?? (status === 403 ? ACCESS : undefined)
-          const cause = `${name === 'Error' ? '' : `${name}: `}${messageOf(error) || code}`.replace(/\.$/, '')
-          throw new BucketError(
-            `cannot ${verb} ${this.locate(key)}: ${cause}${remedy ? `. ${remedy}` : ''}`,
-            mayPass,
-          )
-        }
+        if (error instanceof Guarded) throw error.cause
+        this.#region = regionIn(error) ?? this.#region
+        if (this.#region !== region && tries < TRIES) continue
+        const failure = bucketErrorOf(`${verb} ${this.locate(key)}`, error)
+        if (failure.trouble !== 'passing' || tries >= TRIES) throw failure
         // S3 asks for growing pauses when it says SlowDown.
         await sleep(nodeClock, BACKOFF_MS * 2 ** tries * Math.random())
       }
+    }
+  }
+}
+
+function requireEtag(etag: string | undefined): string {
+  if (etag === undefined) throw new ForeignResponse('the response has no ETag')
+  return etag
+}
+
+function conditionOf(conditions: Conditions, precondition: Precondition): object {
+  if (conditions === 'none') return {}
+  if (precondition === null) return { IfNoneMatch: '*' }
+  return { IfMatch: conditions === 'quoted' ? precondition : precondition.replaceAll('"', '') }
+}
+
+function uploadOf(body: Buffer): Upload {
+  return {
+    bytes: body.length,
+    md5: createHash('md5').update(body).digest('base64'),
+    async *chunks() {
+      yield body
+    },
+  }
+}
+
+/** A server stores nothing of a body that ends early. */
+async function* holdingLastByte(
+  chunks: AsyncIterable<Buffer>,
+  bytes: number,
+  check: () => unknown,
+): AsyncGenerator<Buffer> {
+  let left = bytes
+  for await (const chunk of chunks) {
+    left -= chunk.length
+    if (left > 0 || chunk.length === 0) yield chunk
+    else {
+      yield chunk.subarray(0, -1)
+      await check()
+      yield chunk.subarray(-1)
+    }
   }
 }

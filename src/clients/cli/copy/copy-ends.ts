@@ -26,8 +26,11 @@ import { credentialsFor } from '../login/credentials.ts'
 import { savedLoginFor } from '../login/login-file.ts'
 import { brokersIn, bucketIn, isBackup, isBucket, nodesIn } from './copy-line.ts'
 
-/** A run that was killed keeps the next one out of its bucket for so long. */
-const LEASE_MS = 15_000
+/**
+ * A run that was killed keeps the next one out of its bucket for this long. A third of it lies between two writes of the lock: each is a
+ * version in a versioned bucket, of which MinIO takes 10,000, and a run of 0.4 waits only 15 s for one.
+ */
+const LEASE_MS = 36_000
 /** A short --timeout means few tries, and not that a response must come at once. */
 const REQUEST_MS_MIN = 5_000
 
@@ -87,6 +90,9 @@ export class Ends {
           tell,
           keepMs: keep,
           keepsWhileAtSource: keepWhileAtSource,
+          isDryRun: dryRun,
+          // A bucket gets a new file for each partition and round.
+          inlineFilesMax: isBucket(to) ? 0 : undefined,
         }),
       )
     if (dryRun) return open(this.#tell)
@@ -111,6 +117,7 @@ export class Ends {
       clock: nodeClock,
       owner: `process ${process.pid} on ${hostname()}, run ${randomUUID().slice(0, 8)}`,
       leaseMs: LEASE_MS,
+      timeoutMs: timeout,
       tell: this.#tell,
       temporaryFile,
     })

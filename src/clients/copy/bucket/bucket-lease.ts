@@ -1,22 +1,27 @@
 import { FatalError } from '../../../shared/base/errors.ts'
-import type { Bucket } from '../../../shared/io/bucket.ts'
+import type { Bucket, Guard } from '../../../shared/io/bucket.ts'
 import { type Clock, sleep, type Timer } from '../../../shared/io/clock.ts'
+import { LockLost } from '../patience.ts'
 
 const KEY = 'lock'
-const LOOKS = 12
+const LOOKS = 36
+const RENEWALS_A_LEASE = 3
+/** The share of a lease in which a write that another run has begun arrives, or never will. */
+const SETTLING = 1 / 12
 
 export type LeaseOptions = {
   readonly clock: Clock
   /** Names this run for people. No other run has the same. */
   readonly owner: string
-  /** A lock that has not changed for so long is that of a run which is gone. */
+  /** A lock that has not changed for this long is that of a run which is gone. */
   readonly leaseMs: number
   readonly tell: (note: string) => void
 }
 
 /**
  * Keeps other writers out of a backup in a bucket. The holder rewrites the object `lock` again and again, each time on the
- * condition that nobody else has. Others only watch whether it changes, so no two clocks are compared.
+ * condition that nobody else has. Others only watch whether it changes, so no two clocks are compared. Where the server
+ * has no conditions, the last of two writes wins: a run that has written the lock waits a little, and looks whether it is still its own.
  */
 export class BucketLease {
   readonly #bucket: Bucket
@@ -55,26 +60,31 @@ export class BucketLease {
     }
 
     await this.#write(seen?.etag ?? null)
-    await this.confirm()
-    if (await this.#write(null))
-      tell(
-        'this server ignores conditional writes. Two runs that begin at the same moment could damage the backup',
-      )
+    if (!(await this.#bucket.hasConditions())) await sleep(clock, leaseMs * SETTLING)
+    const lock = await this.#read()
+    if (lock?.owner !== owner) throw this.#heldBy(lock?.owner ?? 'it has ended meanwhile')
   }
 
-  /** Resolves with the ETag of the lock. Throws {@link FatalError} if another run has taken it. */
+  /** Resolves with the ETag of the lock. Throws {@link LockLost} if another run has taken it. */
   async confirm(): Promise<string> {
     const lock = await this.#read()
     if (lock?.owner === this.#options.owner) return lock.etag
-    throw this.#heldBy(lock?.owner ?? 'it has ended meanwhile')
+    throw new LockLost(
+      `another dmq copy writes to ${this.#bucket.locate('')} (${lock?.owner ?? 'it has ended meanwhile'}): it has taken the lock while this run could not renew it. Run this again`,
+    )
+  }
+
+  /** Returns what keeps a write from taking place after the lock is lost. Undefined: the write's own condition does. */
+  async guard(): Promise<Guard | undefined> {
+    return (await this.#bucket.hasConditions()) ? undefined : () => this.confirm()
   }
 
   #renewLater(): void {
     if (this.#isReleased) return
-    this.#timer = this.#options.clock.timer(this.#options.leaseMs / 4, () => {
+    this.#timer = this.#options.clock.timer(this.#options.leaseMs / RENEWALS_A_LEASE, () => {
       // A renewal may fail: every write that replaces something confirms the lease for itself.
       this.#renewal = this.confirm()
-        .then(etag => this.#write(etag))
+        .then(async etag => this.#write(etag, await this.guard()))
         .catch(() => {})
         .then(() => this.#renewLater())
     })
@@ -96,8 +106,8 @@ export class BucketLease {
   }
 
   /** The count makes each content, and so each ETag, a new one. */
-  #write(etag: string | null): Promise<boolean> {
-    return this.#bucket.put(KEY, Buffer.from(`${this.#options.owner}\n${++this.#beats}\n`), etag)
+  #write(etag: string | null, guard?: Guard): Promise<boolean> {
+    return this.#bucket.put(KEY, Buffer.from(`${this.#options.owner}\n${++this.#beats}\n`), etag, guard)
   }
 
   #heldBy(owner: string): FatalError {

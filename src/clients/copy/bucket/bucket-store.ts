@@ -2,21 +2,24 @@ import { FatalError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { AsyncFile } from '../../../shared/io/async-disk.ts'
-import { type Bucket, BucketError, type Upload } from '../../../shared/io/bucket.ts'
+import { type Bucket, BucketError, type Precondition, type Upload } from '../../../shared/io/bucket.ts'
+import { sleep } from '../../../shared/io/clock.ts'
 import { Spool } from '../../../shared/io/spool.ts'
-import type { BackupStore, CountedFile } from '../folder/backup-store.ts'
-import { Later } from '../patience.ts'
+import { Archived, type BackupStore, type CountedFile, type NameRange } from '../folder/backup-store.ts'
+import { Later, PAUSE_MS } from '../patience.ts'
 import { BucketLease, type LeaseOptions } from './bucket-lease.ts'
 
 export type BucketOptions = LeaseOptions & {
   /** Opens a file that nobody else sees, and that is gone when it is closed. */
   readonly temporaryFile: () => Promise<AsyncFile>
+  /** How long a request that fails is tried again while no upload gets through. */
+  readonly timeoutMs: number
   readonly spoolBytes?: number
 }
 
 /** One spool fills while the other is uploaded. */
 const SPOOL_BYTES = 256 * 2 ** 20
-/** A smaller object is downloaded and written anew with its next batches. Else each run would add one for every partition. */
+/** A smaller object is downloaded and written again with its next batches. Else each run would add one for every partition. */
 const CONTINUED_BYTES_MAX = 2 ** 20
 const UPLOADS_AT_ONCE = 6
 const LOG_NAME = /^\d{20}\.log$/
@@ -26,6 +29,7 @@ const LOG_NAME = /^\d{20}\.log$/
  *
  * Batches gather in a spool, and go up as whole objects. An object is replaced only by its
  * ETag, and only if the lease was still held after that ETag was read. So a run that has lost its lease overwrites nothing.
+ * Where the server has no conditions, the lease is confirmed before the last byte of each write.
  */
 export class BucketStore implements BackupStore {
   readonly #bucket: Bucket
@@ -40,6 +44,7 @@ export class BucketStore implements BackupStore {
   #open = new Set<string>()
   #closed: ReadonlySet<string> = new Set()
   #openBytes = 0
+  #uploadedAt = Number.NEGATIVE_INFINITY
   /** Spools change places only between appends. */
   readonly #turns = new Semaphore(1)
 
@@ -53,20 +58,20 @@ export class BucketStore implements BackupStore {
   }
 
   read(name: string, position: number, target: Buffer): Promise<number | null> {
-    return this.#bucket.read(name, position, target).catch(rethrow)
+    return this.#insist(() => this.#bucket.read(name, position, target))
   }
 
   async readFile(name: string): Promise<Buffer | null> {
-    return (await this.#bucket.get(name).catch(rethrow))?.content ?? null
+    return (await this.#insist(() => this.#bucket.get(name)))?.content ?? null
   }
 
   async list(folder: string): Promise<string[]> {
-    return (await this.#bucket.list(folder).catch(rethrow)).map(({ name }) => name)
+    return (await this.#insist(() => this.#bucket.list(folder))).map(({ name }) => name)
   }
 
   /** Must come before a backup is written. Throws {@link FatalError} if another run writes to the backup. */
   async lock(): Promise<void> {
-    this.#lease = await BucketLease.acquire(this.#bucket, this.#options).catch(rethrow)
+    this.#lease = await this.#insist(() => BucketLease.acquire(this.#bucket, this.#options))
   }
 
   canAppend(name: string, bytes: number): boolean {
@@ -116,7 +121,7 @@ export class BucketStore implements BackupStore {
         this.#uploading = Promise.resolve()
         this.#continued.clear()
         for (const spool of this.#spools) spool.clear()
-        rethrow(error)
+        throw error
       }
     })
   }
@@ -127,7 +132,7 @@ export class BucketStore implements BackupStore {
     await spool.append(name, [])
     for (let at = 0; at < bytes; at += CONTINUED_BYTES_MAX) {
       const part = Buffer.allocUnsafe(Math.min(CONTINUED_BYTES_MAX, bytes - at))
-      if ((await this.#bucket.read(name, at, part)) !== part.length)
+      if ((await this.read(name, at, part)) !== part.length)
         throw new Later(`${this.locate(name)} is shorter than the ${bytes} bytes that were written to it`)
       await spool.append(name, [part])
       this.#continued.add(name)
@@ -145,45 +150,62 @@ export class BucketStore implements BackupStore {
     this.#uploading = inParallel(full.keys, UPLOADS_AT_ONCE, async name => {
       const upload = full.uploadOf(name)
       // The name of a new object is free, unless a killed run has left one, or a try of this upload got through.
-      if (continued.has(name) || !(await this.#bucket.put(name, upload, null)))
-        await this.#replace(name, upload)
+      await this.#insist(async () => {
+        if (continued.has(name) || !(await this.#put(name, upload, null))) await this.#replace(name, upload)
+      })
+      this.#uploadedAt = this.#options.clock.monotonic()
     })
     // Whoever waits for the upload next gets its error.
     this.#uploading.catch(() => {})
   }
 
   replaceFile(name: string, bytes: Buffer): Promise<void> {
-    return this.#replace(name, bytes).catch(rethrow)
+    return this.#insist(() => this.#replace(name, bytes))
+  }
+
+  async #put(name: string, body: Buffer | Upload, precondition: Precondition): Promise<boolean> {
+    return this.#bucket.put(name, body, precondition, await this.#lease?.guard())
   }
 
   async #replace(name: string, body: Buffer | Upload): Promise<void> {
     for (let tries = 0; tries < 3; tries++) {
       const etag = await this.#bucket.etagOf(name)
       await this.#confirmLease()
-      if (await this.#bucket.put(name, body, etag)) return
+      if (await this.#put(name, body, etag)) return
     }
     throw new FatalError(
       `${this.locate(name)} changes while it is written. Keep other programs out of the backup`,
     )
   }
 
-  async remove(name: string): Promise<void> {
-    await this.#confirmLease()
-    await this.#bucket.remove(name).catch(rethrow)
+  remove(name: string): Promise<void> {
+    return this.#insist(() => this.#confirmLease().then(() => this.#bucket.remove(name)))
   }
 
   /** As in a folder, what the manifest does not count goes to `aside/`. */
-  async setStraysAside(folder: string, counted: readonly CountedFile[]): Promise<void> {
+  async setStraysAside(folder: string, counted: readonly CountedFile[], paged?: NameRange): Promise<void> {
     const sizes = new Map(counted.map(({ name, bytes }) => [name, bytes]))
     const aside = `aside/${Math.round(this.#options.clock.epoch())}`
-    for (const listed of await this.#bucket.list(folder).catch(rethrow)) {
+    const inFolder = (name: string): string => name.slice(folder.length + 1)
+    // A name sorts right behind its own beginning.
+    const ranges =
+      paged === undefined
+        ? [{}]
+        : [{ before: inFolder(paged.from) }, { after: inFolder(paged.to).slice(0, -1) }]
+    const lists = await Promise.all(ranges.map(range => this.#insist(() => this.#bucket.list(folder, range))))
+    for (const listed of lists.flat()) {
       const name = `${folder}/${listed.name}`
       const bytes = sizes.get(name)
       const hasTail = name === counted.at(-1)?.name && listed.bytes > bytes!
       if (!LOG_NAME.test(listed.name) || (bytes !== undefined && !hasTail)) continue
-      await this.#bucket.copy(name, `${aside}/${name}`).catch(rethrow)
-      if (bytes === undefined) await this.remove(name)
-      else await this.#truncate(name, bytes)
+      try {
+        await this.#insist(() => this.#bucket.copy(name, `${aside}/${name}`))
+        if (bytes === undefined) await this.remove(name)
+        else await this.#truncate(name, bytes)
+      } catch (error) {
+        // It does not count, and so does no harm where it is.
+        if (!(error instanceof Archived)) throw error
+      }
     }
   }
 
@@ -194,7 +216,22 @@ export class BucketStore implements BackupStore {
 
   /** A reader has none. All that it writes is its report of damage. */
   async #confirmLease(): Promise<void> {
-    await this.#lease?.confirm().catch(rethrow)
+    await this.#lease?.confirm()
+  }
+
+  /** One object that is throttled must not undo the hundreds that have arrived. Throws errors as a copy tells them apart. */
+  async #insist<T>(request: () => Promise<T>): Promise<T> {
+    const { clock, timeoutMs } = this.#options
+    for (const began = clock.monotonic(); ; await sleep(clock, PAUSE_MS))
+      try {
+        return await request()
+      } catch (error) {
+        if (!(error instanceof BucketError)) throw error
+        if (error.trouble === 'archived') throw new Archived(error.message)
+        if (error.trouble === 'refused') throw new FatalError(error.message)
+        const lastedMs = clock.monotonic() - Math.max(began, this.#uploadedAt)
+        if (lastedMs >= timeoutMs) throw new Later(error.message, lastedMs)
+      }
   }
 
   async close(): Promise<void> {
@@ -203,10 +240,4 @@ export class BucketStore implements BackupStore {
     this.#bucket.close()
     for (const spool of this.#spools ?? []) await spool.close()
   }
-}
-
-/** Throws the error as a copy tells errors apart. */
-function rethrow(error: unknown): never {
-  if (!(error instanceof BucketError)) throw error
-  throw error.mayPass ? new Later(error.message) : new FatalError(error.message)
 }

@@ -1,18 +1,21 @@
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { recordCountOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { nameOf, type Refetch, type Repair, rangeText } from '../ends.ts'
-import type { BackupStore } from './backup-store.ts'
+import { Archived, type BackupStore } from './backup-store.ts'
+import { partitionsOf } from './catalog.ts'
 import { removeDamageReport, reportedDamage } from './damage-report.ts'
+import type { FilePages, Located } from './file-pages.ts'
 import { countBatch, emptyFile } from './log-file.ts'
 import { LogFileReader } from './log-file-reader.ts'
-import { type LogFile, logName, type SavedPartition, type SavedTopic } from './manifest.ts'
+import { logName, type SavedPartition, type SavedTopic } from './manifest.ts'
 
-/** What one run reads back, beginning with the files that have waited longest. To read all would cost as much as a restore. */
+/** What one run reads back, beginning with the partitions that have waited longest. To read all would cost as much as a restore. */
 const CHECKED_BYTES = 256 * 2 ** 20
 const CHECKED_FILES_MAX = 1_000
 
 export type RepairParts = {
   readonly store: BackupStore
+  readonly pages: FilePages
   readonly topics: ReadonlyMap<string, SavedTopic>
   /** Syncs, and writes the manifest. */
   readonly save: () => Promise<void>
@@ -20,71 +23,111 @@ export type RepairParts = {
   readonly tell: (note: string) => void
 }
 
-type Located = { readonly place: TopicPartition; readonly saved: SavedPartition; readonly file: LogFile }
-
 export class BackupRepair implements Repair {
   readonly #parts: RepairParts
+  #hasMetArchive = false
 
   constructor(parts: RepairParts) {
     this.#parts = parts
   }
 
   async findDamage(places: readonly TopicPartition[]): Promise<void> {
-    const { store, topics, save } = this.#parts
-    const reported = await reportedDamage(store)
-    if (reported.size > 0) {
-      const everywhere = [...topics.values()].flatMap(({ name, partitions }) =>
-        partitions.map((_, partition) => ({ topic: name, partition })),
-      )
-      for (const { place, file } of this.#filesOf(everywhere))
-        if (reported.has(logName(place, file.base))) file.isDamaged = true
-      await save()
-      await removeDamageReport(store)
+    const { pages, now } = this.#parts
+    await this.#takeReport()
+    const all = places.flatMap(place => {
+      const saved = this.#savedAt(place)
+      return saved === undefined ? [] : { place, saved }
+    })
+    const left = { bytes: CHECKED_BYTES, files: CHECKED_FILES_MAX }
+    for (const { place, saved } of all.sort(
+      (a, b) => (a.saved.checked?.at ?? 0) - (b.saved.checked?.at ?? 0),
+    )) {
+      const begin = Math.max(saved.start, saved.checked?.offset ?? 0)
+      for (const [from, to] of [
+        [begin, saved.end],
+        [saved.start, begin],
+      ] as const)
+        for await (const one of pages.filesOf(place, saved, from)) {
+          if (left.bytes <= 0 || left.files <= 0) return
+          if (one.file.base >= to) break
+          if (!one.file.isDamaged) await this.#check(one)
+          saved.checked = { offset: one.end === saved.end ? saved.start : one.end, at: now() }
+          left.bytes -= one.file.bytes
+          left.files -= 1
+        }
     }
+  }
 
-    const all = this.#filesOf(places)
-    const waitedSince = ({ file }: Located): number => file.checkedAt ?? file.madeAt
-    let left = CHECKED_BYTES
-    for (const one of all.toSorted((a, b) => waitedSince(a) - waitedSince(b)).slice(0, CHECKED_FILES_MAX)) {
-      if (left > 0 && !one.file.isDamaged) await this.#check(one)
-      left -= one.file.bytes
-    }
+  async #takeReport(): Promise<void> {
+    const { store, pages, topics, save } = this.#parts
+    const reported = Map.groupBy(await reportedDamage(store), name => name.split('/')[0])
+    if (reported.size === 0) return
+    for (const { place, saved } of partitionsOf({ topics: topics.values() }))
+      for (const name of reported.get(nameOf(place)) ?? []) {
+        const one = await pages.fileAt(place, saved, Number.parseInt(name.split('/')[1]!, 10) || 0)
+        if (one !== null && logName(place, one.file.base) === name) await this.#markDamaged(one)
+      }
+    await save()
+    await removeDamageReport(store)
   }
 
   isDamaged(place: TopicPartition): boolean {
-    return this.#filesOf([place]).some(({ file }) => file.isDamaged)
+    return this.#damagedIn(place).length > 0
   }
 
-  #filesOf(places: readonly TopicPartition[]): Located[] {
-    return places.flatMap(place => {
-      const saved = this.#parts.topics.get(place.topic)?.partitions[place.partition]
-      return saved?.files.map(file => ({ place, saved, file })) ?? []
-    })
+  #savedAt({ topic, partition }: TopicPartition): SavedPartition | undefined {
+    return this.#parts.topics.get(topic)?.partitions[partition]
   }
 
-  async #check({ place, saved, file }: Located): Promise<void> {
-    for await (const { damage } of new LogFileReader(this.#parts.store, place, file, saved).stretches())
-      if (damage !== undefined) file.isDamaged = true
-    file.checkedAt = this.#parts.now()
+  /** Returns the bases of the damaged files. */
+  #damagedIn(place: TopicPartition): number[] {
+    const { paged, files = [] } = this.#savedAt(place) ?? {}
+    return [...(paged?.damaged ?? []), ...files.flatMap(({ base, isDamaged }) => (isDamaged ? base : []))]
+  }
+
+  async #check(one: Located): Promise<void> {
+    try {
+      for await (const { damage } of new LogFileReader(this.#parts.store, one).stretches())
+        if (damage !== undefined) return await this.#markDamaged(one)
+    } catch (error) {
+      if (!(error instanceof Archived)) throw error
+      if (!this.#hasMetArchive) this.#parts.tell(`archived objects are not checked: ${error.message}`)
+      this.#hasMetArchive = true
+    }
+  }
+
+  #markDamaged(one: Located): Promise<void> {
+    one.file.isDamaged = true
+    return this.#parts.pages.update(one)
   }
 
   async mend(place: TopicPartition, refetch: Refetch): Promise<string[]> {
     await this.#parts.save()
     const left: string[] = []
-    for (const one of this.#filesOf([place]).filter(({ file }) => file.isDamaged))
-      left.push(...(await this.#mendFile(one, refetch)))
+    for (const base of this.#damagedIn(place))
+      try {
+        left.push(
+          ...(await this.#mendFile(
+            (await this.#parts.pages.fileAt(place, this.#savedAt(place)!, base))!,
+            refetch,
+          )),
+        )
+      } catch (error) {
+        if (!(error instanceof Archived)) throw error
+        left.push(`${nameOf(place)}: a damaged file is not fixed: ${error.message}`)
+      }
     return left
   }
 
   async renew(place: TopicPartition, before: number, refetch: Refetch): Promise<string | null> {
     await this.#parts.save()
-    const all = this.#filesOf([place])
-    for (const [i, one] of all.entries()) {
-      const { saved, file } = one
-      if (file.base >= before || file.newest === null) continue
-      const found = await refetch({ from: file.base, to: all[i + 1]?.file.base ?? saved.end })
+    for await (const one of this.#parts.pages.filesOf(place, this.#savedAt(place)!)) {
+      const { file, end } = one
+      if (file.base >= before) break
+      if (file.newest === null) continue
+      const found = await refetch({ from: file.base, to: end })
       if (typeof found === 'string') return found
-      // So the next run mends it, if this one is killed while the manifest does not fit it.
+      // So the next run fixes it, if this one is killed while the manifest does not fit it.
       file.isDamaged = true
       await this.#replace(one, found)
     }
@@ -92,10 +135,11 @@ export class BackupRepair implements Repair {
   }
 
   /** The file keeps its name, by which Kafka finds its offsets, so it is replaced as a whole. */
-  async #mendFile({ place, saved, file }: Located, refetch: Refetch): Promise<string[]> {
+  async #mendFile(one: Located, refetch: Refetch): Promise<string[]> {
+    const { place } = one
     const { store, tell } = this.#parts
     const [batches, mended, left]: [Buffer[], string[], string[]] = [[], [], []]
-    for await (const stretch of new LogFileReader(store, place, file, saved).stretches()) {
+    for await (const stretch of new LogFileReader(store, one).stretches()) {
       const range = { from: stretch.from.offset, to: stretch.next.offset }
       const found = stretch.damage === undefined ? stretch.batches : await refetch(range)
       if (typeof found === 'string')
@@ -105,13 +149,15 @@ export class BackupRepair implements Repair {
         mended.push(`${nameOf(place)}: ${stretch.damage}. The ${rangeText(range)} are written again`)
     }
     if (left.length > 0) return left
-    await this.#replace({ place, saved, file }, batches)
+    await this.#replace(one, batches)
     for (const note of mended) tell(note)
     return []
   }
 
-  async #replace({ place, saved, file }: Located, batches: readonly Buffer[]): Promise<void> {
-    const { store, save, now } = this.#parts
+  async #replace(one: Located, batches: readonly Buffer[]): Promise<void> {
+    const { place, saved, file } = one
+    const { store, pages } = this.#parts
+    const save = (): Promise<void> => pages.update(one).then(this.#parts.save)
     const counted = emptyFile(file.base, file.madeAt)
     let lastAt: number | null = null
     for (const batch of batches) {
@@ -122,7 +168,7 @@ export class BackupRepair implements Repair {
     file.bytes = Math.max(file.bytes, counted.bytes)
     await save()
     await store.replaceFile(logName(place, file.base), Buffer.concat(batches))
-    Object.assign(file, counted, { checkedAt: now() })
+    Object.assign(file, counted)
     delete file.isDamaged
     if (saved.lastAt?.[0] === file.base) saved.lastAt = lastAt === null ? null : [file.base, lastAt]
     await save()

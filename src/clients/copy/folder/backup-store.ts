@@ -1,3 +1,11 @@
+import { FatalError } from '../../../shared/base/errors.ts'
+
+/** The file is in an archive class of its bucket. It is not damaged, and cannot be read until it is brought back. */
+export class Archived extends FatalError {}
+
+/** The names from `from` up to `to`, which is not among them. */
+export type NameRange = { readonly from: string; readonly to: string }
+
 /** A log file as the manifest counts it. */
 export type CountedFile = { readonly name: string; readonly bytes: number }
 
@@ -39,8 +47,9 @@ export interface BackupStore {
   /**
    * Called before a run appends to a partition, with all files of its folder that count. Anything else there was left by a
    * killed run, or is unknown to a manifest that was put back. The last file is left no longer than it counts.
+   * `paged`: older files, which count too, and are too many to be looked at.
    */
-  setStraysAside?(folder: string, counted: readonly CountedFile[]): Promise<void>
+  setStraysAside?(folder: string, counted: readonly CountedFile[], paged?: NameRange): Promise<void>
   /** Lets go of connections, temporary files and the lock. */
   close?(): Promise<void>
 }

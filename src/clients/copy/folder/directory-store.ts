@@ -3,7 +3,7 @@ import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { AsyncDisk, AsyncFile } from '../../../shared/io/async-disk.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { isAbsent } from '../../../shared/io/descriptors.ts'
-import type { BackupStore, CountedFile } from './backup-store.ts'
+import type { BackupStore, CountedFile, NameRange } from './backup-store.ts'
 
 const SYNCS_AT_ONCE = 4
 const LOG_NAME = /^\d{20}\.log$/
@@ -74,10 +74,11 @@ export class DirectoryStore implements BackupStore {
   }
 
   /** Kafka would read strays. They are kept under `aside/`: after an older manifest is put back, they are the only copy of their records. */
-  async setStraysAside(folder: string, counted: readonly CountedFile[]): Promise<void> {
+  async setStraysAside(folder: string, counted: readonly CountedFile[], paged?: NameRange): Promise<void> {
+    const isPaged = (name: string): boolean => paged !== undefined && name >= paged.from && name < paged.to
     const own = new Set(counted.map(({ name }) => basename(name)))
     for (const name of await this.list(folder))
-      if (LOG_NAME.test(name) && !own.has(name))
+      if (LOG_NAME.test(name) && !own.has(name) && !isPaged(`${folder}/${name}`))
         await this.#disk.rename(this.locate(join(folder, name)), await this.#asidePath(folder, name))
     const last = counted.at(-1)
     if (last !== undefined) await this.#truncateTail(folder, last).catch(nullIfAbsent)

@@ -3,10 +3,9 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { type Config, nameOf, rangeText } from '../ends.ts'
 import { isCompacted } from '../topic-plan.ts'
-import type { LogFile, SavedPartition } from './manifest.ts'
+import type { Located } from './file-pages.ts'
 
 export type KeepRules = {
   /** Files whose records are all older are deleted. Left out: none ever is. */
@@ -22,32 +21,45 @@ export function expiryTime(config: Config, { keepMs }: KeepRules, now: number): 
   return keepMs === undefined || isCompacted(config) ? null : now - keepMs
 }
 
-/** Returns the first files of a partition, as far as they have expired. The last one stays: it holds the end offset. */
-export function expiredFiles(
-  { files }: SavedPartition,
-  before: number,
-  sourceStart: number,
-  { keepsWhileAtSource }: KeepRules,
-): LogFile[] {
-  const kept = files.findIndex(({ newest, madeAt }, i) => {
-    const next = files[i + 1]
-    return (
-      next === undefined || (newest ?? madeAt) >= before || (keepsWhileAtSource && next.base > sourceStart)
-    )
-  })
-  return files.slice(0, Math.max(0, kept))
+/** The first files of a partition. `next`: the first that stays. */
+export type Expired = {
+  readonly next: Located
+  readonly count: number
+  readonly bytes: number
+  readonly sourceStart: number
 }
 
-/** `expired`: some files from the start of `saved`, which still has them. */
+/** Returns the files that have expired; null: none. The last one stays: it holds the end offset. `takes` hears of each, and may refuse it. */
+export async function expiredFiles(
+  files: AsyncIterable<Located>,
+  {
+    before,
+    sourceStart,
+    keepsWhileAtSource,
+  }: KeepRules & { readonly before: number; readonly sourceStart: number },
+  takes: (one: Located) => boolean,
+): Promise<Expired | null> {
+  let [count, bytes] = [0, 0]
+  for await (const next of files) {
+    const { saved, file, end } = next
+    const stays =
+      file.base === saved.files.at(-1)!.base ||
+      (file.newest ?? file.madeAt) >= before ||
+      (keepsWhileAtSource && end > sourceStart)
+    if (stays || !takes(next)) return count === 0 ? null : { next, count, bytes, sourceStart }
+    count += 1
+    bytes += file.bytes
+  }
+  return null
+}
+
+/** The partition still has the files. */
 export function deletionText(
-  place: TopicPartition,
-  saved: SavedPartition,
-  expired: readonly LogFile[],
-  { sourceStart, verb }: { readonly sourceStart: number; readonly verb: 'deletes' | 'would delete' },
+  { next, count, bytes, sourceStart }: Expired,
+  verb: 'deletes' | 'would delete',
 ): string {
-  const [from, to] = [expired[0]!.base, saved.files[expired.length]!.base]
-  const bytes = expired.reduce((sum, file) => sum + file.bytes, 0)
-  const what = `${nameOf(place)}: --keep ${verb} the ${rangeText({ from, to })} from the backup (${counted(expired.length, 'file')}, ${sizeText(bytes)})`
+  const [from, to] = [next.saved.start, next.file.base]
+  const what = `${nameOf(next.place)}: --keep ${verb} the ${rangeText({ from, to })} from the backup (${counted(count, 'file')}, ${sizeText(bytes)})`
   if (sourceStart >= to) return what
   const atSource = rangeText({ from: Math.max(from, sourceStart), to })
   return `${what}. Warning: the source still keeps the ${atSource}, and no later run copies them again. ${ADVICE}`

@@ -9,9 +9,11 @@ import {
   type TopicFacts,
   type Wanted,
 } from '../ends.ts'
-import type { BackupStore } from './backup-store.ts'
+import { Archived, type BackupStore } from './backup-store.ts'
+import { readCatalog } from './catalog.ts'
+import { FilePages, type Located } from './file-pages.ts'
 import { type Cursor, LogFileReader, SCAN_BYTES } from './log-file-reader.ts'
-import { type FoundManifest, MANIFEST, type Manifest, readManifest, type SavedTopic } from './manifest.ts'
+import { type FoundManifest, MANIFEST, type Manifest, type SavedTopic } from './manifest.ts'
 import { PARTIAL, type Verdict, verifyBackup } from './verify.ts'
 
 /** A backup, as it was when it was opened. Every batch that is read is checked. */
@@ -22,10 +24,11 @@ export class FolderSource implements Source {
   readonly #manifest: Manifest
   readonly #topics: ReadonlyMap<string, SavedTopic>
   /** Where the last read of each partition has ended, and where its last batch began: that one is read again to compare the ends. */
-  readonly #known = new Map<string, { readonly base: number; readonly cursors: readonly Cursor[] }>()
+  readonly #known = new Map<string, { readonly located: Located; readonly cursors: readonly Cursor[] }>()
+  readonly #pages: FilePages
 
   static async open(store: BackupStore): Promise<FolderSource> {
-    const found = await readManifest(store)
+    const found = await readCatalog(store)
     if (found === null)
       throw new FatalError(
         `${store.locate('')} is not a backup: it has no ${MANIFEST}. A cluster is named as kafka://host:9092`,
@@ -37,6 +40,7 @@ export class FolderSource implements Source {
     this.damage = damage
     this.#store = store
     this.#manifest = manifest
+    this.#pages = new FilePages(store)
     this.#topics = new Map(manifest.topics.map(topic => [topic.name, topic]))
   }
 
@@ -59,8 +63,9 @@ export class FolderSource implements Source {
 
   async facts({ name }: SourceTopic): Promise<TopicFacts> {
     const { config, partitions, copiedAt } = this.#topics.get(name)!
-    const times = partitions.flatMap(({ files }) => files.flatMap(({ oldest }) => oldest ?? []))
-    const sizes = partitions.map(({ files }) => files.reduce((sum, { bytes }) => sum + bytes, 0))
+    const parts = partitions.map(({ paged, files }) => (paged === undefined ? files : [paged, ...files]))
+    const times = parts.flat().flatMap(({ oldest }) => oldest ?? [])
+    const sizes = parts.map(some => some.reduce((sum, { bytes }) => sum + bytes, 0))
     return {
       ...(copiedAt === null ? { warning: PARTIAL } : {}),
       config,
@@ -88,7 +93,9 @@ export class FolderSource implements Source {
     let left = bytesMax
     for (const place of wanted) {
       const read =
-        left > 0 ? await this.#read(place, left) : { kind: 'batches' as const, batches: [], aborted: [] }
+        left > 0
+          ? await this.#read(place, left).catch(failedIfArchived)
+          : { kind: 'batches' as const, batches: [], aborted: [] }
       if (read.kind === 'batches') left -= read.batches.reduce((sum, { length }) => sum + length, 0)
       reads.push(read)
     }
@@ -97,11 +104,14 @@ export class FolderSource implements Source {
 
   async #read(place: Wanted, bytesMax: number): Promise<Read> {
     const saved = this.#topics.get(place.topic)!.partitions[place.partition]!
-    const file = saved.files.findLast(({ base }) => base <= place.offset)
-    if (file === undefined || place.offset >= saved.end) return { kind: 'outOfRange' }
-    const reader = new LogFileReader(this.#store, place, file, saved)
+    if (place.offset >= saved.end) return { kind: 'outOfRange' }
     const known = this.#known.get(nameOf(place))
-    const cursors = known?.base === file.base ? known.cursors : []
+    const isSame =
+      known !== undefined && known.located.file.base <= place.offset && place.offset < known.located.end
+    const located = isSame ? known.located : await this.#pages.fileAt(place, saved, place.offset)
+    if (located === null) return { kind: 'outOfRange' }
+    const reader = new LogFileReader(this.#store, located)
+    const cursors = isSame ? known.cursors : []
     let cursor = cursors.findLast(({ offset }) => offset <= place.offset) ?? reader.start
     for (;;) {
       const isThere = cursor.offset === place.offset
@@ -109,7 +119,7 @@ export class FolderSource implements Source {
       const ofLast = batches
         .slice(-1)
         .map(last => ({ position: next.position - last.length, offset: baseOffsetOf(last) }))
-      this.#known.set(nameOf(place), { base: file.base, cursors: [...ofLast, next] })
+      this.#known.set(nameOf(place), { located, cursors: [...ofLast, next] })
       cursor = next
       if (next.offset <= place.offset) continue
       if (damage !== undefined) return { kind: 'damaged', to: next.offset, why: damage }
@@ -129,4 +139,9 @@ export class FolderSource implements Source {
   }
 
   close(): void {}
+}
+
+function failedIfArchived(error: unknown): Read {
+  if (error instanceof Archived) return { kind: 'failed', why: error.message }
+  throw error
 }

@@ -25,33 +25,44 @@ import {
 } from '../ends.ts'
 import { Later } from '../patience.ts'
 import { BackupRepair } from './backup-repair.ts'
-import type { BackupStore } from './backup-store.ts'
-import { deletionText, expiredFiles, expiryTime, type KeepRules, oldRecordsText } from './expiry.ts'
+import { Archived, type BackupStore } from './backup-store.ts'
+import { type CatalogLimits, CatalogWriter, partitionsOf, readCatalog } from './catalog.ts'
+import {
+  deletionText,
+  type Expired,
+  expiredFiles,
+  expiryTime,
+  type KeepRules,
+  oldRecordsText,
+} from './expiry.ts'
+import { FilePages, type Located } from './file-pages.ts'
 import { countBatch, emptyFile } from './log-file.ts'
 import {
   type LogFile,
   logName,
   MANIFEST,
   type Manifest,
-  manifestBytes,
-  manifestIn,
-  readManifest,
   type SavedPartition,
   type SavedTopic,
-  SPARE_MANIFEST,
 } from './manifest.ts'
 
-export type FolderOptions = KeepRules & {
-  /** Epoch milliseconds. */
-  readonly now: () => number
-  /** Called with what is deleted or mended. */
-  readonly tell: (note: string) => void
-  readonly fileBytes?: number
-}
+export type FolderOptions = KeepRules &
+  CatalogLimits & {
+    /** Epoch milliseconds. */
+    readonly now: () => number
+    /** Called with what is deleted or mended. */
+    readonly tell: (note: string) => void
+    readonly fileBytes?: number
+    readonly pageFiles?: number
+    /** True: the caller has no lock, and nothing may be written. */
+    readonly isDryRun?: boolean | undefined
+  }
 
 const FILE_BYTES = 128 * 2 ** 20
 /** A file is closed after this time too, so that it can be taken away, and deleted in its time. */
 const FILE_MS = 24 * 3_600_000
+/** Their names are kept until the manifest has let go of them. */
+const EXPIRED_AT_ONCE = 50_000
 const OWN_NAMES = /^(lock|lost\+found|\.|copy\.json|users\.json)/
 
 /** Writes a backup. The caller keeps other writers out of the folder, and appends nothing while it commits. */
@@ -67,18 +78,22 @@ export class FolderTarget implements Target {
   #hasNewGroups = false
   /** The files that were appended to since the last sync. */
   readonly #unsynced = new Set<string>()
-  /** The manifest as of the last sync, to go back to when the store loses appends. */
-  #synced: Buffer
+  readonly #pages: FilePages
+  readonly #catalog: CatalogWriter
+  /** The partitions as of the last sync, by their names, to go back to when the store loses appends. */
+  #synced = new Map<string, SavedPartition>()
+  /** Last files that cannot be read, and so not be continued. */
+  readonly #archived = new Set<string>()
   /** Counts those losses. An append that has begun before one does not count. */
   #losses = 0
   /** The cause of a loss that no commit has reported yet. */
-  #unreportedLoss: string | null = null
+  #unreportedLoss: unknown = null
   /** Files that the manifest has let go of. They are removed when that is durable. */
   readonly #expired: string[] = []
 
   /** Throws {@link FatalError} if the folder has something else. */
   static async open(store: BackupStore, options: FolderOptions): Promise<FolderTarget> {
-    const found = await readManifest(store)
+    const found = await readCatalog(store)
     const other = found === null ? (await store.list('')).find(name => !OWN_NAMES.test(name)) : undefined
     if (other !== undefined)
       throw new FatalError(
@@ -95,9 +110,19 @@ export class FolderTarget implements Target {
     this.#groups = new Map(manifest.groups.map(group => [group.groupId, group]))
     this.#shareGroups = new Map(manifest.shareGroups?.map(group => [group.groupId, group]))
     this.#settings = manifest.settings
-    this.#synced = manifestBytes(manifest)
-    const { now, tell } = options
-    this.repair = new BackupRepair({ store, topics: this.#topics, save: () => this.#save(), now, tell })
+    this.#noteSynced()
+    const { now, tell, pageFiles } = options
+    const pages = new FilePages(store, { pageFiles, isWriter: options.isDryRun !== true })
+    this.#pages = pages
+    this.#catalog = new CatalogWriter(store, pages, manifest, options)
+    this.repair = new BackupRepair({
+      store,
+      pages,
+      topics: this.#topics,
+      save: () => this.#save(),
+      now,
+      tell,
+    })
   }
 
   async topics(): Promise<Map<string, TargetTopic>> {
@@ -129,7 +154,8 @@ export class FolderTarget implements Target {
       const saved = this.#topics.get(topic)!.partitions[piece.partition]!
       if (piece.batches.length === 0) await this.#prepare(place, saved)
       if (piece.at === saved.end && piece.batches.length > 0) await this.#write(place, saved, piece)
-      const last = piece.batches.length === 0 ? await this.#lastRecord(place, saved) : null
+      const last =
+        piece.batches.length === 0 ? await this.#lastRecord(place, saved).catch(nullIfArchived) : null
       answers.push({ end: saved.end, ...(last && { last }) })
     }
     return answers
@@ -138,12 +164,18 @@ export class FolderTarget implements Target {
   /** Makes a partition fit to be appended to. */
   async #prepare(place: TopicPartition, saved: SavedPartition): Promise<void> {
     const counted = saved.files.map(({ base, bytes }) => ({ name: logName(place, base), bytes }))
-    await this.#store.setStraysAside?.(nameOf(place), counted)
+    const paged = saved.paged && { from: logName(place, saved.start), to: counted[0]!.name }
+    await this.#store.setStraysAside?.(nameOf(place), counted, paged)
     await this.#markEnd(place, saved)
     const last = counted.at(-1)
     if (last === undefined || last.bytes === 0 || this.#unsynced.has(last.name)) return
-    if ((await this.#store.read(last.name, last.bytes - 1, Buffer.alloc(1))) !== 1)
-      saved.files.at(-1)!.isDamaged = true
+    try {
+      if ((await this.#store.read(last.name, last.bytes - 1, Buffer.alloc(1))) !== 1)
+        saved.files.at(-1)!.isDamaged = true
+    } catch (error) {
+      if (!(error instanceof Archived)) throw error
+      this.#archived.add(last.name)
+    }
   }
 
   /** Kafka takes the offset of a partition without records from the name of an empty file. */
@@ -173,7 +205,12 @@ export class FolderTarget implements Target {
       countBatch(file, batch)
     }
 
-    const written = { files, lastAt, end, start: files[0]?.base ?? end }
+    const written = {
+      files,
+      lastAt,
+      end,
+      start: saved.paged === undefined ? (files[0]?.base ?? end) : saved.start,
+    }
     await this.#markEnd(place, written)
     await this.#undoingOnFailure(async () => {
       for (const { base } of files.slice(Math.max(0, saved.files.length - 1))) {
@@ -188,7 +225,8 @@ export class FolderTarget implements Target {
   }
 
   #isOpen(place: TopicPartition, { base, bytes, isDamaged }: LogFile): boolean {
-    return !isDamaged && this.#store.canAppend(logName(place, base), bytes)
+    const name = logName(place, base)
+    return !isDamaged && !this.#archived.has(name) && this.#store.canAppend(name, bytes)
   }
 
   #isFull({ base, bytes, madeAt }: LogFile, lastOffset: number): boolean {
@@ -202,26 +240,29 @@ export class FolderTarget implements Target {
     const losses = this.#losses
     await work().catch(error => {
       this.#losses += 1
-      this.#unreportedLoss = messageOf(error)
+      this.#unreportedLoss = error
       this.#unsynced.clear()
-      const synced = new Map(manifestIn(this.#synced, MANIFEST)!.topics.map(topic => [topic.name, topic]))
-      for (const { name, partitions } of this.#topics.values())
-        for (const [i, saved] of partitions.entries())
-          Object.assign(saved, synced.get(name)?.partitions[i] ?? emptyPartition())
+      for (const { place, saved } of partitionsOf({ topics: this.#topics.values() }))
+        Object.assign(
+          saved,
+          { paged: undefined },
+          structuredClone(this.#synced.get(nameOf(place))) ?? emptyPartition(),
+        )
       throw error
     })
     if (losses !== this.#losses) throw new Later('another write has failed meanwhile')
   }
 
-  async #lastRecord(place: TopicPartition, { lastAt, files }: SavedPartition): Promise<LastRecord | null> {
-    const saved = files.find(({ base }) => base === lastAt?.[0])
-    if (saved === undefined || saved.isDamaged) return null
+  async #lastRecord(place: TopicPartition, partition: SavedPartition): Promise<LastRecord | null> {
+    const { lastAt } = partition
+    const saved = lastAt && (await this.#pages.fileAt(place, partition, lastAt[0]))?.file
+    if (!saved || saved.base !== lastAt[0] || saved.isDamaged) return null
     const name = logName(place, saved.base)
     if (this.#unsynced.has(name)) return null
     const head = Buffer.alloc(BATCH_LENGTH_END)
-    await this.#store.read(name, lastAt![1], head)
-    const batch = Buffer.alloc(Math.max(0, Math.min(batchBytes(head), saved.bytes - lastAt![1])))
-    if (batch.length > 0) await this.#store.read(name, lastAt![1], batch)
+    await this.#store.read(name, lastAt[1], head)
+    const batch = Buffer.alloc(Math.max(0, Math.min(batchBytes(head), saved.bytes - lastAt[1])))
+    if (batch.length > 0) await this.#store.read(name, lastAt[1], batch)
     return isSound(batch) ? recordDigest(batch) : null
   }
 
@@ -263,16 +304,24 @@ export class FolderTarget implements Target {
     })
     const loss = this.#unreportedLoss
     this.#unreportedLoss = null
-    if (loss !== null) throw new AppendsLost(loss)
+    if (loss !== null) throw new AppendsLost(messageOf(loss), loss instanceof Later ? loss.lastedMs : 0)
 
     for (const topic of whole) this.#noteWhole(topic)
     this.#settings = settings ?? this.#settings
+    let hasMore = await this.#expire(whole)
     await this.#writeManifest()
     if (this.#hasNewGroups)
       await this.#store.replaceFile('groups.csv', Buffer.from(csvOf(await this.groups())))
     this.#hasNewGroups = false
     if (settings !== undefined)
       await this.#store.replaceFile('settings.sh', Buffer.from(settings.map(line => `${line}\n`).join('')))
+    for (await this.#removeExpired(); hasMore; await this.#removeExpired()) {
+      hasMore = await this.#expire(whole)
+      await this.#writeManifest()
+    }
+  }
+
+  async #removeExpired(): Promise<void> {
     for (; this.#expired.length > 0; this.#expired.pop()) await this.#store.remove(this.#expired.at(-1)!)
   }
 
@@ -286,48 +335,70 @@ export class FolderTarget implements Target {
     this.#unsynced.clear()
   }
 
-  async #writeManifest(): Promise<void> {
-    const bytes = manifestBytes({
-      topics: [...this.#topics.values()],
-      groups: [...this.#groups.values()],
-      settings: this.#settings,
-      ...(this.#shareGroups.size > 0 && { shareGroups: [...this.#shareGroups.values()] }),
-    })
-    this.#synced = bytes
-    await this.#store.replaceFile(MANIFEST, bytes)
-    await this.#store.replaceFile(SPARE_MANIFEST, bytes)
+  #writeManifest(): Promise<void> {
+    return this.#catalog
+      .write({
+        topics: [...this.#topics.values()],
+        groups: [...this.#groups.values()],
+        settings: this.#settings,
+        ...(this.#shareGroups.size > 0 && { shareGroups: [...this.#shareGroups.values()] }),
+      })
+      .finally(() => this.#noteSynced())
   }
 
-  #noteWhole({ name, wholeAt, stillAt, starts }: WholeTopic): void {
+  #noteSynced(): void {
+    const all = partitionsOf({ topics: this.#topics.values() })
+    this.#synced = structuredClone(new Map(all.map(({ place, saved }) => [nameOf(place), saved])))
+  }
+
+  #noteWhole({ name, wholeAt, stillAt }: WholeTopic): void {
     const topic = this.#topics.get(name)!
     topic.copiedAt = wholeAt ?? topic.copiedAt
     if (stillAt === null) delete topic.stillAt
     else topic.stillAt = stillAt
-    for (const { place, saved, expired, sourceStart } of this.#expiredIn(topic, starts)) {
-      this.#options.tell(deletionText(place, saved, expired, { sourceStart, verb: 'deletes' }))
-      saved.files.splice(0, expired.length)
-      saved.start = saved.files[0]!.base
-      for (const { base } of expired) this.#expired.push(logName(place, base))
-    }
   }
 
-  deletionsIn(topic: NewTopic, starts: readonly number[], oldest: number | null): string[] {
-    const lines = this.#expiredIn(topic, starts).map(({ place, saved, expired, sourceStart }) =>
-      deletionText(place, saved, expired, { sourceStart, verb: 'would delete' }),
+  /** Lets go of files that have expired. Returns whether there may be more. */
+  async #expire(whole: readonly WholeTopic[]): Promise<boolean> {
+    const names: string[] = []
+    const isFull = (): boolean => this.#expired.length + names.length >= EXPIRED_AT_ONCE
+    const takes = ({ place, file }: Located): boolean =>
+      !isFull() && names.push(logName(place, file.base)) > 0
+    for (const { name, starts } of whole)
+      for await (const expired of this.#expiredIn(this.#topics.get(name)!, starts, takes)) {
+        this.#options.tell(deletionText(expired, 'deletes'))
+        for (const one of [...names.splice(0), ...this.#pages.beginWith(expired.next, expired.bytes)])
+          this.#expired.push(one)
+        // No undoing may bring back a file that is going to be removed.
+        this.#synced.set(nameOf(expired.next.place), structuredClone(expired.next.saved))
+      }
+    return isFull()
+  }
+
+  async deletionsIn(topic: NewTopic, starts: readonly number[], oldest: number | null): Promise<string[]> {
+    const lines = await Array.fromAsync(
+      this.#expiredIn(topic, starts, () => true),
+      one => deletionText(one, 'would delete'),
     )
     const before = expiryTime(topic.config, this.#options, this.#options.now())
     const hasOld = before !== null && oldest !== null && oldest < before && !this.#options.keepsWhileAtSource
     return hasOld ? [...lines, oldRecordsText(topic.name, oldest)] : lines
   }
 
-  #expiredIn({ name, config }: Pick<NewTopic, 'name' | 'config'>, starts: readonly number[]) {
+  async *#expiredIn(
+    { name: topic, config }: Pick<NewTopic, 'name' | 'config'>,
+    starts: readonly number[],
+    takes: (one: Located) => boolean,
+  ): AsyncGenerator<Expired> {
     const before = expiryTime(config, this.#options, this.#options.now())
-    if (before === null) return []
-    return (this.#topics.get(name)?.partitions ?? []).flatMap((saved, partition) => {
-      const sourceStart = starts[partition] ?? 0
-      const expired = expiredFiles(saved, before, sourceStart, this.#options)
-      return expired.length === 0 ? [] : { place: { topic: name, partition }, saved, expired, sourceStart }
-    })
+    if (before === null) return
+    for (const [partition, saved] of (this.#topics.get(topic)?.partitions ?? []).entries()) {
+      // This spares most rounds the reading of a page.
+      if ((saved.paged?.oldest ?? Number.NEGATIVE_INFINITY) >= before) continue
+      const rules = { ...this.#options, before, sourceStart: starts[partition] ?? 0 }
+      const expired = await expiredFiles(this.#pages.filesOf({ topic, partition }, saved), rules, takes)
+      if (expired !== null) yield expired
+    }
   }
 
   async promote(): Promise<void> {}
@@ -335,6 +406,11 @@ export class FolderTarget implements Target {
   async assertPromoted(): Promise<void> {}
 
   async close(): Promise<void> {}
+}
+
+function nullIfArchived(error: unknown): null {
+  if (error instanceof Archived) return null
+  throw error
 }
 
 function emptyPartition(): SavedPartition {

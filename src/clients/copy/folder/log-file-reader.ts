@@ -1,4 +1,3 @@
-import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { copiedBatchFault } from '../../../shared/protocol/kafka/copied-batches.ts'
 import { wholeBatches } from '../../../shared/protocol/kafka/fetched-batches.ts'
 import {
@@ -12,7 +11,8 @@ import {
 } from '../../../shared/protocol/kafka/record-batch.ts'
 import { PIECES_BYTES_MAX } from '../../../shared/protocol/rest/copy-schemas.ts'
 import type { BackupStore } from './backup-store.ts'
-import { endOf, type LogFile, logName, type SavedPartition } from './manifest.ts'
+import type { Located } from './file-pages.ts'
+import { logName } from './manifest.ts'
 
 export const SCAN_BYTES = 4 * 2 ** 20
 
@@ -35,11 +35,11 @@ export class LogFileReader {
   readonly #end: number
   readonly start: Cursor
 
-  constructor(store: BackupStore, place: TopicPartition, file: LogFile, saved: SavedPartition) {
+  constructor(store: BackupStore, { place, file, end }: Located) {
     this.#store = store
     this.#name = logName(place, file.base)
     this.#bytes = file.bytes
-    this.#end = endOf(file, saved)
+    this.#end = end
     this.start = { position: 0, offset: file.base }
   }
 

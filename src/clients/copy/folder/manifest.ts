@@ -8,7 +8,8 @@ import type { BackupStore } from './backup-store.ts'
 export const MANIFEST = 'copy.json'
 /** The same again, so that one bad byte does not cost the whole backup. Earlier releases do not update it. */
 export const SPARE_MANIFEST = 'copy.json.spare'
-const FORMAT = 1
+/** Format 2 has its closed files in `lists/`. Format 1 is still written while there are few, so that earlier releases can read it. */
+const FORMAT = 2
 
 /** Bytes of a file beyond `bytes` do not count. `oldest` and `newest`: times of its records; null: it has none. `madeAt`: when it was begun. */
 export type LogFile = {
@@ -17,18 +18,32 @@ export type LogFile = {
   bytes: number
   oldest: number | null
   newest: number | null
-  /** When it was last read back. */
-  checkedAt?: number
   /** Set until it is mended. Nothing is appended to it meanwhile. */
   isDamaged?: true
 }
 
-/** `lastAt`: the last batch that has records, by the base of its file and its position. */
+/** The files of a partition that are in its pages, which have the numbers from `first` to `last`. */
+export type PagedFiles = {
+  first: number
+  last: number
+  bytes: number
+  /** The time of their oldest record; null: they have none. */
+  oldest: number | null
+  /** The bases of those that are damaged. */
+  damaged: number[]
+}
+
+/** `files`: the newest ones, behind those of `paged`. `lastAt`: the last batch that has records, by the base of its file and its position. */
 export type SavedPartition = {
   start: number
   end: number
   files: LogFile[]
   lastAt: readonly [base: number, position: number] | null
+  paged?: PagedFiles | undefined
+  /** Set once all its pages have expired. No number is used twice: an expired page is removed only after the next manifest. */
+  nextPage?: number
+  /** Files are read back in turn. The next is that with this offset. */
+  checked?: { readonly offset: number; readonly at: number }
 }
 
 export type SavedTopic = {
@@ -50,21 +65,20 @@ export type Manifest = {
   readonly settings: readonly string[]
   /** Left out: there are none. Earlier releases pass over them, and their next backup drops them. */
   readonly shareGroups?: readonly CopiedShareGroup[]
+  /** Only in format 2: the lists of rounds that count, by their numbers. `to` is that of the next. */
+  readonly rounds?: { readonly from: number; readonly to: number }
 }
 
 export function logName(place: TopicPartition, base: number): string {
   return `${nameOf(place)}/${String(base).padStart(20, '0')}.log`
 }
 
-/** Returns the offset behind the last one of a file. */
-export function endOf(file: LogFile, { files, end }: SavedPartition): number {
-  return files[files.indexOf(file) + 1]?.base ?? end
+export function manifestBytes(manifest: Manifest): Buffer {
+  return checkedBytes(manifest.rounds === undefined ? 1 : FORMAT, manifest)
 }
 
-export function manifestBytes(manifest: Manifest): Buffer {
-  return Buffer.from(
-    `${JSON.stringify({ format: FORMAT, checksum: crc32(JSON.stringify(manifest)), ...manifest })}\n`,
-  )
+export function checkedBytes(format: number, content: object): Buffer {
+  return Buffer.from(`${JSON.stringify({ format, checksum: crc32(JSON.stringify(content)), ...content })}\n`)
 }
 
 /** `damage`: set if this is the spare, and says why. */
@@ -86,13 +100,13 @@ export async function readManifest(store: BackupStore): Promise<FoundManifest | 
 }
 
 /** Null: the bytes are damaged. Throws {@link FatalError}. */
-export function manifestIn(bytes: Buffer, path: string): Manifest | null {
+function manifestIn(bytes: Buffer, path: string): Manifest | null {
   const { format, checksum, ...manifest } = fieldsIn(bytes)
   if (typeof format === 'number' && format > FORMAT)
     throw new FatalError(
       `${path} has format ${format}, and this release reads up to ${FORMAT}. Use a later one. If the file is damaged, delete it: ${SPARE_MANIFEST} stands in for it`,
     )
-  if (format !== FORMAT || checksum !== crc32(JSON.stringify(manifest))) return null
+  if ((format !== 1 && format !== FORMAT) || checksum !== crc32(JSON.stringify(manifest))) return null
   // A name becomes a path.
   const odd = (manifest as Manifest).topics.find(({ name }) => !/^[\w.-]+$/.test(name))
   if (odd !== undefined)

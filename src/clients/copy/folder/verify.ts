@@ -1,13 +1,14 @@
 import { FatalError } from '../../../shared/base/errors.ts'
-import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { batchContentFault } from '../../../shared/protocol/kafka/batch-content.ts'
 import { recordCountOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { nameOf, rangeText } from '../ends.ts'
 import { UnreadableBatches } from '../unreadable-batches.ts'
-import type { BackupStore } from './backup-store.ts'
+import { Archived, type BackupStore } from './backup-store.ts'
+import { partitionsOf } from './catalog.ts'
 import { reportDamage } from './damage-report.ts'
+import { FilePages, type Located } from './file-pages.ts'
 import { LogFileReader } from './log-file-reader.ts'
-import { type FoundManifest, logName, type SavedPartition } from './manifest.ts'
+import { type FoundManifest, logName } from './manifest.ts'
 import { readUsers } from './saved-users.ts'
 
 export const PARTIAL = 'no run of the backup has got to its end, so only a part of it is there'
@@ -47,43 +48,43 @@ export async function verifyBackup(
     verdict.faults.push(error.message)
   })
 
+  const usedSpare = (name: string): void =>
+    tell(`${store.locate(name)} is damaged; its spare stands in for it`)
+  const pages = new FilePages(store, { usedSpare })
   const damaged: string[] = []
-  for (const { name: topic, partitions } of topics)
-    for (const [partition, saved] of partitions.entries())
-      damaged.push(...(await verifyPartition(store, { topic, partition }, saved, verdict, tell)))
+  for (const { place, saved } of partitionsOf({ topics })) {
+    const unreadable = new UnreadableBatches(place, tell)
+    for await (const located of pages.filesOf(place, saved))
+      try {
+        if (!(await isSound(store, located, verdict, unreadable)))
+          damaged.push(logName(place, located.file.base))
+      } catch (error) {
+        if (!(error instanceof Archived)) throw error
+        verdict.faults.push(error.message)
+      }
+  }
   if (damaged.length > 0) await reportDamage(store, damaged, tell)
   return verdict
 }
 
-/** Returns the names of its damaged files. */
-async function verifyPartition(
+async function isSound(
   store: BackupStore,
-  place: TopicPartition,
-  saved: SavedPartition,
+  located: Located,
   verdict: Verdict,
-  tell: (note: string) => void,
-): Promise<Set<string>> {
-  const damaged = new Set<string>()
-  const unreadable = new UnreadableBatches(place, tell)
-  for (const file of saved.files) {
-    for await (const { from, next, batches, damage } of new LogFileReader(
-      store,
-      place,
-      file,
-      saved,
-    ).stretches()) {
-      if (damage !== undefined) {
-        const lost = rangeText({ from: from.offset, to: next.offset })
-        verdict.faults.push(`${damage}: the ${lost} of ${nameOf(place)} are lost`)
-        damaged.add(logName(place, file.base))
-      }
-      for (const batch of batches) {
-        verdict.records += recordCountOf(batch)
-        const fault = await batchContentFault(batch)
-        if (fault !== null) unreadable.name(batch, fault.message)
-      }
+  unreadable: UnreadableBatches,
+): Promise<boolean> {
+  const faults = verdict.faults.length
+  for await (const { from, next, batches, damage } of new LogFileReader(store, located).stretches()) {
+    if (damage !== undefined) {
+      const lost = rangeText({ from: from.offset, to: next.offset })
+      verdict.faults.push(`${damage}: the ${lost} of ${nameOf(located.place)} are lost`)
     }
-    verdict.bytes += file.bytes
+    for (const batch of batches) {
+      verdict.records += recordCountOf(batch)
+      const fault = await batchContentFault(batch)
+      if (fault !== null) unreadable.name(batch, fault.message)
+    }
   }
-  return damaged
+  verdict.bytes += located.file.bytes
+  return verdict.faults.length === faults
 }

@@ -1,0 +1,84 @@
+// What the AWS CLI takes from its environment and its config file, where the SDK does otherwise.
+
+import { readFileSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { messageOf } from '../base/errors.ts'
+import { BucketError } from './bucket.ts'
+import { withHome } from './text-file.ts'
+
+export type AwsSettings = {
+  readonly profile: string | undefined
+  /** Keys in the environment come before any profile. */
+  readonly credentials: { accessKeyId: string; secretAccessKey: string; sessionToken?: string } | undefined
+  readonly region: string | undefined
+  /** `auto`: by host name at Amazon, and by path elsewhere, since other servers rarely have a host name for each bucket. */
+  readonly addressing: 'auto' | 'path' | 'virtual'
+  /** The issuers to trust in place of the system's. */
+  readonly ca: Buffer | undefined
+}
+
+/** Throws {@link BucketError}. */
+export function awsSettings(env: NodeJS.ProcessEnv = process.env): AwsSettings {
+  const profile = env.AWS_PROFILE || env.AWS_DEFAULT_PROFILE || undefined
+  const config = profileIn(
+    textIn(env.AWS_CONFIG_FILE || join(homedir(), '.aws', 'config')),
+    profile ?? 'default',
+  )
+  const {
+    AWS_ACCESS_KEY_ID: accessKeyId,
+    AWS_SECRET_ACCESS_KEY: secretAccessKey,
+    AWS_SESSION_TOKEN: sessionToken,
+  } = env
+  const addressing = config.get('s3.addressing_style') ?? 'auto'
+  if (addressing !== 'auto' && addressing !== 'path' && addressing !== 'virtual')
+    throw new BucketError(
+      `addressing_style of the AWS config is ${JSON.stringify(addressing)}; expected auto, path or virtual`,
+      'refused',
+    )
+  return {
+    profile,
+    credentials:
+      accessKeyId && secretAccessKey
+        ? { accessKeyId, secretAccessKey, ...(sessionToken && { sessionToken }) }
+        : undefined,
+    region: env.AWS_REGION || env.AWS_DEFAULT_REGION || config.get('region'),
+    addressing,
+    ca: bundleIn(env.AWS_CA_BUNDLE || config.get('ca_bundle')),
+  }
+}
+
+function textIn(path: string): string {
+  try {
+    return readFileSync(withHome(path), 'utf8')
+  } catch {
+    return ''
+  }
+}
+
+/** A key without a value begins a block of indented ones, which get its name and a dot before theirs. */
+function profileIn(text: string, profile: string): Map<string, string> {
+  const values = new Map<string, string>()
+  let [isOwn, block] = [false, '']
+  for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {
+    const section = /^\s*\[\s*(?:profile\s+)?["']?(.*?)["']?\s*\]/.exec(line)
+    if (section !== null) [isOwn, block] = [section[1] === profile, '']
+    const [, indent, key, value] = /^(\s*)([\w.-]+)\s*=(.*)$/.exec(line) ?? []
+    if (!isOwn || key === undefined) continue
+    if (indent === '') block = ''
+    if (value!.trim() === '') block = `${key}.`
+    else values.set(`${block}${key}`, value!.trim())
+  }
+  return values
+}
+
+function bundleIn(path: string | undefined): Buffer | undefined {
+  try {
+    return path === undefined ? undefined : readFileSync(withHome(path))
+  } catch (error) {
+    throw new BucketError(
+      `cannot read the file of AWS_CA_BUNDLE or ca_bundle: ${messageOf(error)}`,
+      'refused',
+    )
+  }
+}
