@@ -44,14 +44,7 @@ export async function startBucketServer() {
 
   const endpoint = server.url
   process.env.AWS_ENDPOINT_URL = endpoint
-  const client = new S3Client({ endpoint, region: 'us-east-1', forcePathStyle: true })
-  await until('SeaweedFS stores an object', async () => {
-    await client.send(new CreateBucketCommand({ Bucket: BUCKET })).catch(() => {})
-    return client
-      .send(new PutObjectCommand({ Bucket: BUCKET, Key: 'first', Body: 'x'.repeat(10_000) }))
-      .catch(() => null)
-  })
-  client.destroy()
+  await createBucket(endpoint)
   return {
     endpoint,
     port: ports[0]!,
@@ -62,4 +55,21 @@ export async function startBucketServer() {
       rmSync(folder, { recursive: true, force: true })
     },
   }
+}
+
+/** Resolves when the server stores objects in the bucket. */
+export async function createBucket(endpoint: string): Promise<void> {
+  const client = new S3Client({
+    endpoint,
+    region: 'us-east-1',
+    forcePathStyle: true,
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+  })
+  await until(`${endpoint} stores an object`, async () => {
+    await client.send(new CreateBucketCommand({ Bucket: BUCKET })).catch(() => {})
+    return client
+      .send(new PutObjectCommand({ Bucket: BUCKET, Key: 'first', Body: 'x'.repeat(10_000) }))
+      .catch(() => null)
+  })
+  client.destroy()
 }
