@@ -156,3 +156,8 @@ test('plain bytes have no length, as serializers write them', () => {
   assert.deepEqual([...avro('"bytes"').encode('"AQID"')], [1, 2, 3])
   assert.equal(avro('"bytes"').decode(Buffer.of(1, 2, 3)), '"AQID"')
 })
+
+test('bytes behind a value are a mismatch', () => {
+  assert.equal(avro('"int"').decode(Buffer.of(2)), '1')
+  assert.throws(() => avro('"int"').decode(Buffer.of(2, 0, 0)), /the value ends at byte 1, and 2 more follow/)
+})

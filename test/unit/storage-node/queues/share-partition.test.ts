@@ -429,3 +429,13 @@ for (const state of ['acquired', 'available'] as const)
     assert.equal(scene.say('survivor', 1, 'accept'), false, 'nor at the next leader')
     assert.equal(scene.job(1)?.state, state)
   })
+
+test('reasons are cut, and left out while those of the unfinished jobs have 2,000,000 characters', () => {
+  const scene = new Scene(2_000)
+  for (const offset of scene.take('w', 2_000))
+    scene.say('w', offset, 'release', { reason: 'x'.repeat(1_500) })
+  assert.deepEqual(
+    [0, 1_953, 1_954].map(offset => scene.job(offset).reason.length),
+    [1_024, 1_024, 0],
+  )
+})
