@@ -43,6 +43,7 @@ async function ceph(folder: string, start: Start): Promise<string> {
     auth_cluster_required: 'none',
     auth_service_required: 'none',
     auth_client_required: 'none',
+    ms_mon_client_mode: 'crc',
     run_dir: folder,
     log_file: `${folder}/$name.log`,
     mon_cluster_log_file: `${folder}/cluster.log`,
