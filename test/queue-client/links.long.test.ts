@@ -1,6 +1,9 @@
 // The library behind a real proxy, and on links that have gone silent.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { after, afterEach, before, test } from 'node:test'
 import { LACKS_NGINX, Nginx } from '../../harness/nginx.ts'
 import { until } from '../../harness/until.ts'
@@ -108,4 +111,41 @@ test('an outage: sends are refused when 128 MiB wait, and taken again when those
   )
   relay.fate = () => 'pass'
   await queue.send('small')
+})
+
+test('a silent node: sends whose signals are shorter than the wait for it reach another node', async () => {
+  const [silent, healthy] = [await scene.relay(), await scene.relay()]
+  const queue = scene.connect({ urls: [silent.url, healthy.url] }).queue<number>(await scene.newQueue())
+  await queue.send(0)
+  const [first, second] = silent.seen.length > 0 ? [silent, healthy] : [healthy, silent]
+  first.fate = () => 'hold'
+  const asked = first.seen.length
+  await failureOf(queue.send(1, { signal: AbortSignal.timeout(1_000) }))
+  await queue.send(2)
+  assert.ok(first.seen.length <= asked + 1 && second.seen.length > 0)
+})
+
+test('a function for the token that never returns fails its sends, and close ends', async () => {
+  const connection = scene.connect({ token: () => new Promise(() => {}), timeoutMs: 100 })
+  const queue = connection.queue('any')
+  for (const value of [1, 2]) assert.equal((await failureOf(queue.send(value))).mayBeStored, false)
+  await connection.close()
+})
+
+test('a page of a proxy with status 200 confirms nothing, and ends no worker', async t => {
+  const relay = await scene.relay()
+  let pages = 0
+  const page = createServer((_, reply) => reply.end(`<html>${++pages}</html>`)).listen(0, '127.0.0.1')
+  t.after(() => page.close().closeAllConnections())
+  await once(page, 'listening')
+  const queue = scene.connect({ urls: relay.url }).queue<number>(await scene.newQueue())
+  await queue.send(1)
+  const { target } = relay
+  const handler = () => {
+    relay.target = `http://127.0.0.1:${(page.address() as AddressInfo).port}`
+  }
+  queue.work(handler, QUIETLY)
+  await until('several pages', async () => pages > 4)
+  relay.target = target
+  await scene.cluster.drained(queue.name, PATIENTLY)
 })

@@ -20,7 +20,7 @@ function keeping(t: TestContext, ...receipts: string[]) {
     return renewal.promise
   }
   const locks = new Locks({
-    nodes: { ask } as unknown as Nodes,
+    nodes: { askAboutJobs: ask } as unknown as Nodes,
     queue: 'mails',
     signal: end.signal,
     report: assert.fail,

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { JOBS_MAX, PREFER_PARTIAL } from '../../shared/protocol/rest/job-limits.ts'
+import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, AcknowledgeBody } from '../../shared/protocol/rest/job-schemas.ts'
-import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { QueueError } from './errors.ts'
 import { mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
@@ -115,10 +115,10 @@ export class Acknowledger {
 
   async #send(taken: readonly Acknowledgement[]): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
-    const request = acknowledgeRequest(queue, bodyOf(taken))
+    const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: bodyOf(taken) })
     for (let failures = 1; !signal.aborted; failures++) {
       try {
-        return this.confirm(taken, (await nodes.ask(request, { signal })).body)
+        return this.confirm(taken, (await nodes.askAboutJobs(request, { signal })).body)
       } catch (error) {
         if (mayRetry(error)) await nodes.pauseAfter(failures, error, signal)
         else if (isTooLarge(error) && taken.length > 1) {
@@ -138,16 +138,6 @@ export class Acknowledger {
 
 function lengthOf({ receipt, verdict }: Acknowledgement): number {
   return FRAME_LENGTH + receipt.length + (('reason' in verdict && verdict.reason?.length) || 0)
-}
-
-export function acknowledgeRequest(
-  queue: string,
-  body: AcknowledgeBody,
-): RestRequest<typeof routes.acknowledgeJobs> {
-  return {
-    ...requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body }),
-    headers: PREFER_PARTIAL,
-  }
 }
 
 export function bodyOf(taken: readonly Acknowledgement[]): Pick<AcknowledgeBody, Verdict['type']> {

@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { PREFER_PARTIAL } from '../../shared/protocol/rest/job-limits.ts'
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
@@ -97,10 +96,7 @@ export class Intake {
       body: { topic, worker, lockMs, ...asked },
     })
     return (
-      await nodes.ask(
-        { ...request, headers: PREFER_PARTIAL },
-        { answerMs: asked.waitMs + ANSWER_MS, signal: this.#hangUp.signal },
-      )
+      await nodes.askAboutJobs(request, { answerMs: asked.waitMs + ANSWER_MS, signal: this.#hangUp.signal })
     ).body
   }
 

@@ -1,6 +1,7 @@
 import { clearTimeout, setTimeout } from 'node:timers'
 import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
-import { acknowledgeRequest } from './acknowledger.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { QueueError } from './errors.ts'
 import { ANSWER_MS, ANSWER_MS_MIN, mayRetry, type Nodes, queueErrorOf } from './nodes.ts'
 
@@ -76,11 +77,11 @@ export class Locks {
   async #renew(locks: readonly Lock[], now: number): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
     const renew = locks.map(({ receipt }) => receipt)
-    const request = acknowledgeRequest(queue, { renew })
+    const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: { renew } })
     // A silent node must leave time to ask another.
     const answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, locks[0]!.lockMs / 4)))
     try {
-      const { body } = await nodes.ask(request, { answerMs, signal })
+      const { body } = await nodes.askAboutJobs(request, { answerMs, signal })
       const [lost, undecided] = [new Set(body.lost), new Set(body.undecided)]
       for (const lock of locks) {
         if (lost.has(lock.receipt)) this.#lose(lock, 'it has expired, or the queue was purged')

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
 import { exchange, type Sent } from '../../shared/protocol/rest/call.ts'
+import { PREFER_PARTIAL } from '../../shared/protocol/rest/job-limits.ts'
 import {
   type RestAnswer,
   type RestRequest,
@@ -48,7 +49,7 @@ export class Nodes {
   constructor(options: ConnectOptions) {
     this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS
     this.answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, this.timeoutMs / 3)))
-    this.#login = loginOf(options)
+    this.#login = loginOf(options, this.timeoutMs)
     this.#given = urlsOf(options)
     this.#transport = new Transport(checked('tls', options.tls ?? {}))
     // Processes with one configuration spread over the nodes.
@@ -69,6 +70,22 @@ export class Nodes {
         return this.ask(request, attempt)
       throw failure
     }
+  }
+
+  /** Sends a request that has outcomes of jobs. No page of a proxy may be taken for their confirmation. */
+  async askAboutJobs<R extends typeof routes.receiveJobs | typeof routes.acknowledgeJobs>(
+    request: RestRequest<R>,
+    attempt: Attempt,
+  ): Promise<Success<R>> {
+    const url = this.#urls[0]!
+    const answer = await this.ask({ ...request, headers: PREFER_PARTIAL }, attempt)
+    if (Array.isArray((answer.body as { lost?: unknown } | null)?.lost)) return answer
+    this.moveOn(url)
+    const message = `${url} answered ${answer.status}, and not as a node of DMQ does`
+    throw new RequestFailed(`HTTP_${answer.status}`, message, undefined, {
+      mayRetry: true,
+      isOutcomeUnknown: true,
+    })
   }
 
   /** Repeats each request of a call for as long as the rule of retries and {@link timeoutMs} allow. Throws a `QueueError`. */

@@ -12,6 +12,9 @@ const WAITING_LENGTH_MAX = 2 ** 27
 /** No attempt begins this close to a deadline. Cut short, it would turn "not stored" into "may be stored". */
 const LAST_ATTEMPT = { ms: 500, share: 1 / 4 }
 
+/** A node that has not responded for this long when its caller gives up is not asked first next time. */
+const SILENT_MS = 200
+
 type Send = {
   readonly line: string
   readonly since: number
@@ -74,6 +77,7 @@ export class Sender {
       this.#waiting.add(send)
       this.#waitingLength += line.length
       this.draining ??= this.#drain()
+      if (this.#deadline === undefined) this.#watchDeadline()
       if (signal !== undefined) this.#signals.add(signal, send)
     })
   }
@@ -81,17 +85,33 @@ export class Sender {
   async #drain(): Promise<void> {
     // Those who hear of a success often send again at once. A turn later they all share a request.
     for (await nextTurn(); this.#waiting.size > 0; await nextTurn()) {
-      const sends = this.#take()
-      const write = { open: new Set(sends), mayBeStored: false, hangUp: new AbortController() }
-      this.#write = write
-      this.#watchDeadline()
-      this.#settle(write, sends, await this.#attempts(write, sends.map(({ line }) => line).join('\n')))
-      clearTimeout(this.#deadline)
-      this.#write = null
-      if (write.open.size > 0) this.#waiting = new Set([...write.open, ...this.#waiting])
+      // The ticket comes before the body is made. Or each send that ends meanwhile would cut the request for it short.
+      const first = this.#writer.hasTicket ? null : await this.#attempts(this.#begin([]), '')
+      if (this.#write?.hangUp.signal.aborted === true || this.#waiting.size === 0) this.#write = null
+      else await this.#writeNext(first?.failure == null ? null : first)
     }
+    clearTimeout(this.#deadline)
+    this.#deadline = undefined
     this.#failure = null
     this.draining = null
+  }
+
+  /** `refusal`: what became of the request for a ticket, if that has failed. */
+  async #writeNext(refusal: WriteOutcome | null): Promise<void> {
+    const sends = this.#take()
+    const write = this.#begin(sends)
+    this.#settle(
+      write,
+      sends,
+      refusal ?? (await this.#attempts(write, sends.map(({ line }) => line).join('\n'))),
+    )
+    this.#write = null
+    if (write.open.size > 0) this.#waiting = new Set([...write.open, ...this.#waiting])
+  }
+
+  #begin(sends: readonly Send[]): Write {
+    this.#write = { open: new Set(sends), mayBeStored: false, hangUp: new AbortController() }
+    return this.#write
   }
 
   #take(): Send[] {
@@ -113,10 +133,17 @@ export class Sender {
     const began = performance.now()
     let failures = 0
     const outcome = await this.#writer.write(body, {
-      ask: request =>
-        request.isIdempotent && !signal.aborted
-          ? nodes.ask(request, { answerMs: nodes.answerMs, signal })
-          : Promise.reject(noTicket()),
+      ask: async request => {
+        if (!request.isIdempotent || signal.aborted) throw noTicket()
+        const askedAt = performance.now()
+        try {
+          return await nodes.ask(request, { answerMs: nodes.answerMs, signal })
+        } catch (error) {
+          // Callers with short deadlines would else ask a silent node for ever.
+          if (signal.aborted && performance.now() - askedAt >= SILENT_MS) nodes.moveOn()
+          throw error
+        }
+      },
       moveOn: () => nodes.moveOn(),
       mayBeStored: is => {
         write.mayBeStored = is
@@ -129,11 +156,13 @@ export class Sender {
         return !signal.aborted
       },
     })
+    if (body === '') return outcome
     if (outcome.failure === null) {
       this.#movedAt = performance.now()
       this.#failure = null
-      this.#size.took(body.length, (this.#movedAt - began) / nodes.answerMs)
-    } else if (isTooLarge(outcome.failure)) this.#size.refused(body.length)
+    }
+    if (isTooLarge(outcome.failure)) this.#size.refused(body.length)
+    else this.#size.took(body.length, (performance.now() - began) / nodes.answerMs)
     return outcome
   }
 
@@ -171,6 +200,7 @@ export class Sender {
     this.#end(send, this.#errorOf(failure, mayBeStored))
     // A ticket is good for one body. So a request that may be stored is repeated whole for its other sends; any other is made again.
     if (write !== null && (!mayBeStored || write.open.size === 0)) write.hangUp.abort()
+    else if (this.#waiting.size + (this.#write?.open.size ?? 0) === 0) this.#write?.hangUp.abort()
   }
 
   #deadlineOf({ since }: Send): number {
@@ -178,20 +208,17 @@ export class Sender {
   }
 
   #watchDeadline(): void {
-    const [oldest] = this.#write!.open
-    if (oldest === undefined) return
+    const [oldest] = this.#write?.open.size ? this.#write.open : this.#waiting
     const look = (): void => {
       this.#failOverdue(0)
-      // Its request was cut short, so nothing else has turned away from a silent node.
-      if (this.#write!.open.size === 0) this.#nodes.moveOn()
       this.#watchDeadline()
     }
-    this.#deadline = setTimeout(look, Math.max(1, this.#deadlineOf(oldest) - performance.now()))
+    this.#deadline = oldest && setTimeout(look, Math.max(1, this.#deadlineOf(oldest) - performance.now()))
   }
 
   #failOverdue(aheadMs: number): void {
     const end = performance.now() + aheadMs
-    for (const sends of [this.#write!.open, this.#waiting])
+    for (const sends of [this.#write?.open ?? [], this.#waiting])
       for (const send of sends) {
         if (this.#deadlineOf(send) > end) return
         const began = this.#deadlineOf(send) - this.#nodes.timeoutMs

@@ -37,6 +37,10 @@ export class TicketWriter {
     this.#topic = topic
   }
 
+  get hasTicket(): boolean {
+    return this.#ticket !== null
+  }
+
   /** With an empty body it only makes sure that a node takes records for the topic. */
   async write(body: string, failover: Failover): Promise<WriteOutcome> {
     let ticket = this.#ticket
