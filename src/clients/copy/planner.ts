@@ -100,7 +100,7 @@ export class Planner {
   async plan(): Promise<void> {
     const topics = await this.lookAtSource(place => this.#copyOf(place)?.isWhole !== true)
     const there = await this.#outages.insist(() => this.#target.topics())
-    await this.#queueParts.renameTaken(topics, there)
+    await this.#queueParts.followRenames(topics, there)
     if (this.hadTopics === null) checkEnds(topics, there, this.#options.renamed, this.#target.isCluster)
     this.hadTopics ??= there.size > 0
 

@@ -38,11 +38,18 @@ export class QueueParts {
     return chosen
   }
 
-  /** In a restore beside the live queue, the parts of the renamed one cannot keep their names. */
-  async renameTaken(topics: readonly SourceTopic[], there: ReadonlyMap<string, TargetTopic>): Promise<void> {
-    for (const topic of topics)
-      if (there.get(topic.name)?.origin === null && (await this.#isPartIn(topics, topic)))
-        this.#followRename(topic.name)
+  /** A queue's schedule is found by its name. In a restore beside the live queue no part can keep its name. One that is being copied does. */
+  async followRenames(
+    topics: readonly SourceTopic[],
+    there: ReadonlyMap<string, TargetTopic>,
+  ): Promise<void> {
+    for (const topic of topics) {
+      const { name } = topic
+      const owner = QueueParts.ownerOf(name)
+      if (owner === null || !this.#options.renamed.has(owner)) continue
+      const follows = there.has(name) ? there.get(name)!.origin === null : name === scheduleNameOf(owner)
+      if (follows && (await this.#isPartIn(topics, topic))) this.#followRename(name)
+    }
   }
 
   #followRename(name: string): void {
@@ -61,6 +68,10 @@ export class QueueParts {
     const known = this.#isPart.get(topic.origin)
     if (known !== undefined) return known
     const [facts, ofOwner] = [await this.#factsOf(topic), await this.#factsOf(owner)]
+    if (typeof facts === 'string')
+      this.#options.tell(
+        `${topic.name}: it may belong to the queue ${owner.name}, and is not copied: ${facts}`,
+      )
     const belongs =
       typeof facts !== 'string' &&
       typeof ofOwner !== 'string' &&

@@ -1,7 +1,7 @@
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { recordCountOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { nameOf, type Refetch, type Repair, rangeText } from '../ends.ts'
-import { Archived, type BackupStore } from './backup-store.ts'
+import { Archived, type BackupStore, Unreadable } from './backup-store.ts'
 import { partitionsOf } from './catalog.ts'
 import { removeDamageReport, reportedDamage } from './damage-report.ts'
 import type { FilePages, Located } from './file-pages.ts'
@@ -32,7 +32,7 @@ export class BackupRepair implements Repair {
   }
 
   async findDamage(places: readonly TopicPartition[]): Promise<void> {
-    const { pages, now } = this.#parts
+    const { save, tell } = this.#parts
     await this.#takeReport()
     const all = places.flatMap(place => {
       const saved = this.#savedAt(place)
@@ -41,20 +41,35 @@ export class BackupRepair implements Repair {
     const left = { bytes: CHECKED_BYTES, files: CHECKED_FILES_MAX }
     for (const { place, saved } of all.sort(
       (a, b) => (a.saved.checked?.at ?? 0) - (b.saved.checked?.at ?? 0),
-    )) {
-      const begin = Math.max(saved.start, saved.checked?.offset ?? 0)
-      for (const [from, to] of [
-        [begin, saved.end],
-        [saved.start, begin],
-      ] as const)
-        for await (const one of pages.filesOf(place, saved, from)) {
-          if (left.bytes <= 0 || left.files <= 0) return
-          if (one.file.base >= to) break
-          if (!one.file.isDamaged) await this.#check(one)
-          saved.checked = { offset: one.end === saved.end ? saved.start : one.end, at: now() }
-          left.bytes -= one.file.bytes
-          left.files -= 1
-        }
+    ))
+      await this.#checkInTurn(place, saved, left).catch(error => {
+        if (!(error instanceof Unreadable)) throw error
+        tell(`${nameOf(place)}: its older files are not checked: ${error.message}`)
+      })
+    // A failed append would undo the marks.
+    if (places.some(place => this.isDamaged(place))) await save()
+  }
+
+  async #checkInTurn(
+    place: TopicPartition,
+    saved: SavedPartition,
+    left: { bytes: number; files: number },
+  ): Promise<void> {
+    const { pages, now } = this.#parts
+    const isSpent = (): boolean => left.bytes <= 0 || left.files <= 0
+    const begin = Math.max(saved.start, saved.checked?.offset ?? 0)
+    for (const [from, to] of [
+      [begin, saved.end],
+      [saved.start, begin],
+    ] as const) {
+      if (isSpent() || from >= to) continue
+      for await (const one of pages.filesOf(place, saved, from)) {
+        if (isSpent() || one.file.base >= to) break
+        if (!one.file.isDamaged) await this.#check(one)
+        saved.checked = { offset: one.end === saved.end ? saved.start : one.end, at: now() }
+        left.bytes -= one.file.bytes
+        left.files -= 1
+      }
     }
   }
 
@@ -113,7 +128,7 @@ export class BackupRepair implements Repair {
           )),
         )
       } catch (error) {
-        if (!(error instanceof Archived)) throw error
+        if (!(error instanceof Unreadable)) throw error
         left.push(`${nameOf(place)}: a damaged file is not fixed: ${error.message}`)
       }
     return left

@@ -1,7 +1,10 @@
 import { FatalError } from '../../../shared/base/errors.ts'
 
+/** A part of the backup cannot be read, and no log is known to be damaged. All else goes on. */
+export class Unreadable extends FatalError {}
+
 /** The file is in an archive class of its bucket. It is not damaged, and cannot be read until it is brought back. */
-export class Archived extends FatalError {}
+export class Archived extends Unreadable {}
 
 /** The names from `from` up to `to`, which is not among them. */
 export type NameRange = { readonly from: string; readonly to: string }
@@ -52,4 +55,9 @@ export interface BackupStore {
   setStraysAside?(folder: string, counted: readonly CountedFile[], paged?: NameRange): Promise<void>
   /** Lets go of connections, temporary files and the lock. */
   close?(): Promise<void>
+}
+
+export function nullIfUnreadable(error: unknown): null {
+  if (error instanceof Unreadable) return null
+  throw error
 }

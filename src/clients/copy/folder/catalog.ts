@@ -66,6 +66,8 @@ export class CatalogWriter {
   readonly #limits: CatalogLimits
   /** Undefined: the backup is in format 1. */
   #rounds: Manifest['rounds']
+  /** The first round of the manifest in the store. While no later one can be written, its lists must keep their names. */
+  #storedFrom: number
   /** The entries in those rounds as text, by partition and base. */
   readonly #listed = new Map<string, string>()
   /** Set when files have begun to move into pages. The rounds then list files twice, and no manifest may name them. */
@@ -76,6 +78,7 @@ export class CatalogWriter {
     this.#pages = pages
     this.#limits = limits
     this.#rounds = found.rounds
+    this.#storedFrom = found.rounds?.from ?? 0
     if (found.rounds !== undefined) this.#note(this.#changesIn(partitionsOf(found)))
   }
 
@@ -84,6 +87,7 @@ export class CatalogWriter {
     const bytes = manifestBytes(await this.#withoutClosedFiles(manifest))
     await this.#store.replaceFile(MANIFEST, bytes)
     await this.#store.replaceFile(SPARE_MANIFEST, bytes)
+    this.#storedFrom = this.#rounds?.from ?? 0
   }
 
   async #withoutClosedFiles(manifest: Manifest): Promise<Manifest> {
@@ -94,7 +98,8 @@ export class CatalogWriter {
     if (this.#rounds === undefined && count <= inlineFilesMax && !this.#isMoving) return manifest
 
     const { from, to } = this.#rounds ?? { from: 0, to: 0 }
-    this.#isMoving ||= count > ROUND_FILES_MAX || (count > 0 && to - from >= roundsMax)
+    const isFull = to - from >= roundsMax || to - this.#storedFrom >= ROUND_NAMES
+    this.#isMoving ||= count > ROUND_FILES_MAX || (count > 0 && isFull)
     if (this.#isMoving) {
       await inParallel(partitions, LISTS_AT_ONCE, ({ place, saved }) => this.#pages.moveClosed(place, saved))
       this.#listed.clear()

@@ -24,12 +24,12 @@ export function expiryTime(config: Config, { keepMs }: KeepRules, now: number): 
 /** The first files of a partition. `next`: the first that stays. */
 export type Expired = {
   readonly next: Located
-  readonly count: number
+  readonly bases: readonly number[]
   readonly bytes: number
   readonly sourceStart: number
 }
 
-/** Returns the files that have expired; null: none. The last one stays: it holds the end offset. `takes` hears of each, and may refuse it. */
+/** Returns the files that have expired; null: none. The last one stays: it holds the end offset. */
 export async function expiredFiles(
   files: AsyncIterable<Located>,
   {
@@ -37,17 +37,18 @@ export async function expiredFiles(
     sourceStart,
     keepsWhileAtSource,
   }: KeepRules & { readonly before: number; readonly sourceStart: number },
-  takes: (one: Located) => boolean,
+  most: number,
 ): Promise<Expired | null> {
-  let [count, bytes] = [0, 0]
+  const bases: number[] = []
+  let bytes = 0
   for await (const next of files) {
     const { saved, file, end } = next
     const stays =
       file.base === saved.files.at(-1)!.base ||
       (file.newest ?? file.madeAt) >= before ||
       (keepsWhileAtSource && end > sourceStart)
-    if (stays || !takes(next)) return count === 0 ? null : { next, count, bytes, sourceStart }
-    count += 1
+    if (stays || bases.length >= most) return bases.length === 0 ? null : { next, bases, bytes, sourceStart }
+    bases.push(file.base)
     bytes += file.bytes
   }
   return null
@@ -55,11 +56,11 @@ export async function expiredFiles(
 
 /** The partition still has the files. */
 export function deletionText(
-  { next, count, bytes, sourceStart }: Expired,
+  { next, bases, bytes, sourceStart }: Expired,
   verb: 'deletes' | 'would delete',
 ): string {
   const [from, to] = [next.saved.start, next.file.base]
-  const what = `${nameOf(next.place)}: --keep ${verb} the ${rangeText({ from, to })} from the backup (${counted(count, 'file')}, ${sizeText(bytes)})`
+  const what = `${nameOf(next.place)}: --keep ${verb} the ${rangeText({ from, to })} from the backup (${counted(bases.length, 'file')}, ${sizeText(bytes)})`
   if (sourceStart >= to) return what
   const atSource = rangeText({ from: Math.max(from, sourceStart), to })
   return `${what}. Warning: the source still keeps the ${atSource}, and no later run copies them again. ${ADVICE}`

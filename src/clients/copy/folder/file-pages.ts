@@ -1,7 +1,6 @@
-import { FatalError } from '../../../shared/base/errors.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { nameOf } from '../ends.ts'
-import type { BackupStore } from './backup-store.ts'
+import { type BackupStore, nullIfUnreadable, Unreadable } from './backup-store.ts'
 import { type Entry, entryOf, fileOf, namesOf, readList, writeList } from './list-files.ts'
 import type { LogFile, SavedPartition } from './manifest.ts'
 
@@ -92,7 +91,7 @@ export class FilePages {
       }
       guess = tries === 0 ? low : Math.floor((low + high) / 2)
     }
-    throw new FatalError(
+    throw new Unreadable(
       `${this.#store.locate(`lists/${nameOf(place)}`)} has no file with offset ${offset}: it is not from the same copy of the backup as copy.json`,
     )
   }
@@ -122,9 +121,10 @@ export class FilePages {
     const { pageFiles = PAGE_FILES } = this.#options
     const [closed, last, { paged }] = [saved.files.slice(0, -1), saved.files.at(-1)!, saved]
     if (closed.length === 0) return
-    const before = paged === undefined ? [] : (await this.#read(place, paged.last)).files
-    const kept = before.filter(([base]) => base < closed[0]!.base)
-    const isFull = kept.length >= pageFiles
+    const before =
+      paged === undefined ? [] : (await this.#read(place, paged.last).catch(nullIfUnreadable))?.files
+    const kept = before?.filter(([base]) => base < closed[0]!.base) ?? []
+    const isFull = before === undefined || kept.length >= pageFiles
     const entries = [...(isFull ? [] : kept), ...closed.map(soundEntryOf)]
     const first = paged?.first ?? saved.nextPage ?? 0
     let number = (paged?.last ?? first) + (isFull ? 1 : 0) - 1
@@ -158,7 +158,7 @@ export class FilePages {
     saved.paged =
       page === undefined
         ? undefined
-        : { ...paged, first, bytes: paged.bytes - bytes, oldest: file.oldest, damaged }
+        : { ...paged, first, bytes: paged.bytes - bytes, oldest: file.oldest ?? paged.oldest, damaged }
     return Array.from({ length: first - paged.first }, (_, i) =>
       namesOf(listOf(place, paged.first + i)),
     ).flat()

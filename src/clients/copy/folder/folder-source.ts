@@ -9,7 +9,7 @@ import {
   type TopicFacts,
   type Wanted,
 } from '../ends.ts'
-import { Archived, type BackupStore } from './backup-store.ts'
+import { type BackupStore, Unreadable } from './backup-store.ts'
 import { readCatalog } from './catalog.ts'
 import { FilePages, type Located } from './file-pages.ts'
 import { type Cursor, LogFileReader, SCAN_BYTES } from './log-file-reader.ts'
@@ -94,7 +94,7 @@ export class FolderSource implements Source {
     for (const place of wanted) {
       const read =
         left > 0
-          ? await this.#read(place, left).catch(failedIfArchived)
+          ? await this.#read(place, left).catch(failedIfUnreadable)
           : { kind: 'batches' as const, batches: [], aborted: [] }
       if (read.kind === 'batches') left -= read.batches.reduce((sum, { length }) => sum + length, 0)
       reads.push(read)
@@ -141,7 +141,7 @@ export class FolderSource implements Source {
   close(): void {}
 }
 
-function failedIfArchived(error: unknown): Read {
-  if (error instanceof Archived) return { kind: 'failed', why: error.message }
+function failedIfUnreadable(error: unknown): Read {
+  if (error instanceof Unreadable) return { kind: 'failed', why: error.message }
   throw error
 }

@@ -25,7 +25,7 @@ import {
 } from '../ends.ts'
 import { Later } from '../patience.ts'
 import { BackupRepair } from './backup-repair.ts'
-import { Archived, type BackupStore } from './backup-store.ts'
+import { Archived, type BackupStore, nullIfUnreadable } from './backup-store.ts'
 import { type CatalogLimits, CatalogWriter, partitionsOf, readCatalog } from './catalog.ts'
 import {
   deletionText,
@@ -35,7 +35,7 @@ import {
   type KeepRules,
   oldRecordsText,
 } from './expiry.ts'
-import { FilePages, type Located } from './file-pages.ts'
+import { FilePages } from './file-pages.ts'
 import { countBatch, emptyFile } from './log-file.ts'
 import {
   type LogFile,
@@ -155,7 +155,7 @@ export class FolderTarget implements Target {
       if (piece.batches.length === 0) await this.#prepare(place, saved)
       if (piece.at === saved.end && piece.batches.length > 0) await this.#write(place, saved, piece)
       const last =
-        piece.batches.length === 0 ? await this.#lastRecord(place, saved).catch(nullIfArchived) : null
+        piece.batches.length === 0 ? await this.#lastRecord(place, saved).catch(nullIfUnreadable) : null
       answers.push({ end: saved.end, ...(last && { last }) })
     }
     return answers
@@ -360,24 +360,21 @@ export class FolderTarget implements Target {
 
   /** Lets go of files that have expired. Returns whether there may be more. */
   async #expire(whole: readonly WholeTopic[]): Promise<boolean> {
-    const names: string[] = []
-    const isFull = (): boolean => this.#expired.length + names.length >= EXPIRED_AT_ONCE
-    const takes = ({ place, file }: Located): boolean =>
-      !isFull() && names.push(logName(place, file.base)) > 0
+    const room = (): number => EXPIRED_AT_ONCE - this.#expired.length
     for (const { name, starts } of whole)
-      for await (const expired of this.#expiredIn(this.#topics.get(name)!, starts, takes)) {
+      for await (const expired of this.#expiredIn(this.#topics.get(name)!, starts, room)) {
         this.#options.tell(deletionText(expired, 'deletes'))
-        for (const one of [...names.splice(0), ...this.#pages.beginWith(expired.next, expired.bytes)])
-          this.#expired.push(one)
+        for (const base of expired.bases) this.#expired.push(logName(expired.next.place, base))
+        this.#expired.push(...this.#pages.beginWith(expired.next, expired.bytes))
         // No undoing may bring back a file that is going to be removed.
         this.#synced.set(nameOf(expired.next.place), structuredClone(expired.next.saved))
       }
-    return isFull()
+    return room() <= 0
   }
 
   async deletionsIn(topic: NewTopic, starts: readonly number[], oldest: number | null): Promise<string[]> {
     const lines = await Array.fromAsync(
-      this.#expiredIn(topic, starts, () => true),
+      this.#expiredIn(topic, starts, () => Number.POSITIVE_INFINITY),
       one => deletionText(one, 'would delete'),
     )
     const before = expiryTime(topic.config, this.#options, this.#options.now())
@@ -388,7 +385,7 @@ export class FolderTarget implements Target {
   async *#expiredIn(
     { name: topic, config }: Pick<NewTopic, 'name' | 'config'>,
     starts: readonly number[],
-    takes: (one: Located) => boolean,
+    most: () => number,
   ): AsyncGenerator<Expired> {
     const before = expiryTime(config, this.#options, this.#options.now())
     if (before === null) return
@@ -396,7 +393,11 @@ export class FolderTarget implements Target {
       // This spares most rounds the reading of a page.
       if ((saved.paged?.oldest ?? Number.NEGATIVE_INFINITY) >= before) continue
       const rules = { ...this.#options, before, sourceStart: starts[partition] ?? 0 }
-      const expired = await expiredFiles(this.#pages.filesOf({ topic, partition }, saved), rules, takes)
+      const expired = await expiredFiles(
+        this.#pages.filesOf({ topic, partition }, saved),
+        rules,
+        most(),
+      ).catch(nullIfUnreadable)
       if (expired !== null) yield expired
     }
   }
@@ -406,11 +407,6 @@ export class FolderTarget implements Target {
   async assertPromoted(): Promise<void> {}
 
   async close(): Promise<void> {}
-}
-
-function nullIfArchived(error: unknown): null {
-  if (error instanceof Archived) return null
-  throw error
 }
 
 function emptyPartition(): SavedPartition {

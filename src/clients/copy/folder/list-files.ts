@@ -1,8 +1,7 @@
 // The files in `lists/`. Each is kept twice, like the manifest: one bad byte must not cost all the logs that it lists.
 
 import { crc32 } from 'node:zlib'
-import { FatalError } from '../../../shared/base/errors.ts'
-import type { BackupStore } from './backup-store.ts'
+import { type BackupStore, Unreadable } from './backup-store.ts'
 import { checkedBytes, fieldsIn, type LogFile } from './manifest.ts'
 
 const FORMAT = 1
@@ -39,7 +38,7 @@ export async function writeList(
   for (const name of namesOf(list)) await store.replaceFile(name, bytes)
 }
 
-/** `isSpare`: the first of the two is damaged. Throws {@link FatalError} if both are. */
+/** `isSpare`: the first of the two is damaged. Throws {@link Unreadable} if both are. */
 export async function readList<Content>(
   store: BackupStore,
   list: string,
@@ -51,7 +50,7 @@ export async function readList<Content>(
     if (format === FORMAT && checksum === crc32(JSON.stringify(content)) && content.number === number)
       return { content: content as Content, isSpare: name !== names[0] }
   }
-  throw new FatalError(
+  throw new Unreadable(
     `${store.locate(names[0])} and its spare are missing, damaged, or not those of this copy.json. Take them from the same copy of the backup as that`,
   )
 }

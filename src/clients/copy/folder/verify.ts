@@ -3,7 +3,7 @@ import { batchContentFault } from '../../../shared/protocol/kafka/batch-content.
 import { recordCountOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { nameOf, rangeText } from '../ends.ts'
 import { UnreadableBatches } from '../unreadable-batches.ts'
-import { Archived, type BackupStore } from './backup-store.ts'
+import { type BackupStore, Unreadable } from './backup-store.ts'
 import { partitionsOf } from './catalog.ts'
 import { reportDamage } from './damage-report.ts'
 import { FilePages, type Located } from './file-pages.ts'
@@ -51,17 +51,20 @@ export async function verifyBackup(
   const usedSpare = (name: string): void =>
     tell(`${store.locate(name)} is damaged; its spare stands in for it`)
   const pages = new FilePages(store, { usedSpare })
+  const noteUnreadable = (error: unknown): void => {
+    if (!(error instanceof Unreadable)) throw error
+    verdict.faults.push(error.message)
+  }
   const damaged: string[] = []
   for (const { place, saved } of partitionsOf({ topics })) {
     const unreadable = new UnreadableBatches(place, tell)
-    for await (const located of pages.filesOf(place, saved))
-      try {
-        if (!(await isSound(store, located, verdict, unreadable)))
+    try {
+      for await (const located of pages.filesOf(place, saved))
+        if ((await isSound(store, located, verdict, unreadable).catch(noteUnreadable)) === false)
           damaged.push(logName(place, located.file.base))
-      } catch (error) {
-        if (!(error instanceof Archived)) throw error
-        verdict.faults.push(error.message)
-      }
+    } catch (error) {
+      noteUnreadable(error)
+    }
   }
   if (damaged.length > 0) await reportDamage(store, damaged, tell)
   return verdict

@@ -42,7 +42,7 @@ test('damage of a file in a page, in a round, or at the end is found and fixed',
   assert.deepEqual([(await verified(disk)).faults, (await saved(disk)).records], [[], range(0, 14)])
 })
 
-test('a damaged page has a spare, and the next backup writes it again; without both the error names it', async () => {
+test('a damaged page has a spare, and the next backup writes it again; without both, backups go on', async () => {
   const { disk, source } = await backupOf(12)
   const page = 'lists/t-0/1.json'
   await storeOn(disk).remove(page)
@@ -50,7 +50,12 @@ test('a damaged page has a spare, and the next backup writes it again; without b
   await backUp(source, disk, SMALL)
   assert.deepEqual((await verified(disk)).notes, [])
   for (const name of [page, `${page}.spare`]) await storeOn(disk).remove(name)
-  await assert.rejects(verified(disk), /1.json and its spare are missing/)
+  assert.match((await verified(disk)).faults.join(), /1.json and its spare are missing/)
+  const { faults, notes } = await backUp(source.add(['v12']), disk, { ...SMALL, roundsMax: 0 })
+  assert.deepEqual(
+    [faults, /older files are not checked/.test(notes.join()), disk.exists(logOf(12))],
+    [[], true, true],
+  )
 })
 
 test('--keep deletes files of pages and of rounds, and the pages that are empty then', async () => {
@@ -89,6 +94,20 @@ test('a run that is killed at any write of its bookkeeping leaves a backup that 
     await backUp(source.add(['v13']), disk, SMALL)
     assert.deepEqual((await saved(disk)).records, range(0, 14))
   }
+})
+
+test('a backup stays whole however many rounds fail to write copy.json', async () => {
+  const { disk } = await backupOf(4)
+  const store = storeOn(disk)
+  const target = await FolderTarget.open(store, { fileBytes: 1, now: () => 0, tell() {} })
+  const replace = store.replaceFile.bind(store)
+  store.replaceFile = (name, bytes) =>
+    name === 'copy.json' ? Promise.reject(new Error('refused')) : replace(name, bytes)
+  for (let at = 4; at < 150; at++) {
+    await target.append('t', 'cluster/one', [{ partition: 0, at, start: 0, batches: [batchAt(at)] }])
+    await assert.rejects(target.commit({}), /refused/)
+  }
+  assert.deepEqual((await saved(disk)).records, range(0, 4))
 })
 
 test('--timeout is for a time without progress: two outages far apart do not end a run', async () => {
