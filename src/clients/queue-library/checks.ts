@@ -104,12 +104,21 @@ export function checked<T extends object>(call: keyof typeof SHAPES, options: T)
     throw invalid(`the options of ${call} are { ${Object.keys(shape).join(', ')} }; got ${kindOf(options)}`)
   for (const [name, given] of Object.entries(options)) {
     if (!Object.hasOwn(shape, name))
-      throw invalid(`${call} has no option ${shown(name)}; it has ${Object.keys(shape).join(', ')}`)
+      throw invalid(
+        `${call} has no option ${shown(name)}; it has ${Object.keys(shape).join(', ')}${call === 'send' ? sendAdvice(name) : ''}`,
+      )
     const { fits, expected, isSecret } = shape[name]!
     if (given !== undefined && !fits(given))
       throw invalid(`${name} is ${isSecret ? kindOf(given) : shown(given)}; expected ${expected}`)
   }
   return options
+}
+
+/** For the habits of BullMQ's users. */
+function sendAdvice(option: string): string {
+  return ['attempts', 'backoff'].includes(option)
+    ? '. Attempts and backoff belong to the queue: dmq queue create NAME --attempts 3'
+    : '. A job has no name: send(value, options)'
 }
 
 export function checkedName(what: string, name: string): string {

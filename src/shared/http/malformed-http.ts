@@ -66,7 +66,7 @@ function closingOf(error: ClientError): Closing {
   if (rawPacket.length > 8 && rawPacket.readUInt16BE() === 0)
     return {
       reason: 'wrong_protocol',
-      text: "it speaks Kafka's protocol, and this is a port of the REST API. Give the client the --kafka-port of a storage node",
+      text: "it speaks Kafka's protocol, and this is a port of the REST API. Give the client the --kafka-port of a storage node, such as localhost:19092 after npm start",
     }
   const reason =
     code === 'HPE_HEADER_OVERFLOW'

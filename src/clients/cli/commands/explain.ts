@@ -69,7 +69,7 @@ export function explain(program: Command): void {
       })
     })
 
-  withName(clusterOptions(group.command('group')), '<group>')
+  withName(clusterOptions(group.command('group').alias('queue')), '<group>')
     .description('why a consumer group or a queue is stuck or lagging')
     .addHelpText('after', '\nExample:\n  dmq explain group billing')
     .action(async (_name: string, _options: object, command: Command) => {

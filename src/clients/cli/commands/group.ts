@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
+import { counted } from '../../../shared/base/counted.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { timeIn } from '../../../shared/base/time-text.ts'
 import type {
@@ -9,7 +10,7 @@ import type {
 } from '../../../shared/protocol/rest/group-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { typedName, withName } from '../arguments.ts'
-import { clusterOptions, inSession } from '../session.ts'
+import { clusterOptions, inSession, type Session } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { sheet, table } from '../table.ts'
 
@@ -46,7 +47,12 @@ export function group(program: Command): void {
       const groupId = typedName(command)
       await inSession(command, async ({ client, print }) => {
         const view = await client.call(routes.describeGroup, { params: { groupId } })
-        print(view, () => groupText(view))
+        const uncounted = await partitionsWithoutCommit(client, view)
+        const rest =
+          uncounted === 0
+            ? ''
+            : `\n\nThe lag does not count ${counted(uncounted, 'partition')} without a commit.`
+        print(view, () => `${groupText(view)}${rest}`)
       })
     })
 
@@ -126,6 +132,16 @@ function listText({ groups }: GroupList): string {
     coordinator,
   ])
   return table(['GROUP', 'STATE', 'MEMBERS', 'COORDINATOR'], rows)
+}
+
+/** A topic that the user may not describe, or that is deleted, has none. */
+async function partitionsWithoutCommit(client: Session['client'], { offsets }: GroupView): Promise<number> {
+  let count = 0
+  for (const [name, { length }] of Map.groupBy(offsets, ({ topic }) => topic)) {
+    const topic = await client.call(routes.describeTopic, { params: { name } }).catch(() => null)
+    count += Math.max(0, (topic?.partitions.length ?? 0) - length)
+  }
+  return count
 }
 
 function groupText({ groupId, state, protocol, members, offsets, coordinator, lag }: GroupView): string {

@@ -175,7 +175,7 @@ function look(group: Command): void {
     .addOption(
       new Option(
         '--state <state>',
-        'only jobs in this state; waiting: in a retry delay; dead: in the dead-letter queue',
+        'only jobs in this state; waiting: in a retry delay; dead: failed its last attempt, and is in the dead-letter queue',
       ).choices(STATES),
     )
     .option('-p, --partition <n>', 'only in this partition', wholeNumber)
@@ -194,6 +194,11 @@ function look(group: Command): void {
             : await client.call(routes.listJobs, { params, query: { ...query, state } })
         if ('jobs' in answer) print(answer.jobs, () => jobsText(answer.jobs))
         else print(answer.letters, () => lettersText(answer.letters))
+        if (state === undefined && 'jobs' in answer && answer.jobs.length === 0)
+          note(
+            'NO_JOBS',
+            'no job is unfinished. --state dead lists those that have failed their last attempt',
+          )
         if (answer.hasMore)
           note('MORE_JOBS', 'there are more; see them with --limit, or --partition and --from')
       }),

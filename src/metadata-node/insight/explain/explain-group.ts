@@ -56,16 +56,22 @@ export function explainGroup(
   return findings.length > 0 ? findings : [keepsUp(group)]
 }
 
-function keepsUp({ groupId, members, offsets }: KnownGroup): Finding {
+function keepsUp({ groupId, members, offsets, uncommitted }: KnownGroup): Finding {
   const read = `${counted(members.length, 'member')} ${members.length === 1 ? 'reads' : 'read'}`
-  return finding('HEALTHY', `group ${groupId} keeps up: ${read} ${counted(offsets.length, 'partition')}`)
+  return finding(
+    'HEALTHY',
+    `group ${groupId} keeps up: ${read} ${counted(offsets.length, 'partition')}${notCounting(uncommitted)}`,
+  )
+}
+
+function notCounting(uncommitted: number): string {
+  return uncommitted === 0 ? '' : `, not counting ${counted(uncommitted, 'partition')} without a commit`
 }
 
 function nobodyReads({ groupId, offsets, uncommitted }: KnownGroup): Finding {
   const waiting = offsets.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
   const last = Math.max(...offsets.map(({ committedAt }) => committedAt))
-  const leftOut =
-    uncommitted === 0 ? '' : `, not counting ${counted(uncommitted, 'partition')} without a commit`
+  const leftOut = notCounting(uncommitted)
   if (offsets.length === 0)
     return finding('HEALTHY', `group ${groupId} has no members, and has committed nothing`)
   if (offsets.every(({ lag }) => lag === 0))

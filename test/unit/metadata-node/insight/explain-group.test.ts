@@ -24,6 +24,10 @@ function findingTexts(change: Partial<KnownGroup>): string[] {
 
 test('a group that has read everything, or began just now, keeps up', () => {
   assert.deepEqual(findingTexts({}), ['group billing keeps up: 1 member reads 1 partition'])
+  assert.match(
+    findingTexts({ uncommitted: 5 }).join(),
+    /1 partition, not counting 5 partitions without a commit/,
+  )
   assert.deepEqual(findingTexts({ offsets: [{ ...read, lag: 500, lagMs: 20_000 }] }), findingTexts({}))
 })
 
