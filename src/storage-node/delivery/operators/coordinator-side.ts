@@ -135,16 +135,17 @@ export class CoordinatorSide {
     const workers = workersIn(shares, groups.group(group)?.members.keys() ?? [], moment.now)
     const logs = await this.#logsOf(shares, censuses)
 
+    const isCoordinatorFull = this.#groups.shareStore.roomOf(groups.group(group)) < JOB_BYTES
     const partitions = shares.map((share, i) => {
       const log = logs[i] ?? null
       const hasLostJobs = log !== null && log.start > starts[i]!
       const census = hasLostJobs ? new Census(share.state, this.#moment(group, log.start)) : censuses[i]!
-      return partitionOf(share, census, starts[i]!, log)
+      return partitionOf(share, census, starts[i]!, log, isCoordinatorFull)
     })
     check(group, await groups.committed())
     return {
       coordinator: this.#broker.place.brokerId,
-      isCoordinatorFull: this.#groups.shareStore.roomOf(groups.group(group)) < JOB_BYTES,
+      isCoordinatorFull,
       workers,
       partitions,
     }
@@ -238,6 +239,7 @@ function partitionOf(
   census: Census,
   start: number,
   log: messages.LogFacts | null,
+  isCoordinatorFull: boolean,
 ): QueuePartition {
   const { topic, partition, state, next } = share
   const { deleted, ...counts } = census.counts
@@ -254,7 +256,8 @@ function partitionOf(
     start: next === null ? (log?.next ?? null) : Math.max(start, log?.start ?? 0),
     end: log?.end ?? null,
     unfinished: state.jobs.size,
-    unfinishedMax: log?.unfinishedMax ?? UNFINISHED_MAX,
+    // While there is memory, the leader's own limit rises with each write.
+    unfinishedMax: (isCoordinatorFull || log?.isFull ? log?.unfinishedMax : null) ?? UNFINISHED_MAX,
     isolated: census.isolated,
     longestLine: census.longestLine,
     isLeaderFull: log?.isFull ?? false,
