@@ -135,6 +135,10 @@ export class QueuesRun extends ClientsRun {
     }
     this.queues.push(queue)
     await this.queueOperator.setStates(name, () => [])
+    // A worker of a queue that does not exist yet is told so.
+    const images = () =>
+      this.world.machines.flatMap(({ process }) => process?.kafka?.delivery.broker.place.image ?? [])
+    while (images().some(image => image.topic(name) === undefined)) await this.sleep(10)
 
     const isJobs = name === JOBS
     for (let i = 0; i < (isJobs ? plan.workers : 1); i++)

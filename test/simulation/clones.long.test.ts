@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import { runClonesSeed } from '../../simulator/clones/run.ts'
 
 /** For more: npm run simulate -- --brokers 4 --clones. */
-for (const seed of [1, 2, 3])
+// In the last, a request of a metadata node arrives after that node has restarted.
+for (const seed of [1, 2, 3, 319014155])
   test(`clones: in seed ${seed}, all rules hold for a cluster whose copy runs beside it`, async () => {
     const { failure, counts } = await runClonesSeed({ seed, nodes: null, brokers: 4, write: null })
     assert.equal(

@@ -1,6 +1,7 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import { type Sender, type Strangers, strangerName } from '../../shared/base/strangers.ts'
+import type { Clock } from '../../shared/io/clock.ts'
 import { SENDERS_NAME_THEIR_PROCESS } from '../../shared/metadata/features.ts'
 import { callNode } from '../../shared/protocol/rest/call.ts'
 import type { MetadataProcess } from '../../shared/protocol/rest/node-schemas.ts'
@@ -15,16 +16,22 @@ type Parts = {
   readonly copy: MetadataCopy
   readonly learnedUrls: LearnedUrls
   readonly strangers: Strangers
+  readonly clock: Pick<Clock, 'monotonic'>
 }
 
-/** What the trusted nodes say of a sender. `unknown`: those that could tell do not answer, and the sender is where it should be. */
+/**
+ * What the trusted nodes say of a sender. `unknown`: those that could tell do not answer, and the sender is where it should be.
+ * `replaced`: another process answers at its address.
+ */
 type Verdict =
   | { readonly kind: 'vouched' | 'unknown' }
-  | { readonly kind: 'stranger'; readonly reason: string }
+  | { readonly kind: 'stranger' | 'replaced'; readonly reason: string }
 
 const ASK_MS = 1_000
 /** Earlier processes stay known, since their requests may arrive late. */
 const PROCESSES_MAX = 256
+/** The last requests of a process that has ended arrive within this time of each other. */
+const LATE_MS = 5_000
 
 /**
  * Decides whose requests a storage node takes for those of its metadata nodes. The controller of a copy of the cluster has the
@@ -38,6 +45,8 @@ export class MetadataSenders {
   readonly #parts: Parts
   readonly #incarnationIds = new Set<string>()
   readonly #asking = new Map<string, Promise<Verdict>>()
+  /** When each process was first found to be replaced. */
+  readonly #replacedAt = new Map<string, number>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -78,12 +87,24 @@ export class MetadataSenders {
       this.#asking.get(incarnationId) ?? this.#ask(sender).finally(() => this.#asking.delete(incarnationId))
     this.#asking.set(incarnationId, asking)
     const verdict = await asking
-    if (verdict.kind === 'stranger') throw this.#refusal(sender, verdict.reason)
+    if (verdict.kind === 'replaced' && this.#mayHaveEnded(incarnationId))
+      throw new DmqError('NODE_NOT_RECOGNIZED', `${strangerName(sender)} is refused: ${verdict.reason}`)
+    if (verdict.kind === 'stranger' || verdict.kind === 'replaced')
+      throw this.#refusal(sender, verdict.reason)
     if (verdict.kind === 'unknown')
       throw new DmqError(
         'NODE_NOT_RECOGNIZED',
         `this storage node does not reach metadata node ${sender.id} at its address`,
       )
+  }
+
+  /** A node that has restarted is not a finding. A copy under the same name is, and it goes on sending. */
+  #mayHaveEnded(incarnationId: string): boolean {
+    const now = this.#parts.clock.monotonic()
+    const first = this.#replacedAt.get(incarnationId) ?? now
+    this.#replacedAt.set(incarnationId, first)
+    if (this.#replacedAt.size > PROCESSES_MAX) this.#replacedAt.delete(this.#replacedAt.keys().next().value!)
+    return now - first < LATE_MS
   }
 
   /** Checks a push that names no process, by the address of its controller: one of a release before 0.5, or one made by hand. */
@@ -137,7 +158,7 @@ export class MetadataSenders {
     if (isVouched()) return { kind: 'vouched' }
     if (url === null || !urls.includes(url)) return { kind: 'stranger', reason: this.#unnamedText() }
     return answered.has(url)
-      ? { kind: 'stranger', reason: `another process answers at ${withoutScheme(url)}` }
+      ? { kind: 'replaced', reason: `another process answers at ${withoutScheme(url)}` }
       : { kind: 'unknown' }
   }
 

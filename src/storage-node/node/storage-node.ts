@@ -92,6 +92,7 @@ export class StorageNode {
       copy,
       learnedUrls,
       strangers: this.strangers,
+      clock,
     })
 
     this.#pairing = new Pairing(
