@@ -34,7 +34,7 @@ test('the same interface, with processes that are really killed', async () => {
   )
   await assert.rejects(
     cluster.consumed('billing', { withinMs: 50 }),
-    /billing is not done: it has committed nothing\ntopic orders has 2 records\n.*\n {2}1\/0 o-1: first\n/,
+    /billing is not done: it has not come yet\ntopic orders has 2 records\n.*\n {2}1\/0 o-1: first\n/,
   )
 
   const kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING })

@@ -256,10 +256,11 @@ export class SharePartition {
     return [...jobs.keys().filter(one => one >= first && one < end)].sort((a, b) => a - b)
   }
 
-  /** Returns the offsets that a worker has got for this request, and still holds. */
+  /** Returns the offsets that a worker has got for this request, and still holds. One that another has finished meanwhile never comes again. */
   heldFor({ name, request }: Pick<LockOwner, 'name' | 'request'>): number[] {
     if (!this.#table.requests.has(requestKey({ name, request }))) return []
-    return this.#heldBy(owner => owner.request === request && owner.name === name && !owner.isSession)
+    const held = this.#heldBy(owner => owner.request === request && owner.name === name && !owner.isSession)
+    return held.filter(offset => this.#table.acquiredAt(offset).cause !== 'accepted')
   }
 
   /** Returns those jobs for a repeat of the request. Their locks begin anew, since the worker counts from now. */

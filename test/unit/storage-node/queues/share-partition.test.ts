@@ -439,3 +439,16 @@ test('reasons are cut, and left out while those of the unfinished jobs have 2,00
     [1_024, 1_024, 0],
   )
 })
+
+test('the repeat of a request does not get a job that a late acceptance has finished', () => {
+  const scene = new Scene(1, { 'dmq.share.order': 'key' })
+  scene.keys = [7]
+  scene.take('slow')
+  scene.now += LOCK_MS + GRACE_MS
+  assert.deepEqual(
+    [scene.take('next', 1, 'r'), scene.partition.heldFor({ name: 'next', request: 'r' })],
+    [[0], [0]],
+  )
+  assert.ok(scene.say('slow', 0, 'accept'))
+  assert.deepEqual(scene.partition.heldFor({ name: 'next', request: 'r' }), [])
+})
