@@ -22,6 +22,8 @@ type History = {
   /** Set once a worker has said that the job is done, whether that was heard or not. */
   mayBeAccepted: boolean
   isAccepted: boolean
+  /** The locks of the attempts that have said so. */
+  readonly acceptingLocks: Set<string>
   /** From these times on: the job never comes again; it comes no earlier than `due`; it comes with a higher count. */
   finishedAt: number
   released: { readonly at: number; readonly due: number; readonly count: number } | null
@@ -60,7 +62,8 @@ export class QueueInvariants {
       released: null,
       isRedriven: false,
     }
-    if (!this.#jobs.has(offset)) this.#jobs.set(offset, { ...none, deliveries: [] })
+    if (!this.#jobs.has(offset))
+      this.#jobs.set(offset, { ...none, deliveries: [], acceptingLocks: new Set() })
     return this.#jobs.get(offset)!
   }
 
@@ -132,6 +135,7 @@ export class QueueInvariants {
     for (const same of [delivery, ...job.deliveries.filter(({ lock }) => lock === delivery.lock)])
       same.heldUntil = Number.NEGATIVE_INFINITY
     job.mayBeAccepted ||= isAccepting
+    if (isAccepting) job.acceptingLocks.add(delivery.lock)
   }
 
   /** A worker is about to give back all that it holds. */
@@ -162,9 +166,11 @@ export class QueueInvariants {
       this.#of(offset).released = { at: now, due: sentAt + delayMs - this.#rules.skewMs, count }
   }
 
-  /** A worker that holds a lock was told that it has lost it. */
-  lost({ offset, askedAt }: Delivery, heldUntil: number, now: number): void {
-    if (askedAt >= this.#since && now < heldUntil)
+  /** A worker that holds a lock was told that it has lost it. A late acceptance of another attempt ends it, unless it holds a key. */
+  lost({ offset, askedAt, lock }: Delivery, heldUntil: number, now: number): void {
+    const holdsKey = this.#rules.isOrdered && this.#committed()[offset]!.record.key !== ''
+    const isOvertaken = !holdsKey && [...this.#of(offset).acceptingLocks].some(other => other !== lock)
+    if (askedAt >= this.#since && now < heldUntil && !isOvertaken)
       this.#wrong('Q2', offset, `its receipt is lost at ${now}, and its lock lasts until ${heldUntil}`)
   }
 
