@@ -1,6 +1,6 @@
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
-import { writeTxnMarkers } from '../../../shared/protocol/kafka/apis/write-txn-markers.ts'
+import type { writeTxnMarkers } from '../../../shared/protocol/kafka/apis/write-txn-markers.ts'
 import { type EndMarker, markerBatch } from '../../../shared/protocol/kafka/end-marker.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'

@@ -1,5 +1,5 @@
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
-import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import { availableIn } from '../../queues/share-partition.ts'
 import type { HeldSuspects } from '../../queues/suspects.ts'
 import { NO_ROOM_FOR_SUSPECTS, NO_SUSPECTS, together } from '../../queues/suspects.ts'

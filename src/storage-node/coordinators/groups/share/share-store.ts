@@ -1,7 +1,7 @@
 import { type Timer, within } from '../../../../shared/io/clock.ts'
 import { COPY_OF } from '../../../../shared/metadata/topic-config.ts'
 import { KAFKA_ERRORS } from '../../../../shared/protocol/kafka/error-codes.ts'
-import { type SharePartitionKey } from '../../../../shared/protocol/kafka/share-records.ts'
+import type { SharePartitionKey } from '../../../../shared/protocol/kafka/share-records.ts'
 import * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../../broker/broker.ts'
 import { roomForGroup } from '../../../queues/job-memory.ts'
