@@ -153,7 +153,7 @@ export class JobSource {
       evict: () => this.#evict(span),
     }
     const at = this.#indexFrom(pieces[0]!.first)
-    while ((this.#spans[at]?.pieces[0]!.first ?? Number.POSITIVE_INFINITY) < pieces.at(-1)!.end)
+    while ((this.#spans[at]?.pieces[0]?.first ?? Number.POSITIVE_INFINITY) < pieces.at(-1)!.end)
       this.#drop(this.#spans[at]!)
     this.#spans.splice(at, 0, span)
     this.#cache.count(span, bytes)
