@@ -105,13 +105,18 @@ export class ClientsRun extends BrokerRun {
       }
   }
 
+  /** False: something goes on writing when the clients have stopped. */
+  protected get fallsSilent(): boolean {
+    return true
+  }
+
   protected override async peace(): Promise<void> {
     this.clients.stop()
     const liveness = new BrokerLiveness(this)
     await liveness.comeRight()
     await liveness.disksHeal()
     await new ClientLiveness(this).play()
-    await liveness.silence()
+    if (this.fallsSilent) await liveness.silence()
     await this.advance(this.timeline.now + REST_MS)
     this.#eachReplica((held, _, committed) => checkAtRest(held, committed))
   }

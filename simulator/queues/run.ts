@@ -174,6 +174,11 @@ export class QueuesRun extends ClientsRun {
     running.catch(error => this.witness.fail(error))
   }
 
+  /** Workers go on until the queues are drained. */
+  protected override get fallsSilent(): boolean {
+    return false
+  }
+
   protected override async peace(): Promise<void> {
     this.isAtPeace = true
     await super.peace()
