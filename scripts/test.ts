@@ -20,6 +20,8 @@ await Promise.all([bundleProgram(), bundleTesting(), writeConsole()])
 process.env.DMQ_COMPILED = '1'
 process.env.STORAGE_SPOIL_MEMORY = 'true'
 const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
+/** The node's limits for a handshake and a login are real seconds, so these files need both cores. */
+const ALONE = ['test/kafka/crowd.long.test.ts']
 /** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
 const SHORT_RUN = { concurrency: 5, timeoutMs: 600_000 }
 const LONG_RUN = { concurrency: 3, timeoutMs: 1_200_000 }
@@ -41,14 +43,15 @@ const reporters = [
   ...(process.env.DMQ_TEST_SKIPS === 'fail' ? ['./scripts/no-skips.ts'] : []),
 ]
 if (process.env.DMQ_TEST_SLOWEST !== undefined) printSlowestAtExit(Number(process.env.DMQ_TEST_SLOWEST))
-runAll([
-  [
+const runs = [files.filter(file => ALONE.includes(file)), files.filter(file => !ALONE.includes(file))]
+runAll(
+  (first === '--long' ? runs : [files]).map((some): [string, ...string[]] => [
     'node',
     '--test',
     `--test-concurrency=${concurrency}`,
     `--test-timeout=${timeoutMs}`,
     '--import=./scripts/test-process.ts',
     ...reporters.flatMap(reporter => [`--test-reporter=${reporter}`, '--test-reporter-destination=stdout']),
-    ...files,
-  ] as [string, ...string[]],
-])
+    ...some,
+  ]),
+)
