@@ -50,7 +50,7 @@ export type FolderOptions = KeepRules &
   CatalogLimits & {
     /** Epoch milliseconds. */
     readonly now: () => number
-    /** Called with what is deleted or mended. */
+    /** Called with what is deleted or fixed. */
     readonly tell: (note: string) => void
     readonly fileBytes?: number
     readonly pageFiles?: number
