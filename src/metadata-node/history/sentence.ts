@@ -54,6 +54,14 @@ function commandText(command: Command, done: Done): string {
     case 'ChangeUserCommand':
     case 'SetSecurityModeCommand':
       return securitySentence(command, done.changes)
+    case 'CommitTierCommand':
+      return `broker ${command.brokerId} has uploaded records`
+    case 'ChangeTiersCommand':
+      if ('claims' in command)
+        return 'the cluster has claimed its objects in the bucket, and deletes them again'
+      return 'formerId' in command
+        ? `the cluster is a clone of ${command.formerId}`
+        : `the objects of the deleted topic ${command.sweptTopicId} are gone from the bucket`
     case 'NoteRefillCommand':
       return `broker ${command.brokerId} has all its replicas in sync again, on another disk`
     case 'NoteWriteFaultCommand': {

@@ -103,6 +103,7 @@ export class MetadataState implements StateMachine {
 
   /** Adds a command to the history. If that fails, the node goes on: nothing depends on the history. */
   #tell(command: Command, changes: readonly Change[], affected: Affected, version: number): void {
+    if (command.type === 'CommitTierCommand') return
     // Logins are in the audit log. Here any user could push all else out with them.
     if (
       command.type === 'ChangeTokensCommand' &&

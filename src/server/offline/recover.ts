@@ -11,7 +11,7 @@ import { FatalError } from '../../shared/base/errors.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
 import type { Random } from '../../shared/io/random.ts'
-import { beforeItsLevel, COMMAND_TYPES, encodeCommand } from '../../shared/metadata/command.ts'
+import { beforeItsLevel, COMMAND_TYPES, type Command, encodeCommand } from '../../shared/metadata/command.ts'
 import type { RaiseLeaderEpochsCommand } from '../../shared/metadata/commands/raise-leader-epochs.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { writeImage } from '../../shared/metadata/snapshot.ts'
@@ -219,6 +219,14 @@ function raiseEpochs(metadata: MetadataState, index: number): void {
   if (command !== undefined) metadata.apply(index, type, Buffer.from(encodeCommand(command)))
 }
 
+/** Each command must be applied before the next is taken. */
+function* cloneCommands(image: Image, formerId: string): Generator<Command> {
+  const time = nodeClock.epoch()
+  yield* forgetBrokers(image, time)
+  const ofTiers = { type: 'ChangeTiersCommand', time, formerId } as const
+  if (beforeItsLevel(image, ofTiers) === null) yield ofTiers
+}
+
 function takeOver(metadata: MetadataState, image: Image): void {
   const restoration = metadata.restore()
   for (const piece of writeImage(image)) restoration.take(piece)
@@ -263,7 +271,7 @@ async function begin({
   if (copy !== null) takeOver(metadata, copy.image)
   const at = { index: Math.max(last, metadata.image.version) + 1, term }
   if (cloneId !== undefined)
-    for (const command of forgetBrokers(metadata.image, nodeClock.epoch()))
+    for (const command of cloneCommands(metadata.image, before.clusterId))
       metadata.apply(at.index++, command.type, Buffer.from(encodeCommand(command)))
   raiseEpochs(metadata, at.index)
 

@@ -5,6 +5,7 @@ import type { ClusterRow } from './cluster-row.ts'
 import type { WritableImage } from './image.ts'
 import type { ChangedRows } from './table/changed-rows.ts'
 import type { Partition } from './table/partition-table.ts'
+import type { PartitionTier } from './tier.ts'
 import type { Topic } from './topic.ts'
 
 /** Change of one row of the image by a command: the unit of deltas, history and mirrors. */
@@ -18,6 +19,7 @@ export type Change =
   | { kind: 'topicRemoved'; topic: Topic }
   | { kind: 'partitionsAdded'; topic: Topic; partitions: readonly Partition[] }
   | { kind: 'partitionChanged'; row: number; partition: Partition }
+  | { kind: 'tierSet'; row: number; tier: PartitionTier }
   /** Many rows at once. Each row occurs only once in all the changes of a command. */
   | { kind: 'partitionsChanged'; changed: ChangedRows }
 
@@ -43,6 +45,8 @@ export function write(image: WritableImage, change: Change): void {
       return image.changePartition(change.row, change.partition)
     case 'partitionsChanged':
       return image.changePartitions(change.changed)
+    case 'tierSet':
+      return image.putTier(change.tier)
     default:
       return unreachable(change)
   }

@@ -9,7 +9,7 @@ import {
 import { MIN_INSYNC } from './min-isr.ts'
 import { SHARE_CONFIG, SHARE_DEFAULTS } from './share-config.ts'
 import type { Topic } from './topic.ts'
-import { checkedAt, TOPIC_CONFIG } from './topic-config.ts'
+import { checkedAt, TIERED, TOPIC_CONFIG } from './topic-config.ts'
 
 /** Configs that hold for all brokers, by Kafka's names. Only those that were set. */
 export type ClusterConfig = Readonly<Record<string, string>>
@@ -133,5 +133,7 @@ export function topicConfigUnder(config: ClusterConfig | undefined, topic: Topic
     const value = config[brokerNameOf(name)]
     return value === undefined ? [] : [[name, value] as const]
   })
-  return { ...Object.fromEntries(usual), ...topic.config }
+  // A default for all brokers must not turn a tiered topic into a compacted one.
+  const fixed = topic.config[TIERED] === 'true' ? { 'cleanup.policy': 'delete' } : {}
+  return { ...Object.fromEntries(usual), ...fixed, ...topic.config }
 }

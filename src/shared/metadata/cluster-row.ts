@@ -2,6 +2,7 @@ import type { ClusterConfig } from './cluster-config.ts'
 import { type FeatureLevels, FIRST_LEVELS } from './features.ts'
 import type { OwnConfig } from './own-config.ts'
 import type { Quota } from './quotas.ts'
+import type { ClusterTiers } from './tier.ts'
 
 /** Metadata of the cluster as a whole. */
 export type ClusterRow = {
@@ -22,6 +23,8 @@ export type ClusterRow = {
   readonly quotas?: readonly Quota[]
   /** Time when the metadata was recovered last, in epoch milliseconds. Absent: never. */
   readonly recoveredAt?: number
+  /** Absent: nothing has needed it yet. */
+  readonly tiers?: ClusterTiers
 }
 
 /** Request to even out the load. It holds until the load is even. */
@@ -46,6 +49,7 @@ export function clusterRowOf({
   ownConfigs,
   quotas,
   recoveredAt,
+  tiers,
 }: ClusterRow): ClusterRow {
   return {
     features,
@@ -57,5 +61,6 @@ export function clusterRowOf({
     ...(ownConfigs === undefined ? {} : { ownConfigs }),
     ...(quotas === undefined ? {} : { quotas }),
     ...(recoveredAt === undefined ? {} : { recoveredAt }),
+    ...(tiers === undefined ? {} : { tiers }),
   }
 }

@@ -7,8 +7,10 @@ import * as changeClusterConfig from './commands/change-cluster-config.ts'
 import * as changeOwnConfig from './commands/change-own-config.ts'
 import * as changeQuota from './commands/change-quota.ts'
 import * as changeRevocations from './commands/change-revocations.ts'
+import * as changeTiers from './commands/change-tiers.ts'
 import * as changeTokens from './commands/change-tokens.ts'
 import * as changeUser from './commands/change-user.ts'
+import * as commitTier from './commands/commit-tier.ts'
 import * as createPartitions from './commands/create-partitions.ts'
 import * as createTopic from './commands/create-topic.ts'
 import * as deleteTopic from './commands/delete-topic.ts'
@@ -55,6 +57,8 @@ export type Command = (
   | changeTokens.ChangeTokensCommand
   | changeUser.ChangeUserCommand
   | setSecurityMode.SetSecurityModeCommand
+  | changeTiers.ChangeTiersCommand
+  | commitTier.CommitTierCommand
   | createPartitions.CreatePartitionsCommand
   | createTopic.CreateTopicCommand
   | deleteTopic.DeleteTopicCommand
@@ -93,6 +97,8 @@ export const COMMAND_TYPES: readonly CommandType[] = [
   'ChangeTokensCommand',
   'ChangeUserCommand',
   'SetSecurityModeCommand',
+  'ChangeTiersCommand',
+  'CommitTierCommand',
   'CreatePartitionsCommand',
   'CreateTopicCommand',
   'DeleteTopicCommand',
@@ -158,12 +164,16 @@ function decideInForce(image: Image, command: Command, moment: Moment): Decision
       return changeUser.decide(image, command, moment)
     case 'SetSecurityModeCommand':
       return setSecurityMode.decide(image, command, moment)
+    case 'ChangeTiersCommand':
+      return changeTiers.decide(image, command)
+    case 'CommitTierCommand':
+      return commitTier.decide(image, command)
     case 'CreatePartitionsCommand':
       return createPartitions.decide(image, command, moment)
     case 'CreateTopicCommand':
       return createTopic.decide(image, command, moment)
     case 'DeleteTopicCommand':
-      return deleteTopic.decide(image, command)
+      return deleteTopic.decide(image, command, moment)
     case 'AlterReplicasCommand':
       return alterReplicas.decide(image, command, moment)
     case 'DrainBrokerCommand':

@@ -3,7 +3,7 @@ import { GROUP_HEARTBEAT, GROUP_SESSION } from './own-config.ts'
 import type { SHARE_CONFIG } from './share-config.ts'
 import { SHARE_DEFAULTS } from './share-config.ts'
 
-const NO_TIERS = 'No effect: there is no tiered storage.'
+const NO_COPY_LAG = 'No effect: records are uploaded in segments of 64 MiB, or after an hour.'
 const NO_LIST = 'No effect: the reassignment throttle applies to all replicas that reassignments add.'
 
 /** Purpose of each config, in a sentence: consoles show it beside the value. */
@@ -37,8 +37,8 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
     'false: compressed batches are stored without being decompressed. That saves CPU, but a corrupt batch stops consumers.',
   'internal.segment.bytes': 'No effect: segment.bytes itself accepts small values.',
   'leader.replication.throttled.replicas': NO_LIST,
-  'local.retention.bytes': NO_TIERS,
-  'local.retention.ms': NO_TIERS,
+  'local.retention.bytes': 'How many bytes of a tiered partition stay on the disk; -2: as retention.bytes.',
+  'local.retention.ms': 'How long the records of a tiered topic stay on the disk; -2: as retention.ms.',
   'max.compaction.lag.ms': 'The age at which records are compacted, whatever the dirty ratio.',
   'max.decompressed.message.bytes':
     'The maximum size of a record in a compressed batch after decompression, in bytes.',
@@ -55,11 +55,13 @@ const OF_TOPICS: Readonly<Record<string, string>> = {
   'min.insync.replicas':
     'Writes with acks=all are rejected while the ISR has fewer replicas. The default is 2 with three or more replicas.',
   preallocate: 'No effect: the journal is always preallocated.',
-  'remote.copy.lag.bytes': NO_TIERS,
-  'remote.copy.lag.ms': NO_TIERS,
-  'remote.log.copy.disable': NO_TIERS,
-  'remote.log.delete.on.disable': NO_TIERS,
-  'remote.storage.enable': 'Only false is accepted: there is no tiered storage.',
+  'remote.copy.lag.bytes': NO_COPY_LAG,
+  'remote.copy.lag.ms': NO_COPY_LAG,
+  'remote.log.copy.disable':
+    'true: nothing more is uploaded or evicted. What is in the bucket can be read, and expires.',
+  'remote.log.delete.on.disable':
+    'true: remote.storage.enable may be switched off, which deletes what is in the bucket.',
+  'remote.storage.enable': 'true: old records are kept in the bucket of the storage nodes (tiered storage).',
   'retention.bytes':
     'The maximum size of a partition before retention deletes its oldest records; -1: no limit.',
   'retention.ms': 'Records are deleted when they are older than this retention time; -1: no limit.',

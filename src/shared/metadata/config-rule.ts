@@ -19,8 +19,8 @@ type ChoiceRule = Rule & {
   readonly type: 'choice'
   readonly choices: readonly string[]
   readonly list?: boolean
-  /** Values that Kafka takes and that are refused here, each with the reason. */
-  readonly lacking?: Readonly<Record<string, string>>
+  /** Choices that only later levels of `metadata.version` take, each with the first of these. */
+  readonly choicesSince?: Readonly<Record<string, number>>
 }
 /** Pairs of partition and broker, such as `0:101,1:102`, or `*` for all. */
 type ReplicasRule = Rule & { readonly type: 'replicas'; readonly list: true }
@@ -46,12 +46,11 @@ export type Checked = { readonly value: string } | { readonly fault: string }
 /** `level`: that of `metadata.version`. Older levels take fewer spellings, and their logs must replay as they did. */
 export function checkedValue(key: string, value: string, rule: ConfigRule, level: number): Checked {
   const text = level >= TOPICS_TAKE_KAFKAS_VALUES ? value.trim() : value
-  if (rule.type === 'choice' && rule.lacking !== undefined && Object.hasOwn(rule.lacking, text.toLowerCase()))
-    return { fault: `${key} is ${JSON.stringify(value)}: ${rule.lacking[text.toLowerCase()]}` }
-
   const written = writtenForm(text, rule, level)
-  return written === null
-    ? { fault: `${key} is ${JSON.stringify(value)}; expected ${expectedBy(rule)}` }
+  if (written === null) return { fault: `${key} is ${JSON.stringify(value)}; expected ${expectedBy(rule)}` }
+  const since = (rule.type === 'choice' && rule.choicesSince?.[written]) || 1
+  return level < since
+    ? { fault: `${key} can be ${written} from metadata.version ${since} on (dmq features upgrade)` }
     : { value: written }
 }
 

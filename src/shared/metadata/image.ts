@@ -27,7 +27,9 @@ import type { Reassignments } from './table/reassignments.ts'
 import type { CapturedLists } from './table/replica-lists.ts'
 import { RowSet } from './table/row-set.ts'
 import { SortedNames } from './table/sorted-names.ts'
+import { hashTier, TierTable } from './table/tier-table.ts'
 import { type Topics, TopicTable } from './table/topic-table.ts'
+import { NO_TIER, type PartitionTier, type TierRow } from './tier.ts'
 import { collisionKey, type Topic } from './topic.ts'
 
 /** Methods that applying commands may call. Everybody else sees an {@link Image}. */
@@ -42,6 +44,7 @@ export type WritableImage = {
   removeTopic(topic: Topic): void
   changePartition(row: number, partition: Partition): void
   changePartitions(changed: ChangedRows): void
+  putTier(tier: PartitionTier): void
   advance(version: number, time: number): void
 }
 
@@ -50,7 +53,7 @@ export type WritableImage = {
  * rendered images fill a new one.
  *
  * Invariants: every row of the partition table belongs to one topic. The state hash is the sum over all brokers, topics,
- * partitions, users and ACLs, and over the row of the cluster once somebody has changed that. Names in `topicNames` are sorted.
+ * partitions, tiers, users and ACLs, and over the row of the cluster once somebody has changed that. Names in `topicNames` are sorted.
  */
 export class Image implements WritableImage {
   #cluster = FIRST_CLUSTER
@@ -63,12 +66,19 @@ export class Image implements WritableImage {
   readonly #names = new SortedNames()
   readonly #partitions = new PartitionTable()
   readonly #hash = new StateHash()
+  readonly #tiers = new TierTable()
   #version = 0
+  #layoutVersion = 0
   #time = 0
 
   /** Log index of the last command that changed the image; 0 while it is empty. */
   get version(): number {
     return this.#version
+  }
+
+  /** The same, but commits of tiers do not count. They are frequent, and need no look at all partitions. */
+  get layoutVersion(): number {
+    return this.#layoutVersion
   }
 
   /** Time of the last command that changed the image, in epoch milliseconds. It never runs back. */
@@ -151,6 +161,14 @@ export class Image implements WritableImage {
 
   partition(row: number): Partition {
     return this.#partitions.at(row)
+  }
+
+  get tiers(): Pick<TierTable, 'isEmpty' | 'ofTopic' | 'all'> {
+    return this.#tiers
+  }
+
+  tierOf(topicId: string, partition: number): TierRow {
+    return this.#tiers.get(topicId, partition) ?? NO_TIER
   }
 
   partitionsOf(topic: Topic): Partition[] {
@@ -330,6 +348,7 @@ export class Image implements WritableImage {
     this.#topics.remove(this.#numberOf(topic))
     for (const row of topic.rows) this.#partitions.remove(row)
     this.#hash.subtract(hashTopic(topic))
+    for (const tier of this.#tiers.removeTopic(topic.id)) this.#hash.subtract(hashTier(tier))
     this.#collisionKeys.delete(collisionKey(topic.name))
     this.#names.remove(topic.name)
   }
@@ -344,8 +363,15 @@ export class Image implements WritableImage {
     this.#hash.add(this.#partitions.updateAll(changed))
   }
 
-  advance(version: number, time: number): void {
+  putTier(tier: PartitionTier): void {
+    const before = this.#tiers.set(tier)
+    if (before !== undefined) this.#hash.subtract(hashTier(before))
+    this.#hash.add(hashTier(tier))
+  }
+
+  advance(version: number, time: number, changesLayout = true): void {
     assert(version > this.#version && time >= this.#time, 'versions and times only grow')
+    if (changesLayout) this.#layoutVersion = version
     this.#version = version
     this.#time = time
   }
@@ -364,6 +390,7 @@ export class Image implements WritableImage {
       topics: this.#topics.capture(),
       names: this.#names.all(),
       table: this.#partitions.capture(),
+      tiers: this.#tiers.all(),
     }
   }
 
@@ -376,6 +403,7 @@ export class Image implements WritableImage {
     if (cluster !== undefined) this.putCluster(cluster)
     for (const broker of brokers) this.putBroker(broker)
     this.#partitions.load(table)
+    this.#layoutVersion = version
     this.#version = version
     this.#time = time
   }
@@ -433,6 +461,7 @@ export type CapturedImage = {
   readonly topics: Topics
   readonly names: readonly string[]
   readonly table: CapturedTable
+  readonly tiers: readonly PartitionTier[]
 }
 
 export type LoadedHead = Pick<CapturedImage, 'version' | 'time' | 'cluster' | 'brokers'> & {

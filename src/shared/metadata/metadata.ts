@@ -28,7 +28,7 @@ export function apply(image: Image, command: Command, index: number, witness?: W
   if ('rejected' in decision || decision.changes.length === 0) return decision
   witness?.(decision.changes)
   for (const change of decision.changes) write(image, change)
-  image.advance(moment.version, moment.time)
+  image.advance(moment.version, moment.time, command.type !== 'CommitTierCommand')
   return decision
 }
 

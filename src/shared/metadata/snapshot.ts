@@ -6,6 +6,7 @@ import { type FirstResult, IdempotencyKeys } from './idempotency.ts'
 import { type CapturedImage, Image, type LoadedHead } from './image.ts'
 import { PartitionPage, rowsOfPage } from './table/partition-page.ts'
 import { follow, rowsFrom } from './table/topic-page.ts'
+import type { PartitionTier } from './tier.ts'
 import type { Topic } from './topic.ts'
 
 /**
@@ -19,6 +20,7 @@ import type { Topic } from './topic.ts'
  * | 3 | topics (JSON), with the rows of their partitions | any |
  * | 4 | names of all topics, sorted (JSON) | any |
  * | 7 | the security mode, users, ACLs and revocations (JSON) | any |
+ * | 8 | rows of tiered partitions (JSON) | any |
  * | 5 | results of keyed requests (JSON), oldest first | any |
  * | 6 | the end: how many topics there are (JSON) | 1 |
  *
@@ -32,11 +34,13 @@ const NAMES = 4
 const KEYS = 5
 const END = 6
 const SECURITY = 7
+const TIERS = 8
 
 const FORMAT = 3
 const TOPICS_PER_PIECE = 256
 const NAMES_PER_PIECE = 4096
 const KEYS_PER_PIECE = 512
+const TIERS_PER_PIECE = 256
 const SECURITY_ROWS_PER_PIECE = 256
 
 /**
@@ -84,6 +88,7 @@ function* imagePieces({
   topics,
   names,
   table,
+  tiers,
 }: CapturedImage): Generator<Uint8Array> {
   const { pages, topicIds: _, ...head } = table
   const { rows } = head
@@ -92,6 +97,7 @@ function* imagePieces({
   for (const part of parts(topics, TOPICS_PER_PIECE)) yield json(TOPICS, part.map(packTopic))
   for (const part of parts(names, NAMES_PER_PIECE)) yield json(NAMES, part)
   for (const part of parts(security, SECURITY_ROWS_PER_PIECE)) yield json(SECURITY, part)
+  for (const part of parts(tiers, TIERS_PER_PIECE)) yield json(TIERS, part)
 }
 
 function json(kind: number, value: unknown): Uint8Array {
@@ -151,6 +157,8 @@ export class SnapshotReader {
         return this.image.loadNames(parse(body))
       case SECURITY:
         return this.image.putSecurity(parse(body))
+      case TIERS:
+        return this.#takeTiers(parse(body))
       case KEYS:
         return this.#takeKeys(parse(body))
       case END:
@@ -192,6 +200,10 @@ export class SnapshotReader {
   #takeTopics(topics: readonly PackedTopic[]): void {
     for (const topic of topics) this.image.loadTopic(unpackTopic(topic))
     this.#topics += topics.length
+  }
+
+  #takeTiers(tiers: readonly PartitionTier[]): void {
+    for (const tier of tiers) this.image.putTier(tier)
   }
 
   #takeKeys(results: readonly FirstResult[]): void {

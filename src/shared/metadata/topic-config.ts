@@ -12,6 +12,7 @@ import {
   FEATURES,
   SCHEMAS_ARE_REGISTERED,
   TOPICS_ARE_QUEUES,
+  TOPICS_HAVE_TIERS,
   TOPICS_TAKE_ALL_CONFIGS,
   TOPICS_TAKE_KAFKAS_VALUES,
 } from './features.ts'
@@ -41,6 +42,8 @@ export const RETENTION_WAITS_FOR = 'dmq.retention.wait.for'
 export const SCHEDULE_TARGET = 'dmq.schedule.target'
 /** If true, share groups may write their dead letters to the topic. */
 export const TAKES_DEAD_LETTERS = 'errors.deadletterqueue.group.enable'
+/** If true, the old records of the topic are kept in a bucket. */
+export const TIERED = 'remote.storage.enable'
 
 const OF_SCHEMAS = { ...OFF, since: SCHEMAS_ARE_REGISTERED } as const
 const STRATEGIES = ['Topic', 'Record', 'TopicRecord'].map(
@@ -110,12 +113,7 @@ export const TOPIC_CONFIG: Readonly<Record<string, ConfigRule>> = {
   'remote.copy.lag.ms': { ...integer(-1, INT64_MAX, 0), ...ADDED },
   'remote.log.copy.disable': OFF,
   'remote.log.delete.on.disable': OFF,
-  'remote.storage.enable': {
-    ...OFF,
-    lacking: {
-      true: 'DMQ has no tiered storage, and keeps all records on its own disks. Leave it out, or set it to false',
-    },
-  },
+  [TIERED]: { ...OFF, choicesSince: { true: TOPICS_HAVE_TIERS } },
 }
 
 /** Rules that levels below {@link TOPICS_TAKE_KAFKAS_VALUES} have in place of today's. */

@@ -5,6 +5,7 @@ import type { Image } from '../image.ts'
 import { newReplication, REPLICATION_FACTOR_MAX } from '../replication.ts'
 import { scheduleTopicFault } from '../schedule-topic.ts'
 import type { Partition } from '../table/partition-table.ts'
+import { tierConfigFault } from '../tier-config.ts'
 import { topicNameFault } from '../topic.ts'
 import { checkConfig } from './update-topic-config.ts'
 
@@ -51,10 +52,12 @@ export function decide(image: Image, command: CreateTopicCommand, { time }: Mome
     replicationFactor,
   )
   if ('rejected' in checked) return checked
-  const unfit = scheduleTopicFault(name, assignments.length, checked.config)
+  const topic = { name, id, config: checked.config, replicationFactor, createdAt: time, modifiedAt: time }
+  const unfit =
+    scheduleTopicFault(name, assignments.length, checked.config) ??
+    tierConfigFault(name, {}, image.configOf({ ...topic, rows: [] }))
   if (unfit !== null) return reject('INVALID_CONFIG', unfit)
 
-  const topic = { name, id, config: checked.config, replicationFactor, createdAt: time, modifiedAt: time }
   const partitions = assignments.map((replicas, partition) =>
     newPartition(image, id, partition, replicas, time),
   )

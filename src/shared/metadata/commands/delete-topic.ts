@@ -1,5 +1,6 @@
-import { type Decision, reject } from '../decision.ts'
+import { type Decision, type Moment, reject } from '../decision.ts'
 import type { Image } from '../image.ts'
+import { onTopicDeleted } from './change-tiers.ts'
 
 export type DeleteTopicCommand = {
   readonly type: 'DeleteTopicCommand'
@@ -7,9 +8,10 @@ export type DeleteTopicCommand = {
   readonly topicName: string
 }
 
-export function decide(image: Image, { topicName }: DeleteTopicCommand): Decision {
+export function decide(image: Image, { topicName }: DeleteTopicCommand, { time }: Moment): Decision {
   const topic = image.topic(topicName)
-  return topic === undefined ? unknownTopic(topicName) : { changes: [{ kind: 'topicRemoved', topic }] }
+  if (topic === undefined) return unknownTopic(topicName)
+  return { changes: [{ kind: 'topicRemoved', topic }, ...onTopicDeleted(image, topic, time)] }
 }
 
 export function unknownTopic(name: string) {

@@ -5,8 +5,10 @@ import { TOPICS_TAKE_KAFKAS_VALUES } from '../features.ts'
 import type { Image } from '../image.ts'
 import { underRules } from '../replication.ts'
 import { scheduleTopicFault } from '../schedule-topic.ts'
+import { isTiered, tierConfigFault } from '../tier-config.ts'
 import type { Topic } from '../topic.ts'
 import { checkTopicConfig } from '../topic-config.ts'
+import { onSwitchedOff, onSwitchedOn } from './change-tiers.ts'
 import { unknownTopic } from './delete-topic.ts'
 import { changedPartitions, revised, rulesOf } from './partitions-of-broker.ts'
 
@@ -33,12 +35,20 @@ export function decide(image: Image, command: UpdateTopicConfigCommand, moment: 
   )
   if ('rejected' in checked) return checked
   if (sameConfig(topic.config, checked.config)) return { changes: [] }
-  const unfit = scheduleTopicFault(topic.name, topic.rows.length, checked.config)
+  const changed = { ...topic, config: checked.config, modifiedAt: moment.time }
+  const unfit =
+    scheduleTopicFault(topic.name, topic.rows.length, checked.config) ??
+    tierConfigFault(topic.name, topic.config, image.configOf(changed))
   if (unfit !== null) return reject('INVALID_CONFIG', unfit)
 
-  const changed = { ...topic, config: checked.config, modifiedAt: moment.time }
+  const ofPartitions = underNewConfig(image, topic, changed, moment)
+  const [was, is] = [isTiered(topic.config), isTiered(changed.config)]
   return {
-    changes: [{ kind: 'topicChanged', topic: changed }, ...underNewConfig(image, topic, changed, moment)],
+    changes: [
+      { kind: 'topicChanged', topic: changed },
+      ...(is && !was ? onSwitchedOn(image, topic, ofPartitions) : ofPartitions),
+      ...(was && !is ? onSwitchedOff(image, topic) : []),
+    ],
   }
 }
 

@@ -80,6 +80,7 @@ export function renderImage(image: Image) {
     ...(security.length === 0 ? {} : { security: withoutVerifiers(security) }),
     brokers: image.brokers(),
     topics: image.topicNames.map(name => renderTopic(image, image.topic(name)!)),
+    ...(image.tiers.isEmpty ? {} : { tiers: image.tiers.all() }),
   }
 }
 
@@ -94,6 +95,7 @@ export function readImage(image: Image, view: ImageView): void {
     const partitions = topic.partitions.map(partition => partitionOf(id, partition))
     image.addTopic({ name, id, config, replicationFactor, createdAt, modifiedAt }, partitions)
   }
+  for (const tier of view.tiers ?? []) image.putTier(tier)
   if (view.version > 0) image.advance(view.version, view.timestamp)
 }
 

@@ -18,7 +18,7 @@ export class ChangedPartitions {
 
   note(changes: readonly Change[]): void {
     for (const change of changes) {
-      if (change.kind === 'partitionChanged') this.#rows.push([change.row])
+      if (change.kind === 'partitionChanged' || change.kind === 'tierSet') this.#rows.push([change.row])
       else if (change.kind === 'partitionsChanged') this.#rows.push(change.changed.rows)
       else if ('topic' in change) this.#topicIds.add(change.topic.id)
       else if (change.kind === 'clusterSet') this.#noteConfig(change.cluster)
