@@ -1,13 +1,20 @@
 import type { Checkpointer } from './checkpoint/checkpointer.ts'
 import type { Bypass } from './journal/bypass.ts'
-import type { DeleteEntry, StartEntry, TruncateEntry } from './journal/journal-entry.ts'
+import type {
+  DeleteEntry,
+  EvictEntry,
+  ResumeEntry,
+  StartEntry,
+  TruncateEntry,
+} from './journal/journal-entry.ts'
 import type { Renewals } from './journal/renewals.ts'
 import type { LogRewrites } from './log-rewrites.ts'
 import type { LogTable } from './log-table.ts'
 import type { PartitionLog } from './partition-log.ts'
 import type { SegmentFlusher } from './segments/segment-flusher.ts'
+import { encodeTieredEnd, type TieredEnd } from './tiered-end.ts'
 
-export type RemovalEntry = DeleteEntry | StartEntry | TruncateEntry
+export type RemovalEntry = DeleteEntry | StartEntry | EvictEntry | ResumeEntry | TruncateEntry
 
 export type LogRemovalsParts = {
   readonly logs: LogTable
@@ -16,6 +23,8 @@ export type LogRemovalsParts = {
   readonly checkpointer: Pick<Checkpointer, 'deleted'>
   readonly renewals: Pick<Renewals, 'deleted'>
   readonly rewrites: Pick<LogRewrites, 'current' | 'interrupt'>
+  /** Resolves when the folder is marked as one that earlier releases must not open. It never does if the records close first. */
+  readonly beforeTiers: () => Promise<void>
   readonly failed: (error: unknown) => void
 }
 
@@ -82,11 +91,36 @@ export class LogRemovals {
    */
   async deleteBefore(log: PartitionLog, offset: number): Promise<void> {
     await this.#truncating.get(log)
-    if (offset <= log.start) return
+    if (offset <= log.logStart) return
     const paths = log.truncator.startAt(offset)
     await this.#write(log, { kind: 'start', log: log.number, startOffset: offset })
     this.#parts.renewals.deleted(log, offset)
     await log.files.removeSegments(paths).catch(this.#parts.failed)
+  }
+
+  /** Removes the records before this offset from the disk, and not from the log. Does nothing if the log is truncated or deleted first. */
+  async evictBefore(log: PartitionLog, offset: number): Promise<void> {
+    const { number } = log
+    await this.#parts.beforeTiers()
+    if (this.isBusy(log) || log.number !== number || offset <= log.start) return
+    const paths = log.truncator.evictBefore(offset)
+    await this.#write(log, { kind: 'evict', log: number, offset })
+    await log.files.removeSegments(paths).catch(this.#parts.failed)
+  }
+
+  /** Empties the log, and lets it go on where the bucket ends. Durable when it resolves. Nobody may write to the log meanwhile. */
+  async resume(log: PartitionLog, tieredEnd: TieredEnd): Promise<void> {
+    await this.#parts.beforeTiers()
+    if (this.isBusy(log)) return
+    await this.truncate(log, 0)
+    if (this.isBusy(log)) return
+    log.truncator.resume(tieredEnd)
+    await this.#write(log, {
+      kind: 'resume',
+      log: log.number,
+      offset: tieredEnd.end,
+      state: encodeTieredEnd(tieredEnd),
+    })
   }
 
   /** Resolves when the entry is durable, and has taken effect. */
@@ -104,7 +138,8 @@ export class LogRemovals {
     if (log !== undefined) {
       if (entry.kind === 'start') log.startWritten(entry.startOffset)
       else if (entry.kind === 'truncate') flusher.admitted(-logs.truncate(log, entry))
-      else this.#deleted(log)
+      else if (entry.kind === 'resume') log.startWritten(log.logStart)
+      else if (entry.kind === 'delete') this.#deleted(log)
     }
     this.#waiting.get(entry)?.()
     this.#waiting.delete(entry)

@@ -13,8 +13,10 @@ export type LogState = CompactedState & {
   readonly topicId: string
   readonly partition: number
   readonly segments: readonly SegmentState[]
-  /** The offset of the first record that is kept; left out: 0. */
+  /** The offset of the first record that is kept here; left out: 0. */
   readonly start?: number
+  /** The log start offset, if records before `start` are in the bucket. */
+  readonly logStart?: number
   /** Offset after the last record that is flushed to a segment. The name is part of the stored format. */
   readonly settled: number
   /** Offset after the last record that was admitted, durable or not. */

@@ -11,7 +11,7 @@ import type { SavedLog } from './checkpoint/checkpoint.ts'
 import { LogCompaction } from './compaction/log-compaction.ts'
 import type { Gap, Gaps } from './gaps.ts'
 import type { JournalEntry } from './journal/journal-entry.ts'
-import type { EpochEnd } from './leader-epochs.ts'
+import type { EpochEnd, EpochStart } from './leader-epochs.ts'
 import { type ContentParts, LogContent } from './log/log-content.ts'
 import { LogDamage } from './log/log-damage.ts'
 import { LogFiles } from './log/log-files.ts'
@@ -108,6 +108,11 @@ export class PartitionLog {
     return this.#content.number
   }
 
+  /** {@link LogContent.logStart} */
+  get logStart(): number {
+    return this.#content.logStart
+  }
+
   /** {@link LogContent.start} */
   get start(): number {
     return this.#content.start
@@ -179,6 +184,11 @@ export class PartitionLog {
   /** The newest epoch that is not newer than `epoch`; null: there is none. */
   endOfEpoch(epoch: number): EpochEnd | null {
     return this.#content.epochs.endOf(epoch, this.end)
+  }
+
+  /** The leader epochs from the log start offset on. */
+  get epochs(): readonly EpochStart[] {
+    return this.#content.epochs.all
   }
 
   /** The epoch of the last record, even if that is deleted; null: it is not known. */

@@ -5,6 +5,7 @@ import type { Checkpoint } from './checkpoint/checkpoint.ts'
 import { COPIES, DamagedCheckpoint } from './checkpoint/checkpoint.ts'
 import { CheckpointWriter } from './checkpoint/checkpoint-writer.ts'
 import { Checkpointer } from './checkpoint/checkpointer.ts'
+import { FolderFormat } from './checkpoint/format-file.ts'
 import { readCheckpoint } from './checkpoint/read-checkpoint.ts'
 import { Bypass } from './journal/bypass.ts'
 import { Journal, type JournalStart } from './journal/journal.ts'
@@ -28,6 +29,7 @@ import { recoverLogs } from './recover-logs.ts'
 import { OpenFiles } from './segments/open-files.ts'
 import { RowFiles } from './segments/row-files.ts'
 import { SegmentFlusher } from './segments/segment-flusher.ts'
+import type { TieredEnd } from './tiered-end.ts'
 
 /** What has changed gets into a checkpoint after this time, even if the journal is far from full. */
 const CHECKPOINT_MS = 60_000
@@ -148,12 +150,13 @@ export class Records {
       flushedBefore: part => void (status.isClosed || status.hasFailed || this.#checkpointer.save(part)),
     })
     const pause = (): Promise<void> => new Promise(resolve => clock.afterPending(resolve))
+    const format = new FolderFormat(disk, folder, checkpoint?.hasTiers === true)
     this.#checkpointer = new Checkpointer({
       journal,
       patience,
       measures,
       failed,
-      writer: new CheckpointWriter({ ...limits, disk, folder, pause }, checkpoint?.number ?? 0),
+      writer: new CheckpointWriter({ ...limits, disk, folder, pause, format }, checkpoint?.number ?? 0),
       files: this.#files,
       logs: () => this.#logs.all,
       nextLog: () => this.#logs.nextNumber,
@@ -181,6 +184,10 @@ export class Records {
       failed,
       journal: this.#bypass,
       rewrites: this.rewrites,
+      async beforeTiers() {
+        await patience.run(() => format.allowTiers()).catch(failed)
+        if (status.isClosed || status.hasFailed) await new Promise(() => {})
+      },
     })
   }
 
@@ -206,7 +213,7 @@ export class Records {
       changed: log => this.#checkpointer.changed(log),
       journal: (log, entry) => {
         assert(!this.#status.isClosed, 'nothing is written to records that are closed')
-        this.#flusher.admitted(payloadOf(entry).length)
+        this.#flusher.admitted(entry.kind === 'batch' ? entry.batch.length : 0)
         this.#bypass.add(log, entry)
       },
     }
@@ -297,6 +304,16 @@ export class Records {
     return this.#removals.deleteBefore(log, offset)
   }
 
+  /** {@link LogRemovals.evictBefore} */
+  evictBefore(log: PartitionLog, offset: number): Promise<void> {
+    return this.#removals.evictBefore(log, offset)
+  }
+
+  /** {@link LogRemovals.resume} */
+  resume(log: PartitionLog, tieredEnd: TieredEnd): Promise<void> {
+    return this.#removals.resume(log, tieredEnd)
+  }
+
   /** Does the work that only time brings about. To be called every few seconds. Resolves when it is done. */
   async look(): Promise<void> {
     if (this.#status.isClosed || this.#status.hasFailed) return
@@ -329,7 +346,8 @@ export class Records {
     const written = new Set<PartitionLog>()
     for (const entry of entries) {
       if (entry.kind === 'batch' || entry.kind === 'placed') written.add(this.#recordsWritten(entry, part))
-      if (entry.kind === 'start' || entry.kind === 'truncate') this.#removals.written(entry)
+      else if (entry.kind !== 'create' && entry.kind !== 'epoch' && entry.kind !== 'delete')
+        this.#removals.written(entry)
     }
 
     this.#renewals.wroteTo(part)

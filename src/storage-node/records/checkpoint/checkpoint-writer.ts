@@ -3,7 +3,7 @@ import type { AsyncDisk } from '../../../shared/io/async-disk.ts'
 import { bytesOf } from '../segments/segment-file.ts'
 import type { CheckpointHead, SavedLog } from './checkpoint.ts'
 import { COPIES } from './checkpoint.ts'
-import { writeFormat } from './format-file.ts'
+import type { FolderFormat } from './format-file.ts'
 import type { SavedLists } from './list-changes.ts'
 import { withoutSame } from './list-changes.ts'
 import type { CheckpointEnd } from './sections.ts'
@@ -15,6 +15,7 @@ const PAUSE_BYTES = 256 * 1024
 export type CheckpointWriterParts = {
   readonly disk: AsyncDisk
   readonly folder: string
+  readonly format: FolderFormat
   /** The files begin anew when the changes in them are this large, and larger than their first checkpoint. */
   readonly changesBytesMin: number
   /** Lets other work run, and resolves after it: a checkpoint can be very large. */
@@ -34,7 +35,6 @@ export class CheckpointWriter {
   /** Bytes of a copy, and of its first checkpoint. 0: it is not known how the copies end. */
   #bytes = 0
   #firstBytes = 0
-  #hasFormat = false
   readonly #lists = new Map<number, SavedLists>()
 
   /** `number`: that of the newest checkpoint on the disk. */
@@ -55,15 +55,14 @@ export class CheckpointWriter {
 
   /** The checkpoint is durable when it resolves. Returns the bytes that were written to each copy. */
   async write(changes: Changes): Promise<number> {
-    const { disk, folder } = this.#parts
+    const { folder, format } = this.#parts
     const position = this.wantsAll ? 0 : this.#bytes
     this.startOver()
     if (position === 0) this.#lists.clear()
     const pieces = await this.#encode(changes)
     for (const name of COPIES) await this.#writeCopy(join(folder, name), pieces, position)
-    if (!this.#hasFormat) await writeFormat(disk, folder)
+    if (!format.isMarked) await format.mark()
 
-    this.#hasFormat = true
     this.#bytes = position + bytesOf(pieces)
     if (position === 0) this.#firstBytes = this.#bytes
     return this.#bytes - position

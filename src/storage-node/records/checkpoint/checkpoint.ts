@@ -5,6 +5,8 @@ import type { LogState } from '../log-state.ts'
 
 /** The format of checkpoints and of the journal that this release writes. */
 export const FORMAT = 2
+/** The same, once records were evicted. An earlier release would take them for deleted. */
+export const TIERED_FORMAT = 3
 
 /** The part of a checkpoint that is about no single log. */
 export type CheckpointHead = {
@@ -22,6 +24,8 @@ export type SavedLog = LogState & { readonly producers?: readonly Buffer[] }
 /** State of all partition logs, so that older parts of the journal can be deleted. */
 export type Checkpoint = CheckpointHead & {
   readonly format: number
+  /** True: the folder is marked with {@link TIERED_FORMAT}. */
+  readonly hasTiers?: boolean
   /** Grows from checkpoint to checkpoint. */
   readonly number: number
   readonly logs: readonly SavedLog[]

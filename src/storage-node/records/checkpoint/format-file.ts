@@ -1,11 +1,12 @@
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { AsyncDisk } from '../../../shared/io/async-disk.ts'
 import type { LogState } from '../log-state.ts'
 import { packProducers } from '../producers/packed-producers.ts'
 import type { Producer } from '../producers/producer-table.ts'
 import type { Checkpoint, SavedLog } from './checkpoint.ts'
-import { FORMAT, readCopy, UnreadableCheckpoint } from './checkpoint.ts'
+import { FORMAT, readCopy, TIERED_FORMAT, UnreadableCheckpoint } from './checkpoint.ts'
 
 /**
  * The file `checkpoint` says which format a folder has. It is text: a checksum of everything after it, then lines.
@@ -41,9 +42,39 @@ export async function readFormat(
   return isDamaged ? 'damaged' : null
 }
 
-/** Marks a folder as having this release's format. From here on there is no way back. */
-export async function writeFormat(disk: AsyncDisk, folder: string): Promise<void> {
-  const content = Buffer.from(`${REFUSAL}\n${JSON.stringify({ format: FORMAT })}\n`)
+/** Marks a folder with its format, from which there is no way back. */
+export class FolderFormat {
+  readonly #write: (format: number) => Promise<void>
+  readonly #writes = new Semaphore(1)
+  #wanted: number
+  #written = 0
+
+  constructor(disk: AsyncDisk, folder: string, hasTiers: boolean) {
+    this.#write = format => writeFormat(disk, folder, format)
+    this.#wanted = hasTiers ? TIERED_FORMAT : FORMAT
+  }
+
+  get isMarked(): boolean {
+    return this.#written === this.#wanted
+  }
+
+  mark(): Promise<void> {
+    return this.#writes.run(async () => {
+      if (this.isMarked) return
+      const format = this.#wanted
+      await this.#write(format)
+      this.#written = format
+    })
+  }
+
+  allowTiers(): Promise<void> {
+    this.#wanted = TIERED_FORMAT
+    return this.mark()
+  }
+}
+
+async function writeFormat(disk: AsyncDisk, folder: string, format: number): Promise<void> {
+  const content = Buffer.from(`${REFUSAL}\n${JSON.stringify({ format })}\n`)
   await disk.replaceFile(
     join(folder, FORMAT_FILE),
     Buffer.concat([Buffer.from(`${checksumText(content)}\n`), content]),
@@ -57,9 +88,9 @@ function parsed(content: Buffer, folder: string): Checkpoint | number {
   const first = lines.next().value!
   if (first !== REFUSAL) return { ...JSON.parse(first), number: 0, logs: Array.from(lines, oldLog) }
   const { format } = JSON.parse(lines.next().value!) as { format: number }
-  if (format <= FORMAT) return format
+  if (format <= TIERED_FORMAT) return format
   throw new UnreadableCheckpoint(
-    `${folder}: a newer release of DMQ has written these records, in format ${format}; this one reads up to ${FORMAT}. Start the newer release`,
+    `${folder}: a newer release of DMQ has written these records, in format ${format}; this one reads up to ${TIERED_FORMAT}. Start the newer release`,
   )
 }
 

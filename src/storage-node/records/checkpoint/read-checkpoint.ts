@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { AsyncDisk } from '../../../shared/io/async-disk.ts'
 import type { LogState } from '../log-state.ts'
 import type { Checkpoint } from './checkpoint.ts'
-import { COPIES, DamagedCheckpoint, FORMAT, readCopy } from './checkpoint.ts'
+import { COPIES, DamagedCheckpoint, FORMAT, readCopy, TIERED_FORMAT } from './checkpoint.ts'
 import { FORMAT_FILE, readFormat } from './format-file.ts'
 import { withSame } from './list-changes.ts'
 import type { CheckpointEnd, Section } from './sections.ts'
@@ -25,7 +25,7 @@ export async function readCheckpoint(disk: AsyncDisk, folder: string): Promise<C
     if (number > (best?.number ?? 0)) best = { sections, number }
   }
   // A crash spoils the end of one copy at most. If both are spoilt, a checkpoint that others rely on may be lost.
-  if (sound > 0) return joined(best!.sections)
+  if (sound > 0) return { ...joined(best!.sections), ...(format === TIERED_FORMAT && { hasTiers: true }) }
   if (found === 0 && format === null) return null
   if (found === 0 && format === 'damaged') throw new DamagedCheckpoint(join(folder, FORMAT_FILE), 'damaged')
   throw new DamagedCheckpoint(join(folder, COPIES[0]!), found === 0 ? 'missing' : 'damaged')

@@ -22,6 +22,17 @@ export type TruncateEntry = {
 /** The records before `startOffset` are deleted. */
 export type StartEntry = { readonly kind: 'start'; readonly log: number; readonly startOffset: number }
 
+/** The records before `offset` are only in the bucket. */
+export type EvictEntry = { readonly kind: 'evict'; readonly log: number; readonly offset: number }
+
+/** An empty log goes on at `offset`. `state`: {@link encodeTieredEnd}. */
+export type ResumeEntry = {
+  readonly kind: 'resume'
+  readonly log: number
+  readonly offset: number
+  readonly state: Buffer
+}
+
 export type DeleteEntry = { readonly kind: 'delete'; readonly log: number }
 
 /** One event of a partition log. `log` is the number of the log, which is never used again. */
@@ -30,6 +41,8 @@ export type JournalEntry =
   | PlacedEntry
   | TruncateEntry
   | StartEntry
+  | EvictEntry
+  | ResumeEntry
   | DeleteEntry
   | { readonly kind: 'create'; readonly log: number; readonly topicId: string; readonly partition: number }
   | { readonly kind: 'epoch'; readonly log: number; readonly offset: number; readonly leaderEpoch: number }
@@ -51,6 +64,7 @@ const NOTHING = Buffer.alloc(0)
 export function payloadOf(entry: JournalEntry): Buffer {
   if (entry.kind === 'batch') return entry.batch
   if (entry.kind === 'placed') return entry.placed
+  if (entry.kind === 'resume') return entry.state
   return entry.kind === 'create' ? Buffer.from(entry.topicId) : NOTHING
 }
 
@@ -67,6 +81,9 @@ export function rowOf(entry: JournalEntry): EntryRow {
       return { kind, log, offset: entry.endOffset, epoch: entry.previousLog, end: null, payload }
     case 'start':
       return { kind, log, offset: entry.startOffset, epoch: 0, end: null, payload }
+    case 'evict':
+    case 'resume':
+      return { kind, log, offset: entry.offset, epoch: 0, end: null, payload }
     case 'create':
       return { kind, log, offset: 0, epoch: entry.partition, end: null, payload }
     case 'delete':
@@ -87,6 +104,10 @@ export function entryOf(row: EntryRow): JournalEntry {
       return { kind, log, previousLog: epoch, endOffset: offset }
     case 'start':
       return { kind, log, startOffset: offset }
+    case 'evict':
+      return { kind, log, offset }
+    case 'resume':
+      return { kind, log, offset, state: payload }
     case 'create':
       return { kind, log, topicId: payload.toString(), partition: epoch }
     case 'delete':

@@ -32,7 +32,17 @@ const ENTRY_BYTES = 32
 const END_BYTES = 12
 export const FRAME_ALIGNMENT = 8
 const FILL = 0xffff_ffff
-const KINDS = ['batch', 'create', 'delete', 'epoch', 'truncate', 'start', 'placed'] as const
+const KINDS = [
+  'batch',
+  'create',
+  'delete',
+  'epoch',
+  'truncate',
+  'start',
+  'placed',
+  'evict',
+  'resume',
+] as const
 
 export type Frame = {
   readonly number: number

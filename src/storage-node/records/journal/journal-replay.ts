@@ -3,6 +3,7 @@ import { emptyLog } from '../log-state.ts'
 import type { LogTable } from '../log-table.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { LogOwner } from '../records-parts.ts'
+import { decodeTieredEnd } from '../tiered-end.ts'
 import type { JournalEntry, TruncateEntry } from './journal-entry.ts'
 import type { LogEnd } from './journal-frame.ts'
 import type { FoundJournal } from './journal-recovery.ts'
@@ -81,6 +82,12 @@ export class JournalReplay {
         return this.#delete(log)
       case 'start':
         log.recovery.takeStart(entry.startOffset)
+        break
+      case 'evict':
+        log.truncator.evictBefore(entry.offset)
+        break
+      case 'resume':
+        log.recovery.takeTieredEnd(decodeTieredEnd(entry.state))
         break
       case 'batch':
         admitted(log.recovery.takeBatch(entry.batch))

@@ -28,9 +28,9 @@ export type ContentParts = {
  * a type that names the members that it needs.
  *
  * ```
- *  start             flushedEnd         durableEnd                end
- *    |--- segments ------|--- journal ------|--- being written ----|
- *                        |--------------- tail, in memory ---------|
+ *  logStart        start             flushedEnd         durableEnd                end
+ *    |--- bucket ----|--- segments ------|--- journal ------|--- being written ----|
+ *                                        |--------------- tail, in memory ---------|
  * ```
  */
 export class LogContent {
@@ -54,6 +54,8 @@ export class LogContent {
   readonly transactions: Transactions
 
   /** The log start offset. Retention and DeleteRecords raise it, and followers copy it from the leader. */
+  logStart: number
+  /** The first offset that is here. It lies behind {@link logStart} if records were evicted, which only tiered partitions do. */
   start: number
   /** Records that were deleted before this offset stay deleted, even after a crash. */
   durableStart: number
@@ -90,7 +92,8 @@ export class LogContent {
     })
 
     this.start = state.start ?? 0
-    this.durableStart = this.start
+    this.logStart = state.logStart ?? this.start
+    this.durableStart = this.logStart
     this.flushedEnd = state.settled
     this.durableEnd = state.settled
     this.end = state.settled
@@ -147,6 +150,7 @@ export class LogContent {
       ...(this.committed === 0 ? {} : { committed: this.committed }),
       epochs: [...this.epochs.all],
       ...(this.start === 0 ? {} : { start: this.start }),
+      ...(this.logStart === this.start ? {} : { logStart: this.logStart }),
       ...this.compacted.state,
       ...(this.transactions.isEmpty ? {} : { transactions: this.transactions.state }),
       gaps: this.gaps.all,

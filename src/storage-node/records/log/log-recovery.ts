@@ -2,18 +2,21 @@ import { headerOf, lastOffsetOf } from '../../../shared/protocol/kafka/record-ba
 import type { Placed } from '../journal/placed-batches.ts'
 import type { EpochStart } from '../leader-epochs.ts'
 import { learnBatch } from '../producers/learn-batch.ts'
+import type { TieredEnd } from '../tiered-end.ts'
 import type { LogContent } from './log-content.ts'
 import type { LogTruncator } from './log-truncator.ts'
 
 /** Stands for all parts of the journal that were there at the start. */
 const OLD_PART = 0
 
+type Truncator = Pick<LogTruncator, 'startAt' | 'resume'>
+
 /** Brings a log from its checkpoint to the state that the journal tells, after a start. */
 export class LogRecovery {
   readonly #log: LogContent
-  readonly #truncator: Pick<LogTruncator, 'startAt'>
+  readonly #truncator: Truncator
 
-  constructor(log: LogContent, truncator: Pick<LogTruncator, 'startAt'>) {
+  constructor(log: LogContent, truncator: Truncator) {
     this.#log = log
     this.#truncator = truncator
   }
@@ -80,7 +83,12 @@ export class LogRecovery {
   /** Takes the log start offset, which is durable: the journal has it. */
   takeStart(offset: number): void {
     this.#truncator.startAt(offset)
-    this.#log.durableStart = this.#log.start
+    this.#log.durableStart = this.#log.logStart
+  }
+
+  takeTieredEnd(tieredEnd: TieredEnd): void {
+    this.#truncator.resume(tieredEnd)
+    this.#log.durableStart = this.#log.logStart
   }
 
   /** Lets later batches begin a new file. The log may have lost records, so its last segment may have lost data as well. */

@@ -1,7 +1,9 @@
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import type { AbortedIndex } from '../producers/aborted-index.ts'
+import { Producers } from '../producers/producers.ts'
 import type { Aborted } from '../producers/transactions.ts'
 import { DamagedRecords } from '../segments/segment-file.ts'
+import type { TieredEnd } from '../tiered-end.ts'
 import type { LogContent } from './log-content.ts'
 import type { LogReader } from './log-reader.ts'
 
@@ -63,6 +65,7 @@ export class LogTruncator {
     log.end = offset
     // The leader may still have records that were deleted here.
     log.start = Math.min(log.start, offset)
+    log.logStart = Math.min(log.logStart, offset)
     log.durableStart = Math.min(log.durableStart, offset)
     log.durableEnd = Math.min(log.durableEnd, offset)
     log.committed = Math.min(log.committed, offset)
@@ -85,12 +88,39 @@ export class LogTruncator {
    */
   startAt(offset: number): string[] {
     const log = this.#log
+    if (offset <= log.logStart) return []
+
+    log.logStart = offset
+    log.epochs.startAt(offset)
+    log.changed()
+    return this.#dropBefore(offset)
+  }
+
+  /** Drops the records before this offset, which the bucket has. Their leader epochs stay. Returns the files that are not needed any more. */
+  evictBefore(offset: number): string[] {
+    const paths = this.#dropBefore(offset)
+    this.#log.committed = Math.max(this.#log.committed, offset)
+    return paths
+  }
+
+  /** Lets an empty log go on where the records in the bucket end. */
+  resume({ logStart, end, epochs, producers }: TieredEnd): void {
+    const log = this.#log
+    if (end <= log.end) return
+    this.evictBefore(end)
+    log.logStart = logStart
+    log.learnedEnd = end
+    for (const start of epochs) log.epochs.begin(start)
+    log.producers.merge(new Producers([producers]))
+  }
+
+  #dropBefore(offset: number): string[] {
+    const log = this.#log
     if (offset <= log.start) return []
 
     log.start = offset
     log.changed()
     log.tail.forgetFlushed(offset)
-    log.epochs.startAt(offset)
     log.compacted.startAt(offset)
     log.gaps.startAt(offset)
     log.transactions.forgetBefore(offset)
