@@ -13,8 +13,8 @@ export type Precondition = string | null
 /** Called before the last byte of each try is sent. If it throws, that write does not take place. */
 export type Guard = () => Promise<unknown>
 
-/** Only the names behind `after`, and before `before`. */
-export type ListRange = { readonly after?: string; readonly before?: string }
+/** Only the names behind `after`, and before `before`; the first `max` of them. */
+export type ListRange = { readonly after?: string; readonly before?: string; readonly max?: number }
 
 export type Listed = { readonly name: string; readonly bytes: number }
 
@@ -37,6 +37,22 @@ export interface Bucket {
   /** Does nothing if there is no such object. */
   remove(key: string): Promise<void>
   close(): void
+}
+
+/** What tiered storage needs of a bucket. It writes no key twice, and so needs no preconditions. Every method rejects with {@link BucketError}. */
+export interface ObjectStore extends Pick<Bucket, 'locate' | 'list' | 'remove' | 'close'> {
+  /** Returns fewer bytes only at the object's end; null: there is no such object. */
+  readPart(key: string, position: number, bytes: number): Promise<Buffer | null>
+  /** Atomic and durable. */
+  write(key: string, body: Upload): Promise<void>
+}
+
+/** Applies a range to all names of a folder. */
+export function inListRange(all: readonly Listed[], { after = '', before, max }: ListRange = {}): Listed[] {
+  return all
+    .filter(({ name }) => name > after && (before === undefined || name < before))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .slice(0, max)
 }
 
 /** `passing`: the server was away or busy, and a later try may succeed. `archived`: the object is in a class that cannot be read. */

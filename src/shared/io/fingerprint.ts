@@ -10,6 +10,12 @@ export function digestOf(bytes: Uint8Array): string {
   return hash('sha256', bytes, 'binary')
 }
 
+/** Sums up the `Content-MD5` of a body that is never in memory as a whole. */
+export function contentMd5(): { add(bytes: Uint8Array): void; finish(): string } {
+  const sum = createHash('md5')
+  return { add: bytes => void sum.update(bytes), finish: () => sum.digest('base64') }
+}
+
 /** Returns the MD5 of these parts, for formats that prescribe it. */
 export function md5(parts: readonly (string | Uint8Array)[]): Buffer {
   return parts.reduce((sum, part) => sum.update(part), createHash('md5')).digest()

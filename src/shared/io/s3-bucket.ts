@@ -9,7 +9,7 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3'
 import { awsSettings } from './aws-settings.ts'
-import type { Bucket, Guard, Listed, ListRange, Precondition, Upload } from './bucket.ts'
+import type { Bucket, Guard, Listed, ListRange, ObjectStore, Precondition, Upload } from './bucket.ts'
 import { sleep } from './clock.ts'
 import { hasProxy, ProxyAgent } from './https-proxy.ts'
 import { nodeClock } from './node-clock.ts'
@@ -34,7 +34,7 @@ type Conditions = 'quoted' | 'unquoted' | 'none'
 class Guarded extends Error {}
 
 /** A bucket of Amazon S3, or of a server with its API. Credentials, region and endpoint are found as by the AWS CLI. */
-export class S3Bucket implements Bucket {
+export class S3Bucket implements Bucket, ObjectStore {
   readonly #client: S3Client
   readonly #bucket: string
   readonly #prefix: string
@@ -89,6 +89,16 @@ export class S3Bucket implements Bucket {
 
   read(key: string, position: number, target: Buffer): Promise<number | null> {
     return this.#orNull('read', key, async () => (await this.#readRange(key, position, target)).filled)
+  }
+
+  async readPart(key: string, position: number, bytes: number): Promise<Buffer | null> {
+    const target = Buffer.allocUnsafeSlow(bytes)
+    const filled = await this.read(key, position, target)
+    return filled === null ? null : target.subarray(0, filled)
+  }
+
+  async write(key: string, body: Upload): Promise<void> {
+    await this.#trying('write', key, () => this.#upload(key, body, {}))
   }
 
   /** Too few bytes would be taken for damage, so they count only if the server says that the object ends there. */
@@ -209,7 +219,7 @@ export class S3Bucket implements Bucket {
     })
   }
 
-  async list(folder: string, { after = '', before }: ListRange = {}): Promise<Listed[]> {
+  async list(folder: string, { after = '', before, max }: ListRange = {}): Promise<Listed[]> {
     const Prefix = this.#prefix + (folder === '' ? '' : `${folder}/`)
     const all: Listed[] = []
     let ContinuationToken: string | undefined
@@ -232,10 +242,13 @@ export class S3Bucket implements Bucket {
       for (const common of page.CommonPrefixes ?? [])
         all.push({ name: common.Prefix!.slice(Prefix.length, -1), bytes: 0 })
       const isPast = before !== undefined && (page.Contents?.at(-1)?.Key ?? '') >= Prefix + before
-      ContinuationToken = page.IsTruncated && !isPast ? page.NextContinuationToken : undefined
+      ContinuationToken =
+        page.IsTruncated && !isPast && all.length < (max ?? Number.POSITIVE_INFINITY)
+          ? page.NextContinuationToken
+          : undefined
     } while (ContinuationToken !== undefined)
     // Web consoles make an empty object that stands for a folder.
-    return all.filter(({ name }) => name > after && (before === undefined || name < before))
+    return all.filter(({ name }) => name > after && (before === undefined || name < before)).slice(0, max)
   }
 
   async remove(key: string): Promise<void> {

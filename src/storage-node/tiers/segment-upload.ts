@@ -1,0 +1,117 @@
+import { crc32 } from 'node:zlib'
+import type { Upload } from '../../shared/io/bucket.ts'
+import { contentMd5 } from '../../shared/io/fingerprint.ts'
+import type { SegmentRef } from '../../shared/metadata/tier.ts'
+import {
+  isControl,
+  lastOffsetOf,
+  maxTimestampOf,
+  recordCountOf,
+} from '../../shared/protocol/kafka/record-batch.ts'
+import { type Aborted, isAbortedBy } from '../records/producers/transactions.ts'
+import { timeOr } from '../records/segments/segment-file.ts'
+import { type Chunk, encodeFooter, FOOTER_FORMAT, type Footer, joined, type Span } from './footer.ts'
+import type { TierLimits } from './limits.ts'
+
+/** A segment ends after this many aborted transactions, so that its footer stays small. */
+const ABORTED_MAX = 10_000
+
+/** Reads stable batches of the local log: at least one, and none behind `to`. It throws if the log cannot give them any more. */
+export type StableReader = (
+  offset: number,
+  to: number,
+  bytesMax: number,
+) => Promise<{ readonly batches: readonly Buffer[]; readonly aborted: readonly Aborted[] }>
+
+/** A remote segment before its upload. The batches are read twice, for the footer and to be sent, and are never all in memory. */
+export class SegmentUpload {
+  readonly #read: StableReader
+  readonly #from: number
+  readonly #chunks: Chunk[] = []
+  /** By the offsets of their markers. */
+  readonly #aborted = new Map<number, Aborted>()
+  readonly #md5 = contentMd5()
+  /** The offset after the last record that consumers get; 0: there is none. */
+  recordsEnd = 0
+
+  /** It is empty at first. */
+  constructor(from: number, read: StableReader) {
+    this.#from = from
+    this.#read = read
+  }
+
+  get span(): Span {
+    return joined(this.#from, this.#chunks)
+  }
+
+  /** Adds batches until the segment is full, or has reached `end`. `now`: epoch milliseconds. */
+  async fill(end: number, { segmentBytes, chunkBytes }: TierLimits, now: number): Promise<void> {
+    for (let span = this.span; span.to < end; span = this.span) {
+      if (span.bytes >= segmentBytes || this.#aborted.size >= ABORTED_MAX) return
+      const { batches, aborted } = await this.#read(span.to, end, Math.min(chunkBytes, segmentBytes))
+      for (const one of aborted) this.#aborted.set(one.marker, one)
+      const chunk = {
+        from: span.to,
+        to: span.to,
+        position: span.bytes,
+        bytes: 0,
+        crc: 0,
+        records: 0,
+        maxTimestamp: -1,
+        latest: -1,
+      }
+      for (const batch of batches) {
+        const to = lastOffsetOf(batch) + 1
+        const records =
+          isControl(batch) || isAbortedBy(aborted, batch) ? 0 : Math.min(recordCountOf(batch), to - chunk.to)
+        if (records > 0) this.recordsEnd = to
+        chunk.to = to
+        chunk.bytes += batch.length
+        chunk.crc = crc32(batch, chunk.crc)
+        chunk.records += records
+        // The largest number stands for a time that is not known.
+        chunk.maxTimestamp = Math.min(
+          Math.max(chunk.maxTimestamp, maxTimestampOf(batch)),
+          Number.MAX_SAFE_INTEGER,
+        )
+        chunk.latest = Math.min(Math.max(chunk.latest, timeOr(batch, now)), Number.MAX_SAFE_INTEGER)
+        this.#md5.add(batch)
+      }
+      this.#chunks.push(chunk)
+    }
+  }
+
+  /** Ends the segment. `producers`: those of the log as of its end, packed. */
+  seal(
+    { key, number }: Pick<SegmentRef, 'key' | 'number'>,
+    state: Pick<Footer, 'logStart' | 'epochs' | 'earlier'>,
+    producers: Buffer,
+  ): { readonly ref: SegmentRef; readonly body: Upload } {
+    const { span } = this
+    const footer = encodeFooter({
+      format: FOOTER_FORMAT,
+      key,
+      span,
+      ...state,
+      chunks: this.#chunks,
+      aborted: [...this.#aborted.values()],
+      producers: { position: span.bytes, bytes: producers.length, crc: crc32(producers) },
+    })
+    const end = Buffer.concat([producers, footer])
+    this.#md5.add(end)
+    return {
+      ref: { key, number, footerAt: span.bytes + producers.length, footerBytes: footer.length },
+      body: { bytes: span.bytes + end.length, md5: this.#md5.finish(), chunks: () => this.#body(end) },
+    }
+  }
+
+  async *#body(end: Buffer): AsyncGenerator<Buffer> {
+    for (const { from, to, bytes } of this.#chunks)
+      for (let offset = from; offset < to; ) {
+        const { batches } = await this.#read(offset, to, bytes)
+        offset = lastOffsetOf(batches.at(-1)!) + 1
+        yield Buffer.concat(batches)
+      }
+    yield end
+  }
+}
