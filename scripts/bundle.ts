@@ -67,6 +67,7 @@ export async function bundleProgram(write = true): Promise<string[]> {
       // Threads of their own. The files that start them look for them in their own folder.
       'sqlite-worker': source('shared/io/sqlite-worker'),
       'rewriter-thread': source('server/storage/rewriter-thread'),
+      'bucket-thread': source('server/storage/bucket-thread'),
       'formats-thread': source('storage-node/registry/formats-thread'),
     },
   })

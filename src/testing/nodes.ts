@@ -2,6 +2,7 @@ import { type MetadataServer, startMetadataServer } from '../server/metadata/met
 import { type StorageServer, startStorageServer } from '../server/storage/storage-server.ts'
 import { hostPort, httpUrl } from '../shared/base/node-address.ts'
 import { ClusterKey } from '../shared/io/cluster-key.ts'
+import { MemoryBucket } from '../shared/io/memory-bucket.ts'
 import { nodeRandom } from '../shared/io/node-random.ts'
 import type { Service } from '../shared/io/services.ts'
 import type { Image } from '../shared/metadata/image.ts'
@@ -48,6 +49,7 @@ type Layout = Size & { readonly controllerFlags?: Flags; readonly rackOf?: (brok
 export class Nodes {
   readonly ages = new Ages()
   readonly logs = new LogLines()
+  readonly bucket = new MemoryBucket()
   readonly key = new ClusterKey(nodeRandom.uuid())
   readonly #network = new Network()
   readonly #metadata: readonly ClusterNode<MetadataServer>[]
@@ -108,6 +110,7 @@ export class Nodes {
         new ClusterNode('storage', self, common, (options, setup, parts) =>
           startStorageServer(options, setup, {
             ...parts,
+            bucket: this.bucket,
             gate: gate.at(self.id, topicId => this.image.topicById(topicId)?.name),
           }),
         ),

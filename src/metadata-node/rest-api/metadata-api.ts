@@ -142,6 +142,12 @@ import { handleIsrStatusBatch } from './topics/isr-status-batch.ts'
 import { handleListCopies, handleTopicLogs } from './topics/logs.ts'
 import { handleCreatePartitions, handleDescribeLeader, handleDescribePartition } from './topics/partitions.ts'
 import { RECORDS } from './topics/records.ts'
+import {
+  handleClaimTiers,
+  handleCommitTier,
+  handleDescribeTiers,
+  handleNoteTierSwept,
+} from './topics/tiers.ts'
 import { handleDescribeTopicConfigs } from './topics/topic-configs.ts'
 import { handleDescribeTopic, handleListTopics } from './topics/topics.ts'
 import { handleUpdateTopic } from './topics/update-topic.ts'
@@ -188,6 +194,10 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleDescribeLeader,
   handleAlterPartitions,
   handleAllocateProducerIds,
+  handleCommitTier,
+  handleNoteTierSwept,
+  handleDescribeTiers,
+  handleClaimTiers,
   changesAt(() => METADATA),
   handleRegisterBroker,
   handleUnregisterBroker,

@@ -488,6 +488,24 @@ export const OPTIONS = {
     'whether a missing topic is created automatically when a Kafka client asks for it',
     { default: 'false' },
   ),
+  tierBucket: spec(
+    'tier.bucket',
+    'tier-bucket',
+    'text',
+    'the bucket for tiered storage, as s3://BUCKET/PREFIX; credentials and region are found as by the AWS CLI',
+  ),
+  tierEndpoint: spec(
+    'tier.endpoint',
+    'tier-endpoint',
+    'text',
+    'the URL of a server with the API of S3, for a bucket that is not at Amazon',
+  ),
+  tierDir: spec(
+    'tier.dir',
+    'tier-dir',
+    'text',
+    'a folder in the place of the bucket, to try tiered storage; all storage nodes must see the same one',
+  ),
   retentionCheckMs: spec(
     'log.retention.check.interval.ms',
     'log-retention-check-interval-ms',

@@ -35,6 +35,8 @@ export type MemoryBudgets = {
   readonly jobBatchBytes: number
   /** Jobs in the schedules that this node leads. Each takes 48 to 72 bytes. */
   readonly scheduledMax: number
+  /** Chunks and footers that were read from the bucket. */
+  readonly tierCacheBytes: number
 }
 
 /** Returns the limit of the container, or the default if there is none. */
@@ -62,6 +64,7 @@ export function budgetsOf(memoryBytes: number): MemoryBudgets {
     schemaHeapBytes: Math.min(memoryBytes - WITH_SCHEMA_THREAD_BYTES, memoryBytes / 2, 512 * MIB),
     jobBytes: share(32 * MIB, 1024 * MIB),
     scheduledMax: share(1_200_000, 20_000_000),
+    tierCacheBytes: share(32 * MIB, 1024 * MIB),
     jobBatchBytes: share(16 * MIB, 256 * MIB),
   }
 }

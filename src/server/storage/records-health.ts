@@ -71,6 +71,19 @@ export class RecordsHealth {
         ? {}
         : { damaged: { count: damaged.length, partitions: damaged.slice(0, NAMED_IN_HEALTH) } }),
       ...(delayed.length === 0 ? {} : { delayed }),
+      ...this.#tierHealth(),
     }
+  }
+
+  #tierHealth(): Pick<StorageHealth, 'tier'> {
+    const { tiers, place } = this.#parts.broker
+    const failing = [...tiers.all].filter(({ fault }) => fault !== null)
+    if (failing.length === 0) return {}
+    const { reason, since } = failing[0]!.fault!
+    const partitions = failing
+      .slice(0, NAMED_IN_HEALTH)
+      .map(({ held }) => `${place.image.topicById(held.topicId)?.name}-${held.id}`)
+    const lagBytes = failing.reduce((sum, { lag }) => sum + lag.bytes, 0)
+    return { tier: { count: failing.length, partitions, reason: reason.slice(0, 1_000), since, lagBytes } }
   }
 }

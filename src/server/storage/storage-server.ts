@@ -4,6 +4,7 @@ import { counted } from '../../shared/base/counted.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
 import { servedUrl } from '../../shared/base/node-address.ts'
 import { RequestMeasures } from '../../shared/http/request-measures.ts'
+import type { ObjectStore } from '../../shared/io/bucket.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import type { OnClosing } from '../../shared/io/closing.ts'
 import { openFilesMax } from '../../shared/io/descriptors.ts'
@@ -48,6 +49,7 @@ import { partitionLogMetrics } from '../metrics/partition-logs.ts'
 import { registryMetrics } from '../metrics/registry.ts'
 import { securityMetrics } from '../metrics/security.ts'
 import { storageMetrics } from '../metrics/storage-metrics.ts'
+import { tierMetrics } from '../metrics/tiers.ts'
 import { upkeepMetrics } from '../metrics/upkeep.ts'
 import type { NodeSetup } from '../node-setup.ts'
 import { keySource, keysText, reloadClusterKey } from '../options/cluster-key.ts'
@@ -70,6 +72,7 @@ import { securedListeners, warnOfOpenListeners } from './secured-listeners.ts'
 import { brokerLogger, letterFaultLogger } from './storage-events.ts'
 import type { TopicNames } from './storage-records.ts'
 import { logMissing, recordsFolder, recordsLogger, recoverRecords } from './storage-records.ts'
+import { bucketOf, tierLogger } from './tier-options.ts'
 
 export type StorageParts = World & {
   /** {@link BrokerParts.ages} */
@@ -79,6 +82,8 @@ export type StorageParts = World & {
   readonly gate?: KafkaGate
   /** {@link BrokerParts.rewriter} */
   readonly rewriter?: Rewriter
+  /** Takes the place of the bucket that the options name. */
+  readonly bucket?: ObjectStore
 }
 
 /** Parts of a storage node that others in this process may use. */
@@ -97,6 +102,7 @@ export async function startStorageServer(
 ): Promise<StorageServer> {
   const { services, self, key, log, folder, lock, diskSpace } = setup
   const { disk, asyncDisk, sockets, clock, ages = clock, fatal, gate, rewriter } = parts
+  const bucket = parts.bucket ?? bucketOf(options, asyncDisk)
   const copy = new MetadataCopy()
   const nodeSecurity = new NodeSecurity(options, setup, parts, () => copy.image)
   const { security, certificates, dial } = nodeSecurity
@@ -157,7 +163,7 @@ export async function startStorageServer(
   for (const logs of losses) logMissing(log, logs, nameOf)
 
   const replication = sockets.sessions(key, REPLICATION_SESSION, dial)
-  const broker = new Broker({
+  const broker: Broker = new Broker({
     place: node,
     records,
     clock,
@@ -167,9 +173,21 @@ export async function startStorageServer(
     room: () => roomForCompaction(freeBytes(), freeBytesMin),
     events: recordsLogger(log, nameOf),
     keptLogs: new KeptLogs({ disk, folder: recordsIn, records }),
+    tier: {
+      bucket,
+      controller: node.controller,
+      events: tierLogger(log, nameOf),
+      uuid: parts.random.uuid,
+      isDiskLow: () => space.roomForClients < 2 * freeBytesMin,
+      limits: { cacheBytes: budgets.tierCacheBytes },
+    },
     ...(rewriter === undefined ? {} : { rewriter }),
   })
-  const space = new RecordsSpace({ folder: recordsIn, freeBytesMin }, { disk, clock, log }, broker)
+  const space: RecordsSpace = new RecordsSpace(
+    { folder: recordsIn, freeBytesMin },
+    { disk, clock, log },
+    broker,
+  )
 
   const health = new RecordsHealth({ broker, records, space, ages })
   const requests = new RequestMeasures()
@@ -179,6 +197,7 @@ export async function startStorageServer(
   strangerMetrics(scrape, node.strangers)
   recordsMetrics(scrape, records)
   partitionLogMetrics(scrape, broker)
+  tierMetrics(scrape, broker)
   upkeepMetrics(scrape, { broker, records, health })
 
   const coordinators = startCoordinators(
@@ -313,6 +332,7 @@ export async function startStorageServer(
       await app.close()
       http.close()
       formats.end()
+      bucket?.close()
 
       lock.release()
       log('info', 'stopped', 'stopped')
@@ -408,6 +428,7 @@ function recordsContext(
     writes: () => broker,
     lostRecords: () => broker.lostRecords,
     keptLogs: () => broker.keptLogs,
+    tiers: () => broker.tiers,
     compactor: () => broker.compactor,
     groups: () => coordinators.groups,
     transactions: () => coordinators.transactions,

@@ -32,6 +32,7 @@ type UpOptions = {
   fresh?: boolean
   secure?: boolean
   mirror?: string
+  tierDir?: string
   host?: string
 }
 type Node = Child & {
@@ -57,6 +58,7 @@ export function up(program: Command): void {
     .option('--storage-port <port>', 'port of the first storage node', wholeNumber, 8081)
     .option('--kafka-port <port>', "port of the first storage node for Kafka's clients", wholeNumber, 19092)
     .option('--folder <folder>', 'where data is kept for the next start', withHome, '.dmq')
+    .option('--tier-dir <folder>', 'try tiered storage, with this folder in the place of a bucket')
     .option(
       '--mirror <url>',
       'mirror the metadata for SQL: sqlite:PATH or postgres://user:password@host/database',
@@ -186,7 +188,7 @@ function mirrorFilesIn(folder: string, mirror: MirrorAddress | null): string[] {
   return ['', '-wal', '-shm', '-journal'].map(ending => `${mirror.path}${ending}`)
 }
 
-function kafkaArguments({ kafkaPort }: UpOptions, i: number): string[] {
+function kafkaArguments({ kafkaPort, tierDir }: UpOptions, i: number): string[] {
   // Groups do not wait for more members: on a developer's machine, hardly any others come.
   return [
     '--kafka-port',
@@ -197,6 +199,7 @@ function kafkaArguments({ kafkaPort }: UpOptions, i: number): string[] {
     '500',
     '--auto-create-topics',
     'true',
+    ...(tierDir === undefined ? [] : ['--tier-dir', resolve(tierDir)]),
   ]
 }
 

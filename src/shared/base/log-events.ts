@@ -306,6 +306,26 @@ export const LOG_EVENTS = {
     'Files of a deleted replica are left. The next start tries again.',
   ),
   'records.repaired': event('info', 'storage', 'Damaged records were replaced from another replica.'),
+  'tier.adopted': event(
+    'info',
+    'storage',
+    'After a recovery, the leader of a tiered partition has found where the bucket ends.',
+  ),
+  'tier.failed': event(
+    'warn',
+    'storage',
+    'An upload, an eviction or a deletion in the bucket has failed. It is tried again.',
+  ),
+  'tier.lost': event(
+    'error',
+    'storage',
+    'An object in the bucket is missing or damaged. Consumers wait at its offsets.',
+  ),
+  'tier.resumed': event(
+    'info',
+    'storage',
+    'A replica begins where the bucket ends, and copies only later records.',
+  ),
   'records.wait': event(
     'error',
     'storage',

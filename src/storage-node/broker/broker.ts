@@ -31,6 +31,7 @@ import { CopyLimit } from './replication/copy-limit.ts'
 import { IsrKeeper } from './replication/isr-keeper.ts'
 import { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { REPLICA_FETCH, ReplicaSession } from './replication/replica-session.ts'
+import { type TierOptions, Tiers, WITHOUT_BUCKET } from './tiers/tiers.ts'
 
 /** Time between two calls of {@link Records.look}. */
 const UPKEEP_MS = 5_000
@@ -50,6 +51,8 @@ export type BrokerParts = {
   /** {@link CompactorParts.rewriter} */
   readonly rewriter?: Rewriter
   readonly limits?: Partial<BrokerLimits>
+  /** Left out: this node has no bucket. */
+  readonly tier?: TierOptions
   /** Called whenever a replica begins to lead, stops leading, or learns that more is committed. */
   readonly observer?: (held: HeldPartition) => void
 }
@@ -74,6 +77,7 @@ export class Broker {
   readonly #replicas: Replicas
   readonly #isrs: IsrKeeper
   readonly retention: Retention
+  readonly tiers: Tiers
   readonly compactor: Compactor
   #upkeep: Timer
   readonly #scrubber: Scrubber
@@ -114,7 +118,10 @@ export class Broker {
     }
     const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
     const hasSpace = (): boolean => this.writeFault === null
-    this.#replicas = new Replicas({ ...parts, ages, fetcherOf, changed, followed, damaged })
+    const waitForMetadata = (isMet: () => boolean, ms: number) => this.waitForMetadata(isMet, ms)
+    const tiers = new Tiers(parts.tier ?? WITHOUT_BUCKET, { place, clock, ages, waitForMetadata })
+    this.tiers = tiers
+    this.#replicas = new Replicas({ ...parts, ages, tiers, fetcherOf, changed, followed, damaged })
 
     this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
     this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
@@ -224,6 +231,7 @@ export class Broker {
     for (const limit of Object.values(this.#moveLimits)) limit.set(moveBytesPerSecond)
     this.#replicas.metadataChanged()
     this.retention.metadataChanged()
+    this.tiers.metadataChanged()
     this.#isrs.metadataChanged()
     if (this.place.serves) {
       this.#served?.resolve()
@@ -367,6 +375,7 @@ export class Broker {
     this.#isrs.stop()
     this.#upkeep.cancel()
     this.retention.stop()
+    this.tiers.stop()
     this.compactor.stop()
     this.#scrubber.stop()
     this.#repairer.stop()

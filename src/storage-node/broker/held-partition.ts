@@ -4,6 +4,8 @@ import type { Image } from '../../shared/metadata/image.ts'
 import { awaitedReplicas } from '../../shared/metadata/reassignment.ts'
 import { countOf } from '../../shared/metadata/replication.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
+import type { TierRow } from '../../shared/metadata/tier.ts'
+import { localRetention, takesUploads } from '../../shared/metadata/tier-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../shared/metadata/topic-config.ts'
 import {
@@ -23,10 +25,11 @@ import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
 import type { SegmentLimits } from '../records/segments/segment-file.ts'
 import { DamagedRecords } from '../records/segments/segment-file.ts'
+import type { TieredEnd } from '../records/tiered-end.ts'
 import { Arrivals } from './arrivals.ts'
 import { isCompacted, isDeleting } from './cleanup/cleanup-policy.ts'
 import type { AppendOptions, AppendResult, LocalPartition, Reached } from './local-partition.ts'
-import type { ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
+import type { Later, ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
 import { NO_RECORDS, readLog, searchLog } from './partition-reads.ts'
 import type { Place } from './place.ts'
 import type {
@@ -36,6 +39,7 @@ import type {
   UnendedTransaction,
 } from './producer-status.ts'
 import { activeProducers, producerStatus, unendedTransactions } from './producer-status.ts'
+import type { TieredPartition } from './tiers/tiered-partition.ts'
 import { Waiters } from './waiters.ts'
 
 /** The state of a replica that has no log yet. */
@@ -88,6 +92,8 @@ export class HeldPartition implements LocalPartition, LogEnds {
   readonly #followers = new Set<Follower>()
   /** Brings records from the leader; null: this node leads, or nobody does. */
   fetcher: Fetcher | null = null
+  /** Null: its topic has never been tiered. */
+  tier: TieredPartition | null = null
   #isTruncating = false
   /** Only a leader with records has them. */
   #arrivals: Arrivals | null = null
@@ -148,7 +154,16 @@ export class HeldPartition implements LocalPartition, LogEnds {
   }
 
   get start(): number {
+    return this.#log?.logStart ?? 0
+  }
+
+  get localStart(): number {
     return this.#log?.start ?? 0
+  }
+
+  get tierRow(): TierRow | null {
+    const row = this.tier?.remote.row
+    return row == null || row.last === null ? null : row
   }
 
   /** {@link LogContent.durableStart} */
@@ -180,7 +195,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     const { highWatermark } = this
     return this.#log === null
       ? highWatermark
-      : Math.max(this.start, this.#log.transactions.lastStableOffset(highWatermark))
+      : Math.max(this.localStart, this.#log.transactions.lastStableOffset(highWatermark))
   }
 
   /**
@@ -230,12 +245,35 @@ export class HeldPartition implements LocalPartition, LogEnds {
   // Readers.
 
   read(request: ReadRequest): Promise<ReadResult> {
+    const { tier } = this
+    return tier === null
+      ? this.readLocal(request)
+      : this.#inBothTiers(request, () => tier.remote.read(request))
+  }
+
+  readNow(request: ReadRequest): Promise<ReadResult | Later> {
+    const { tier } = this
+    return tier === null
+      ? this.readLocal(request)
+      : this.#inBothTiers(request, () => tier.remote.readNow(request))
+  }
+
+  /** The disk is asked first: records may be evicted while they are read. */
+  async #inBothTiers<T>(request: ReadRequest, remote: () => Promise<T>): Promise<ReadResult | T> {
+    const found = await this.readLocal(request)
+    return found.kind === 'outOfRange' && request.offset < this.localStart ? remote() : found
+  }
+
+  readLocal(request: ReadRequest): Promise<ReadResult> {
     if (this.#log !== null) return readLog(this.#log, request, () => this.offsetOf(request.upTo))
     return Promise.resolve(request.offset === 0 ? NO_RECORDS : { kind: 'outOfRange' })
   }
 
   async offsetForTime(time: number | 'latest', upTo: ReadLimit): Promise<TimeResult> {
-    return this.#log === null ? { kind: 'none' } : searchLog(this.#log, time, this.offsetOf(upTo))
+    const [log, end] = [this.#log, this.offsetOf(upTo)]
+    if (log === null) return { kind: 'none' }
+    const local = (): Promise<TimeResult> => searchLog(log, time, end)
+    return this.tier === null ? local() : this.tier.remote.search(time, end, local)
   }
 
   offsetOf(limit: ReadLimit): number {
@@ -259,7 +297,10 @@ export class HeldPartition implements LocalPartition, LogEnds {
   }
 
   get newestTime(): number | null {
-    return this.#log?.newestTime ?? null
+    const row = this.tierRow
+    return (
+      this.#log?.newestTime ?? (row !== null && row.end > this.start && row.latest >= 0 ? row.latest : null)
+    )
   }
 
   /** {@link LogCompaction.deleteHorizon} */
@@ -303,9 +344,15 @@ export class HeldPartition implements LocalPartition, LogEnds {
 
   async countRecords(from = 0): Promise<number | null> {
     if (this.#log === null) return 0
-    return this.#log.reader
-      .countBefore(this.highWatermark, from)
-      .catch(error => (error instanceof DamagedRecords ? null : Promise.reject(error)))
+    const [first, row] = [Math.max(from, this.start), this.tierRow]
+    const isRemote = first < this.localStart
+    if (isRemote && (row === null || row.end < this.localStart)) return null
+    // Counting never asks the bucket. From the middle of a tier on, all its offsets count as equally full.
+    const remote = isRemote ? Math.round((row!.records * (row!.end - first)) / (row!.end - row!.start)) : 0
+    return this.#log.reader.countBefore(this.highWatermark, isRemote ? row!.end : from).then(
+      local => (local === null ? null : remote + local),
+      error => (error instanceof DamagedRecords ? null : Promise.reject(error)),
+    )
   }
 
   // The leader.
@@ -463,7 +510,19 @@ export class HeldPartition implements LocalPartition, LogEnds {
 
   /** Removes everything from this offset on. Resolves when that is durable. */
   truncate(offset: number): Promise<void> {
-    return this.#alone(() => this.#parts.records.truncate(this.log, offset))
+    // What it knows of transactions does not reach back behind its local start.
+    const from = offset < this.localStart && this.start < this.localStart ? 0 : offset
+    return this.#alone(() => this.#parts.records.truncate(this.log, from))
+  }
+
+  /** {@link Records.resume} */
+  resume(tieredEnd: TieredEnd): Promise<void> {
+    return this.#alone(() => this.#parts.records.resume(this.log, tieredEnd))
+  }
+
+  /** {@link Records.evictBefore} */
+  evictBefore(offset: number): Promise<void> {
+    return this.#parts.records.evictBefore(this.log, offset)
   }
 
   /** Empties the log, and begins it anew at this offset: the leader may have no records before it. */
@@ -492,6 +551,8 @@ export function heldOf(partition: LocalPartition): HeldPartition {
 
 /** Segments in the time that records are kept. Whole segments are deleted: with four, no record is kept for much longer. */
 const SEGMENTS_IN_RETENTION = 4
+/** Segments of a tiered partition. A disk that is low can evict only those that are uploaded whole. */
+const TIERED_BYTES = { min: 1024 * 1024, max: 256 * 1024 * 1024 }
 
 function segmentLimits(config: Readonly<Record<string, string>>): SegmentLimits {
   const retentionMs = configNumber(config, 'retention.ms')
@@ -499,5 +560,11 @@ function segmentLimits(config: Readonly<Record<string, string>>): SegmentLimits 
     retentionMs < 0 || !isDeleting(config) ? Number.POSITIVE_INFINITY : retentionMs / SEGMENTS_IN_RETENTION
   const lagMs = isCompacted(config) ? configNumber(config, 'max.compaction.lag.ms') : Number.POSITIVE_INFINITY
   const segmentMs = Math.min(configNumber(config, 'segment.ms'), shortMs, lagMs)
-  return { segmentMs, segmentBytes: configNumber(config, 'segment.bytes') }
+  const segmentBytes = configNumber(config, 'segment.bytes')
+  if (!takesUploads(config)) return { segmentMs, segmentBytes }
+  const localBytes = Math.max(TIERED_BYTES.min, localRetention(config, 'bytes') / SEGMENTS_IN_RETENTION)
+  return {
+    segmentMs: Math.min(segmentMs, localRetention(config, 'ms') / SEGMENTS_IN_RETENTION),
+    segmentBytes: Math.min(segmentBytes, localBytes, TIERED_BYTES.max),
+  }
 }

@@ -1,9 +1,10 @@
+import type { TierRow } from '../../shared/metadata/tier.ts'
 import type { BatchHeader } from '../../shared/protocol/kafka/record-batch.ts'
 import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { SequenceVerdict } from '../records/producers/producers.ts'
 import type { Aborted } from '../records/producers/transactions.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
-import type { ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
+import type { Later, ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
 import type {
   ActiveProducer,
   OpenTransaction,
@@ -59,6 +60,10 @@ export type LocalPartition = {
 
   /** The log start offset. */
   readonly start: number
+  /** The first offset on this disk. Records between {@link start} and it are only in the bucket. */
+  readonly localStart: number
+  /** What the bucket has; null: nothing. */
+  readonly tierRow: TierRow | null
   /** The log end offset. */
   readonly end: number
   /** The offset after the last record that consumers see. */
@@ -86,7 +91,12 @@ export type LocalPartition = {
   /** Returns the milliseconds for which this leader has had a record at least, whatever its timestamp says. */
   heldForMs(offset: number): number
 
+  /** Waits for the bucket if the records are only there. */
   read(request: ReadRequest): Promise<ReadResult>
+  /** Does not wait for the bucket. */
+  readNow(request: ReadRequest): Promise<ReadResult | Later>
+  /** Takes what lies before {@link localStart} for out of range. */
+  readLocal(request: ReadRequest): Promise<ReadResult>
   /** Finds the first record that reaches a time (epoch milliseconds), or the one with the latest time. */
   offsetForTime(time: number | 'latest', upTo: ReadLimit): Promise<TimeResult>
   /** Returns the transactions that were aborted, and have records between these offsets. */

@@ -43,6 +43,9 @@ export type ReadResult =
   | { readonly kind: 'outOfRange' }
   | { readonly kind: 'damaged'; readonly damage: DamagedRecords }
 
+/** The records are being loaded from the bucket. The read is to be repeated when `loaded` has resolved. */
+export type Later = { readonly kind: 'later'; readonly loaded: Promise<void> }
+
 export type TimeResult =
   | { readonly kind: 'found'; readonly offset: number; readonly timestamp: number }
   | { readonly kind: 'none' }
@@ -152,7 +155,7 @@ async function searchFrom(
   return best === null ? { kind: 'none' } : { kind: 'found', ...best }
 }
 
-function asDamage(error: unknown): { readonly kind: 'damaged'; readonly damage: DamagedRecords } {
+export function asDamage(error: unknown): { readonly kind: 'damaged'; readonly damage: DamagedRecords } {
   if (error instanceof DamagedRecords) return { kind: 'damaged', damage: error }
   throw error
 }

@@ -17,8 +17,15 @@ export async function nextRecord(
   offset: number,
   now: number,
 ): Promise<NextRecord | null> {
-  for (let next = Math.max(offset, held.start); next < held.highWatermark; ) {
-    const found = await held.read({
+  const from = Math.max(offset, held.start)
+  const row = held.tierRow
+  if (from < held.localStart && from < (row?.recordsEnd ?? held.localStart)) {
+    // Figures never wait for the bucket. The record is at least as old as the first one on the disk.
+    const local = await nextRecord(held, held.localStart, now)
+    return { offset: from, ageMs: Math.max(1, local?.ageMs ?? now - (row?.latest ?? now)) }
+  }
+  for (let next = Math.max(from, held.localStart); next < held.highWatermark; ) {
+    const found = await held.readLocal({
       offset: next,
       bytesMax: READ_BYTES,
       upTo: 'highWatermark',

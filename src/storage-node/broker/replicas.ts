@@ -9,6 +9,7 @@ import type { RecordEvents } from './events.ts'
 import { HeldPartition, type HeldPartitionParts } from './held-partition.ts'
 import type { Place } from './place.ts'
 import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
+import type { Tiers } from './tiers/tiers.ts'
 
 /** Maximum number of replicas that are looked at in one turn of the event loop. */
 const SLICE = 500
@@ -20,6 +21,7 @@ export type ReplicasParts = {
   readonly clock: Clock
   readonly ages: Clock
   readonly events: RecordEvents
+  readonly tiers: Pick<Tiers, 'follow' | 'release'>
   /** Returns the fetcher that copies records from this leader. */
   readonly fetcherOf: (leaderId: number) => ReplicaFetcher
   /** Called when some replicas have followed new metadata. */
@@ -136,7 +138,8 @@ export class Replicas {
     const held = this.of(partition.topicId, partition.id) ?? this.#hold(partition)
     // The replica is looked at again when its log has been cut.
     if (held.isTruncating) return held
-    held.follow(partition, place.image, place.serves, clock.monotonic())
+    const mayLead = this.#parts.tiers.follow(held, partition)
+    held.follow(partition, place.image, place.serves && mayLead, clock.monotonic())
     this.#fetch(held, partition.leader)
     this.#parts.followed(held)
     return held
@@ -198,6 +201,7 @@ export class Replicas {
 
     held?.fetcher?.forget(held)
     held?.resign()
+    if (held !== undefined) this.#parts.tiers.release(held)
     return log
   }
 

@@ -1,3 +1,4 @@
+import type { TierCommit } from '../../shared/metadata/commands/commit-tier.ts'
 import type { IsrChange } from '../../shared/metadata/commands/update-isr.ts'
 import type { Transport } from '../../shared/protocol/rest/call.ts'
 import { callNode } from '../../shared/protocol/rest/call.ts'
@@ -55,6 +56,22 @@ export class ControllerRequests {
     if (place === null) return null
     const node = { http: this.#parts.http, url: place.url, timeoutMs: TIMEOUT_MS }
     return callNode(node, routes.allocateProducerIds, { body: place.broker }).catch(() => null)
+  }
+
+  /** Never rejects: the metadata shows the result. */
+  async commitTier(commit: TierCommit): Promise<void> {
+    const place = this.#parts.place()
+    if (place === null) return
+    const node = { http: this.#parts.http, url: place.url, timeoutMs: TIMEOUT_MS }
+    await callNode(node, routes.commitTier, { body: { ...place.broker, ...commit } }).catch(() => {})
+  }
+
+  /** Never rejects: the metadata shows the result. */
+  async noteTierSwept(topicId: string): Promise<void> {
+    const place = this.#parts.place()
+    if (place === null) return
+    const node = { http: this.#parts.http, url: place.url, timeoutMs: TIMEOUT_MS }
+    await callNode(node, routes.noteTierSwept, { body: { ...place.broker, topicId } }).catch(() => {})
   }
 
   /** Passes on a change that a client of this node wants. Never rejects. */

@@ -7,6 +7,8 @@ import type { Partition } from '../../shared/metadata/table/partition-table.ts'
 export type LogEnds = {
   /** The offset of the first record that is kept. */
   readonly start: number
+  /** The first that is not evicted. Left out: the same. */
+  readonly localStart?: number
   readonly end: number
   /** The end of the records that are synced: no crash takes them. */
   readonly durableEnd: number
@@ -81,9 +83,9 @@ export class Replica {
     return this.#proposal
   }
 
-  /** Records before this offset are committed, as far as this replica knows. So are all that were deleted from the front. */
+  /** Records before this offset are committed, as far as this replica knows. So are all that were deleted or evicted from the front. */
   get highWatermark(): number {
-    return Math.max(this.#highWatermark, this.#log.start)
+    return Math.max(this.#highWatermark, this.#log.localStart ?? this.#log.start)
   }
 
   /**

@@ -31,6 +31,7 @@ export type StorageContext = Pick<Guard, 'checkSender'> & {
   readonly writes: () => Pick<Broker, 'led' | 'capacity' | 'writeFault'>
   readonly lostRecords: () => LostRecords
   readonly compactor: () => Pick<Compactor, 'delayOf'>
+  readonly tiers: () => Pick<Broker['tiers'], 'checkBucket'>
   readonly keptLogs: () => KeptLogs
   readonly groups: () => GroupCoordinator
   readonly transactions: () => TransactionCoordinator

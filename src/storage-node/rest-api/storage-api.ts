@@ -17,6 +17,7 @@ import { SessionEndpoints } from '../../shared/rest/session-endpoints.ts'
 import { serveCallStreams } from '../../shared/rest/stream/call-streams.ts'
 import type { StorageContext } from './context.ts'
 import { handleStoreAuditEvents } from './endpoints/audit-events.ts'
+import { handleCheckBucket } from './endpoints/bucket.ts'
 import {
   handleCommitForGroup,
   handleDeleteCoordinatedGroup,
@@ -83,6 +84,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleDeleteKeptLogs,
   handlePositions,
   handleLedLogs,
+  handleCheckBucket,
   handleLogEnds,
   handleLedTopics,
   handleCoordinatedGroups,

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
+import { bucketIn } from '../../../shared/base/bucket-address.ts'
 import { dialForeign } from '../../../shared/io/foreign-socket.ts'
 import { HttpClient } from '../../../shared/io/http-client.ts'
 import { LockFile } from '../../../shared/io/lock-file.ts'
@@ -24,7 +25,7 @@ import { Patience } from '../../copy/patience.ts'
 import type { CopyFlags } from '../commands/copy.ts'
 import { credentialsFor } from '../login/credentials.ts'
 import { savedLoginFor } from '../login/login-file.ts'
-import { brokersIn, bucketIn, isBackup, isBucket, nodesIn } from './copy-line.ts'
+import { brokersIn, isBackup, isBucket, nodesIn } from './copy-line.ts'
 
 /**
  * A run that was killed keeps the next one out of its bucket for this long. A third of it lies between two writes of the lock: each is a

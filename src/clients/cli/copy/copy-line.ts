@@ -1,3 +1,4 @@
+import { bucketIn } from '../../../shared/base/bucket-address.ts'
 // What `--from` and `--to` name, and the mistakes that show in the command line alone.
 import { plainHost } from '../../../shared/base/node-address.ts'
 import { givenConfigFault } from '../../copy/topic-plan.ts'
@@ -15,14 +16,6 @@ export function isBucket(end: string): boolean {
 /** True for a folder, and for a bucket. */
 export function isBackup(end: string): boolean {
   return isBucket(end) || !ADDRESS.test(end)
-}
-
-/** Null: `end` is no bucket with a prefix. The prefix is empty, or ends with a slash. */
-export function bucketIn(end: string): { readonly bucket: string; readonly prefix: string } | null {
-  const [, bucket, path = ''] = /^s3:\/\/([a-z\d][\w.-]{1,253}[a-z\d])(?:\/(.*))?$/is.exec(end.trim()) ?? []
-  const folders = path.split('/').filter(folder => folder !== '')
-  if (bucket === undefined || folders.some(folder => /^\.\.?$/.test(folder))) return null
-  return { bucket, prefix: folders.map(folder => `${folder}/`).join('') }
 }
 
 /** Null: `from` is no list of Kafka ports. */

@@ -64,6 +64,7 @@ export type FindingCode =
   | 'DISK_FILLS'
   | 'RECORDS_DAMAGED'
   | 'COMPACTION_DELAYED'
+  | 'TIER_FAILS'
   | 'LISTENER_MISSING'
   | 'ACCESS_ALLOWED'
   | 'ACCESS_DENIED'

@@ -26,11 +26,12 @@ export function whyCannotWrite(
 /** Explains what a storage node has reported of its records. */
 export function storageFindings(broker: Broker, health: StorageHealth | null): Finding[] {
   const { brokerId } = broker
-  const { filling, damaged, delayed = [], certificateExpiresAt: expiresAt } = health ?? {}
+  const { filling, damaged, tier, delayed = [], certificateExpiresAt: expiresAt } = health ?? {}
   return [
     whyCannotWrite(broker, health),
     filling !== undefined && filling.fullInMs < FILLS_MS ? diskFills(brokerId, filling) : null,
     damaged === undefined ? null : recordsDamaged(brokerId, damaged.partitions, damaged.count),
+    tier === undefined ? null : tierFails(brokerId, tier),
     expiresAt === undefined
       ? null
       : finding(
@@ -65,6 +66,22 @@ export function recordsDamaged(brokerId: number, names: readonly string[], count
     `broker ${brokerId} cannot read some records of ${names.join(', ')}${more}: consumers wait there`,
     {
       remedy: `they are copied from other replicas by themselves. If this stays: dmq topic damage ${names[0]}`,
+    },
+  )
+}
+
+function tierFails(
+  brokerId: number,
+  { count, partitions, reason, since, lagBytes }: NonNullable<StorageHealth['tier']>,
+): Finding {
+  const more = count > partitions.length ? ` and ${count - partitions.length} more` : ''
+  const lag = lagBytes > 0 ? `, and ${sizeText(lagBytes)} wait for their upload` : ''
+  return finding(
+    'TIER_FAILS',
+    `tiered storage of ${partitions.join(', ')}${more} fails on broker ${brokerId}${lag}: ${reason}`,
+    {
+      since: Math.round(since),
+      remedy: 'it is tried again by itself. Until then nothing leaves the disk, so watch its free space',
     },
   )
 }

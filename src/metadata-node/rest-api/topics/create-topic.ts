@@ -1,6 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer, TextParts } from '../../../shared/http/answer.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
+import { TIERED } from '../../../shared/metadata/topic-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CreateTopicBody } from '../../../shared/protocol/rest/schemas.ts'
 import { AUDIT_TOPIC } from '../../../shared/security/audit-event.ts'
@@ -8,6 +9,7 @@ import type { TopicRequest } from '../../controller/topics.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
 import { topicText } from './texts.ts'
+import { checkBuckets } from './tiers.ts'
 import { configOf } from './update-topic.ts'
 
 export const handleCreateTopic = metadataEndpoint(routes.createTopic, async (context, call) => {
@@ -15,6 +17,7 @@ export const handleCreateTopic = metadataEndpoint(routes.createTopic, async (con
   const { topics } = context.controller.duties
   if (topic.topicName === AUDIT_TOPIC && call.caller.node?.kind !== 'storage')
     throw new DmqError('INTERNAL_TOPIC', `${AUDIT_TOPIC} is the audit log, which storage nodes create`)
+  if (TIERED in topic.config) await checkBuckets(context, topic.topicName, topic.config)
   if (call.body.validateOnly === true) {
     await topics.create(topic, null)
     return { valid: true }

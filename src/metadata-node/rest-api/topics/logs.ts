@@ -20,13 +20,18 @@ export const handleTopicLogs = metadataEndpoint(routes.topicLogs, async (context
     topic.rows.map((_, partition) => ({ topic: name, partition })),
   )
   const partitions = found.map(
-    ({ partition, startOffset, endOffset, bytes, lastRecordAt, records = null }) => ({
+    ({ partition, startOffset, endOffset, bytes, lastRecordAt, records = null, ...log }) => ({
       partition,
       startOffset,
       endOffset,
       bytes,
       lastRecordAt,
       records,
+      ...(log.remoteBytes !== undefined && {
+        localStartOffset: log.localStartOffset!,
+        remoteEndOffset: log.remoteEndOffset!,
+        remoteBytes: log.remoteBytes,
+      }),
     }),
   )
   return { partitions: partitions.toSorted((a, b) => a.partition - b.partition) }

@@ -18,6 +18,13 @@ const LogSize = {
   endOffset: Type.Integer({ description: 'the offset after the last committed record' }),
   bytes: Bytes,
   lastRecordAt: Nullable(Time),
+  localStartOffset: Type.Optional(
+    Type.Integer({ description: 'of a tiered partition: the first offset on the disk of its leader' }),
+  ),
+  remoteEndOffset: Type.Optional(
+    Type.Integer({ description: 'the offset after the last record in the bucket' }),
+  ),
+  remoteBytes: Type.Optional(Bytes),
   records: Type.Optional(
     Nullable(Type.Integer({ description: 'those that consumers get; null: not known now' })),
   ),

@@ -28,6 +28,16 @@ const StorageHealth = Type.Object({
   certificateExpiresAt: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 48 })),
   strangers: Type.Optional(StrangerList),
   damaged: Type.Optional(Type.Object({ count: Type.Integer(), partitions: Type.Array(Short, Some) })),
+  /** Partitions for which tiered storage fails, with the cause of the first, and the bytes that wait for their upload. */
+  tier: Type.Optional(
+    Type.Object({
+      count: Type.Integer(),
+      partitions: Type.Array(Short, Some),
+      reason: Short,
+      since: Type.Number(),
+      lagBytes: Type.Number(),
+    }),
+  ),
   delayed: Type.Optional(
     Type.Array(Type.Object({ partition: Short, ...CompactionDelaySchema.properties }), Some),
   ),

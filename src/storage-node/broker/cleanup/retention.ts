@@ -5,6 +5,8 @@ import { configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topi
 import type { HeldPartition } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
 import type { Place } from '../place.ts'
+import type { Kept } from '../tiers/expiry.ts'
+import type { TieredPartition } from '../tiers/tiered-partition.ts'
 import { isDeleting } from './cleanup-policy.ts'
 
 /** Time from a change of the metadata to the next look. */
@@ -50,7 +52,8 @@ export class Retention {
 
   /** A topic may keep less now. */
   metadataChanged(): void {
-    if (this.#soon !== null || this.#isStopped || this.#parts.place.image.version === this.#version) return
+    if (this.#soon !== null || this.#isStopped || this.#parts.place.image.layoutVersion === this.#version)
+      return
     this.#soon = this.#parts.clock.timer(SOON_MS, () => {
       this.#soon = null
       return this.look('changed')
@@ -69,7 +72,7 @@ export class Retention {
     const deleting: Promise<void>[] = []
     const { image } = this.#parts.place
     const before = this.#rules
-    this.#version = image.version
+    this.#version = image.layoutVersion
     this.#rules = new Map()
     if (!this.#parts.isCopying()) deleting.push(this.#deleteAsLeaders())
     for (const held of this.#parts.held()) {
@@ -82,9 +85,13 @@ export class Retention {
         ? before.get(topic.id) !== rules
         : topic.modifiedAt > topic.createdAt
       if (!held.replica.isLeader || held.end === held.start || (topics === 'changed' && !hasChanged)) continue
+      const group = config[RETENTION_WAITS_FOR] ?? ''
+      if (held.tier !== null) {
+        deleting.push(this.#deleteInBothTiers(held, held.tier, config, group))
+        continue
+      }
       const from = this.#keptFrom(held, config)
       if (from <= held.start) continue
-      const group = config[RETENTION_WAITS_FOR] ?? ''
       deleting.push(group === '' ? held.deleteBefore(from) : this.#deleteFinished(held, config, group))
     }
     await Promise.all(deleting)
@@ -98,6 +105,24 @@ export class Retention {
     const bySize = this.#keptFrom(held, { ...config, 'retention.ms': '-1' })
     const from = Math.max(bySize, Math.min(startOf(), this.#keptFrom(held, config)))
     if (from > held.start) await held.deleteBefore(from)
+  }
+
+  async #deleteInBothTiers(
+    held: HeldPartition,
+    tier: TieredPartition,
+    config: Topic['config'],
+    group: string,
+  ): Promise<void> {
+    const { leaderEpoch } = held
+    if (!isDeleting(config)) return
+    const kept = this.#keptBy(config)
+    let from = await tier.logStartFor(kept)
+    if (group !== '' && from > held.start) {
+      const bySize = await tier.logStartFor({ ...kept, since: Number.NEGATIVE_INFINITY })
+      from = Math.max(bySize, Math.min(from, (await this.waitsFor(held, group))()))
+    }
+    const stillLeads = !this.#isStopped && held.isLeader && held.leaderEpoch === leaderEpoch
+    if (stillLeads && from > held.start) await held.deleteBefore(Math.min(held.highWatermark, from))
   }
 
   /** Asks the leaders where their logs begin. Otherwise a full disk would keep the follower from the very deletions that free it. */
@@ -116,12 +141,17 @@ export class Retention {
   /** Returns the offset from which on records are kept. Records that are not committed are always kept. */
   #keptFrom(held: HeldPartition, config: Topic['config']): number {
     if (!isDeleting(config)) return held.start
+    const { since, bytesMax } = this.#keptBy(config)
+    return Math.min(held.highWatermark, held.log.truncator.retentionStart(since, bytesMax))
+  }
+
+  #keptBy(config: Topic['config']): Kept {
     const { clock, place } = this.#parts
     const retentionMs = configNumber(config, 'retention.ms')
     const retentionBytes = configNumber(config, 'retention.bytes')
     const now = clock.epoch() - place.clockAheadMs
     const since = retentionMs < 0 ? Number.NEGATIVE_INFINITY : now - retentionMs
     const bytesMax = retentionBytes < 0 ? Number.POSITIVE_INFINITY : retentionBytes
-    return Math.min(held.highWatermark, held.log.truncator.retentionStart(since, bytesMax))
+    return { since, bytesMax }
   }
 }

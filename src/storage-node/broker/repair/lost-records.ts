@@ -37,6 +37,10 @@ export class LostRecords {
   /** Returns the lost offsets in the segments that are known to be damaged. Throws RECORDS_UNREADABLE if that cannot be told now. */
   async find(partition: LocalPartition): Promise<Gap[]> {
     const held = heldOf(partition)
+    return [...(held.tier?.lost ?? []), ...(await this.#findLocal(held))]
+  }
+
+  async #findLocal(held: HeldPartition): Promise<Gap[]> {
     if (!held.hasLog) return []
 
     const lost: Gap[] = []
@@ -54,10 +58,14 @@ export class LostRecords {
   /** Gives up the records that {@link find} returns, and returns their offsets. Throws RECORDS_UNREADABLE. */
   async giveUp(partition: LocalPartition): Promise<Gap[]> {
     const held = heldOf(partition)
-    if ((await this.find(held)).length === 0) return []
-
     const { rewrites, events } = this.#parts
-    const all: Gap[] = []
+    const all: Gap[] = held.isLeader ? [...(held.tier?.lost ?? [])] : []
+    if (all.length > 0) await held.tier!.giveUp()
+    if (all.length > 0 && held.tier!.lost.length > 0)
+      throw undecided(new DamagedRecords('the controller has not confirmed it. Try again'))
+    for (const gap of all) events.givenUp({ topicId: held.topicId, partition: held.id, ...gap })
+    if ((await this.#findLocal(held)).length === 0) return all
+
     for (const range of damagedRanges(held)) {
       const lost: Gap[] = []
       const batches = this.#salvaged(held, range, lost)

@@ -12,7 +12,7 @@ export type Filler = (range: Gap, damage: DamagedRecords) => Promise<Buffer[]>
 
 /** Reads a range of a log: sound batches from this disk, and the others from `fill`. */
 export async function* mended(held: HeldPartition, { from, to }: Gap, fill: Filler): AsyncGenerator<Buffer> {
-  for (let offset = Math.max(from, held.start); offset < to; ) {
+  for (let offset = Math.max(from, held.localStart); offset < to; ) {
     const own = await ownAt(held, offset)
     const lacking = { from: offset, to: own instanceof DamagedRange ? Math.min(own.to, to) : to }
     for (const batch of own instanceof DamagedRecords ? await fill(lacking, own) : own) {
@@ -27,7 +27,7 @@ export async function* mended(held: HeldPartition, { from, to }: Gap, fill: Fill
 /** True if the range has a gap whose records are back. An older release left a gap marked if it crashed during the repair. */
 export async function hasFilledGap(held: HeldPartition, range: Gap): Promise<boolean> {
   const [gap] = held.log.gaps.inside(range)
-  return gap !== undefined && Array.isArray(await ownAt(held, Math.max(gap.from, held.start)))
+  return gap !== undefined && Array.isArray(await ownAt(held, Math.max(gap.from, held.localStart)))
 }
 
 /** Reads a range from this disk alone. Throws {@link DamagedRecords} at the first record that it lacks. */
@@ -36,7 +36,7 @@ export function ownBatches(held: HeldPartition, range: Gap): AsyncGenerator<Buff
 }
 
 async function ownAt(held: HeldPartition, offset: number): Promise<Buffer[] | DamagedRecords> {
-  const found = await held.read({ offset, bytesMax: BYTES_AT_ONCE, upTo: 'logEnd', passesGaps: true })
+  const found = await held.readLocal({ offset, bytesMax: BYTES_AT_ONCE, upTo: 'logEnd', passesGaps: true })
   if (found.kind === 'damaged') return found.damage
   const batches = found.kind === 'records' ? found.batches : []
   const base = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])

@@ -81,11 +81,11 @@ export class PeerRecords {
   /** Reads all committed records that another replica still has of the range, in its own batches. */
   async *all(brokerId: number, held: HeldPartition, range: Gap): AsyncGenerator<Buffer> {
     const { to } = range
-    for (let from = Math.max(range.from, held.start); from < to; ) {
+    for (let from = Math.max(range.from, held.localStart); from < to; ) {
       const { batches, deleteHorizon } = await this.#read(brokerId, held, from)
       held.log.compaction.inheritDeleteHorizon(Math.min(deleteHorizon, to))
       // The other replica has compacted meanwhile: its later batches do not fit the earlier ones.
-      if (baseOffsetOf(batches[0]!) < from && from > held.start) throw new NotAtPeer(brokerId)
+      if (baseOffsetOf(batches[0]!) < from && from > held.localStart) throw new NotAtPeer(brokerId)
       yield* await partsIn(held, { from, to }, batches)
       from = lastOffsetOf(batches.at(-1)!) + 1
     }
@@ -97,7 +97,7 @@ export class PeerRecords {
    */
   async visibleOffsets(brokerId: number, held: HeldPartition, own: Buffer): Promise<number[]> {
     const { baseOffset, lastOffset, leaderEpoch, producerId } = headerOf(own)
-    const offset = Math.max(baseOffset, held.start)
+    const offset = Math.max(baseOffset, held.localStart)
     const { batches, aborted } = await this.#read(brokerId, held, offset, { isolationLevel: READ_COMMITTED })
     const batch = batches[0]!
     // An older release does not say what was aborted.
@@ -196,7 +196,11 @@ function unbroken(records: Buffer): Buffer[] {
 }
 
 /** Returns what the batches have of the range. The first batch of a log keeps its deleted records. */
-function partsIn({ start }: HeldPartition, { from, to }: Gap, batches: readonly Buffer[]): Promise<Buffer[]> {
+function partsIn(
+  { localStart: start }: HeldPartition,
+  { from, to }: Gap,
+  batches: readonly Buffer[],
+): Promise<Buffer[]> {
   const inRange = batches.filter(batch => baseOffsetOf(batch) < to)
   return Promise.all(inRange.map(batch => partOf(batch, { from: from > start ? from : 0, to })))
 }

@@ -16,6 +16,7 @@ import {
 } from '../../../shared/protocol/kafka/record-batch.ts'
 import { WireReader } from '../../../shared/protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../../shared/protocol/kafka/wire-writer.ts'
+import { DamagedRecords } from '../../records/segments/segment-file.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { ReplicationEvents } from '../events.ts'
 import type { Fetcher, HeldPartition } from '../held-partition.ts'
@@ -252,6 +253,8 @@ export class ReplicaFetcher implements Fetcher {
     const { held } = followed
     if (errorCode === KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)
       return void this.#settle(followed, held.beginAt(logStartOffset))
+    if (errorCode === KAFKA_ERRORS.OFFSET_MOVED_TO_TIERED_STORAGE)
+      return void this.#resume(followed, logStartOffset)
     if (errorCode !== KAFKA_ERRORS.NONE) return this.#askAgain(followed, `error code ${errorCode}`)
     if (divergingEpoch.endOffset >= 0) return void this.#truncate(followed, endInCommon(held, divergingEpoch))
     if (isStale(held, deleteHorizon)) return this.#copyAnew(followed, fetched)
@@ -268,6 +271,27 @@ export class ReplicaFetcher implements Fetcher {
     if (logStartOffset > held.start && logStartOffset <= held.end) void this.#delete(followed, logStartOffset)
     if (fault !== null) this.#askAgain(followed, fault)
     else if (held.end > followed.told.offset) this.#settling.add(followed)
+  }
+
+  /** Goes on where the bucket ends. So a new replica copies only what is not uploaded yet. */
+  async #resume(followed: Followed, logStart: number): Promise<void> {
+    const { held, epoch } = followed
+    const { end } = held
+    if (held.tier === null || (held.tierRow?.end ?? 0) <= end)
+      return this.#askAgain(
+        followed,
+        'the leader has evicted these records, and this node does not know of their upload yet',
+      )
+    try {
+      await held.tier.resume(
+        logStart,
+        () => held.fetcher === this && held.leaderEpoch === epoch && held.end === end,
+      )
+      this.synced(held)
+    } catch (error) {
+      if (!(error instanceof DamagedRecords)) throw error
+      this.#askAgain(followed, error.message)
+    }
   }
 
   /** Deletes records as the leader did. Tells the present leader when that is done: a client may wait for it. */
@@ -293,7 +317,7 @@ export class ReplicaFetcher implements Fetcher {
    * at other offsets. This replica is not in sync: it lacks some of these records, which were committed before they were compacted.
    */
   #goBack(followed: Followed, offset: number): Promise<void> {
-    return this.#truncate(followed, Math.max(offset, followed.held.start))
+    return this.#truncate(followed, Math.max(offset, followed.held.localStart))
   }
 
   /** Discards a {@link isStale} log. That waits while the leader has damage: this log may have the last copy of those records. */
@@ -359,7 +383,7 @@ function isForLongerLog({ end }: HeldPartition, records: Buffer, gapFrom: number
 
 /** True if the first batch overlaps the end of the log. Always false for an empty log, which can take such a batch. */
 function isInside(held: HeldPartition, records: Buffer): boolean {
-  const { start, end } = held
+  const { localStart: start, end } = held
   const isWhole = records.length >= BATCH_HEADER_BYTES
   return (
     isWhole && baseOffsetOf(records) < end && lastOffsetOf(records) >= end && (start < end || held.bytes > 0)

@@ -111,7 +111,8 @@ export class ReplicaSession {
 
     this.#unknown.delete(position)
     position.held = held
-    if (wanted.fetchOffset < held.start || divergence(held, wanted) !== null) return this.#isReady(position)
+    if (wanted.fetchOffset < held.localStart || divergence(held, wanted) !== null)
+      return this.#isReady(position)
 
     held.heard(follower, wanted.fetchOffset, clock.monotonic())
     held.followerBeginsAt(follower.brokerId, wanted.logStartOffset)
@@ -230,11 +231,11 @@ async function read(
   const currentLeader = { leaderId: held!.replica.brokerId, leaderEpoch: currentLeaderEpoch }
   const answer = { ...fetched, ...state, currentLeader, partitionIndex: partition }
 
-  if (fetchOffset < held!.start) return outOfRange(answer, held!.start)
+  if (fetchOffset < held!.localStart) return notHere(answer, fetchOffset, held!)
   const divergingEpoch = divergence(held!, wanted)
   if (divergingEpoch !== null) return { ...answer, divergingEpoch }
 
-  const found = await held!.read({
+  const found = await held!.readLocal({
     offset: fetchOffset,
     bytesMax,
     upTo: 'logEnd',
@@ -242,7 +243,7 @@ async function read(
     lending: { loan },
   })
   if (isOver()) return null
-  if (found.kind === 'outOfRange') return outOfRange(answer, held!.start)
+  if (found.kind === 'outOfRange') return notHere(answer, fetchOffset, held!)
   if (found.kind === 'damaged') return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
 
   const records = found.batches
@@ -257,8 +258,14 @@ function bytesOf({ records }: typeof fetched): number {
   return records.reduce((sum, { length }) => sum + length, 0)
 }
 
-function outOfRange(answer: typeof fetched, logStartOffset: number): typeof fetched {
-  return { ...answer, logStartOffset, errorCode: KAFKA_ERRORS.OFFSET_OUT_OF_RANGE }
+function notHere(
+  answer: typeof fetched,
+  offset: number,
+  { start, localStart }: HeldPartition,
+): typeof fetched {
+  const isTiered = start <= offset && offset < localStart
+  const errorCode = isTiered ? KAFKA_ERRORS.OFFSET_MOVED_TO_TIERED_STORAGE : KAFKA_ERRORS.OFFSET_OUT_OF_RANGE
+  return { ...answer, logStartOffset: start, errorCode }
 }
 
 /** True if the answer has no records and no error. */

@@ -24,6 +24,8 @@ export type Found = {
   readonly bytes: number
   readonly isUrgent: boolean
   readonly led?: Led
+  /** Set while its records are loaded from the bucket. */
+  readonly loaded?: Promise<void>
 }
 
 /** `isFirst`: the answer has no records yet. Its first batch comes whatever its size. */
@@ -102,10 +104,13 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
   if (bytesMax === 0 && !isFirst && offset >= logStartOffset && offset <= held.end) return nothing
 
   if (offset === held.offsetOf(upTo) && offset >= logStartOffset) return nothing
-  const found = await held.read({ offset, bytesMax, upTo, lending, takesFiles }).catch((error: unknown) => {
-    if (isFirst || !(error instanceof LargeBatch)) throw error
-    return NO_RECORDS
-  })
+  const found = await held
+    .readNow({ offset, bytesMax, upTo, lending, takesFiles })
+    .catch((error: unknown) => {
+      if (isFirst || !(error instanceof LargeBatch)) throw error
+      return NO_RECORDS
+    })
+  if (found.kind === 'later') return { ...nothing, loaded: found.loaded }
   if (found.kind === 'outOfRange')
     return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: held.start })
   if (found.kind === 'damaged') return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)

@@ -89,10 +89,17 @@ export class FetchSession {
       if (led === undefined || this.#isClosed || !this.#due.has(followed)) continue
       followed.stop?.()
       followed.stop = led.held.whenMore(followed.wake)
+      void found.loaded?.then(() => this.#loaded(followed))
       // Records may have come while other partitions were read. Nothing tells of those.
       const hasResigned = led.partition.leader === brokerId && !led.held.isLeader
       this.#hasNews ||= hasResigned || led.held.highWatermark > answer.highWatermark
     }
+  }
+
+  #loaded(followed: Followed): void {
+    if (this.#isClosed || !this.#due.has(followed)) return
+    followed.stop?.()
+    followed.wake()
   }
 
   /** Notes that the client gets these answers. Returns those that tell it something. */

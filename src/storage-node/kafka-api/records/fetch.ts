@@ -22,6 +22,8 @@ const BYTES_MAX = 16 * 1024 * 1024
 const MEMORY_SHARE = 1 / 6
 /** Limit for the wait of a request: the client may have left. */
 export const WAIT_MS_MAX = 60_000
+/** A request waits at least this long if all that it could get is still being loaded from the bucket. */
+const LOADING_MS = 500
 const HINTS_FROM = 16
 /** Errors after which a client looks for the leader. */
 const MISLED: readonly number[] = [KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER, KAFKA_ERRORS.FENCED_LEADER_EPOCH]
@@ -57,17 +59,21 @@ async function answer(
   const { broker } = context
   const { clock, place } = broker
   const bytesMax = answerBytesMax(context, request.maxBytes)
-  const deadline = clock.monotonic() + Math.min(request.maxWaitMs, WAIT_MS_MAX)
+  const began = clock.monotonic()
+  const waitMs = Math.min(request.maxWaitMs, WAIT_MS_MAX)
   for (;;) {
     const hints = new LeaderHints(place.image, call.client.listener)
-    const due = session.due(place.image.version, clock.monotonic())
+    const due = session.due(place.image.layoutVersion, clock.monotonic())
     const looked = await withMemory(context, call, bytesMax, terms =>
       readAll(broker, due, { request, call, hints }, terms),
     )
     const bytes = looked.reduce((sum, { found }) => sum + found.bytes, 0)
-    const leftMs = deadline - clock.monotonic()
+    // A client that does not want to wait takes an empty response for the end of the log.
+    const isLoading = bytes === 0 && looked.some(({ found }) => found.loaded !== undefined)
+    const leftMs = began + (isLoading ? Math.max(waitMs, LOADING_MS) : waitMs) - clock.monotonic()
     const isEnough =
-      bytes >= Math.min(request.minBytes, bytesMax) || looked.some(({ found }) => found.isUrgent)
+      (bytes >= Math.min(request.minBytes, bytesMax) && !isLoading) ||
+      looked.some(({ found }) => found.isUrgent)
     const isDone = isEnough || leftMs <= 0 || session.size === 0 || !isCurrent()
     if (!isDone || id !== 0) session.watch(looked, place.brokerId)
     if (isDone) {

@@ -82,8 +82,12 @@ function notAvailable(version: number): number {
 /** Null: the records are damaged. */
 async function find({ held }: Led, timestamp: number, upTo: ReadLimit): Promise<Found | null> {
   if (timestamp === LATEST) return { ...NOTHING, offset: held.offsetOf(upTo) }
-  if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: held.start }
-  if (timestamp === LATEST_TIERED || timestamp === EARLIEST_PENDING_UPLOAD) return NOTHING
+  if (timestamp === EARLIEST) return { ...NOTHING, offset: held.start }
+  if (timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: held.localStart }
+  const tieredEnd = held.tierRow?.end
+  if (timestamp === LATEST_TIERED) return { ...NOTHING, offset: (tieredEnd ?? 0) - 1 }
+  if (timestamp === EARLIEST_PENDING_UPLOAD)
+    return tieredEnd === undefined ? NOTHING : { ...NOTHING, offset: Math.max(tieredEnd, held.start) }
 
   const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo)
   if (found.kind === 'damaged') return null

@@ -28,8 +28,19 @@ async function sizeOf(held: LocalPartition) {
   const size = { startOffset, endOffset, bytes: held.bytes, records: await held.countRecords() }
   // A batch that cannot be read has no known time; all else is known.
   const last = held.end === startOffset ? null : await lastBatch(held)
-  const time = last === null ? null : timeOf(last)
-  return { ...size, lastRecordAt: time !== null && isTime(time) ? time : null }
+  const time =
+    last === null
+      ? held.end > startOffset && held.end === held.localStart
+        ? held.newestTime
+        : null
+      : timeOf(last)
+  const row = held.tierRow
+  const tiered = row && {
+    localStartOffset: held.localStart,
+    remoteEndOffset: row.end,
+    remoteBytes: row.bytes,
+  }
+  return { ...size, ...tiered, lastRecordAt: time !== null && isTime(time) ? time : null }
 }
 
 /** Clients may write any timestamp: -1 stands for none, and dates end at some point. */
@@ -38,7 +49,7 @@ function isTime(timestamp: number): boolean {
 }
 
 async function lastBatch(held: LocalPartition): Promise<Buffer | null> {
-  const found = await held.read({ offset: held.end - 1, bytesMax: 1, upTo: 'logEnd', passesGaps: true })
+  const found = await held.readLocal({ offset: held.end - 1, bytesMax: 1, upTo: 'logEnd', passesGaps: true })
   return (found.kind === 'records' && found.batches[0]) || null
 }
 

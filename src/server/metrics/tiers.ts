@@ -1,0 +1,59 @@
+import type { Broker } from '../../storage-node/broker/broker.ts'
+import type { TieredPartition } from '../../storage-node/broker/tiers/tiered-partition.ts'
+import type { Exposition } from './exposition.ts'
+
+const OF_PARTITIONS: readonly { name: string; help: string; read: (tier: TieredPartition) => number }[] = [
+  {
+    name: 'dmq_partition_remote_bytes',
+    help: 'Bytes in the bucket of a tiered partition that this node leads.',
+    read: ({ held }) => held.tierRow?.bytes ?? 0,
+  },
+  {
+    name: 'dmq_partition_upload_lag_bytes',
+    help: 'Committed bytes of such a partition that are not in the bucket yet.',
+    read: ({ lag }) => lag.bytes,
+  },
+  {
+    name: 'dmq_partition_upload_lag_seconds',
+    help: 'How long the first of them has waited at this leader. Up to an hour is normal.',
+    read: ({ lag }) => lag.ms / 1_000,
+  },
+]
+
+export function tierMetrics(exposition: Exposition, { tiers, place }: Pick<Broker, 'tiers' | 'place'>): void {
+  for (const { name, help, read } of OF_PARTITIONS)
+    exposition.gauges({ name, help, labels: ['topic', 'partition'] }, tell => {
+      for (const tier of tiers.all) {
+        const topic = tier.held.isLeader ? place.image.topicById(tier.held.topicId)?.name : undefined
+        if (topic !== undefined) tell(read(tier), { topic, partition: tier.held.id })
+      }
+    })
+  exposition.gauge(
+    {
+      name: 'dmq_tier_failing_partitions',
+      help: 'Tiered partitions whose uploads, evictions or deletions fail on this node.',
+    },
+    () => [...tiers.all].filter(({ fault }) => fault !== null).length,
+  )
+  exposition.gauge(
+    { name: 'dmq_tier_cache_bytes', help: 'Memory for chunks that were read from the bucket.' },
+    () => tiers.cache.bytes,
+  )
+  const { measures } = tiers.store
+  exposition.counter(
+    { name: 'dmq_tier_requests_total', help: 'Requests to the bucket.' },
+    () => measures.requests,
+  )
+  exposition.counter(
+    { name: 'dmq_tier_request_failures_total', help: 'Those that failed, or got no response in time.' },
+    () => measures.failures,
+  )
+  exposition.counter(
+    { name: 'dmq_tier_read_bytes_total', help: 'Bytes that were read from the bucket.' },
+    () => measures.readBytes,
+  )
+  exposition.counter(
+    { name: 'dmq_tier_written_bytes_total', help: 'Bytes that were uploaded.' },
+    () => measures.writtenBytes,
+  )
+}

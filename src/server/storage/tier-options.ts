@@ -1,0 +1,67 @@
+import { bucketIn } from '../../shared/base/bucket-address.ts'
+import { FatalError } from '../../shared/base/errors.ts'
+import type { AsyncDisk } from '../../shared/io/async-disk.ts'
+import type { ObjectStore } from '../../shared/io/bucket.ts'
+import { FolderBucket } from '../../shared/io/folder-bucket.ts'
+import type { TierEvents } from '../../storage-node/broker/tiers/tier-parts.ts'
+import type { LogOwner } from '../../storage-node/records/records-parts.ts'
+import type { Log } from '../log/logger.ts'
+import type { Options } from '../options/options.ts'
+import type { TopicNames } from './storage-records.ts'
+import { ThreadedBucket } from './threaded-bucket.ts'
+
+const SILENCE_MS = 10_000
+
+/** Null: the options name none. Throws {@link FatalError}. */
+export function bucketOf(
+  { tierBucket, tierEndpoint, tierDir }: Options,
+  disk: AsyncDisk,
+): ObjectStore | null {
+  if (tierBucket !== null && tierDir !== null)
+    throw new FatalError('--tier-bucket and --tier-dir are both set; expected one of them')
+  if (tierDir !== null) return new FolderBucket(disk, tierDir)
+  if (tierBucket === null) return null
+  const address = bucketIn(tierBucket)
+  if (address === null)
+    throw new FatalError(
+      `--tier-bucket is ${JSON.stringify(tierBucket)}; expected s3://BUCKET or s3://BUCKET/PREFIX`,
+    )
+  return new ThreadedBucket({ ...address, endpoint: tierEndpoint ?? undefined, timeoutMs: SILENCE_MS })
+}
+
+export function tierLogger(log: Log, nameOf: TopicNames): TierEvents {
+  const partitionOf = ({ topicId, partition }: LogOwner): string =>
+    `${nameOf(topicId) ?? topicId}-${partition}`
+  return {
+    failed: event =>
+      log(
+        'warn',
+        'tier.failed',
+        `${partitionOf(event)}: tiered storage cannot go on: ${event.reason}`,
+        event,
+      ),
+    lost: event => {
+      const name = partitionOf(event)
+      log(
+        'error',
+        'tier.lost',
+        `${name}: offsets ${event.from} to ${event.to - 1} cannot be read: ${event.reason}. See: dmq topic damage ${name}`,
+        event,
+      )
+    },
+    resumed: event =>
+      log(
+        'info',
+        'tier.resumed',
+        `${partitionOf(event)}: this replica begins at offset ${event.end}, where the bucket ends`,
+        event,
+      ),
+    adopted: event =>
+      log(
+        'info',
+        'tier.adopted',
+        `${partitionOf(event)}: the bucket has records up to offset ${event.end}`,
+        event,
+      ),
+  }
+}

@@ -1,0 +1,117 @@
+import { Type } from 'typebox'
+import { Id, Nullable, open, Text, Version } from '../fields.ts'
+import { clusterRight, evenIfOpen, METADATA_NODES, STORAGE_NODES } from '../needs.ts'
+import { metadataRoute, storageRoute } from '../route.ts'
+import { ReadQuery, WriteQuery } from '../schemas.ts'
+
+const Sender = { brokerId: Id, brokerEpoch: Version }
+const Signed = Type.Integer({ minimum: -1, maximum: Number.MAX_SAFE_INTEGER })
+const DONE = { 204: { type: 'null', description: 'done' } } as const
+
+const TierRow = Type.Object(
+  {
+    version: Version,
+    start: Version,
+    end: Version,
+    lastEpoch: Signed,
+    bytes: Version,
+    records: Version,
+    recordsEnd: Version,
+    latest: Signed,
+    uploadedAt: Version,
+    last: Nullable(
+      Type.Object({ key: Text(300), number: Version, footerAt: Version, footerBytes: Version }, open),
+    ),
+    number: Version,
+    recoveredAt: Version,
+    givenUp: Type.Array(Type.Object({ from: Version, to: Version }, open), { maxItems: 10_000 }),
+    droppedEnd: Version,
+  },
+  open,
+)
+
+export const commitTier = metadataRoute({
+  name: 'commitTier',
+  method: 'POST',
+  path: '/tiers/commits',
+  needs: STORAGE_NODES,
+  audit: 'none',
+  schema: {
+    summary: 'The leader of a tiered partition commits an upload, or a new log start offset.',
+    body: Type.Object(
+      {
+        ...Sender,
+        topicId: Text(36),
+        partition: Id,
+        leaderEpoch: Id,
+        from: Type.Optional(Version),
+        tier: TierRow,
+      },
+      open,
+    ),
+    querystring: WriteQuery,
+    response: DONE,
+  },
+})
+
+export const noteTierSwept = metadataRoute({
+  name: 'noteTierSwept',
+  method: 'POST',
+  path: '/tiers/sweeps',
+  needs: STORAGE_NODES,
+  audit: 'none',
+  schema: {
+    summary: 'A storage node has deleted the objects of a deleted topic.',
+    body: Type.Object({ ...Sender, topicId: Text(36) }, open),
+    querystring: WriteQuery,
+    response: DONE,
+  },
+})
+
+export const describeTiers = metadataRoute({
+  name: 'describeTiers',
+  method: 'GET',
+  path: '/tiers',
+  needs: clusterRight('DESCRIBE'),
+  schema: {
+    summary: 'What the tiered topics have in the bucket.',
+    querystring: ReadQuery,
+    response: {
+      200: Type.Object({
+        isClaimed: Type.Boolean({
+          description: 'false: the metadata was recovered, and no object is deleted',
+        }),
+        deletedTopics: Type.Integer({ description: 'those whose objects are still to be deleted' }),
+        topics: Type.Array(
+          Type.Object({ topic: Type.String(), remoteBytes: Version, remoteRecords: Version }),
+        ),
+      }),
+    },
+  },
+})
+
+export const claimTiers = metadataRoute({
+  name: 'claimTiers',
+  method: 'POST',
+  path: '/tiers/claim',
+  needs: clusterRight('ALTER'),
+  isIdempotent: true,
+  schema: {
+    summary: 'Lets a recovered or cloned cluster delete objects again. No other cluster may need them.',
+    querystring: WriteQuery,
+    response: DONE,
+  },
+})
+
+export const checkBucket = storageRoute({
+  name: 'checkBucket',
+  method: 'POST',
+  path: '/bucket-check',
+  needs: evenIfOpen(METADATA_NODES),
+  isIdempotent: true,
+  audit: 'none',
+  schema: {
+    summary: 'Writes, lists, reads and deletes an object in the bucket of this node.',
+    response: { 200: Type.Object({ location: Nullable(Type.String()), fault: Nullable(Type.String()) }) },
+  },
+})

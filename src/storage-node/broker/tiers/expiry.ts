@@ -1,0 +1,83 @@
+import type { TierRow } from '../../../shared/metadata/tier.ts'
+import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import type { ListEntry } from '../../tiers/footer.ts'
+import { SegmentTree } from '../../tiers/segment-tree.ts'
+import type { TierStore } from '../../tiers/tier-store.ts'
+import { DamagedObject } from '../../tiers/tier-store.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import { contradicts } from './adoption.ts'
+
+/** What a retention keeps: records from this time on, in epoch milliseconds, and this many bytes. */
+export type Kept = { readonly since: number; readonly bytesMax: number }
+
+/** An upload is remembered for each such share of the local retention. */
+const MARKS = 8
+
+/** Finds what is too old for the disk of a replica, and for both tiers. */
+export class Expiry {
+  readonly #held: HeldPartition
+  readonly #store: TierStore
+  #uploads: Pick<TierRow, 'end' | 'uploadedAt'>[] = []
+  /** The first segment as of a start of the row. While it stays, retention needs no request. */
+  #oldest: { readonly start: number; readonly segment: ListEntry } | null = null
+
+  constructor(held: HeldPartition, store: TierStore) {
+    this.#held = held
+    this.#store = store
+  }
+
+  /** Returns where the local log may begin. Records count from their upload at the latest, so that future timestamps pin no file. */
+  localStartFor(row: TierRow, { since, bytesMax }: Kept, now: number): number {
+    const { log } = this.#held
+    const uploads = this.#uploads.filter(({ end }) => end > log.start && end <= row.end)
+    if (row.uploadedAt - (uploads.at(-1)?.uploadedAt ?? 0) >= (now - since) / MARKS) uploads.push(row)
+    this.#uploads = uploads
+    const byUpload = [...uploads, row].findLast(({ uploadedAt }) => uploadedAt < since)?.end ?? 0
+    // The bucket has what the disk has lost.
+    const byDamage = log.damage.ranges.findLast(({ to }) => to <= row.end)?.to ?? 0
+    const wanted = Math.min(
+      row.end,
+      log.durableEnd,
+      Math.max(byUpload, byDamage, log.truncator.retentionStart(since, bytesMax)),
+    )
+    // Only whole files free the disk.
+    return wanted >= log.flushedEnd ? wanted : (log.segments.holding(wanted)?.base ?? log.start)
+  }
+
+  /** Throws unless this very node finds the records before `end` in the bucket, with the leader epochs that it has itself. */
+  async verify(row: TierRow, end: number): Promise<void> {
+    const { localStart } = this.#held
+    let covered = Math.max(localStart, row.start)
+    for await (const { ref } of new SegmentTree(this.#store, row).segments(
+      ({ from, to }) => to > localStart && from < end,
+    )) {
+      const footer = await this.#store.readFooter(ref)
+      if (contradicts(this.#held, footer))
+        throw new DamagedRecords(`${ref.key} has other records than this replica`, true)
+      if (footer.span.from <= covered) covered = footer.span.to
+    }
+    if (covered < end) throw new DamagedObject(`no segment in the bucket has offset ${covered}`)
+  }
+
+  /** Returns where the log should begin. Each offset counts once. If the whole tier has expired, that needs no request. */
+  async logStartFor(row: TierRow, { since, bytesMax }: Kept): Promise<number> {
+    const held = this.#held
+    const waiting = held.bytesFrom(row.end)
+    const behindTier = (): number => Math.max(row.end, held.log.truncator.retentionStart(since, bytesMax))
+    if (row.end <= held.start || row.latest < since || waiting >= bytesMax) return behindTier()
+
+    let bytes = row.bytes + waiting
+    const stays = (entry: ListEntry): boolean => entry.latest >= since && bytes - entry.bytes < bytesMax
+    const keepsAll = since === Number.NEGATIVE_INFINITY && bytes <= bytesMax
+    if (keepsAll || (this.#oldest?.start === row.start && stays(this.#oldest.segment))) return held.start
+    const segment = await new SegmentTree(this.#store, row).first(entry => {
+      const isCutGroup = entry.from < row.start && entry.firstNumber < entry.ref.number
+      if (isCutGroup || stays(entry)) return true
+      bytes -= entry.bytes
+      return false
+    })
+    if (segment === null) return behindTier()
+    this.#oldest = { start: Math.max(row.start, segment.from), segment }
+    return segment.from
+  }
+}

@@ -1,0 +1,182 @@
+import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
+import { TIERED } from '../../../shared/metadata/topic-config.ts'
+import { lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
+import { rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
+import { bytesOf, DamagedRecords, fitting, LargeBatch } from '../../records/segments/segment-file.ts'
+import { batchesIn, type LoadedChunk, RemoteChunks, type RemoteParts } from '../../tiers/remote-chunks.ts'
+import { firstSince, largestTimestamp, type Searched } from '../../tiers/remote-search.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import {
+  asDamage,
+  type Later,
+  type ReadRequest,
+  type ReadResult,
+  type TimeResult,
+} from '../partition-reads.ts'
+
+/** A reader that was woken finds the error of its load for this long. */
+const FAILURE_MS = 2_000
+const COVERED_MAX = 2 ** 31 - 1
+
+type Load = {
+  readonly done: Promise<void>
+  failure: { readonly result: ReadResult; readonly at: number } | null
+}
+
+/** The records of a replica that lie before its local start. */
+export class RemoteLog {
+  readonly #held: HeldPartition
+  readonly #parts: RemoteParts
+  #chunks: RemoteChunks
+  #row: TierRow | null = null
+  /** By the offsets that were asked for. */
+  readonly #loads = new Map<number, Load>()
+  /** The chunk that was last read from its beginning. Only such a reader goes on to the next ones. */
+  #begun = -1
+
+  constructor(held: HeldPartition, parts: RemoteParts) {
+    this.#held = held
+    this.#parts = parts
+    this.#chunks = new RemoteChunks(parts)
+  }
+
+  /** Null: the metadata does not say now what the bucket has. */
+  get row(): TierRow | null {
+    return this.#row
+  }
+
+  set row(row: TierRow | null) {
+    const before = this.#row
+    this.#row = row
+    if (before === null || (row?.recoveredAt === before.recoveredAt && row.droppedEnd === before.droppedEnd))
+      return
+    this.#chunks.close()
+    this.#chunks = new RemoteChunks(this.#parts)
+  }
+
+  close(): void {
+    this.#chunks.close()
+  }
+
+  /** Never waits for the bucket. A miss begins the load. */
+  async readNow(request: ReadRequest): Promise<ReadResult | Later> {
+    const { offset } = request
+    const known = this.#known(request)
+    if (known !== null) return known
+    const now = this.#parts.clock.monotonic()
+    for (const [one, { failure }] of this.#loads)
+      if (failure !== null && now - failure.at > FAILURE_MS) this.#loads.delete(one)
+    const load = this.#loads.get(offset) ?? this.#beginLoad(offset)
+    return load.failure?.result ?? { kind: 'later', loaded: load.done }
+  }
+
+  async read(request: ReadRequest): Promise<ReadResult> {
+    for (;;) {
+      const found = await this.readNow(request)
+      if (found.kind !== 'later') return found
+      await found.loaded
+    }
+  }
+
+  #known(request: ReadRequest): ReadResult | Promise<ReadResult> | null {
+    const [{ offset }, row] = [request, this.#row]
+    if (offset < Math.max(this.#held.start, row?.start ?? 0)) return { kind: 'outOfRange' }
+    if (row === null || offset >= row.end) return asDamage(unlisted())
+    const lost = row.givenUp.find(({ from, to }) => from <= offset && offset < to)
+    if (lost !== undefined)
+      return this.#standIn({ from: offset, to: Math.min(lost.to, this.#held.localStart) })
+    const chunk = this.#chunks.known(offset)
+    return chunk === undefined ? null : this.#recordsIn(chunk, request, row)
+  }
+
+  #beginLoad(offset: number): Load {
+    const chunks = this.#chunks
+    const attempt = async (): Promise<unknown> => {
+      const row = this.#row
+      return row !== null && offset >= row.start && offset < row.end && chunks.load(row, offset)
+    }
+    const done = chunks.patiently(attempt).then(
+      () => void this.#loads.delete(offset),
+      error => {
+        load.failure = { result: asDamage(error), at: this.#parts.clock.monotonic() }
+      },
+    )
+    const load: Load = { done, failure: null }
+    this.#loads.set(offset, load)
+    return load
+  }
+
+  #recordsIn(chunk: LoadedChunk, { offset, bytesMax, upTo, lending }: ReadRequest, row: TierRow): ReadResult {
+    const end = this.#held.offsetOf(upTo)
+    const wanted = batchesIn(chunk).filter(
+      batch => lastOffsetOf(batch) >= offset && lastOffsetOf(batch) < end,
+    )
+    const found = fitting(wanted, bytesMax)
+    const [first, bytes] = [found[0]?.length ?? 0, bytesOf(found)]
+    if (first > (lending?.batchBytesMax ?? first)) throw new LargeBatch(first)
+    const to = found.length === 0 ? offset : lastOffsetOf(found.at(-1)!) + 1
+    if (offset === chunk.from) this.#begun = offset
+    if (to === chunk.to && this.#begun === chunk.from) this.#chunks.readAhead(row, to, this.#held.localStart)
+
+    // A copy, since a slow reader would keep the whole chunk in memory, past the cache.
+    const copy = lending?.loan.take(bytes) ?? Buffer.allocUnsafe(bytes)
+    let at = 0
+    const batches = found.map(batch => {
+      at += batch.copy(copy, at)
+      return copy.subarray(at - batch.length, at)
+    })
+    const aborted =
+      upTo === 'lastStableOffset' ? chunk.aborted.filter(one => one.first < to && one.marker >= offset) : []
+    return { kind: 'records', batches, aborted }
+  }
+
+  async #standIn({ from: base, to }: OffsetRange): Promise<ReadResult> {
+    const covered = {
+      base,
+      last: Math.min(to, base + COVERED_MAX) - 1,
+      leaderEpoch: this.#held.epochAt(base) ?? -1,
+    }
+    const batch = await rewrittenBatch({ ...covered, latest: -1, codec: 0, mayHideMarker: true }, [])
+    return { kind: 'records', batches: [batch], aborted: [] }
+  }
+
+  /** Searches the bucket, and then the disk by `local`. It begins again if the local start has moved meanwhile. */
+  async search(time: number | 'latest', end: number, local: () => Promise<TimeResult>): Promise<TimeResult> {
+    for (;;) {
+      const { start, localStart } = this.#held
+      const found = await this.#search(time, end, local).catch(asDamage)
+      if (this.#held.localStart === localStart && (found.kind !== 'damaged' || this.#held.start === start))
+        return found
+    }
+  }
+
+  async #search(time: number | 'latest', end: number, local: () => Promise<TimeResult>): Promise<TimeResult> {
+    const { start, localStart } = this.#held
+    if (start >= localStart) return local()
+    const remote = <T>(search: (searched: Searched) => Promise<T>): Promise<T> =>
+      this.#chunks.patiently(() => {
+        const row = this.#row
+        if (row === null || row.end < localStart) throw unlisted()
+        return search({
+          store: this.#parts.store,
+          chunks: this.#chunks,
+          row,
+          start: Math.max(start, row.start),
+        })
+      })
+
+    const newest = time === 'latest' ? await local() : null
+    const since = time === 'latest' ? await remote(largestTimestamp) : time
+    if (newest !== null && newest.kind !== 'none' && (newest.kind === 'damaged' || newest.timestamp > since))
+      return newest
+    const found = await remote(searched => firstSince(searched, since, localStart))
+    return found !== null && found.offset < end ? { kind: 'found', ...found } : (newest ?? local())
+  }
+}
+
+function unlisted(): DamagedRecords {
+  return new DamagedRecords(
+    `these records were evicted, and the metadata does not list them in the bucket. After dmq recover, the topic needs ${TIERED}=true and a leader`,
+    true,
+  )
+}

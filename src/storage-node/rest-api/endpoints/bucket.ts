@@ -1,0 +1,4 @@
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { storageEndpoint } from '../context.ts'
+
+export const handleCheckBucket = storageEndpoint(routes.checkBucket, context => context.tiers().checkBucket())
