@@ -17,6 +17,7 @@ import type { RecordEvents, ReplicationEvents } from '../../src/storage-node/bro
 import { type HeldPartition, heldOf } from '../../src/storage-node/broker/held-partition.ts'
 import { LedFigures } from '../../src/storage-node/broker/led-figures.ts'
 import { KAFKA_LISTENER } from '../../src/storage-node/broker/listener.ts'
+import type { TierOptions } from '../../src/storage-node/broker/tiers/tiers.ts'
 import type { Coordinators } from '../../src/storage-node/coordinators/coordinators.ts'
 import { startCoordinators } from '../../src/storage-node/coordinators/coordinators.ts'
 import type { LostTransaction } from '../../src/storage-node/coordinators/transactions/lost-transactions.ts'
@@ -57,6 +58,10 @@ export type BrokerProcessParts = {
   readonly plan: BrokerPlan
   readonly lateness: Lateness
   readonly key: ClusterKey
+  /** Left out: storage nodes have no bucket. */
+  readonly tierOf?:
+    | ((brokerId: number, clock: Clock) => Pick<TierOptions, 'bucket' | 'limits' | 'events'>)
+    | undefined
   readonly metadataIds: readonly number[]
   /** Added to the ids of its cluster on the wire. */
   readonly offset: number
@@ -155,7 +160,16 @@ export class BrokerProcess implements Site {
       volume: this.machine.volume,
     })
 
-    const broker = new Broker({
+    const tier = this.#parts.tierOf?.(this.machine.id, clock)
+    const broker: Broker = new Broker({
+      ...(tier && {
+        tier: {
+          ...tier,
+          controller: node.controller,
+          uuid: () => this.machine.chance.uuid(),
+          isDiskLow: () => broker.writeFault !== null,
+        },
+      }),
       place: node,
       records,
       clock,
@@ -197,6 +211,7 @@ export class BrokerProcess implements Site {
       recentVersions: new RecentVersions(),
       lostRecords: () => broker.lostRecords,
       keptLogs: () => broker.keptLogs,
+      tiers: () => broker.tiers,
       compactor: () => broker.compactor,
       logOf: () => null,
       writes: () => broker,

@@ -114,7 +114,7 @@ function followWrites(log: PartitionLog, named: NamedLog, { check }: FollowedLog
 
 function followRemovals(log: PartitionLog, named: NamedLog, { check }: FollowedLogsParts): void {
   const { truncator } = log
-  const { batchBefore, truncate, startAt } = truncator
+  const { batchBefore, truncate, startAt, evictBefore } = truncator
   const { stored } = named
   truncator.batchBefore = async offset => {
     stored.cutAt = await batchBefore.call(truncator, offset)
@@ -128,6 +128,12 @@ function followRemovals(log: PartitionLog, named: NamedLog, { check }: FollowedL
     // An unclean election gives up committed records.
     stored.highWatermark = Math.min(stored.highWatermark, offset)
     return truncate.call(truncator, offset, number)
+  }
+
+  truncator.evictBefore = offset => {
+    check(invariants => invariants.startsAt(named, offset))
+    stored.skipTo(offset)
+    return evictBefore.call(truncator, offset)
   }
 
   truncator.startAt = offset => {

@@ -106,8 +106,10 @@ export class Operator {
       world.machines.length,
       chance.pick([world.plan.careful ? 2 : 1, 2, 3, 3]),
     )
+    const cleanup = chance.pick(CLEANUPS)
     const config = {
-      ...chance.pick(CLEANUPS),
+      ...cleanup,
+      ...(cleanup !== COMPACTED && world.plan.tier?.config),
       'min.insync.replicas': String(Math.min(replicationFactor, world.plan.minIsr)),
       ...(world.plan.allowsLoss && chance.happens(0.3) ? { 'unclean.leader.election.enable': 'true' } : {}),
     }

@@ -1,6 +1,7 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { ControllerOptions } from '../../src/metadata-node/controller/controller.ts'
 import { FEATURES } from '../../src/shared/metadata/features.ts'
+import type { TierLimits } from '../../src/storage-node/tiers/limits.ts'
 import type { FaultKind } from '../nemesis/faults.ts'
 import type { Plan } from '../plan.ts'
 import { FIRST_BROKER } from './addresses.ts'
@@ -40,6 +41,8 @@ export type BrokerPlan = {
   readonly hasListeners?: boolean
   /** Shorter timers of the clock of ages keep their length, as those of locks must. Left out: all are hastened. */
   readonly hastyFromMs?: number
+  /** Set when topics are tiered: the limits for that, and the configs that they get. */
+  readonly tier?: { readonly limits: Partial<TierLimits>; readonly config: Readonly<Record<string, string>> }
   /** Memory for unfinished jobs, and for the batches that they are read from. Left out: plenty. */
   readonly budgets?: {
     readonly jobBytes: number

@@ -160,6 +160,9 @@ export class BrokerRun extends Run {
     )
   }
 
+  /** For the scenario with tiered topics. */
+  protected tierCommitted(_image: Image, _topicId: string, _partition: number): void {}
+
   /** For scenarios that judge where replicas lie. */
   protected partitionChanged(_image: Image, _before: Partition | null, _now: Partition): void {}
 
@@ -288,6 +291,7 @@ export class BrokerRun extends Run {
       if (before !== null) count(pathsOf(command, before, now))
       this.partitionChanged(image, before, now)
     }
+    if (command.type === 'CommitTierCommand') this.tierCommitted(image, command.topicId, command.partition)
     if (command.type === 'UpdateISRCommand') this.#inSyncLogs.changed(partitions)
 
     for (const { before, now } of brokers) {
@@ -396,7 +400,8 @@ export class BrokerRun extends Run {
         this.coverage.add('logsCopiedAnew')
         note('copies anew')(event)
       },
-      notCopied: ofDamage,
+      // A follower may have to wait for the bucket.
+      notCopied: event => (this.brokerPlan.tier === undefined ? ofDamage(event) : note('copies not')(event)),
     }
   }
 

@@ -51,6 +51,7 @@ export class BrokerWorld {
   readonly #offset: number
   #clone: BrokerWorld | null = null
   lossPercent = 0
+  tierOf: BrokerProcessParts['tierOf']
 
   /** With `original`, this is a clone at other addresses of the same wire. */
   constructor(
@@ -158,6 +159,7 @@ export class BrokerWorld {
       wire: this.wire,
       plan: this.plan,
       lateness: this.cluster.plan.lateness,
+      tierOf: this.tierOf,
       key: this.#key,
       metadataIds: this.cluster.ids,
       offset: this.#offset,

@@ -8,6 +8,7 @@ import { runQueuesSeed } from '../queues/run.ts'
 import { type RunResult, runSeed } from '../run.ts'
 import type { Scenario } from '../scenarios.ts'
 import { runSchemasSeed } from '../schemas/run.ts'
+import { runTiersSeed } from '../tiers/run.ts'
 
 const RUNS = {
   copies: runCopiesSeed,
@@ -15,6 +16,7 @@ const RUNS = {
   queues: runQueuesSeed,
   hosts: runHostsSeed,
   clones: runClonesSeed,
+  tiers: runTiersSeed,
 } satisfies Record<Exclude<Scenario, 'joins'>, unknown>
 
 /** One run, as the options describe it. */

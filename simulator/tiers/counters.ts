@@ -1,0 +1,10 @@
+/** Events that a batch of runs with tiered topics must have had. Without them it proves nothing. */
+export const TIER_COUNTERS = {
+  segmentsCommitted: 'must',
+  remoteRecordsRead: 'must',
+  logsResumed: 'must',
+  requestsFailed: 'must',
+  uploadsLate: 'must',
+  objectsDeleted: 'must',
+  tiersSettled: 'must',
+} as const satisfies Record<string, 'must' | 'may'>

@@ -1,0 +1,65 @@
+import type { Chance } from '../../harness/chance.ts'
+import { BucketError, type ObjectStore } from '../../src/shared/io/bucket.ts'
+import { type Clock, sleep } from '../../src/shared/io/clock.ts'
+import { MemoryBucket } from '../../src/shared/io/memory-bucket.ts'
+import type { Timeline } from '../world/timeline.ts'
+import type { TIER_COUNTERS } from './counters.ts'
+
+export const LATE_MS_MAX = 4_000
+
+/** A bucket whose requests fail, hang, lose their responses, and take effect late: also after their process is gone. */
+export class VirtualBucket {
+  readonly memory = new MemoryBucket()
+  /** The share of requests that go wrong. */
+  faultShare = 0
+  readonly #timeline: Timeline
+  readonly #chance: Chance
+  readonly #count: (counter: keyof typeof TIER_COUNTERS) => void
+
+  constructor(timeline: Timeline, chance: Chance, count: (counter: keyof typeof TIER_COUNTERS) => void) {
+    this.#timeline = timeline
+    this.#chance = chance
+    this.#count = count
+  }
+
+  /** Returns the client of the process with this clock. */
+  clientOf(clock: Clock): ObjectStore {
+    const { memory } = this
+    return {
+      locate: key => memory.locate(key),
+      close() {},
+      readPart: (key, position, bytes) => this.#request(clock, () => memory.readPart(key, position, bytes)),
+      list: (folder, range) => this.#request(clock, () => memory.list(folder, range)),
+      remove: key =>
+        this.#request(clock, async () => {
+          if (memory.objects.delete(key)) this.#count('objectsDeleted')
+        }),
+      write: async (key, body) => {
+        const content = Buffer.concat(await Array.fromAsync(body.chunks()))
+        const chunks = async function* () {
+          yield content
+        }
+        const staged = new MemoryBucket()
+        await staged.write(key, { ...body, chunks })
+        await this.#request(clock, async () => void memory.objects.set(key, content), true)
+      },
+    }
+  }
+
+  async #request<T>(clock: Clock, effect: () => Promise<T>, isUpload = false): Promise<T> {
+    const chance = this.#chance
+    await sleep(clock, chance.exponential(10))
+    if (this.memory.isDown) throw new BucketError('the bucket is down', 'passing')
+    if (!chance.happens(this.faultShare)) return effect()
+
+    this.#count('requestsFailed')
+    const fate = chance.pick(['refused', 'done', 'late'])
+    if (fate === 'done') await effect()
+    if (fate === 'late') {
+      if (isUpload) this.#count('uploadsLate')
+      this.#timeline.after(chance.between(0, LATE_MS_MAX), () => void effect().catch(() => {}))
+    }
+    if (chance.happens(0.3)) await new Promise(() => {})
+    throw new BucketError('the request has failed', 'passing')
+  }
+}
