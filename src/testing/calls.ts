@@ -120,6 +120,14 @@ export class Calls extends ClusterCalls {
 
   cut = (brokers: readonly number[]) => this.#gate.note(this.#nodes.cut(brokers))
 
+  failBucket = () => {
+    const { bucket } = this.#nodes
+    bucket.isDown = true
+    return this.#gate.note(() => {
+      bucket.isDown = false
+    })
+  }
+
   hits = (fault: number) => this.#gate.hits(fault)
 
   heal = (fault: number) => this.#gate.heal(fault)

@@ -160,6 +160,10 @@ export class ClusterHandle implements Cluster {
     return this.#fault(await this.#remote.call('cut', brokers))
   }
 
+  async failBucket(): Promise<Fault> {
+    return this.#fault(await this.#remote.call('failBucket'))
+  }
+
   async fail(api: ApiName, how: Failure): Promise<Fault> {
     return this.#fault(await this.#remote.call('fail', api, checked('failure', how)))
   }

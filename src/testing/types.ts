@@ -409,6 +409,8 @@ export interface Cluster extends AsyncDisposable {
   controller(): Promise<Node>
   /** Cuts these brokers off from all others, the controller among them, until it is healed. Clients still reach all. */
   cut(...brokers: number[]): Promise<Fault>
+  /** Makes every request to the bucket of tiered topics fail, until it is healed. The bucket is in memory. */
+  failBucket(): Promise<Fault>
   /** Makes the next requests of this kind go wrong. */
   fail(api: ApiName, how: Failure): Promise<Fault>
   /** Returns the requests of clients, the newest last. */

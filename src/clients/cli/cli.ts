@@ -22,6 +22,7 @@ import { rebalance } from './commands/rebalance.ts'
 import { role } from './commands/role.ts'
 import { schema } from './commands/schema.ts'
 import { security } from './commands/security.ts'
+import { tier } from './commands/tier.ts'
 import { topic } from './commands/topic.ts'
 import { transaction } from './commands/transaction.ts'
 import { user } from './commands/user.ts'
@@ -49,6 +50,7 @@ export function addClusterCommands(program: Command): void {
   audit(program)
   reassign(program)
   rebalance(program)
+  tier(program)
   features(program)
   cluster(program)
   quorum(program)

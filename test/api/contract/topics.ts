@@ -59,7 +59,7 @@ test('a topic that cannot be is refused, with the reason, and nothing is created
     ['INVALID_TOPIC', { ...body, topicName: '..' }],
     ['INVALID_TOPIC', { ...body, topicName: 'x'.repeat(250) }],
     ['NOT_ENOUGH_BROKERS', { ...body, replicationFactor: 3 }],
-    ['INVALID_CONFIG', { ...body, config: { 'remote.storage.enable': true } }],
+    ['INVALID_CONFIG', { ...body, config: { 'remote.storage.enable': true, 'cleanup.policy': 'compact' } }],
     ['INVALID_CONFIG', { ...body, config: { 'retention.ms': 'long' } }],
     ['INVALID_CONFIG', { ...body, config: { 'retention.bites': 1 } }],
     ['INVALID_PARTITIONS', { ...body, numPartitions: 0 }],

@@ -60,7 +60,6 @@ describe('a value that is not legal is refused, with what was given and what is 
     ['flush.ms', '9223372036854775808', /to 9223372036854775807$/],
     ['min.cleanable.dirty.ratio', '1.1', /expected a number from 0 to 1$/],
     ['message.timestamp.type', 'createtime', /expected one of CreateTime, LogAppendTime$/],
-    ['remote.storage.enable', 'TRUE', /DMQ has no tiered storage/],
     ['leader.replication.throttled.replicas', '0:1,x', /expected pairs of partition and broker/],
   ]
   for (const [key, value, why] of cases)
@@ -131,7 +130,7 @@ describe('a value that Kafka takes is taken from level 16 on, and refused before
     ['min.cleanable.dirty.ratio', '0.5f', '0.5'],
     ['min.cleanable.dirty.ratio', '0x1.8p-2', '0.375'],
     ['message.timestamp.type', 'LogAppendTime', 'LogAppendTime'],
-    ['remote.storage.enable', 'false', 'false'],
+    ['remote.storage.enable', 'TRUE', 'true'],
     ['local.retention.ms', '-2', '-2'],
     ['follower.replication.throttled.replicas', '0:1, 1:2', '0:1,1:2'],
     ['follower.replication.throttled.replicas', '*', '*'],

@@ -93,9 +93,9 @@ test('one of the two copies is enough, whichever byte of the other is damaged. I
 test('a folder of a newer format is refused, and nothing in it changes', async () => {
   const { disk, records } = await large()
   await records.close()
-  disk.put('/data/checkpoint', withChecksum('needs a newer DMQ\n{"format":3}\n'))
+  disk.put('/data/checkpoint', withChecksum('needs a newer DMQ\n{"format":4}\n'))
   const before = disk.count('write') + disk.count('remove')
-  await assert.rejects(openRecords(disk), /a newer release of DMQ has written these records, in format 3/)
+  await assert.rejects(openRecords(disk), /a newer release of DMQ has written these records, in format 4/)
   assert.equal(disk.count('write') + disk.count('remove'), before)
 })
 

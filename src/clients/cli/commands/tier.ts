@@ -1,0 +1,52 @@
+import type { Command } from 'commander'
+import { counted } from '../../../shared/base/counted.ts'
+import { sizeText } from '../../../shared/base/size-text.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { clusterOptions, inSession } from '../session.ts'
+import { table } from '../table.ts'
+
+const UNCLAIMED =
+  'The metadata was recovered or cloned, so nothing is deleted in the bucket. If no other cluster needs these objects, run: dmq tier claim --yes'
+
+export function tier(program: Command): void {
+  const group = program.command('tier').description('tiered storage: the old records of topics in a bucket')
+
+  clusterOptions(group.command('list', { isDefault: true }))
+    .description('show what the tiered topics have in the bucket')
+    .addHelpText('after', '\nExample:\n  dmq tier list')
+    .action((_: unknown, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        const tiers = await client.call(routes.describeTiers, {})
+        const rows = tiers.topics.map(({ topic, remoteBytes, remoteRecords }) => [
+          topic,
+          sizeText(remoteBytes),
+          remoteRecords,
+        ])
+        const lines = [
+          rows.length === 0
+            ? 'no topic has remote.storage.enable=true'
+            : table(['TOPIC', 'IN THE BUCKET', 'RECORDS'], rows),
+          ...(tiers.deletedTopics === 0
+            ? []
+            : [`the objects of ${counted(tiers.deletedTopics, 'deleted topic')} are still to be deleted`]),
+          ...(tiers.isClaimed ? [] : [UNCLAIMED]),
+        ]
+        print(tiers, () => lines.join('\n'))
+      }),
+    )
+
+  clusterOptions(group.command('claim'))
+    .description('let a recovered or cloned cluster delete expired objects again')
+    .option('--yes', 'confirm that no other cluster needs the objects of this one')
+    .addHelpText('after', '\nExample:\n  dmq tier claim --yes')
+    .action(({ yes = false }: { yes?: boolean }, command: Command) => {
+      if (!yes)
+        command.error(
+          'error: if the original of this cluster still runs, it loses the objects that this one deletes. Confirm with --yes',
+        )
+      return inSession(command, async ({ client, print }) => {
+        await client.call(routes.claimTiers, {})
+        print({ isClaimed: true }, () => 'this cluster deletes its expired objects again')
+      })
+    })
+}
