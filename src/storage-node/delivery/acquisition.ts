@@ -1,3 +1,4 @@
+import { within } from '../../shared/io/clock.ts'
 import { crc32c } from '../../shared/protocol/kafka/crc32c.ts'
 import { murmur2 } from '../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type ReadRecord } from '../../shared/protocol/kafka/records.ts'
@@ -9,6 +10,8 @@ import type { SharePartitionLeader } from './share-partition-leader.ts'
 
 /** An acquisition ends after so many reads: a long run of aborted records must not hold up its node. */
 const READS_MAX = 64
+/** So long it waits for its first record, if that is in the bucket. */
+const LOADING_MS = 200
 /** It ends after it has unpacked this much too: its records keep their whole batches in memory. */
 const UNPACKED_BYTES_MAX = 8 * 1024 * 1024
 /** The longest record that goes to a worker over HTTP. Nodes pass no longer messages to each other. */
@@ -129,9 +132,13 @@ class Acquirer {
   async #read(offset: number): Promise<void> {
     this.#reads += 1
     const isNew = offset >= this.#share.partition.state.progress.nextOffset
-    this.#piece =
-      (await this.#source.read(offset, isNew ? 'sequential' : 'scattered', this.#needsBatches)) ?? undefined
-    this.#isDamaged = this.#piece === undefined
+    const found = await this.#source.readNow(offset, isNew ? 'sequential' : 'scattered', this.#needsBatches)
+    this.#isDamaged = found === null
+    if (found !== null && 'loaded' in found) {
+      this.#piece = undefined
+      const back = this.#share.passOver(offset, found.loaded)
+      if (this.#reads === 1 && this.#jobs.size === 0) await within(back, LOADING_MS, this.#share.clock, null)
+    } else this.#piece = found ?? undefined
     this.#now = this.#share.now
   }
 

@@ -3,7 +3,7 @@ import { Semaphore } from '../../shared/base/semaphore.ts'
 import { isCover } from '../../shared/protocol/kafka/copied-batches.ts'
 import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../shared/protocol/kafka/record-batch.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
-import { isVisible, type ReadLimit } from '../broker/partition-reads.ts'
+import { isVisible, type Later, type ReadLimit } from '../broker/partition-reads.ts'
 import type { BatchCache, Cached } from './batch-cache.ts'
 import { OpenedBatch } from './opened-batch.ts'
 
@@ -91,19 +91,29 @@ export class JobSource {
   }
 
   /** Reads from an offset before {@link end} on. Null: it cannot be read now. */
-  read(offset: number, access: Access, needsBatch = false): Promise<Piece | null> {
+  async read(offset: number, access: Access, needsBatch = false): Promise<Piece | null> {
+    for (;;) {
+      const found = await this.readNow(offset, access, needsBatch)
+      if (found === null || !('loaded' in found)) return found
+      await found.loaded
+    }
+  }
+
+  /** The same, but it does not wait for the bucket. */
+  readNow(offset: number, access: Access, needsBatch = false): Promise<Piece | Later | null> {
     return this.#reads.run(
       async () => this.known(offset, needsBatch) ?? this.#read(offset, access, needsBatch),
     )
   }
 
-  async #read(offset: number, access: Access, needsBatch: boolean): Promise<Piece | null> {
+  async #read(offset: number, access: Access, needsBatch: boolean): Promise<Piece | Later | null> {
     const { end, upTo } = this
     const { leaderEpoch } = this.#held
     if (offset >= end) return null
-    const found = await this.#held.read({ offset, bytesMax: READ_BYTES[access], upTo }).catch(() => null)
+    const found = await this.#held.readNow({ offset, bytesMax: READ_BYTES[access], upTo }).catch(() => null)
     // A log that this node leads no more may have been truncated, which looks like a gap.
     if (this.#isClosed || !this.#held.isLeader || this.#held.leaderEpoch !== leaderEpoch) return null
+    if (found?.kind === 'later') return found
     if (found?.kind !== 'records') return this.known(offset, needsBatch) ?? null
 
     const pieces: Piece[] = []

@@ -1,5 +1,6 @@
 import { assert } from '../../shared/base/assert.ts'
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
+import type { Clock } from '../../shared/io/clock.ts'
 import { type Timer, within } from '../../shared/io/clock.ts'
 import { rulesOfPartition } from '../../shared/metadata/queue-limits.ts'
 import { type ShareRules, shareRulesOf } from '../../shared/metadata/share-config.ts'
@@ -136,6 +137,10 @@ export class SharePartitionLeader implements Writable {
   /** A topic that is being copied delivers nothing: its jobs are still run at the source. */
   get isDelivering(): boolean {
     return !this.#isCopy && this.#restsUntil === 0 && this.isReady
+  }
+
+  get clock(): Clock {
+    return this.#parts.broker.clock
   }
 
   get #monotonic(): number {
@@ -293,6 +298,14 @@ export class SharePartitionLeader implements Writable {
     if (this.isOver) return
     this.#restsUntil = this.#monotonic + DAMAGE_REST_MS
     this.#wakeAt(this.now + DAMAGE_REST_MS)
+  }
+
+  /** Hands out other jobs until the record of this one is loaded from the bucket. Resolves then. */
+  async passOver(offset: number, loaded: Promise<void>): Promise<void> {
+    const takeBack = this.partition.passOver(offset)
+    await loaded
+    takeBack()
+    this.changed()
   }
 
   /** Forgets the state. Those who wait for a commit hear that there is none. */

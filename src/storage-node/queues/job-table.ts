@@ -42,6 +42,7 @@ export class JobTable {
   #mayHaveSuspects = false
   #waiting = new Heap<Waiting>([], isDueBefore)
   readonly #lines: KeyLines
+  readonly #passedOver = new Set<number>()
   /** Jobs that are due by this time are ready. */
   #now: number
   #stored: Progress
@@ -148,7 +149,17 @@ export class JobTable {
     this.#mayHaveSuspects = true
   }
 
+  /** Takes a job for not ready, until the returned function is called. */
+  passOver(offset: number): () => void {
+    this.#passedOver.add(offset)
+    return () => {
+      const job = this.job(offset)
+      if (this.#passedOver.delete(offset) && job?.state === 'available') this.#index(offset, job)
+    }
+  }
+
   #isAdmitted(offset: number): boolean {
+    if (this.#passedOver.size > 0 && this.#passedOver.has(offset)) return false
     const key = this.rules.runningPerKey > 0 ? this.state.keyOf(offset) : 0
     return key === 0 || this.#lines.isAdmitted(key, offset)
   }

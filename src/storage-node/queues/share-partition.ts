@@ -87,6 +87,7 @@ export class SharePartition {
   /** What {@link takeChange} has still to add to the progress. */
   #finished = 0
   #failures = 0
+  #nextPassedOver = 0
 
   constructor(state: ShareState, rules: ShareRules, now: number, counters = newJobCounters()) {
     this.#table = new JobTable(state, rules, now)
@@ -198,7 +199,17 @@ export class SharePartition {
     this.applyClock(now)
   }
 
+  /** Leaves out a job, or all new ones from this offset on, until the returned function is called. Its attempts and its key's order stay. */
+  passOver(offset: number): () => void {
+    if (offset < this.state.progress.nextOffset) return this.#table.passOver(offset)
+    this.#nextPassedOver += 1
+    return () => {
+      this.#nextPassedOver -= 1
+    }
+  }
+
   get #room(): number {
+    if (this.#nextPassedOver > 0) return 0
     return Math.max(0, this.unfinishedMax - this.state.jobs.size)
   }
 
