@@ -36,6 +36,13 @@ export function tierMetrics(exposition: Exposition, { tiers, place }: Pick<Broke
     () => [...tiers.all].filter(({ fault }) => fault !== null).length,
   )
   exposition.gauge(
+    {
+      name: 'dmq_tier_damaged_partitions',
+      help: 'Tiered partitions of which this node has found objects missing or damaged.',
+    },
+    () => [...tiers.all].filter(({ lost }) => lost.length > 0).length,
+  )
+  exposition.gauge(
     { name: 'dmq_tier_cache_bytes', help: 'Memory for chunks that were read from the bucket.' },
     () => tiers.cache.bytes,
   )

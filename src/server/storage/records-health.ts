@@ -4,6 +4,8 @@ import type { WriteFault } from '../../shared/metadata/broker.ts'
 import type { StorageHealth } from '../../shared/protocol/rest/storage-health.ts'
 import { NAMED_IN_HEALTH } from '../../shared/protocol/rest/storage-health.ts'
 import type { Broker } from '../../storage-node/broker/broker.ts'
+import type { LocalPartition } from '../../storage-node/broker/local-partition.ts'
+import type { TieredPartition } from '../../storage-node/broker/tiers/tiered-partition.ts'
 import type { Records } from '../../storage-node/records/records.ts'
 import { DiskForecast } from './disk-forecast.ts'
 import type { RecordsSpace } from './records-space.ts'
@@ -51,11 +53,14 @@ export class RecordsHealth {
     const bytes = new Map<string, number>()
     const damaged: string[] = []
     const delayed: NonNullable<StorageHealth['delayed']> = []
+    const lostInBucket = new Set<LocalPartition>(
+      [...broker.tiers.all].filter(({ lost }) => lost.length > 0).map(({ held }) => held),
+    )
     for (const held of broker.replicas) {
       const topic = broker.place.image.topicById(held.topicId)?.name
       if (topic === undefined) continue
       bytes.set(topic, (bytes.get(topic) ?? 0) + held.bytes)
-      if (held.isDamaged) damaged.push(`${topic}-${held.id}`)
+      if (held.isDamaged || lostInBucket.has(held)) damaged.push(`${topic}-${held.id}`)
       const delay = delayed.length < NAMED_IN_HEALTH ? broker.compactor.delayOf(held) : null
       if (delay !== null)
         delayed.push({ ...delay, partition: `${topic}-${held.id}`, reason: delay.reason.slice(0, 1_000) })
@@ -83,7 +88,13 @@ export class RecordsHealth {
     const partitions = failing
       .slice(0, NAMED_IN_HEALTH)
       .map(({ held }) => `${place.image.topicById(held.topicId)?.name}-${held.id}`)
-    const lagBytes = failing.reduce((sum, { lag }) => sum + lag.bytes, 0)
-    return { tier: { count: failing.length, partitions, reason: reason.slice(0, 1_000), since, lagBytes } }
+    const sum = (figure: (tier: TieredPartition) => number): number =>
+      failing.reduce((all, tier) => all + figure(tier), 0)
+    const bytes = {
+      lagBytes: sum(({ lag }) => lag.bytes),
+      localBytes: sum(({ held }) => held.bytes),
+      remoteBytes: sum(({ held }) => held.tierRow?.bytes ?? 0),
+    }
+    return { tier: { count: failing.length, partitions, reason: reason.slice(0, 1_000), since, ...bytes } }
   }
 }

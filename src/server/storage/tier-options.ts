@@ -56,6 +56,13 @@ export function tierLogger(log: Log, nameOf: TopicNames): TierEvents {
         `${partitionOf(event)}: this replica begins at offset ${event.end}, where the bucket ends`,
         event,
       ),
+    unknown: event =>
+      log(
+        'warn',
+        'tier.unknown',
+        `${event.location} has objects of a topic that the metadata does not know. They stay until you delete them`,
+        event,
+      ),
     adopted: event =>
       log(
         'info',

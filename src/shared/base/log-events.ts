@@ -326,6 +326,11 @@ export const LOG_EVENTS = {
     'storage',
     'A replica begins where the bucket ends, and copies only later records.',
   ),
+  'tier.unknown': event(
+    'warn',
+    'storage',
+    'The bucket has objects of a topic that the metadata does not know. They are not deleted.',
+  ),
   'records.wait': event(
     'error',
     'storage',

@@ -115,3 +115,7 @@ export function ownsBucket({ recoveredAt = 0, tiers = NO_TIERS }: ClusterRow): b
 export function isAdopted({ recoveredAt = 0 }: ClusterRow, { createdAt }: Topic, tier: TierRow): boolean {
   return tier.recoveredAt === recoveredAt || createdAt > recoveredAt
 }
+
+export function isGivenUp({ givenUp }: TierRow, { from, to }: OffsetRange): boolean {
+  return givenUp.some(lost => lost.from <= from && to <= lost.to)
+}

@@ -166,6 +166,10 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return row == null || row.last === null ? null : row
   }
 
+  get uploadLagBytes(): number | null {
+    return this.tier?.isOn ? this.tier.lag.bytes : null
+  }
+
   /** {@link LogContent.durableStart} */
   get durableStart(): number {
     return this.#log?.durableStart ?? 0

@@ -64,6 +64,8 @@ export type LocalPartition = {
   readonly localStart: number
   /** What the bucket has; null: nothing. */
   readonly tierRow: TierRow | null
+  /** Committed bytes that the leader has not uploaded; null: the topic is not tiered. */
+  readonly uploadLagBytes: number | null
   /** The log end offset. */
   readonly end: number
   /** The offset after the last record that consumers see. */

@@ -6,6 +6,9 @@ import type { LogOwner } from '../records/records-parts.ts'
 export type SegmentName = { readonly number: number; readonly leaderEpoch: number; readonly attempt: number }
 export type ListedSegment = SegmentName & { readonly key: string; readonly bytes: number }
 
+/** Beside the folders of topics: nodes try the bucket out in it. */
+export const CHECKS_FOLDER = 'checks'
+
 const DIGITS = 12
 
 export function folderOf(clusterId: string, { topicId, partition }: LogOwner): string {

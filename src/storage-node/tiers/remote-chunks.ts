@@ -19,6 +19,8 @@ export type RemoteParts = {
   readonly isStopped: () => boolean
   /** Called when the bucket has lost these offsets. */
   readonly damaged: (range: OffsetRange, reason: string) => void
+  /** Called when it has given them. They may have been put back. */
+  readonly sound: (range: OffsetRange) => void
 }
 
 /** `aborted`: the transactions with records in it. */
@@ -110,6 +112,7 @@ export class RemoteChunks {
         () => this.#kept.delete(from),
       )
       .catch(error => this.#failed(error, chunk))
+    this.#parts.sound(chunk)
     const kept = { from, to, content, aborted, cached }
     if (this.#isClosed) cache.drop(cached)
     else this.#kept.set(from, kept)

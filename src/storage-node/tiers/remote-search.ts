@@ -1,6 +1,7 @@
 // Searches by time among the records in the bucket.
 
 import type { TierRow } from '../../shared/metadata/tier.ts'
+import { isGivenUp } from '../../shared/metadata/tier.ts'
 import { lastOffsetOf, maxTimestampOf } from '../../shared/protocol/kafka/record-batch.ts'
 import { latestRecord, recordSince } from '../../shared/protocol/kafka/record-since.ts'
 import type { Span } from './footer.ts'
@@ -48,7 +49,7 @@ async function* batchesOf(
   wants: (span: Span) => boolean,
 ): AsyncGenerator<Buffer> {
   const isKept = ({ from, to }: Span): boolean =>
-    to > start && !row.givenUp.some(lost => lost.from <= Math.max(from, start) && to <= lost.to)
+    to > start && !isGivenUp(row, { from: Math.max(from, start), to })
   for await (const segment of new SegmentTree(store, row).segments(span => isKept(span) && wants(span)))
     for (const chunk of (await chunks.footerOf(segment)).chunks) {
       if (!isKept(chunk) || !wants(chunk)) continue

@@ -7,7 +7,12 @@ import { DamagedObject, type TierStore } from './tier-store.ts'
 const PREDECESSORS_MAX = 64
 
 /** The segments of a partition that end with `last`, from `start` on. */
-export type Listing = Pick<TierRow, 'start' | 'end' | 'last' | 'latest'>
+export type Listing = Pick<TierRow, 'start' | 'end' | 'last' | 'latest' | 'bytes' | 'records'>
+
+/** `standsFor`: set if its footer is lost. It then stands for all segments from this number on that could not be read. */
+export type Segment = ListEntry & { readonly standsFor?: number }
+
+const UNKNOWN_TIME = Number.MAX_SAFE_INTEGER
 
 export function isSingle({ firstNumber, ref }: ListEntry): boolean {
   return firstNumber === ref.number
@@ -28,22 +33,27 @@ export class SegmentTree {
   }
 
   /** Yields the single segments that `wants`, in their order. It is asked about each group first, and again after each wait. */
-  async *segments(wants: (entry: ListEntry) => boolean, group?: ListEntry): AsyncGenerator<ListEntry> {
-    for (const entry of group === undefined ? await this.#top() : await this.#membersOf(group)) {
+  async *segments(wants: (entry: ListEntry) => boolean, group = this.#all): AsyncGenerator<Segment> {
+    for (const entry of group === null ? [] : await this.#membersOf(group)) {
       if (entry.to <= this.#listing.start || !wants(entry)) continue
       if (isSingle(entry)) yield entry
       else yield* this.segments(wants, entry)
     }
   }
 
-  async first(wants: (entry: ListEntry) => boolean): Promise<ListEntry | null> {
+  async first(wants: (entry: ListEntry) => boolean): Promise<Segment | null> {
     for await (const segment of this.segments(wants)) return segment
     return null
   }
 
   /** Returns the list for the footer of the next segment. */
   async listBefore(number: number, groupSize: number): Promise<ListEntry[]> {
-    let list = (await this.#top()).filter(({ to }) => to > this.#listing.start)
+    const all = this.#all
+    if (all === null) return []
+    const footer = await this.#store.footer(all.ref).catch(nullIfDamaged)
+    // What is pieced together without a footer is never stored: the object may be put back.
+    if (footer === null) return [all]
+    let list = listOf(all.ref, footer).filter(({ to }) => to > this.#listing.start)
     for (let size = groupSize; number % size === 0 && size <= number; size *= groupSize) {
       const members = list.filter(({ firstNumber }) => firstNumber >= number - size)
       const [first, last] = [members[0], members.at(-1)]
@@ -73,20 +83,21 @@ export class SegmentTree {
     return { bytes, records }
   }
 
-  #top(): Promise<ListEntry[]> {
-    const { start, end, last, latest } = this.#listing
-    if (last === null || end <= start) return Promise.resolve([])
-    return this.#membersOf({ ...joined(start, []), to: end, latest, firstNumber: 0, ref: last })
+  /** All segments as one group; null: there is none. */
+  get #all(): ListEntry | null {
+    const { start: from, end: to, last: ref, latest, bytes, records } = this.#listing
+    if (ref === null || to <= from) return null
+    return { from, to, bytes, records, latest, maxTimestamp: UNKNOWN_TIME, firstNumber: 0, ref }
   }
 
-  async #membersOf(group: ListEntry): Promise<ListEntry[]> {
+  async #membersOf(group: ListEntry): Promise<Segment[]> {
     const footer = await this.#store.footer(group.ref).catch(nullIfDamaged)
     const all = footer === null ? await this.#withoutFooter(group) : listOf(group.ref, footer)
     return all.filter(({ ref }) => ref.number >= group.firstNumber)
   }
 
   /** The predecessor has the list too. Of several objects with one number, the one that was uploaded last was committed. */
-  async #withoutFooter(group: ListEntry): Promise<ListEntry[]> {
+  async #withoutFooter(group: ListEntry): Promise<Segment[]> {
     const { key, number } = group.ref
     const folder = key.slice(0, key.lastIndexOf('/'))
     const lowest = Math.max(group.firstNumber, number - PREDECESSORS_MAX)
@@ -100,9 +111,18 @@ export class SegmentTree {
       if (footer) before = listOf(ref, footer)
     }
     // Its times are not known. Searches must meet the damage, and retention must not pass it before the segments behind it.
-    const times = { maxTimestamp: Number.MAX_SAFE_INTEGER, latest: group.latest }
+    const times = { maxTimestamp: UNKNOWN_TIME, latest: group.latest }
     const from = before.at(-1)?.to ?? group.from
-    return [...before, { ...joined(from, []), ...times, to: group.to, firstNumber: number, ref: group.ref }]
+    const standsFor = Math.max(group.firstNumber, (before.at(-1)?.ref.number ?? -1) + 1)
+    const lost = {
+      ...joined(from, []),
+      ...times,
+      to: group.to,
+      firstNumber: number,
+      ref: group.ref,
+      standsFor,
+    }
+    return [...before, lost]
   }
 }
 

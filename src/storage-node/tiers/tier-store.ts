@@ -162,6 +162,10 @@ export class TierStore {
     }
   }
 
+  async namesIn(folder: string): Promise<string[]> {
+    return (await this.#ask('list', folder, bucket => bucket.list(folder))).map(({ name }) => name)
+  }
+
   /** Makes each kind of request once, with an object of this name. Returns what has failed; null: nothing has. */
   async check(folder: string, name: string): Promise<string | null> {
     const [key, content, sum] = [`${folder}/${name}`, Buffer.from('dmq checks this bucket\n'), contentMd5()]

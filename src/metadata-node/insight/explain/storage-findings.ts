@@ -72,13 +72,13 @@ export function recordsDamaged(brokerId: number, names: readonly string[], count
 
 function tierFails(
   brokerId: number,
-  { count, partitions, reason, since, lagBytes }: NonNullable<StorageHealth['tier']>,
+  { count, partitions, reason, since, lagBytes, localBytes, remoteBytes }: NonNullable<StorageHealth['tier']>,
 ): Finding {
   const more = count > partitions.length ? ` and ${count - partitions.length} more` : ''
-  const lag = lagBytes > 0 ? `, and ${sizeText(lagBytes)} wait for their upload` : ''
+  const sizes = `${sizeText(localBytes)} on its disk, ${sizeText(remoteBytes)} in the bucket, an upload lag of ${sizeText(lagBytes)}`
   return finding(
     'TIER_FAILS',
-    `tiered storage of ${partitions.join(', ')}${more} fails on broker ${brokerId}${lag}: ${reason}`,
+    `tiered storage of ${partitions.join(', ')}${more} fails on broker ${brokerId} (${sizes}): ${reason}`,
     {
       since: Math.round(since),
       remedy: 'it is tried again by itself. Until then nothing leaves the disk, so watch its free space',

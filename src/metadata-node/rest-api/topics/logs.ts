@@ -31,6 +31,7 @@ export const handleTopicLogs = metadataEndpoint(routes.topicLogs, async (context
         localStartOffset: log.localStartOffset!,
         remoteEndOffset: log.remoteEndOffset!,
         remoteBytes: log.remoteBytes,
+        uploadLagBytes: log.uploadLagBytes!,
       }),
     }),
   )

@@ -75,8 +75,9 @@ export async function checkBuckets(
       ...(await askStorage(context, brokerId, requestOf(routes.checkBucket, {}), CHECK_MS)),
     })),
   )
+  const hasBucket = checks.some(({ location }) => location !== null)
   const refuse = (why: string): never => {
-    throw new DmqError('INVALID_CONFIG', `${topic} cannot have ${TIERED}=true: ${why}`)
+    throw new DmqError('INVALID_CONFIG', `${topic} cannot have ${TIERED}=true: ${why}`, { hasBucket })
   }
   for (const { brokerId, fault, location } of checks) {
     if (fault !== null) refuse(`broker ${brokerId}: ${fault}`)

@@ -25,6 +25,9 @@ const LogSize = {
     Type.Integer({ description: 'the offset after the last record in the bucket' }),
   ),
   remoteBytes: Type.Optional(Bytes),
+  uploadLagBytes: Type.Optional(
+    Type.Integer({ description: 'committed bytes that are not in the bucket yet' }),
+  ),
   records: Type.Optional(
     Nullable(Type.Integer({ description: 'those that consumers get; null: not known now' })),
   ),

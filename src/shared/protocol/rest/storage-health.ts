@@ -36,6 +36,8 @@ const StorageHealth = Type.Object({
       reason: Short,
       since: Type.Number(),
       lagBytes: Type.Number(),
+      localBytes: Type.Number(),
+      remoteBytes: Type.Number(),
     }),
   ),
   delayed: Type.Optional(

@@ -37,7 +37,7 @@ export class LostRecords {
   /** Returns the lost offsets in the segments that are known to be damaged. Throws RECORDS_UNREADABLE if that cannot be told now. */
   async find(partition: LocalPartition): Promise<Gap[]> {
     const held = heldOf(partition)
-    return [...(held.tier?.lost ?? []), ...(await this.#findLocal(held))]
+    return [...(await lostInBucket(held)), ...(await this.#findLocal(held))]
   }
 
   async #findLocal(held: HeldPartition): Promise<Gap[]> {
@@ -59,7 +59,7 @@ export class LostRecords {
   async giveUp(partition: LocalPartition): Promise<Gap[]> {
     const held = heldOf(partition)
     const { rewrites, events } = this.#parts
-    const all: Gap[] = held.isLeader ? [...(held.tier?.lost ?? [])] : []
+    const all: Gap[] = held.isLeader ? [...(await lostInBucket(held))] : []
     if (all.length > 0) await held.tier!.giveUp()
     if (all.length > 0 && held.tier!.lost.length > 0)
       throw undecided(new DamagedRecords('the controller has not confirmed it. Try again'))
@@ -174,4 +174,8 @@ function notRewritten(): DmqError {
     'RECORDS_UNREADABLE',
     'a damaged segment could not be written again: the disk has no room for it, or a compaction or a repair is under way. Try again',
   )
+}
+
+async function lostInBucket({ tier }: HeldPartition): Promise<readonly Gap[]> {
+  return (await tier?.confirmLost().catch(error => Promise.reject(undecided(error)))) ?? []
 }

@@ -1,4 +1,5 @@
-import type { TierRow } from '../../../shared/metadata/tier.ts'
+import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
+import { isGivenUp } from '../../../shared/metadata/tier.ts'
 import { DamagedRecords } from '../../records/segments/segment-file.ts'
 import type { ListEntry } from '../../tiers/footer.ts'
 import { SegmentTree } from '../../tiers/segment-tree.ts'
@@ -45,16 +46,20 @@ export class Expiry {
   }
 
   /** Throws unless this very node finds the records before `end` in the bucket, with the leader epochs that it has itself. */
-  async verify(row: TierRow, end: number): Promise<void> {
+  async verify(row: TierRow, end: number, lost: (range: OffsetRange, reason: string) => void): Promise<void> {
     const { localStart } = this.#held
     let covered = Math.max(localStart, row.start)
-    for await (const { ref } of new SegmentTree(this.#store, row).segments(
-      ({ from, to }) => to > localStart && from < end,
-    )) {
-      const footer = await this.#store.readFooter(ref)
-      if (contradicts(this.#held, footer))
-        throw new DamagedRecords(`${ref.key} has other records than this replica`, true)
-      if (footer.span.from <= covered) covered = footer.span.to
+    const tree = new SegmentTree(this.#store, row)
+    for await (const { ref, from, to } of tree.segments(span => span.to > localStart && span.from < end)) {
+      if (!isGivenUp(row, { from: Math.max(from, row.start), to })) {
+        const footer = await this.#store.readFooter(ref).catch(error => {
+          if (error instanceof DamagedObject) lost({ from, to }, error.message)
+          throw error
+        })
+        if (contradicts(this.#held, footer))
+          throw new DamagedRecords(`${ref.key} has other records than this replica`, true)
+      }
+      if (from <= covered) covered = to
     }
     if (covered < end) throw new DamagedObject(`no segment in the bucket has offset ${covered}`)
   }

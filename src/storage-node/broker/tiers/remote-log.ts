@@ -5,6 +5,7 @@ import { rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.t
 import { bytesOf, DamagedRecords, fitting, LargeBatch } from '../../records/segments/segment-file.ts'
 import { batchesIn, type LoadedChunk, RemoteChunks, type RemoteParts } from '../../tiers/remote-chunks.ts'
 import { firstSince, largestTimestamp, type Searched } from '../../tiers/remote-search.ts'
+import { nullIfDamaged } from '../../tiers/segment-tree.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import {
   asDamage,
@@ -56,6 +57,13 @@ export class RemoteLog {
 
   close(): void {
     this.#chunks.close()
+  }
+
+  /** Asks the bucket for an offset once more. Throws if it is unavailable. */
+  async probe(offset: number): Promise<void> {
+    const row = this.#row
+    if (row === null || offset < row.start || offset >= row.end) return
+    await this.#chunks.load(row, offset).catch(nullIfDamaged)
   }
 
   /** Never waits for the bucket. A miss begins the load. */

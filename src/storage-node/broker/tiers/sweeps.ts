@@ -7,6 +7,7 @@ import {
   type TierRow,
 } from '../../../shared/metadata/tier.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
+import { CHECKS_FOLDER } from '../../tiers/keys.ts'
 import { SegmentTree } from '../../tiers/segment-tree.ts'
 import { foldersOf, type TierParts } from './tier-parts.ts'
 
@@ -17,7 +18,7 @@ async function remove(key: string, { store, place, isStopped }: TierParts): Prom
 /** Deletes the objects that lie wholly before the committed start, except the last one. */
 export async function deleteExpired(owner: LogOwner, row: TierRow, parts: TierParts): Promise<void> {
   const first = await new SegmentTree(parts.store, row).first(() => true)
-  const firstKept = (first?.ref ?? row.last)?.number ?? row.number + 1
+  const firstKept = first?.standsFor ?? (first?.ref ?? row.last)?.number ?? row.number + 1
   for (const folder of foldersOf(parts.place, owner))
     for await (const { key } of parts.store.list(folder, 0, firstKept)) await remove(key, parts)
 }
@@ -53,4 +54,15 @@ export async function deleteTopicObjects(
     for (const folder of foldersOf(parts.place, { topicId, partition }))
       for await (const segment of parts.store.list(folder))
         if (segment.leaderEpoch <= leaderEpoch) await remove(segment.key, parts)
+}
+
+/** Recovered metadata may have forgotten a topic, or its deletion. Only a person can tell whether its objects are needed. */
+export async function reportUnknownTopics({ store, place, events }: TierParts): Promise<void> {
+  const folder = place.clusterId!
+  for (const name of await store.namesIn(folder)) {
+    const { image } = place
+    const isDeleted = image.cluster.tiers?.deleted.some(({ topicId }) => topicId === name)
+    if (name !== CHECKS_FOLDER && image.topicById(name) === undefined && !isDeleted)
+      events.unknown({ location: `${store.location}/${folder}/${name}` })
+  }
 }

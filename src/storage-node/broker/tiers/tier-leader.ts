@@ -102,7 +102,7 @@ export class TierLeader {
     const latest = Math.max(
       ...[found?.footer.span, ...(found?.footer.earlier ?? [])].map(span => span?.latest ?? -1),
     )
-    const after = { start, end, latest, last: found?.ref ?? null }
+    const after = { start, end, latest, last: found?.ref ?? null, bytes: 0, records: 0 }
     const totals = await new SegmentTree(store, after).totals()
     const adopted = {
       ...row,

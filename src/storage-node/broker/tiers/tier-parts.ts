@@ -14,16 +14,21 @@ export type TierEvents = {
   resumed(event: LogOwner & { readonly end: number }): void
   /** After a recovery of the metadata, the leader has found where the bucket ends. */
   adopted(event: LogOwner & { readonly end: number }): void
+  /** The bucket has objects of a topic that the metadata does not know. They stay. */
+  unknown(event: { readonly location: string }): void
 }
 
 /** What the tiered partitions of a node share. */
-export type TierParts = Omit<RemoteParts, 'damaged'> & {
+export type TierParts = Omit<RemoteParts, 'damaged' | 'sound'> & {
   readonly place: Place
   /** Clock by which records grow old. */
   readonly ages: Clock
   readonly controller: Pick<ControllerRequests, 'commitTier' | 'noteTierSwept'>
   readonly events: TierEvents
+  /** Bound the partitions that do each of these at once. */
   readonly uploads: Semaphore
+  readonly evictions: Semaphore
+  readonly sweeps: Semaphore
   readonly uuid: () => string
   /** True shortly before the disk refuses writes. */
   readonly isDiskLow: () => boolean

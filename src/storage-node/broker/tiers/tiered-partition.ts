@@ -1,4 +1,10 @@
-import { isAdopted, type OffsetRange, ownsBucket, type TierRow } from '../../../shared/metadata/tier.ts'
+import {
+  isAdopted,
+  isGivenUp,
+  type OffsetRange,
+  ownsBucket,
+  type TierRow,
+} from '../../../shared/metadata/tier.ts'
 import { isTiered, localRetention, takesUploads } from '../../../shared/metadata/tier-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
@@ -30,7 +36,7 @@ export class TieredPartition {
   #config: Topic['config'] = {}
   #leader: TierLeader | null = null
   /** The row whose expired objects are gone, and the time of the last search for orphans. */
-  #swept = { start: -1, hadLast: false, at: Number.NEGATIVE_INFINITY }
+  #swept: { readonly start: number; readonly hadLast: boolean; readonly at: number }
   #lost: OffsetRange[] = []
   #isGivingUp = false
   #isClosed = false
@@ -39,8 +45,20 @@ export class TieredPartition {
     this.held = held
     this.#parts = parts
     this.#owner = { topicId: held.topicId, partition: held.id }
+    // The first search is at a random time of the day, so that a start does not list all partitions.
+    const share = Number.parseInt(parts.uuid().slice(0, 4) || '0', 16) / 0x10000
+    this.#swept = { start: -1, hadLast: false, at: parts.ages.monotonic() - share * parts.limits.sweepMs }
     this.#expiry = new Expiry(held, parts.store)
-    this.remote = new RemoteLog(held, { ...parts, damaged: (range, reason) => this.#noteLost(range, reason) })
+    this.remote = new RemoteLog(held, {
+      ...parts,
+      damaged: (range, reason) => this.#noteLost(range, reason),
+      sound: range => this.#noteSound(range),
+    })
+  }
+
+  /** False: tiered storage was switched off. */
+  get isOn(): boolean {
+    return isTiered(this.#config)
   }
 
   get fault(): TierFault | null {
@@ -49,10 +67,18 @@ export class TieredPartition {
 
   /** The offsets that the bucket has lost, as far as this node has met them. */
   get lost(): readonly OffsetRange[] {
-    const { givenUp = [] } = this.remote.row ?? {}
-    const isOpen = ({ from, to }: OffsetRange): boolean =>
-      to > this.held.start && !givenUp.some(one => one.from <= from && to <= one.to)
-    return this.#lost.filter(isOpen)
+    const { row } = this.remote
+    return this.#lost.filter(range => range.to > this.held.start && !(row !== null && isGivenUp(row, range)))
+  }
+
+  /** Returns those that are still lost. Throws if the bucket is unavailable. */
+  async confirmLost(): Promise<readonly OffsetRange[]> {
+    for (const { from } of this.lost) await this.remote.probe(Math.max(from, this.held.start))
+    return this.lost
+  }
+
+  #noteSound({ from, to }: OffsetRange): void {
+    if (this.#lost.length > 0) this.#lost = this.#lost.filter(one => one.to <= from || to <= one.from)
   }
 
   #noteLost({ from, to }: OffsetRange, reason: string): void {
@@ -209,13 +235,14 @@ export class TieredPartition {
     const [{ held }, { row }, { ages, place, isDiskLow }] = [this, this.remote, this.#parts]
     if (row === null || !held.hasLog || !takesUploads(this.#config) || row.end <= held.localStart) return
     const now = ages.epoch() - place.clockAheadMs
-    const kept = {
-      since: now - localRetention(this.#config, 'ms'),
-      bytesMax: isDiskLow() ? 0 : localRetention(this.#config, 'bytes'),
-    }
+    const kept = isDiskLow()
+      ? { since: Number.POSITIVE_INFINITY, bytesMax: 0 }
+      : { since: now - localRetention(this.#config, 'ms'), bytesMax: localRetention(this.#config, 'bytes') }
     const [end, { number }] = [this.#expiry.localStartFor(row, kept, now), held.log]
     if (end <= held.localStart) return
-    await this.#expiry.verify(row, end)
+    await this.#parts.evictions.run(() =>
+      this.#expiry.verify(row, end, (range, reason) => this.#noteLost(range, reason)),
+    )
     const isSame =
       held.log.number === number &&
       this.remote.row?.droppedEnd === row.droppedEnd &&
@@ -247,11 +274,11 @@ export class TieredPartition {
     const [at, hadLast] = [ages.monotonic(), row.last !== null]
     const isDue = at - this.#swept.at >= limits.sweepMs
     if (!isDue && this.#swept.start === row.start && this.#swept.hadLast === hadLast) return
-    await deleteExpired(this.#owner, row, this.#parts)
-    if (isDue)
-      await sweepOrphans(this.#owner, row, this.#parts, (range, key) =>
-        this.#noteLost(range, `${key} is missing`),
-      )
+    const missing = (range: OffsetRange, key: string): void => this.#noteLost(range, `${key} is missing`)
+    await this.#parts.sweeps.run(async () => {
+      await deleteExpired(this.#owner, row, this.#parts)
+      if (isDue) await sweepOrphans(this.#owner, row, this.#parts, missing)
+    })
     this.#swept = { start: row.start, hadLast, at: isDue ? at : this.#swept.at }
   }
 }

@@ -6,10 +6,11 @@ import { NO_TIER, ownsBucket } from '../../../shared/metadata/tier.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
 import { DamagedRecords } from '../../records/segments/segment-file.ts'
 import { ChunkCache } from '../../tiers/chunk-cache.ts'
+import { CHECKS_FOLDER } from '../../tiers/keys.ts'
 import { TIER_LIMITS, type TierLimits } from '../../tiers/limits.ts'
 import { FOOTERS_SHARE, TierStore } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { deleteTopicObjects } from './sweeps.ts'
+import { deleteTopicObjects, reportUnknownTopics } from './sweeps.ts'
 import type { TierParts } from './tier-parts.ts'
 import { TieredPartition } from './tiered-partition.ts'
 
@@ -19,11 +20,14 @@ export type TierOptions = Pick<TierParts, 'controller' | 'events' | 'uuid' | 'is
   readonly limits?: Partial<TierLimits>
 }
 
+const EVICTIONS_AT_ONCE = 8
+const SWEEPS_AT_ONCE = 4
+
 const nothing = (): void => {}
 export const WITHOUT_BUCKET: TierOptions = {
   bucket: null,
   controller: { commitTier: async () => {}, noteTierSwept: async () => {} },
-  events: { failed: nothing, lost: nothing, resumed: nothing, adopted: nothing },
+  events: { failed: nothing, lost: nothing, resumed: nothing, adopted: nothing, unknown: nothing },
   uuid: () => '',
   isDiskLow: () => false,
 }
@@ -37,6 +41,7 @@ export class Tiers {
   /** When the objects of each deleted topic were first swept by this process. */
   readonly #sweptAt = new Map<string, number>()
   #isSweeping = false
+  #searchedAt = Number.NEGATIVE_INFINITY
   #timer: Timer | null = null
   #isStopped = false
 
@@ -55,6 +60,8 @@ export class Tiers {
       store,
       cache,
       uploads: new Semaphore(limits.uploadsMax),
+      evictions: new Semaphore(EVICTIONS_AT_ONCE),
+      sweeps: new Semaphore(SWEEPS_AT_ONCE),
       isStopped: () => this.#isStopped,
     }
   }
@@ -81,7 +88,7 @@ export class Tiers {
     const { place, uuid } = this.#parts
     return {
       location: this.store.location,
-      fault: await this.store.check(`${place.clusterId}/checks`, uuid()),
+      fault: await this.store.check(`${place.clusterId}/${CHECKS_FOLDER}`, uuid()),
     }
   }
 
@@ -113,17 +120,19 @@ export class Tiers {
     const { place, ages, limits, controller } = this.#parts
     const { image } = place
     const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
-    if (this.#isSweeping || !place.serves || first?.brokerId !== place.brokerId || !ownsBucket(image.cluster))
-      return
+    if (this.#isSweeping || !place.serves || first?.brokerId !== place.brokerId) return
     this.#isSweeping = true
     try {
-      for (const deleted of image.cluster.tiers?.deleted ?? []) {
+      for (const deleted of ownsBucket(image.cluster) ? (image.cluster.tiers?.deleted ?? []) : []) {
         const sweptAt = this.#sweptAt.get(deleted.topicId)
         if (sweptAt !== undefined && ages.monotonic() - sweptAt < limits.sweepAgainMs) continue
         await deleteTopicObjects(deleted, this.#parts)
         this.#sweptAt.set(deleted.topicId, sweptAt ?? ages.monotonic())
         if (sweptAt !== undefined && !this.#isStopped) await controller.noteTierSwept(deleted.topicId)
       }
+      if (ages.monotonic() - this.#searchedAt < limits.sweepMs) return
+      this.#searchedAt = ages.monotonic()
+      await reportUnknownTopics(this.#parts)
     } catch (error) {
       if (!(error instanceof DamagedRecords)) throw error
     } finally {

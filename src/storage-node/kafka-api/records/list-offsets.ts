@@ -86,8 +86,10 @@ async function find({ held }: Led, timestamp: number, upTo: ReadLimit): Promise<
   if (timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: held.localStart }
   const tieredEnd = held.tierRow?.end
   if (timestamp === LATEST_TIERED) return { ...NOTHING, offset: (tieredEnd ?? 0) - 1 }
-  if (timestamp === EARLIEST_PENDING_UPLOAD)
-    return tieredEnd === undefined ? NOTHING : { ...NOTHING, offset: Math.max(tieredEnd, held.start) }
+  if (timestamp === EARLIEST_PENDING_UPLOAD) {
+    const offset = Math.max(tieredEnd ?? 0, held.start)
+    return held.uploadLagBytes === null || offset >= held.offsetOf(upTo) ? NOTHING : { ...NOTHING, offset }
+  }
 
   const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo)
   if (found.kind === 'damaged') return null

@@ -28,17 +28,14 @@ async function sizeOf(held: LocalPartition) {
   const size = { startOffset, endOffset, bytes: held.bytes, records: await held.countRecords() }
   // A batch that cannot be read has no known time; all else is known.
   const last = held.end === startOffset ? null : await lastBatch(held)
-  const time =
-    last === null
-      ? held.end > startOffset && held.end === held.localStart
-        ? held.newestTime
-        : null
-      : timeOf(last)
-  const row = held.tierRow
-  const tiered = row && {
+  const isEvicted = held.end > startOffset && held.end === held.localStart
+  const time = isEvicted ? held.newestTime : last && timeOf(last)
+  const { tierRow: row, uploadLagBytes } = held
+  const tiered = uploadLagBytes !== null && {
     localStartOffset: held.localStart,
-    remoteEndOffset: row.end,
-    remoteBytes: row.bytes,
+    remoteEndOffset: row?.end ?? startOffset,
+    remoteBytes: row?.bytes ?? 0,
+    uploadLagBytes,
   }
   return { ...size, ...tiered, lastRecordAt: time !== null && isTime(time) ? time : null }
 }
