@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { wholeNumber } from '../clients/cli/arguments.ts'
 import { printJson, printText } from '../clients/cli/output.ts'
@@ -54,7 +55,11 @@ export function addServerCommands(program: Command): void {
   const log = program.command('log').description('look into the logs of stopped nodes')
   log
     .command('dump')
-    .argument('<folder>', 'the data directory of the node', withHome)
+    .argument(
+      '<folder>',
+      'the data directory of the node, or a file with an object of tiered storage',
+      withHome,
+    )
     .description(
       'print the Raft log of a stopped metadata node, or the partition logs of a storage node, as JSON lines',
     )
@@ -85,6 +90,10 @@ async function dump(folder: string, flags: DumpFlags): Promise<void> {
   const { logStore, partition, records } = flags
   const { identityIn } = await import('./offline/stopped-node.ts')
   const tell = (line: object): void => printJson(JSON.stringify(line))
+  if (statSync(folder, { throwIfNoEntry: false })?.isFile()) {
+    const { dumpObject } = await import('./offline/object-dump.ts')
+    return dumpObject(nodeDisk, { path: folder, withRecords: records === true }, tell)
+  }
   if (identityIn(nodeDisk, folder).kind === 'metadata') {
     const { dumpLog } = await import('./offline/log-dump.ts')
     return dumpLog(nodeDisk, { folder, logStore }, tell)

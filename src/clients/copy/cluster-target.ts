@@ -4,7 +4,8 @@ import { pool } from '../../shared/base/memory-pool.ts'
 import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
-import { COPY_OF } from '../../shared/metadata/topic-config.ts'
+import { isTiered } from '../../shared/metadata/tier-config.ts'
+import { COPY_OF, TIERED } from '../../shared/metadata/topic-config.ts'
 import { RestClient } from '../../shared/protocol/rest/client.ts'
 import {
   type CopiedGroup,
@@ -46,16 +47,21 @@ type Http = Pick<HttpClient, 'send' | 'close'>
 
 class Refused extends FatalError {
   readonly code: string
+  readonly details: RequestFailed['details']
 
-  constructor(code: string, message: string) {
+  constructor(code: string, message: string, details?: RequestFailed['details']) {
     super(`the target says ${code}: ${message}`)
     this.code = code
+    this.details = details
   }
 }
 
-function copyErrorOf({ answer, cause, code, message, mayRetry }: RequestFailed, origin: string): Error {
+function copyErrorOf(
+  { answer, cause, code, message, details, mayRetry }: RequestFailed,
+  origin: string,
+): Error {
   if (answer !== null)
-    return mayRetry ? new Later(`${origin} says ${code}: ${message}`) : new Refused(code, message)
+    return mayRetry ? new Later(`${origin} says ${code}: ${message}`) : new Refused(code, message, details)
   const why = networkErrorText(cause)
   if (isUntrusted(cause))
     return new FatalError(
@@ -137,10 +143,8 @@ export class ClusterTarget implements Target {
     return Math.min(wanted, this.#replicasMax)
   }
 
-  async ensure(
-    { name, origin, config, partitions: numPartitions, replicationFactor: wanted }: NewTopic,
-    isNew: boolean,
-  ): Promise<void> {
+  async ensure(topic: NewTopic, isNew: boolean, tell?: (note: string) => void): Promise<void> {
+    const { name, origin, config, partitions: numPartitions, replicationFactor: wanted } = topic
     this.#leaders.delete(name)
     if (this.#replicasMax === 0) await this.#lookAtBrokers()
     if (this.#replicasMax === 0) throw new Later('the target has no broker')
@@ -158,6 +162,14 @@ export class ClusterTarget implements Target {
       if (!(error instanceof Refused)) throw error
       // A broker that was counted may be restarting.
       if (error.code === 'NOT_ENOUGH_BROKERS') throw new Later(error.message)
+      // A bucket that only fails now must not cost the topic its tier: the disks may be too small.
+      if (isNew && isTiered(config) && error.message.includes(TIERED) && error.details?.hasBucket !== true) {
+        const { [TIERED]: _, ...untiered } = config
+        await this.ensure({ ...topic, config: untiered }, isNew)
+        return tell?.(
+          `${TIERED}=true is left out: the target has no tiered storage, and keeps all records on its disks`,
+        )
+      }
       // Another command, or an attempt whose answer was lost, may have done it.
       const there = (await this.topics()).get(name)
       if (there?.origin !== origin || there.partitions < numPartitions) throw error

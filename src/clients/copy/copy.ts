@@ -206,7 +206,9 @@ export class Copy {
     for (const { source, topic, before, partitions } of changed) {
       const subject = { key: `${source.name} create`, text: `${source.name} is not created at the target` }
       const isThere = await this.outages.attempt(subject, () =>
-        this.target.ensure(topic, before === undefined).then(() => true),
+        this.target
+          .ensure(topic, before === undefined, note => this.options.tell(`${source.name}: ${note}`))
+          .then(() => true),
       )
       if (!isThere) for (const copy of partitions.slice(before?.partitions ?? 0)) copy.isPassedOver = true
     }

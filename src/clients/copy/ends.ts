@@ -211,8 +211,8 @@ export interface Target {
   replicasFor(wanted: number): number
   /** For a dry run: returns a line for everything that a commit would delete of this topic. */
   deletionsIn?(topic: NewTopic, starts: readonly number[], oldest: number | null): Promise<string[]>
-  /** Creates the topic, or gives it more partitions. */
-  ensure(topic: NewTopic, isNew: boolean): Promise<void>
+  /** Creates the topic, or gives it more partitions. `tell` hears of configs that the target does not take. */
+  ensure(topic: NewTopic, isNew: boolean, tell?: (note: string) => void): Promise<void>
   /** Returns something for each piece, in the same order, and keeps no batch. Null: the topic takes no more. */
   append(topic: string, origin: string, pieces: readonly Piece[]): Promise<Appended[] | null>
   /** In a backup they count with the next commit. */

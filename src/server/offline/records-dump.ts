@@ -61,7 +61,10 @@ async function topicNames(disk: Disk, folder: string): Promise<(topicId: string)
   return topicId => copy?.image.topicById(topicId)?.name ?? topicId
 }
 
-async function batchLine({ path, position, batch }: StoredBatch, withRecords: boolean): Promise<object> {
+export async function batchLine(
+  { path, position, batch }: Pick<StoredBatch, 'path' | 'position' | 'batch'>,
+  withRecords: boolean,
+): Promise<object> {
   const place = { path, ...(position === null ? {} : { position }) }
   if (batch === null)
     return { ...place, damaged: 'no batch begins here, and the rest of this file cannot be read' }

@@ -215,6 +215,8 @@ function heldEntry({ partitions }: TopicWithLogs): [string, string][] {
   const records = logs.reduce((sum, log) => sum + (log.records ?? log.endOffset - log.startOffset), 0)
   const upTo = logs.every(log => typeof log.records === 'number') ? '' : 'up to '
   const bytes = logs.reduce((sum, log) => sum + log.bytes, 0)
+  const remoteBytes = logs.reduce((sum, log) => sum + (log.remoteBytes ?? 0), 0)
+  const remote = hasTier(partitions) ? ` on the leaders' disks, ${sizeText(remoteBytes)} in the bucket` : ''
   const silent = partitions.length - logs.length
   const without =
     silent === 0 ? '' : `; ${counted(silent, 'partition')} not counted: their leaders do not answer`
@@ -222,16 +224,18 @@ function heldEntry({ partitions }: TopicWithLogs): [string, string][] {
   return [
     [
       'holds',
-      `${records === 0 ? 'no records' : `${upTo}${counted(records, 'record')}`}, ${sizeText(bytes)}${without}`,
+      `${records === 0 ? 'no records' : `${upTo}${counted(records, 'record')}`}, ${sizeText(bytes)}${remote}${without}`,
     ],
   ]
 }
 
 function partitionTable({ partitions }: TopicWithLogs): string {
   const asksLogs = partitions.some(({ log }) => log !== undefined)
+  const isTiered = hasTier(partitions)
   const headers = [
     ...['PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'ISR', 'ELR', 'OFFLINE'],
     ...(asksLogs ? ['OFFSETS', 'RECORDS', 'SIZE', 'LAST RECORD'] : []),
+    ...(isTiered ? ['LOCAL FROM', 'IN BUCKET', 'UPLOAD LAG'] : []),
   ]
 
   const ids = (list: readonly number[]): string => (list.length === 0 ? '-' : list.join(','))
@@ -244,6 +248,7 @@ function partitionTable({ partitions }: TopicWithLogs): string {
     ids(elr),
     ids(offlineReplicas),
     ...(asksLogs ? logCells(log ?? null) : []),
+    ...(isTiered ? tierCells(log ?? null) : []),
   ])
 
   if (partitions.every(({ reassignment }) => reassignment === null)) return table(headers, rows)
@@ -264,6 +269,15 @@ function logCells(log: LogView | null): (string | number | null)[] {
     sizeText(log.bytes),
     timeText(log.lastRecordAt),
   ]
+}
+
+function hasTier(partitions: TopicWithLogs['partitions']): boolean {
+  return partitions.some(({ log }) => log?.remoteBytes !== undefined)
+}
+
+function tierCells(log: LogView | null): (string | number | null)[] {
+  if (log?.remoteBytes === undefined) return [null, null, null]
+  return [log.localStartOffset!, sizeText(log.remoteBytes), sizeText(log.uploadLagBytes!)]
 }
 
 function configLine(config: Readonly<Record<string, string>>): string {

@@ -1,5 +1,6 @@
-import { bucketIn } from '../../../shared/base/bucket-address.ts'
 // What `--from` and `--to` name, and the mistakes that show in the command line alone.
+
+import { bucketIn } from '../../../shared/base/bucket-address.ts'
 import { plainHost } from '../../../shared/base/node-address.ts'
 import { givenConfigFault } from '../../copy/topic-plan.ts'
 import type { CopyFlags } from '../commands/copy.ts'

@@ -5,7 +5,7 @@ import type { PartitionView } from '../../../../shared/protocol/rest/schemas.ts'
 import { useRead } from '../../api/use-read.ts'
 import { Mark, Problem, Time } from '../../parts/basics.tsx'
 import { Explanation } from '../../parts/findings.tsx'
-import { PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
+import { type Column, PAGE_ROWS, Pager, Table, useSkip } from '../../parts/table.tsx'
 import { hrefWith, useQuery } from '../../state/route.ts'
 import { count, size, UNKNOWN } from '../../text/numbers.ts'
 
@@ -37,6 +37,11 @@ export function Partitions({ topic }: { readonly topic: string }): VNode {
   const skip = useSkip()
   const worst = all.find(({ leader }) => leader === null) ?? all.find(one => missingIn(one).length > 0)
   const explained = all[Number(useQuery().explain)] ?? worst
+  const isTiered = [...logs.values()].some(({ remoteBytes }) => remoteBytes !== undefined)
+  const tierColumns: Column<PartitionView>[] = [
+    { title: 'In the bucket', is: 'number wide', cell: ({ id }) => size(logs.get(id)?.remoteBytes) },
+    { title: 'Upload lag', is: 'number wide', cell: ({ id }) => size(logs.get(id)?.uploadLagBytes) },
+  ]
   return (
     <>
       <Problem error={error} />
@@ -62,7 +67,12 @@ export function Partitions({ topic }: { readonly topic: string }): VNode {
           { title: 'Start', is: 'number wide', cell: ({ id }) => count(logs.get(id)?.startOffset) },
           { title: 'End', is: 'number wide', cell: ({ id }) => count(logs.get(id)?.endOffset) },
           { title: 'Records', is: 'number', cell: ({ id }) => count(logs.get(id)?.records) },
-          { title: 'Size', is: 'number wide', cell: ({ id }) => size(logs.get(id)?.bytes) },
+          {
+            title: isTiered ? 'On disk' : 'Size',
+            is: 'number wide',
+            cell: ({ id }) => size(logs.get(id)?.bytes),
+          },
+          ...(isTiered ? tierColumns : []),
           {
             title: 'Last write',
             is: 'number wide',
