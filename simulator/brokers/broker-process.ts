@@ -52,6 +52,12 @@ import { WatchedCopy } from './watched-copy.ts'
 import { type ReplicaObserver, WatchedReplicas } from './watched-replicas.ts'
 import type { Answer, Request, Site, Wire } from './wire.ts'
 
+export type TierSite = {
+  optionsOf(brokerId: number, clock: Clock): Pick<TierOptions, 'bucket' | 'limits' | 'events'>
+  /** Called before a leader deletes records for a client. */
+  deletes(key: string, before: number): void
+}
+
 export type BrokerProcessParts = {
   readonly timeline: Timeline
   readonly wire: Wire
@@ -59,9 +65,7 @@ export type BrokerProcessParts = {
   readonly lateness: Lateness
   readonly key: ClusterKey
   /** Left out: storage nodes have no bucket. */
-  readonly tierOf?:
-    | ((brokerId: number, clock: Clock) => Pick<TierOptions, 'bucket' | 'limits' | 'events'>)
-    | undefined
+  readonly tiers?: TierSite | undefined
   readonly metadataIds: readonly number[]
   /** Added to the ids of its cluster on the wire. */
   readonly offset: number
@@ -160,7 +164,7 @@ export class BrokerProcess implements Site {
       volume: this.machine.volume,
     })
 
-    const tier = this.#parts.tierOf?.(this.machine.id, clock)
+    const tier = this.#parts.tiers?.optionsOf(this.machine.id, clock)
     const broker: Broker = new Broker({
       ...(tier && {
         tier: {
@@ -464,7 +468,9 @@ export class BrokerProcess implements Site {
     const [topicId, partition] = key.split('/') as [string, string]
     const held = this.broker?.held(topicId, Number(partition))
     if (held?.isLeader !== true) return { status: 503, body: null }
-    await held.deleteBefore(Math.ceil((held.start + held.highWatermark) / 2))
+    const before = Math.ceil((held.start + held.highWatermark) / 2)
+    this.#parts.tiers?.deletes(key, before)
+    await held.deleteBefore(before)
     return { status: 200, body: null }
   }
 }

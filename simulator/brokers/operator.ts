@@ -109,7 +109,7 @@ export class Operator {
     const cleanup = chance.pick(CLEANUPS)
     const config = {
       ...cleanup,
-      ...(cleanup !== COMPACTED && world.plan.tier?.config),
+      ...(cleanup !== COMPACTED && world.plan.tier?.configFor(cleanup)),
       'min.insync.replicas': String(Math.min(replicationFactor, world.plan.minIsr)),
       ...(world.plan.allowsLoss && chance.happens(0.3) ? { 'unclean.leader.election.enable': 'true' } : {}),
     }

@@ -42,7 +42,10 @@ export type BrokerPlan = {
   /** Shorter timers of the clock of ages keep their length, as those of locks must. Left out: all are hastened. */
   readonly hastyFromMs?: number
   /** Set when topics are tiered: the limits for that, and the configs that they get. */
-  readonly tier?: { readonly limits: Partial<TierLimits>; readonly config: Readonly<Record<string, string>> }
+  readonly tier?: {
+    readonly limits: Partial<TierLimits>
+    readonly configFor: (cleanup: object) => Record<string, string>
+  }
   /** Memory for unfinished jobs, and for the batches that they are read from. Left out: plenty. */
   readonly budgets?: {
     readonly jobBytes: number

@@ -3,6 +3,7 @@ import type { ControllerEvents } from '../../src/metadata-node/controller/events
 import type { Stranger } from '../../src/shared/base/strangers.ts'
 import type { Command } from '../../src/shared/metadata/command.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
+import { INTERNAL_TOPICS } from '../../src/shared/metadata/internal-topics.ts'
 import { countOf, membersOf } from '../../src/shared/metadata/replication.ts'
 import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/storage-node/broker/events.ts'
@@ -37,7 +38,7 @@ import { BrokerWorkload } from './workload.ts'
 import { BrokerWorld } from './world.ts'
 
 /** Runs one seed with storage nodes. */
-export function runBrokerSeed(options: RunOptions & { readonly brokers: number }): Promise<RunResult> {
+export function runBrokerSeed(options: BrokerRunOptions): Promise<RunResult> {
   return resultOf(new BrokerRun(options), options.seed)
 }
 
@@ -50,6 +51,20 @@ const COPIED_BY = {
   snapshot: 'copiesBySnapshot',
   disk: 'copiesFromDisk',
 } as const
+
+/** A feature that is laid over a run of any kind, with its own faults and rules. */
+export type Layer = {
+  plan(drawn: BrokerPlan, chance: Chance): BrokerPlan
+  /** Called before the first node starts. */
+  attach(run: BrokerRun): void
+  versionSeen(image: Image, command: Command): void
+  startFaults(): void
+  stopFaults(): void
+  /** Called when all else has come to rest. */
+  settle(): Promise<void>
+}
+
+export type BrokerRunOptions = RunOptions & { readonly brokers: number; readonly layer?: Layer }
 
 /** The whole system: metadata nodes with their controller, storage nodes with logs, producers and operators. */
 export class BrokerRun extends Run {
@@ -64,14 +79,17 @@ export class BrokerRun extends Run {
   readonly #ends: EndInvariants
   readonly #retries = new RetryInvariants()
   readonly #decommissioned = new Set<string>()
+  readonly #layer: Layer | undefined
 
-  constructor(options: RunOptions & { readonly brokers: number }) {
+  constructor(options: BrokerRunOptions) {
     super(options)
+    this.#layer = options.layer
     // This workload stays off: nobody writes past the controller.
     this.workload.stopped = true
     const chance = this.chance.fork()
     const coverage = this.coverage
-    this.brokerPlan = this.drawBrokerPlan(chance.fork(), options.brokers)
+    const drawn = this.drawBrokerPlan(chance.fork(), options.brokers)
+    this.brokerPlan = this.#layer?.plan(drawn, chance.fork()) ?? drawn
 
     const { careful, controller } = this.brokerPlan
     const given = { mayLose: !careful, movesMax: controller.movesMax }
@@ -160,9 +178,6 @@ export class BrokerRun extends Run {
     )
   }
 
-  /** For the scenario with tiered topics. */
-  protected tierCommitted(_image: Image, _topicId: string, _partition: number): void {}
-
   /** For scenarios that judge where replicas lie. */
   protected partitionChanged(_image: Image, _before: Partition | null, _now: Partition): void {}
 
@@ -180,12 +195,16 @@ export class BrokerRun extends Run {
   }
 
   protected override async phases(): Promise<void> {
+    this.#layer?.attach(this)
     await this.boot()
     await this.work()
+    this.#layer?.startFaults()
     this.nemesis.start()
     this.brokerNemesis.start()
     await this.advance(this.timeline.now + this.plan.chaosMs)
+    this.#layer?.stopFaults()
     await this.peace()
+    await this.#layer?.settle()
   }
 
   /** Starts all nodes, and waits until the storage nodes are ONLINE. */
@@ -200,11 +219,16 @@ export class BrokerRun extends Run {
 
   /** Creates a topic with three replicas, of which two must be in sync. */
   protected createTopic(topicName: string, numPartitions: number, config = {}): Promise<void> {
+    const isTiered = !INTERNAL_TOPICS.has(topicName) && !('cleanup.policy' in config)
     const body = {
       topicName,
       numPartitions,
       replicationFactor: 3,
-      config: { ...config, 'min.insync.replicas': '2' },
+      config: {
+        ...config,
+        ...(isTiered && this.brokerPlan.tier?.configFor(config)),
+        'min.insync.replicas': '2',
+      },
     }
     return this.askUntil('POST', '/topics', body, image => image.topic(topicName) !== undefined)
   }
@@ -291,7 +315,7 @@ export class BrokerRun extends Run {
       if (before !== null) count(pathsOf(command, before, now))
       this.partitionChanged(image, before, now)
     }
-    if (command.type === 'CommitTierCommand') this.tierCommitted(image, command.topicId, command.partition)
+    this.#layer?.versionSeen(image, command)
     if (command.type === 'UpdateISRCommand') this.#inSyncLogs.changed(partitions)
 
     for (const { before, now } of brokers) {

@@ -51,7 +51,7 @@ export class BrokerWorld {
   readonly #offset: number
   #clone: BrokerWorld | null = null
   lossPercent = 0
-  tierOf: BrokerProcessParts['tierOf']
+  tiers: BrokerProcessParts['tiers']
 
   /** With `original`, this is a clone at other addresses of the same wire. */
   constructor(
@@ -159,7 +159,7 @@ export class BrokerWorld {
       wire: this.wire,
       plan: this.plan,
       lateness: this.cluster.plan.lateness,
-      tierOf: this.tierOf,
+      tiers: this.tiers,
       key: this.#key,
       metadataIds: this.cluster.ids,
       offset: this.#offset,

@@ -7,7 +7,7 @@ import {
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { BrokerLiveness } from '../brokers/liveness.ts'
 import { type BrokerPlan, drawBrokerPlan, NEWEST } from '../brokers/plan.ts'
-import { BrokerRun } from '../brokers/run.ts'
+import { BrokerRun, type BrokerRunOptions } from '../brokers/run.ts'
 import type { StoredLog } from '../brokers/stored-log.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import type { CommittedRecords } from '../invariants/brokers-outcomes.ts'
@@ -27,7 +27,7 @@ const REST_MS = 5_000
 const SEGMENT_BYTES = 256 * 1024
 
 /** Runs one seed with storage nodes and clients. */
-export function runClientsSeed(options: RunOptions & { readonly brokers: number }): Promise<RunResult> {
+export function runClientsSeed(options: BrokerRunOptions): Promise<RunResult> {
   return resultOf(new ClientsRun(options), options.seed)
 }
 
@@ -36,7 +36,7 @@ export class ClientsRun extends BrokerRun {
   readonly clientPlan: ClientPlan
   readonly clients: ClientWorkload
 
-  constructor(options: RunOptions & { readonly brokers: number }) {
+  constructor(options: BrokerRunOptions) {
     super(options)
     const { world, coverage, trace, witness } = this
     const chance = this.chance.fork()

@@ -30,7 +30,7 @@ export function checkOutcomes(
   committed: CommittedRecords,
 ): void {
   const { transactions } = held.log
-  for (let offset = held.start; offset < Math.min(held.lastStableOffset, committed.length); offset++) {
+  for (let offset = held.localStart; offset < Math.min(held.lastStableOffset, committed.length); offset++) {
     const record = records[offset]!
     // What lies in files is checked when it is read.
     const mayBePaged =

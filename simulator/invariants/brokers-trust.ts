@@ -142,6 +142,11 @@ export class Trust {
       return void this.#trusted.set(key, isr)
     }
 
+    // Recovered metadata trusts no replica.
+    if (command.type === 'RaiseLeaderEpochsCommand' && leader === null) {
+      this.#trusted.delete(key)
+      this.#missing.delete(key)
+    }
     let trusted = [...new Set([...(this.#trusted.get(key) ?? []), ...provedBy(command, now, image)])]
     const stay = trusted.filter(id => replicas.includes(id))
     const asked = command.type === 'ElectLeadersCommand' && command.electionType === 'UNCLEAN'

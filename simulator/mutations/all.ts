@@ -16,6 +16,7 @@ import { RECOVERY_BUGS } from './recovery.ts'
 import { REPLICATION_BUGS } from './replication.ts'
 import { SCHEMAS_BUGS } from './schemas.ts'
 import { SNAPSHOTS_BUGS } from './snapshots.ts'
+import { TIERS_BUGS } from './tiers.ts'
 
 /** All planted bugs. The simulator must catch each within a bounded number of seeds: otherwise it would not catch the real one either. */
 export const MUTATIONS: readonly Mutation[] = [
@@ -36,4 +37,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...SCHEMAS_BUGS,
   ...QUEUES_BUGS,
   ...CLONES_BUGS,
+  ...TIERS_BUGS,
 ]

@@ -4,6 +4,7 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { TAKES_DEAD_LETTERS } from '../../src/shared/metadata/topic-config.ts'
 import { COMPACTED } from '../brokers/operator.ts'
 import type { BrokerPlan } from '../brokers/plan.ts'
+import type { BrokerRunOptions } from '../brokers/run.ts'
 import type { ClientPlan } from '../clients/plan.ts'
 import { ClientsRun } from '../clients/run.ts'
 import { OUTPUT } from '../clients/workload.ts'
@@ -32,7 +33,7 @@ export type Queue = {
 }
 
 /** Runs one seed with queues. */
-export function runQueuesSeed(options: RunOptions & { readonly brokers: number }): Promise<RunResult> {
+export function runQueuesSeed(options: BrokerRunOptions): Promise<RunResult> {
   return resultOf(new QueuesRun(options), options.seed)
 }
 

@@ -37,7 +37,7 @@ Usage: npm run simulate -- [OPTION ...]
   --queues       clients, and queues with workers of both kinds, dead letters, schedules and resets
   --hosts        storage nodes that share three machines; best with --brokers 6
   --clones       storage nodes, and a copy of all volumes that runs beside the cluster with the same key
-  --tiers        storage nodes with tiered topics, and a bucket whose requests fail, hang and arrive late
+  --tiers        tiered topics, and a bucket whose requests fail; one seed in four has clients, and one queues
   --joins        metadata nodes that join by themselves: disks are lost and return, and the quorum grows
   --trace        tell the run, one line per event, with virtual time
   --workers W    processes (default: one for each core)

@@ -6,5 +6,9 @@ export const TIER_COUNTERS = {
   requestsFailed: 'must',
   uploadsLate: 'must',
   objectsDeleted: 'must',
+  objectsDamaged: 'must',
+  tiersAdopted: 'must',
+  tiersSwitchedOff: 'must',
+  abortsTiered: 'must',
   tiersSettled: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

@@ -10,6 +10,8 @@ export const LATE_MS_MAX = 4_000
 /** A bucket whose requests fail, hang, lose their responses, and take effect late: also after their process is gone. */
 export class VirtualBucket {
   readonly memory = new MemoryBucket()
+  /** Every object as it was written, also when it is deleted or damaged. */
+  readonly written = new Map<string, Buffer>()
   /** The share of requests that go wrong. */
   faultShare = 0
   readonly #timeline: Timeline
@@ -41,9 +43,29 @@ export class VirtualBucket {
         }
         const staged = new MemoryBucket()
         await staged.write(key, { ...body, chunks })
+        this.written.set(key, content)
         await this.#request(clock, async () => void memory.objects.set(key, content), true)
       },
     }
+  }
+
+  /** Flips a bit in some object. */
+  damage(): void {
+    const { objects } = this.memory
+    if (objects.size === 0) return
+    const key = this.#chance.pick([...objects.keys()])
+    const content = Buffer.from(objects.get(key)!)
+    content[this.#chance.between(0, content.length - 1)]! ^= 1
+    objects.set(key, content)
+    this.#count('objectsDamaged')
+  }
+
+  /** Ends all faults. Damaged objects are put back, as from a bucket with versions. */
+  mend(): void {
+    const { memory } = this
+    this.faultShare = 0
+    memory.isDown = false
+    for (const key of memory.objects.keys()) memory.objects.set(key, this.written.get(key)!)
   }
 
   async #request<T>(clock: Clock, effect: () => Promise<T>, isUpload = false): Promise<T> {

@@ -1,0 +1,157 @@
+import { type Mutation, mutation, open } from './mutation.ts'
+
+const FOLDER = 'src/storage-node/broker/tiers'
+const [LEADER, PARTITION] = [`${FOLDER}/tier-leader.ts`, `${FOLDER}/tiered-partition.ts`]
+const ADOPTION_TEST = 'test/unit/storage-node/tiers.test.ts'
+const PASSES_OVER = '!contradicts(held, footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch'
+
+function uploadsUpTo(id: string, limit: string, end: string): Mutation {
+  const edits = [
+    { file: LEADER, find: "upTo: 'lastStableOffset'", replace: `upTo: '${limit}'` },
+    {
+      file: PARTITION,
+      find: 'leader.upload(row, held.lastStableOffset)',
+      replace: `leader.upload(row, ${end})`,
+    },
+  ]
+  return { id, bugClass: 'TIER', edits }
+}
+
+/** Bugs by which tiered storage loses, repeats or hides records. */
+export const TIERS_BUGS: readonly Mutation[] = [
+  mutation(
+    'the commit of a tier is not fenced by the leader epoch',
+    'TIER',
+    'src/shared/metadata/commands/commit-tier.ts',
+    'if (leader !== brokerId || leaderEpoch !== command.leaderEpoch)',
+    'if (leaderEpoch < 0)',
+  ),
+  uploadsUpTo('records above the high watermark are uploaded', 'logEnd', 'held.end'),
+  uploadsUpTo('records of open transactions are uploaded', 'highWatermark', 'held.highWatermark'),
+  mutation(
+    'files are evicted after the upload, before its commit',
+    'TIER',
+    LEADER,
+    'await store.write(key, body)',
+    'await store.write(key, body)\nif (this.#isCurrent && this.#held.isLeader) await this.#held.evictBefore(upload.span.to)',
+  ),
+  mutation(
+    'a new leader does not compare its log with the tier',
+    'TIER',
+    PARTITION,
+    '(this.remote.row !== null && agrees(this.held, row))',
+    'this.remote.row !== null',
+  ),
+  mutation(
+    'a new replica takes its local start for the log start',
+    'TIER',
+    PARTITION,
+    'logStart: Math.min(logStart, row.end),',
+    'logStart: row.end,',
+  ),
+  mutation(
+    'a new replica forgets the producers of tiered records',
+    'TIER',
+    'src/storage-node/records/log/log-truncator.ts',
+    'log.producers.merge(new Producers([producers]))',
+    '',
+  ),
+  mutation(
+    'an object is deleted when its commit times out',
+    'TIER',
+    LEADER,
+    'await waitForMetadata(isKnown, COMMIT_AGAIN_MS)',
+    'await waitForMetadata(isKnown, COMMIT_AGAIN_MS)\nif (this.#row.version === version && from !== undefined) return this.#parts.store.remove(next.last!.key)',
+  ),
+  mutation(
+    'the sweep deletes all that the row does not name',
+    'TIER',
+    `${FOLDER}/sweeps.ts`,
+    '  const first = await new SegmentTree',
+    `for await (const { key, number } of parts.store.list(foldersOf(parts.place, owner)[0]!, row.number + 1)) await remove(key, parts)
+  const first = await new SegmentTree`,
+  ),
+  mutation(
+    'objects are deleted before the log start is committed',
+    'TIER',
+    LEADER,
+    'await this.#commit(row, { ...row, start, ...totals })',
+    "await (await import('./sweeps.ts')).deleteExpired({ topicId: this.#held.topicId, partition: this.#held.id }, { ...row, start }, this.#parts)\nawait this.#commit(row, { ...row, start, ...totals })",
+  ),
+  mutation(
+    'the last segment is deleted too',
+    'TIER',
+    `${FOLDER}/sweeps.ts`,
+    '(first?.ref ?? row.last)?.number',
+    'first?.ref.number',
+  ),
+  mutation(
+    'objects are deleted by a list whose footer is lost',
+    'TIER',
+    `${FOLDER}/sweeps.ts`,
+    'first?.standsFor ?? ',
+    '',
+  ),
+  mutation(
+    'an adoption uploads no empty segment',
+    'TIER',
+    LEADER,
+    'await this.#add(row, adopted, new',
+    'if (found !== null) return this.#commit(row, { ...adopted, number: found.ref.number, lastEpoch: epochAt(found.footer.epochs, end - 1) ?? -1 })\nawait this.#add(row, adopted, new',
+  ),
+  mutation(
+    'nothing is adopted after a recovery',
+    'TIER',
+    PARTITION,
+    'isAdopted(image.cluster, topic, row) || !isTiered(topic.config) ? row : null',
+    'row',
+  ),
+  mutation(
+    'records are taken before the adoption',
+    'TIER',
+    PARTITION,
+    '(this.remote.row !== null && agrees(this.held, row))',
+    'this.remote.row === null || agrees(this.held, row)',
+  ),
+  open(
+    ADOPTION_TEST,
+    mutation(
+      'an adoption takes the highest key unchecked',
+      'TIER',
+      `${FOLDER}/adoption.ts`,
+      PASSES_OVER,
+      'true',
+    ),
+  ),
+  open(
+    ADOPTION_TEST,
+    mutation(
+      'an adoption skips each segment that differs from the log',
+      'TIER',
+      `${FOLDER}/adoption.ts`,
+      PASSES_OVER,
+      '!contradicts(held, footer)',
+    ),
+  ),
+  mutation(
+    'the log start stays behind that of the tier',
+    'TIER',
+    PARTITION,
+    'if (from > start) void this.held.deleteBefore(from)',
+    'if (from > start && isDropped) void this.held.deleteBefore(from)',
+  ),
+  mutation(
+    'an evicted record is out of range',
+    'TIER',
+    'src/storage-node/broker/held-partition.ts',
+    "found.kind === 'outOfRange' && request.offset < this.localStart",
+    "found.kind === 'outOfRange' && request.offset < this.localStart - 1",
+  ),
+  mutation(
+    'a queue takes a job that is loading for deleted',
+    'TIER',
+    'src/storage-node/delivery/job-source.ts',
+    "if (found?.kind === 'later') return found",
+    "if (found?.kind === 'later') return { first: offset, end: offset + 1, batch: null, isDeleted: true }",
+  ),
+].map(bug => ({ ...bug, brokers: 4, scenario: 'tiers' }))

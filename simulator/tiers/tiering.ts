@@ -1,0 +1,204 @@
+import type { Chance } from '../../harness/chance.ts'
+import type { Command } from '../../src/shared/metadata/command.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
+import { ownsBucket } from '../../src/shared/metadata/tier.ts'
+import { isTiered } from '../../src/shared/metadata/tier-config.ts'
+import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
+import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
+import type { BrokerRun, Layer } from '../brokers/run.ts'
+import { keyOf } from '../invariants/brokers-names.ts'
+import { TierInvariants } from '../invariants/tiers.ts'
+import { violated } from '../invariants/violation.ts'
+import { Recoveries } from './recoveries.ts'
+import { LATE_MS_MAX, VirtualBucket } from './virtual-bucket.ts'
+
+const KIB = 1024
+const LOOK_MS = 50
+const TROUBLE_MS = 2_000
+const SETTLE_MS = 120_000
+
+/** One of these in a run. A recovery cannot know of damage, or of a switch that its copy of the metadata has missed. */
+type Trouble = 'none' | 'damage' | 'recoveries' | 'switches'
+
+/** Tiers all topics that are not compacted, with tiny segments, chunks and groups, and troubles their bucket. */
+export class Tiering implements Layer {
+  readonly #hasClients: boolean
+  #trouble: Trouble = 'none'
+  #chance!: Chance
+  #run!: BrokerRun
+  #bucket!: VirtualBucket
+  #invariants!: TierInvariants
+  #recoveries: Recoveries | null = null
+  #isCalm = false
+
+  /** Clients must get all that they have written, and so meet no trouble that may lose records. */
+  constructor({ hasClients }: { hasClients: boolean }) {
+    this.#hasClients = hasClients
+  }
+
+  plan(drawn: BrokerPlan, chance: Chance): BrokerPlan {
+    this.#chance = chance
+    const losing: Trouble[] = drawn.careful
+      ? ['switches']
+      : ['switches', 'recoveries', 'recoveries', 'recoveries']
+    this.#trouble = chance.pick<Trouble>(['none', 'damage', ...(this.#hasClients ? [] : losing)])
+    const limits = {
+      segmentBytes: chance.pick([200, KIB, 4 * KIB]),
+      chunkBytes: chance.pick([1, 300, KIB]),
+      groupSize: chance.pick([2, 3, 64]),
+      cacheBytes: chance.pick([KIB, 64 * KIB]),
+      pageKeys: chance.pick([3, 1_000]),
+      uploadsMax: chance.pick([1, 4]),
+      uploadWaitMs: 2_000,
+      uploadMs: 1_000,
+      requestMs: 500,
+      readMs: 2_000,
+      lookMs: 500,
+      retryMs: 300,
+      sweepMs: 10_000,
+      sweepAgainMs: 2 * LATE_MS_MAX,
+    }
+    const localBytes = chance.pick([0, 500, 3_000])
+    const configFor = (cleanup: object) => ({
+      'remote.storage.enable': 'true',
+      'local.retention.bytes': `${'retention.bytes' in cleanup ? Math.min(localBytes, 500) : localBytes}`,
+    })
+    const controller = { ...drawn.controller, foundingLevels: { 'metadata.version': NEWEST } }
+    return { hastyFromMs: 1_000, ...drawn, controller, tier: { limits, configFor } }
+  }
+
+  attach(run: BrokerRun): void {
+    const { timeline, coverage, trace, world, brokerPlan } = run
+    this.#run = run
+    trace.note(0, 'plan', () => `the bucket's trouble: ${this.#trouble}`)
+    this.#bucket = new VirtualBucket(timeline, this.#chance.fork(), counter => coverage.add(counter))
+    this.#invariants = new TierInvariants(this.#bucket, run.recordInvariants, counter =>
+      coverage.add(counter),
+    )
+    if (this.#trouble === 'recoveries') this.#recoveries = new Recoveries(this.#chance.fork())
+
+    world.tiers = {
+      deletes: (key, before) => this.#invariants.mayDelete(key, before),
+      optionsOf: (brokerId, clock) => {
+        const note = (what: string, counter?: 'logsResumed' | 'tiersAdopted') => (event: object) => {
+          if (counter !== undefined) coverage.add(counter)
+          trace.note(brokerId, what, () => JSON.stringify(event))
+        }
+        const events = {
+          failed: note('tier fails'),
+          unknown: note('tier unknown'),
+          lost: note('tier lost'),
+          adopted: note('adopts', 'tiersAdopted'),
+          resumed: note('resumes', 'logsResumed'),
+        }
+        return { bucket: this.#bucket.clientOf(clock), limits: brokerPlan.tier!.limits, events }
+      },
+    }
+  }
+
+  detach(): void {
+    this.#recoveries?.end()
+  }
+
+  versionSeen(image: Image, command: Command): void {
+    if (command.type === 'CommitTierCommand') {
+      const { topicId, partition: id } = command
+      this.#recoveries?.committed(keyOf({ topicId, id }), image.tierOf(topicId, id))
+    }
+    this.#invariants.versionSeen(image, command)
+  }
+
+  startFaults(): void {
+    this.#troubleLater()
+    this.#lookLater()
+  }
+
+  #troubleLater(): void {
+    const [{ timeline, world, operator }, chance, bucket] = [this.#run, this.#chance, this.#bucket]
+    timeline.after(chance.exponential(TROUBLE_MS), () => {
+      if (this.#isCalm) return
+      bucket.faultShare = chance.pick([0, 0, 0.05, 0.3])
+      bucket.memory.isDown = chance.happens(0.1)
+      if (this.#trouble === 'damage') bucket.damage()
+      if (this.#trouble === 'switches') this.#switchOne()
+      if (this.#trouble === 'recoveries' && chance.happens(0.4)) this.#recoveries!.recover(world)
+      else if (this.#trouble === 'recoveries') void operator.ask('POST', '/tiers/claim')
+      this.#troubleLater()
+    })
+  }
+
+  #switchOne(): void {
+    const { operator, coverage } = this.#run
+    const topics = operator.image?.topicNames.map(name => operator.image!.topic(name)!) ?? []
+    const switchable = topics.filter(({ config }) => 'local.retention.bytes' in config)
+    if (switchable.length === 0) return
+    const { name, config: before } = this.#chance.pick(switchable)
+    const config = { 'remote.storage.enable': `${!isTiered(before)}`, 'remote.log.delete.on.disable': 'true' }
+    void operator.ask('PATCH', `/topics/${name}`, { config }).then(answer => {
+      if (answer?.status === 200 && isTiered(before)) coverage.add('tiersSwitchedOff')
+    })
+  }
+
+  #lookLater(): void {
+    const { timeline, witness } = this.#run
+    timeline.after(LOOK_MS, () => {
+      const replicas = this.#replicas()
+      for (const held of replicas) this.#invariants.checkReplica(held)
+      this.#invariants.checkObjects()
+      const read = replicas.filter(({ start, localStart }) => start < localStart)
+      if (read.length > 0) {
+        const held = this.#chance.pick(read)
+        const offset = this.#chance.between(held.start, held.localStart)
+        this.#invariants.read(held, offset).catch(error => witness.fail(error))
+      }
+      this.#lookLater()
+    })
+  }
+
+  #replicas(): HeldPartition[] {
+    return this.#run.world.machines.flatMap(({ process }) =>
+      (process?.replicas ?? []).filter(({ tier }) => tier !== null),
+    )
+  }
+
+  stopFaults(): void {
+    this.#isCalm = true
+    this.#bucket.mend()
+  }
+
+  async settle(): Promise<void> {
+    const run = this.#run
+    const { timeline } = run
+    await run.advance(timeline.now + LATE_MS_MAX)
+    const end = timeline.now + SETTLE_MS
+    for (let what = this.#unsettled(); what !== null; what = this.#unsettled()) {
+      if (timeline.now > end) violated('R5', `not within ${SETTLE_MS} ms of peace: ${what}`)
+      await run.advance(timeline.now + 500)
+    }
+
+    const leaders = this.#replicas().filter(({ isLeader }) => isLeader)
+    let left = leaders.length
+    for (const held of leaders)
+      this.#invariants.readAll(held).then(
+        () => left--,
+        error => run.witness.fail(error),
+      )
+    await run.until(() => left === 0, 10 * SETTLE_MS, 'all records are read')
+    run.coverage.add('tiersSettled')
+  }
+
+  #unsettled(): string | null {
+    const { operator } = this.#run
+    const { image } = operator
+    if (image === null) return 'there is no controller'
+    if (!ownsBucket(image.cluster)) {
+      void operator.ask('POST', '/tiers/claim')
+      return 'the bucket is not claimed'
+    }
+    // Nobody can repair the only replica. The workers of queues go on writing.
+    const lagging = this.#replicas().find(({ tier, isDamaged }) => tier!.lag.ms > LATE_MS_MAX && !isDamaged)
+    if (lagging !== undefined)
+      return `${keyOf(lagging)} has records to upload: ${lagging.tier!.fault?.reason}`
+    return this.#invariants.leftover()
+  }
+}
