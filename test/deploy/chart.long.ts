@@ -37,6 +37,11 @@ const OF_A_COMPANY = [
 ]
 const BACKUP = ['backup.schedule=0 3 * * *', 'backup.to=s3://backups/prod']
 const BACKUP_LOGIN = ['backup.user=backup', 'backup.envSecret=backup']
+const TIER = [
+  'tier.bucket=s3://events/prod',
+  'tier.endpoint=http://s3.example.org',
+  'serviceAccountName=events',
+]
 const EXAMPLES = [
   [],
   ['servers=5', 'memory=2Gi', 'env.DMQ_LOG_LEVEL=debug'],
@@ -47,6 +52,7 @@ const EXAMPLES = [
   ['rackLabel=topology.kubernetes.io/zone', 'onePerNode=true', ...BACKUP],
   [...SECURE, 'secondListener=true', ...BACKUP, ...BACKUP_LOGIN, 'backup.withUsers=true'],
   ['recoveryPods={0,2}'],
+  [...TIER, 'rackLabel=topology.kubernetes.io/zone'],
 ]
 
 const ofKind = (kind: string, values: readonly string[]) =>
@@ -422,5 +428,18 @@ test('Prometheus reaches a secure cluster with TLS and a login', () => {
       basicAuth.password.name,
     ]),
     Array(2).fill(['https', 'dmq-tls', 'scraper']),
+  )
+})
+
+test('servers get the bucket of tiered storage, and an account that may read their racks too', () => {
+  const values = [...TIER, 'rackLabel=topology.kubernetes.io/zone']
+  const { serviceAccountName, containers } = ofKind('StatefulSet', values)[0].spec.template.spec
+  assert.deepEqual(
+    containers[0].args.filter((arg: string) => arg.startsWith('--tier')),
+    ['--tier-bucket=s3://events/prod', '--tier-endpoint=http://s3.example.org'],
+  )
+  assert.deepEqual(
+    [serviceAccountName, ofKind('ClusterRoleBinding', values)[0].subjects[0].name],
+    ['events', 'events'],
   )
 })

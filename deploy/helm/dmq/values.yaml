@@ -61,6 +61,15 @@ console:
   annotations: {}
   labels: {}
 
+# Tiered storage. Keys such as AWS_ACCESS_KEY_ID go into envSecret.
+tier:
+  # Such as s3://events/prod.
+  bucket: ""
+  # Of a server other than Amazon's.
+  endpoint: ""
+# An existing account for the servers, for a cloud that gives pods their roles by it.
+serviceAccountName: ""
+
 # A CronJob that runs dmq copy.
 backup:
   # Such as "0 3 * * *".

@@ -24,5 +24,5 @@ roleRef:
   kind: ClusterRole
   name: {{ .Release.Namespace }}.{{ .Release.Name }}-racks
 subjects:
-  - { kind: ServiceAccount, name: {{ .Release.Name }}-racks, namespace: {{ .Release.Namespace | quote }} }
+  - { kind: ServiceAccount, name: {{ .Values.serviceAccountName | default (printf "%s-racks" .Release.Name) | quote }}, namespace: {{ .Release.Namespace | quote }} }
 {{- end }}

@@ -38,8 +38,12 @@ spec:
               labelSelector:
                 matchLabels: {{- include "dmq.labels" . | nindent 18 }}
       {{- end }}
-      {{- if .Values.rackLabel }}
+      {{- if .Values.serviceAccountName }}
+      serviceAccountName: {{ .Values.serviceAccountName | quote }}
+      {{- else if .Values.rackLabel }}
       serviceAccountName: {{ .Release.Name }}-racks
+      {{- end }}
+      {{- if .Values.rackLabel }}
       initContainers:
         - name: rack
           {{- include "dmq.containerSettings" . | nindent 10 }}
@@ -72,6 +76,12 @@ spec:
             {{- end }}
             {{- if .Values.secondListener }}
             - --listeners=KAFKA://:9092,SASL_SSL://:9094
+            {{- end }}
+            {{- with (.Values.tier | default dict).bucket }}
+            - {{ printf "--tier-bucket=%s" . | quote }}
+            {{- end }}
+            {{- with (.Values.tier | default dict).endpoint }}
+            - {{ printf "--tier-endpoint=%s" . | quote }}
             {{- end }}
             {{- with .Values.outside.address }}
             - {{ printf "--advertise=%s" . | quote }}
