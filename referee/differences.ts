@@ -35,6 +35,11 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
     where: [{ steps: /DescribeConfigs/, paths: /configs\[min\.insync\.replicas\]\.configSource$/ }],
   },
   {
+    what: 'ListOffsets finds the record with the largest timestamp (`-3`) in the bucket of a tiered topic too',
+    why: 'Kafka looks only at the local log, so its answer changes with each eviction',
+    where: [{ steps: /^tiered storage.*: -3 (when all is evicted|after a deletion)/ }],
+  },
+  {
     what: '`min.cleanable.dirty.ratio` is described as it was given',
     why: 'Kafka describes it as Java prints it: `1.0` for `1`, `0.5` for `0.50`. A program that compares the texts then sees a change',
     where: [

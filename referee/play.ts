@@ -1,6 +1,6 @@
 import type { AnyApi } from '../src/shared/protocol/kafka/apis/api.ts'
 import { Stage, type Step } from './stage.ts'
-import type { System } from './systems.ts'
+import type { Extras, System } from './systems.ts'
 
 export type Case = {
   readonly name: string
@@ -10,6 +10,8 @@ export type Case = {
   readonly isAlone?: true
   /** True or false: it is played only on clusters with rights, or only on those without. */
   readonly hasRights?: boolean
+  /** True: it needs tiered storage, which Kafka then has in a folder. */
+  readonly hasTiers?: true
   readonly play: (stage: Stage) => Promise<unknown>
 }
 
@@ -66,13 +68,14 @@ export async function playAll(system: System, cases: readonly Case[]): Promise<T
 
 /** Plays cases on clusters of the sizes that they need. */
 export async function playOn(
-  start: (brokers: number, hasRights: boolean) => Promise<System>,
+  start: (brokers: number, hasRights: boolean, extras: Extras) => Promise<System>,
   cases: readonly Case[],
   hasRights = false,
 ): Promise<Transcripts> {
   const transcripts: Transcripts = {}
-  for (const [brokers, some] of Map.groupBy(cases, ({ brokers = 1 }) => brokers)) {
-    await using system = await start(brokers, hasRights)
+  for (const some of Map.groupBy(cases, ({ brokers = 1, hasTiers }) => `${brokers} ${hasTiers}`).values()) {
+    const { brokers = 1, hasTiers = false } = some[0]!
+    await using system = await start(brokers, hasRights, { hasTiers })
     await warmUp(system)
     Object.assign(transcripts, await playAll(system, some))
   }

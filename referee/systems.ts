@@ -25,6 +25,9 @@ export type System = AsyncDisposable & {
   caughtUp(): Promise<void>
 }
 
+/** `hasTiers`: Kafka gets tiered storage; DMQ always has a bucket in memory. `gate` sees the requests to DMQ. */
+export type Extras = { readonly hasTiers?: boolean; readonly gate?: Gate }
+
 const rackOf = (id: number): string => `rack-${id}`
 
 /** Opens a connection to a broker. `user` counts where there are rights; null: it does not log in. */
@@ -70,7 +73,11 @@ async function withRules(system: System): Promise<System> {
   return system
 }
 
-export async function startDmq(brokers: number, hasRights = false, gate = new Gate()): Promise<System> {
+export async function startDmq(
+  brokers: number,
+  hasRights = false,
+  { gate = new Gate() }: Extras = {},
+): Promise<System> {
   const security = hasRights
     ? {
         users: Object.fromEntries(
@@ -104,8 +111,28 @@ function kafkaWithRights(): string[] {
   ]
 }
 
-export async function startApacheKafka(brokers: number, hasRights = false): Promise<System> {
-  const kafka = await startScratchKafka(brokers, id => [
+function kafkaWithTiers(folder: string): string[] {
+  return [
+    'remote.log.storage.system.enable=true',
+    'remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage',
+    `rsm.config.dir=${folder}`,
+    'remote.log.metadata.manager.listener.name=PLAINTEXT',
+    'rlmm.config.remote.log.metadata.topic.replication.factor=1',
+    'rlmm.config.remote.log.metadata.topic.min.isr=1',
+    'rlmm.config.remote.log.metadata.topic.num.partitions=1',
+    'remote.log.manager.task.interval.ms=200',
+    'log.retention.check.interval.ms=200',
+    'log.initial.task.delay.ms=0',
+  ]
+}
+
+export async function startApacheKafka(
+  brokers: number,
+  hasRights = false,
+  { hasTiers }: Extras = {},
+): Promise<System> {
+  const kafka = await startScratchKafka(brokers, (id, folder) => [
+    ...(hasTiers ? kafkaWithTiers(folder) : []),
     `broker.rack=${rackOf(id)}`,
     'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector',
     'group.share.min.record.lock.duration.ms=1000',

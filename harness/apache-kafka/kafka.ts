@@ -31,6 +31,8 @@ export function dependency(name: string, version: string, more = ''): string {
 export function installKafka(): void {
   install(KAFKA_LIBRARY, [
     ...['kafka_2.13', 'kafka-tools', 'kafka-streams'].map(name => dependency(name, VERSION)),
+    // It has LocalTieredStorage, which keeps remote segments in a folder.
+    dependency('kafka-storage', VERSION, `<classifier>test-fixtures</classifier>${WITHOUT_LIBRARIES}`),
     dependency('kafka-streams-examples', CONNECT_VERSION, WITHOUT_LIBRARIES),
   ])
 }

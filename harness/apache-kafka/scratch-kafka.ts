@@ -12,7 +12,7 @@ export type ScratchKafka = AsyncDisposable & { readonly ports: readonly number[]
  */
 export async function startScratchKafka(
   brokers: number,
-  more = (_id: number): string[] => [],
+  more = (_id: number, _folder: string): string[] => [],
 ): Promise<ScratchKafka> {
   installKafka()
   const folder = mkdtempSync(join(tmpdir(), 'dmq-kafka-'))
@@ -25,7 +25,7 @@ export async function startScratchKafka(
     'share.coordinator.state.topic.num.partitions=1',
     `transaction.state.log.replication.factor=${brokers}`,
     'transaction.state.log.min.isr=1',
-    ...more(id),
+    ...more(id, folder),
   ])
   return {
     ports: servers.map(({ port }) => port),

@@ -10,6 +10,7 @@ import { SECURITY_CASES } from './security.ts'
 import { SHARE_GROUP_CASES } from './share-groups.ts'
 import { SHARE_SESSION_CASES } from './share-sessions.ts'
 import { SWITCHED_OFF_CASES } from './switched-off.ts'
+import { TIER_CASES } from './tiers.ts'
 import { TOPIC_CASES } from './topics.ts'
 import { TRANSACTION_CASES } from './transactions.ts'
 
@@ -26,6 +27,7 @@ const ALL: readonly Case[] = [
   SHARE_GROUP_CASES,
   SHARE_SESSION_CASES,
   TRANSACTION_CASES,
+  TIER_CASES,
   CLUSTER_CASES,
   SECURITY_CASES,
 ].flat()

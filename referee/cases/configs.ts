@@ -17,7 +17,7 @@ import type { Stage } from '../stage.ts'
 type Resource = { readonly resourceType: number; readonly resourceName: string }
 type Change = readonly [name: string, value: string | null, operation?: number]
 
-const ofTopic = (resourceName: string): Resource => ({ resourceType: RESOURCE.topic, resourceName })
+export const ofTopic = (resourceName: string): Resource => ({ resourceType: RESOURCE.topic, resourceName })
 const ofBroker = (resourceName: string): Resource => ({ resourceType: RESOURCE.broker, resourceName })
 
 function alteration(resource: Resource, changes: readonly Change[]) {
@@ -31,11 +31,11 @@ function alteration(resource: Resource, changes: readonly Change[]) {
   }
 }
 
-function alter(stage: Stage, what: string, resource: Resource, ...changes: Change[]) {
+export function alter(stage: Stage, what: string, resource: Resource, ...changes: Change[]) {
   return stage.ask(what, incrementalAlterConfigs, 1, { resources: [alteration(resource, changes)] })
 }
 
-function describe(
+export function describe(
   stage: Stage,
   what: string,
   resource: Resource,

@@ -31,7 +31,10 @@ class Tampering extends Gate {
 
 async function pathsFound(caseName: string, gate: Gate): Promise<string[]> {
   const cases = CASES.filter(({ name }) => name === caseName)
-  const { unknown } = compare(keptAnswers(), await playOn(brokers => startDmq(brokers, false, gate), cases))
+  const { unknown } = compare(
+    keptAnswers(),
+    await playOn(brokers => startDmq(brokers, false, { gate }), cases),
+  )
   return [...new Set(unknown.map(({ path }) => path.replace(/.*\./, '')))]
 }
 
@@ -56,7 +59,7 @@ test('random sequences find a difference that only shows after a deletion, and a
       if (partition.logStartOffset > 0) partition.logStartOffset = 0
   })
   await using kafka = await startDmq(1)
-  await using dmq = await startDmq(1, false, gate)
+  await using dmq = await startDmq(1, false, { gate })
   await Promise.all([kafka, dmq].map(warmUp))
 
   const found = await trySequences(RECORD_SEQUENCES[0]!, { kafka, dmq }, { seed: 1, numRuns: 200 })
