@@ -16,6 +16,8 @@ export class TcpProxy {
   readonly #pairs = new Set<[Socket, Socket]>()
   #way = OPEN
   #refusing = false
+  /** Bytes from the side that dials arrive this much later. */
+  delayMs = 0
 
   static async to(target: number): Promise<TcpProxy> {
     const proxy = new TcpProxy(target)
@@ -75,7 +77,11 @@ export class TcpProxy {
     target.on('error', ended)
     dialer.on('close', ended)
     target.on('close', ended)
-    dialer.on('data', bytes => this.#way.there && target.write(bytes))
+    dialer.on('data', bytes => {
+      if (!this.#way.there) return
+      if (this.delayMs === 0) target.write(bytes)
+      else setTimeout(() => target.write(bytes), this.delayMs)
+    })
     target.on('data', bytes => this.#way.back && dialer.write(bytes))
   }
 

@@ -134,11 +134,11 @@ export const MODES: Readonly<Record<string, Mode>> = {
       seed: SEED,
       clients: clients(6),
     },
-    flags: POWER,
+    flags: { ...POWER, tiers: 'the topic is tiered, and evicts within seconds; wants SeaweedFS' },
     shows: 'every acknowledged record is there, once and in order, also in two copies that have followed',
     run: ({ values: { faults, seed, clients }, flags, tell }) => {
-      const losesPower = flags.has('power')
-      return records({ faultsMax: faults!, seed: seed!, clients: clients!, losesPower, tell })
+      const [losesPower, hasTiers] = [flags.has('power'), flags.has('tiers')]
+      return records({ faultsMax: faults!, seed: seed!, clients: clients!, losesPower, hasTiers, tell })
     },
   },
   rejoin: {

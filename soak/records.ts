@@ -5,6 +5,7 @@ import { patientClient } from '../harness/kafka/kafkajs.ts'
 import { NumberWriter } from '../harness/kafka/number-writer.ts'
 import { readAll } from '../harness/kafka/read-all.ts'
 import { kafkaPort } from '../harness/kafka-cluster.ts'
+import { EVICTING } from '../harness/tiers.ts'
 import { until } from '../harness/until.ts'
 import { serversOf } from './copiers.ts'
 import { type StrikeOptions, strike } from './faults.ts'
@@ -13,11 +14,16 @@ import { Following } from './following.ts'
 import { leaderOf, PARTITIONS, partitionsOf, startWithTopics } from './partitions.ts'
 import { PipelinedWriter } from './pipelined-writer.ts'
 import type { Report } from './report.ts'
+import { SoakedTier } from './tier.ts'
 
 const TOPIC = 'soaked'
 
 /** `clients`: producers with kafkajs, each with one record under way. One with librdkafka writes beside them. `losesPower`: a storage node that is killed loses what it has not synced. */
-export type RecordsOptions = StrikeOptions & { readonly clients: number; readonly losesPower: boolean }
+export type RecordsOptions = StrikeOptions & {
+  readonly clients: number
+  readonly losesPower: boolean
+  readonly hasTiers?: boolean
+}
 
 /**
  * First a producer writes faster than the disks. Then idempotent producers write numbers with acks=all. Meanwhile storage nodes and controllers are killed, stopped, drained and wiped, and
@@ -25,7 +31,12 @@ export type RecordsOptions = StrikeOptions & { readonly clients: number; readonl
  */
 export async function records(options: RecordsOptions): Promise<Report> {
   const { seed, clients, losesPower, tell } = options
-  await using cluster = await startWithTopics({ [TOPIC]: {} }, losesPower)
+  await using tier = options.hasTiers ? await SoakedTier.start(seed, tell) : null
+  await using cluster = await startWithTopics(
+    { [TOPIC]: tier === null ? {} : EVICTING },
+    losesPower,
+    tier?.prepare,
+  )
   const flooded = CONFLUENT.isInstalled() ? await flood(cluster) : []
   const kafka = await patientClient(cluster)
   const step = clients + 1
@@ -41,11 +52,17 @@ export async function records(options: RecordsOptions): Promise<Report> {
 
   await using following = await Following.start(cluster, TOPIC)
   const goOn = () => Promise.all(writers.map(writer => writer.more(20)))
+  tier?.beginOutages()
   const faults = await strike({ cluster, topic: TOPIC }, goOn, options)
+  await tier?.endOutages()
   await Promise.all(writers.map(writer => writer.stop()))
 
   tell('reading everything')
-  const violations = [...flooded, ...(pipelined?.failures ?? [])]
+  const violations = [
+    ...flooded,
+    ...(pipelined?.failures ?? []),
+    ...((await tier?.verdicts(cluster, TOPIC)) ?? []),
+  ]
   let acknowledged: number[] = []
   for (const { id } of await partitionsOf(cluster, TOPIC)) {
     const expected = writers.map(writer => writer.acknowledgedIn(id))

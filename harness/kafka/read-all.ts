@@ -11,11 +11,11 @@ import { RawClient } from './raw-client.ts'
 type Place = { readonly topic: string; readonly partition: number; readonly fetchOffset: number }
 
 /** Returns the numbers in a partition, in the order of offsets. It begins at the node at `port`, and follows the leadership. */
-export async function readAll(port: number, topic: string, partition = 0): Promise<number[]> {
+export async function readAll(port: number, topic: string, partition = 0, from = 0): Promise<number[]> {
   let client = await RawClient.connect(port)
   const values: number[] = []
 
-  for (let fetchOffset = 0; ; ) {
+  for (let fetchOffset = from; ; ) {
     const batches = await until(`the leader of ${topic}-${partition} answers`, async () => {
       const found = await fetched(client, { topic, partition, fetchOffset })
       if (found === null) client = await leaderNamedBy(client, topic, partition)
@@ -49,7 +49,7 @@ export function batchesAt(client: RawClient, place: Place): Promise<Buffer[]> {
   )
 }
 
-/** Null: the node does not lead. */
+/** Null: the node does not lead, or is still loading the records from its bucket. */
 async function fetched(
   client: RawClient,
   { topic, partition, fetchOffset }: Place,
@@ -70,11 +70,13 @@ async function fetched(
     topics: [{ name: topic, topicId: NO_UUID, partitions: [wanted] }],
   }
 
-  const { records, errorCode } = (await client.ask(fetch, 11, request)).topics[0]!.partitions[0]!
+  const { records, errorCode, highWatermark } = (await client.ask(fetch, 11, request)).topics[0]!
+    .partitions[0]!
   if (errorCode === KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER) return null
   assert.equal(errorCode, 0)
 
   const bytes = Buffer.concat(records as Buffer[])
+  if (bytes.length === 0 && fetchOffset < highWatermark) return null
   const batches: Buffer[] = []
   for (let at = 0; at < bytes.length; at += batchBytes(bytes, at))
     batches.push(bytes.subarray(at, at + batchBytes(bytes, at)))

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { startBucketServer } from '../../harness/bucket-server.ts'
 import type { Cluster } from '../../harness/cluster.ts'
 import { startCopy } from '../../harness/copying.ts'
 import { fillEvenly } from '../../harness/kafka/light-producer.ts'
 import { createTopic, kafkaPort, startKafkaCluster } from '../../harness/kafka-cluster.ts'
 import { numberIn } from '../../harness/proc.ts'
 import { until } from '../../harness/until.ts'
-import { startBucketServer } from './bucket-server.ts'
 
 const PARTITIONS = 1_000
 const RECORD_BYTES = 1_000

@@ -7,13 +7,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { test } from 'node:test'
+import { BUCKET, createBucket } from '../../harness/bucket-server.ts'
 import { copy } from '../../harness/copying.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { freePorts } from '../../harness/ports.ts'
 import { ForeignServer } from '../../harness/server-process.ts'
 import { S3Bucket } from '../../src/shared/io/s3-bucket.ts'
 import { QueueScene } from '../queues/queue-scene.ts'
-import { BUCKET, createBucket } from './bucket-server.ts'
 
 const { AWS_ACCESS_KEY_ID: KEY, AWS_SECRET_ACCESS_KEY: SECRET } = process.env
 

@@ -62,9 +62,9 @@ test('the page of configs lists every config, and those without effect', () => {
 
 test('the page of invariants states every rule that the simulator names', () => {
   const page = readFileSync(join(root, 'docs/internals/invariants.md'), 'utf8')
-  const stated = new Set(page.match(/\b[ITBPG]\d+\b/g))
+  const stated = new Set(page.match(/\b[ITBPGR]\d+\b/g))
   for (const file of globSync('simulator/**/*.ts', { cwd: root, exclude: ['simulator/mutations/*'] }))
-    for (const [, name] of readFileSync(join(root, file), 'utf8').matchAll(/'([ITBPG]\d+)'/g))
+    for (const [, name] of readFileSync(join(root, file), 'utf8').matchAll(/'([ITBPGR]\d+)'/g))
       assert.ok(stated.has(name!), `${file} names ${name}`)
 })
 

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
-import { WEED } from '../../harness/installed.ts'
-import { freePorts } from '../../harness/ports.ts'
-import { ForeignServer } from '../../harness/server-process.ts'
-import { until } from '../../harness/until.ts'
-import { S3Bucket } from '../../src/shared/io/s3-bucket.ts'
+import { S3Bucket } from '../src/shared/io/s3-bucket.ts'
+import { WEED } from './installed.ts'
+import { freePorts } from './ports.ts'
+import { ForeignServer } from './server-process.ts'
+import { until } from './until.ts'
 
 export const BUCKET = 'backups'
 
@@ -50,6 +50,13 @@ export async function startBucketServer() {
     port: ports[0]!,
     at: (prefix: string, through = endpoint) =>
       new S3Bucket({ bucket: BUCKET, prefix: `${prefix}/`, endpoint: through, timeoutMs: 120_000 }),
+    /** Returns the options by which a storage node keeps its tiered topics here. */
+    tierArgs: (prefix: string, through = endpoint) => [
+      '--tier-bucket',
+      `s3://${BUCKET}/${prefix}`,
+      '--tier-endpoint',
+      through,
+    ],
     async [Symbol.asyncDispose]() {
       await server.end('SIGKILL')
       rmSync(folder, { recursive: true, force: true })

@@ -1,10 +1,9 @@
-import { Link, partitionsByPort } from '../../harness/kafka/link.ts'
 import type { ResponseOf } from '../../src/shared/protocol/kafka/apis/api.ts'
 import { fetch } from '../../src/shared/protocol/kafka/apis/fetch.ts'
 import { errorNameOf, KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { encodeRequest } from '../../src/shared/protocol/kafka/headers.ts'
 import { batchBytes, headerOf } from '../../src/shared/protocol/kafka/record-batch.ts'
-import type { Target } from './kafka-targets.ts'
+import { Link, partitionsByPort } from './link.ts'
 
 const VERSION = 11
 /** As Kafka's Java client has them. */
@@ -47,7 +46,13 @@ function take(
 }
 
 /** Reads a topic from its start to its end, from all leaders at once and without a group. Resolves with its bytes. */
-export async function readLightly({ port, topic }: Target): Promise<number> {
+export async function readLightly({
+  port,
+  topic,
+}: {
+  readonly port: number
+  readonly topic: string
+}): Promise<number> {
   let bytes = 0
   const see = (batch: Buffer): void => {
     bytes += batch.length

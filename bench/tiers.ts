@@ -1,0 +1,233 @@
+// What does tiered storage cost? npm run bench -- tiers [--only PART,...] ... Needs SeaweedFS, which .ci/run installs.
+import { randomInt } from 'node:crypto'
+import { join } from 'node:path'
+import { startBucketServer } from '../harness/bucket-server.ts'
+import type { Cluster } from '../harness/cluster.ts'
+import { readLightly } from '../harness/kafka/light-consumer.ts'
+import { fillEvenly, writeLightly } from '../harness/kafka/light-producer.ts'
+import { RawClient } from '../harness/kafka/raw-client.ts'
+import { batchesAt } from '../harness/kafka/read-all.ts'
+import { createTopic, kafkaPort, startKafkaCluster } from '../harness/kafka-cluster.ts'
+import { numberIn } from '../harness/proc.ts'
+import { TcpProxy } from '../harness/tcp-proxy.ts'
+import { allEvicted, bucketRequests, EVICTING } from '../harness/tiers.ts'
+import { until } from '../harness/until.ts'
+import { inParallel } from '../src/shared/base/in-parallel.ts'
+import { writeLongTier } from './lib/long-tier.ts'
+import { machineLine } from './lib/machine.ts'
+import { isWritten } from './lib/one-by-one.ts'
+import { benchOptions } from './lib/options.ts'
+import { type Figures, printRuns } from './lib/rows.ts'
+import { percentile } from './lib/stats.ts'
+
+const values = benchOptions('tiers', 'What does tiered storage cost?', {
+  only: ['producers,replay,readers,replace,segments', 'these parts'],
+  rounds: [3, 'measurements of each; the median counts'],
+  seconds: [10, 'of each measurement of producers, and of the random readers'],
+  megabytes: [600, 'in a topic that is replayed'],
+  gigabytes: [[1, 10], 'in the bucket when a broker is replaced'],
+  segments: [[1_000, 1_000_000], 'remote segments of one partition'],
+})
+const MIB = 2 ** 20
+const RECORD_BYTES = 1_000
+const [DELAY_MS, READERS, MEMORY_MIB] = [30, 500, 512]
+
+type Row = readonly [name: string, measure: () => Promise<Figures>]
+
+/** Measures the rows in turns, and prints them with their ratios to the first. */
+async function compare(title: string, rows: readonly Row[]): Promise<void> {
+  const runs = rows.map((): Figures[] => [])
+  for (let round = 0; round < values.rounds; round++)
+    for (const [i, [, measure]] of rows.entries()) runs[i]!.push(await measure())
+  printRuns(
+    title,
+    rows.map(([name]) => ({ name })),
+    runs,
+  )
+}
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const begun = performance.now()
+  await work()
+  return performance.now() - begun
+}
+
+function startCluster(brokers: number, args: (cluster: Cluster) => string[]): Promise<Cluster> {
+  return startKafkaCluster(brokers, [], 1, undefined, async cluster => {
+    for (const node of cluster.storage)
+      node.ownArgs = [...node.ownArgs, '--memory', `${MEMORY_MIB}MiB`, ...args(cluster)]
+  })
+}
+
+/** Creates a topic, and fills it with records that are only in the bucket. */
+async function tiered(cluster: Cluster, topic: string, numPartitions: number, bytes: number) {
+  const topicId = await createTopic(cluster, topic, { numPartitions, config: EVICTING })
+  const target = { port: await kafkaPort(cluster), topic }
+  const records = await fillEvenly(target, RECORD_BYTES, bytes)
+  await allEvicted(cluster, topic)
+  return { ...target, records, folder: `${(await cluster.read('/cluster')).body.clusterId}/${topicId}` }
+}
+
+async function producers(): Promise<void> {
+  await using cluster = await startCluster(1, () => server.tierArgs('producers'))
+  const old = await tiered(cluster, 'old', 1, values.megabytes * 1e6)
+  await createTopic(cluster, 'plain', { numPartitions: 2 })
+  const config = { 'remote.storage.enable': 'true', 'local.retention.bytes': `${64 * MIB}` }
+  await createTopic(cluster, 'tiered', { numPartitions: 2, config })
+
+  async function write(topic: string, replays = false): Promise<Figures> {
+    const ending = AbortSignal.timeout(1_000 * values.seconds)
+    const writing = writeLightly(
+      { ...old, topic },
+      { recordBytes: RECORD_BYTES, bytesPerSecond: 20e6 },
+      ending,
+    )
+    while (replays && !ending.aborted) await readLightly(old)
+    const { waitsMs, records } = await writing
+    const rate = (records * RECORD_BYTES) / 1e6 / values.seconds
+    return { 'p99 ms': percentile(waitsMs, 0.99), 'p50 ms': percentile(waitsMs, 0.5), 'MB/s': rate }
+  }
+  await compare('producers', [
+    ['untiered', () => write('plain')],
+    ['tiered', () => write('tiered')],
+    ['tiered, beside a replay', () => write('tiered', true)],
+  ])
+}
+
+async function replay(): Promise<void> {
+  for (const delayMs of [0, DELAY_MS]) {
+    const link = await TcpProxy.to(server.port)
+    const endpoint = delayMs === 0 ? server.endpoint : `http://localhost:${link.port}`
+    await using cluster = await startCluster(1, () => server.tierArgs('replay', endpoint))
+    const bucket = server.at('replay', endpoint)
+    for (const partitions of [1, 200]) {
+      link.delayMs = 0
+      const topic = await tiered(cluster, `p${partitions}`, partitions, values.megabytes * 1e6)
+      const parts: [key: string, position: number][] = []
+      for (let partition = 0; partition < partitions; partition++)
+        for (const { name, bytes } of await bucket.list(`${topic.folder}/${partition}`))
+          for (let at = 0; at < bytes; at += MIB) parts.push([`${topic.folder}/${partition}/${name}`, at])
+      link.delayMs = delayMs
+
+      // As many requests at once as a node has for one reader, and as fit into its cache.
+      const limit = () =>
+        inParallel(
+          parts,
+          partitions === 1 ? 4 : 24,
+          async ([key, at]) => void (await bucket.readPart(key, at, MIB)),
+        )
+      const rateOf = async (work: () => Promise<unknown>): Promise<number> =>
+        (1_000 * values.megabytes) / (await timed(work))
+      const perMiB = (requests: number): number => requests / ((values.megabytes * 1e6) / MIB)
+      async function read(): Promise<Figures> {
+        const before = await bucketRequests(cluster.storage[0]!)
+        const rate = await rateOf(() => readLightly(topic))
+        return { 'MB/s': rate, 'GETs/MiB': perMiB((await bucketRequests(cluster.storage[0]!)) - before) }
+      }
+      await compare(`replay of ${partitions}, ${delayMs} ms away`, [
+        [
+          'the S3 client alone',
+          async () => ({ 'MB/s': await rateOf(limit), 'GETs/MiB': perMiB(parts.length) }),
+        ],
+        ['DMQ', read],
+      ])
+    }
+    bucket.close()
+    link.close()
+  }
+}
+
+async function readers(): Promise<void> {
+  await using cluster = await startCluster(1, () => server.tierArgs('readers'))
+  const { port, topic, records } = await tiered(cluster, 'old', 10, values.megabytes * 1e6)
+  const ending = AbortSignal.timeout(1_000 * values.seconds)
+  let reads = 0
+  async function read(): Promise<void> {
+    const client = await RawClient.connect(port)
+    for (; !ending.aborted; reads++) {
+      const place = { topic, partition: randomInt(10), fetchOffset: randomInt(records / 10) }
+      await batchesAt(client, place)
+    }
+    client.close()
+  }
+  const ms = await timed(() => Promise.all(Array.from({ length: READERS }, read)))
+  const peakMiB = Math.round(numberIn(cluster.storage[0]!.pid, 'status', 'VmHWM') / 1024)
+  console.log(
+    `\n${READERS} random readers: ${Math.round((1_000 * reads) / ms)} reads/s, at most ${peakMiB} of ${MEMORY_MIB} MiB`,
+  )
+}
+
+async function replace(): Promise<void> {
+  await using clusters = new AsyncDisposableStack()
+  const rows: Row[] = []
+  for (const gigabytes of values.gigabytes) {
+    const cluster = clusters.use(await startCluster(2, () => server.tierArgs('replace')))
+    const [first, second] = cluster.storage.map(({ entry }) => entry.id) as [number, number]
+    await createTopic(cluster, 'old', { assignments: [[first], [first], [first], [first]], config: EVICTING })
+    for (let filled = 0; filled < gigabytes; filled++) {
+      await fillEvenly({ port: await kafkaPort(cluster), topic: 'old' }, RECORD_BYTES, 1e9)
+      await allEvicted(cluster, 'old')
+    }
+    const moves = [0, 1, 2, 3].map(partition => ({ topic: 'old', partition, replicas: [first, second] }))
+    const inSync = (count: number) =>
+      until(`${count} replicas are in sync`, async () =>
+        (await cluster.read('/topics/old')).body.partitions.every(
+          ({ isr }: { isr: number[] }) => isr.length === count,
+        ),
+      )
+    await cluster.write('POST', '/reassignments', moves)
+    await inSync(2)
+
+    async function measure(): Promise<Figures> {
+      const node = cluster.storage[1]!
+      await node.end('SIGKILL')
+      await inSync(1)
+      node.wipe()
+      node.start()
+      return { 'ms until in sync': await timed(() => inSync(2)) }
+    }
+    rows.push([`${gigabytes} GB`, measure])
+  }
+  await compare('a broker with a new disk', rows)
+}
+
+async function segments(): Promise<void> {
+  await using clusters = new AsyncDisposableStack()
+  const rows: Row[] = []
+  for (const count of values.segments) {
+    const cluster = clusters.use(await startCluster(1, ({ home }) => ['--tier-dir', join(home, 'tier')]))
+    const [[metadata], [node]] = [cluster.metadata, cluster.storage]
+    const topicId = await createTopic(cluster, 'old', { config: { ...EVICTING, 'local.retention.ms': '-2' } })
+    const [port, { clusterId }] = [await kafkaPort(cluster), (await cluster.read('/cluster')).body]
+    // After a recovery, the leader takes what it finds in the bucket.
+    for (const one of cluster.all.toReversed()) await one.end('SIGTERM')
+    await writeLongTier(join(cluster.home, 'tier'), `${clusterId}/${topicId}/0`, count)
+    await cluster.dmq('recover', metadata!.folder, '--without-copies', '--yes')
+    await cluster.startAll()
+    const takesRecords = () => until('a record is taken', () => isWritten([port], 'old'))
+    await takesRecords()
+
+    async function measure(): Promise<Figures> {
+      await node!.end('SIGKILL')
+      node!.start()
+      const startMs = await timed(takesRecords)
+      const [client, before] = [await RawClient.connect(port), await bucketRequests(node!)]
+      const oldest = { topic: 'old', partition: 0, fetchOffset: 0 }
+      const readMs = await timed(() => batchesAt(client, oldest))
+      client.close()
+      return {
+        'ms from start to a write': startMs,
+        MiB: numberIn(node!.pid, 'status', 'VmRSS') / 1024,
+        'ms for the oldest record': readMs,
+        'its requests': (await bucketRequests(node!)) - before,
+      }
+    }
+    rows.push([`${count} segments`, measure])
+  }
+  await compare('a long tier', rows)
+}
+
+console.log(machineLine())
+await using server = await startBucketServer()
+for (const [name, part] of Object.entries({ producers, replay, readers, replace, segments }))
+  if (values.only.split(',').includes(name)) await part()
