@@ -356,6 +356,27 @@ groups:
         annotations:
           summary: The event loop of {{ $labels.instance }} is late by more than a quarter of a second.
           runbook: Is the machine short of CPU, or swapping? Late heartbeats bring elections.
+      - alert: DmqTierFails
+        expr: dmq_tier_failing_partitions > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the bucket of tiered storage. Nothing is evicted, so its disk fills."
+          runbook: dmq explain names the cause, and the upload lag.
+      - alert: DmqUploadLag
+        expr: dmq_partition_upload_lag_seconds > 2 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Records of {{ $labels.topic }}-{{ $labels.partition }} have waited for their upload for over two hours.
+          runbook: dmq explain names a cause. If there is none, the partition is written faster than one upload at a time can go.
+      - alert: DmqTierDamaged
+        expr: dmq_tier_damaged_partitions > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has found objects of tiered storage missing or damaged. Consumers wait at them."
+          runbook: Its log names them, as event "tier.lost". Put them back, or see dmq topic damage.
       - alert: DmqCertificateExpires
         expr: dmq_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         for: 1h
