@@ -53,7 +53,11 @@ import { type ReplicaObserver, WatchedReplicas } from './watched-replicas.ts'
 import type { Answer, Request, Site, Wire } from './wire.ts'
 
 export type TierSite = {
-  optionsOf(brokerId: number, clock: Clock): Pick<TierOptions, 'bucket' | 'limits' | 'events'>
+  optionsOf(
+    brokerId: number,
+    clock: Clock,
+    controller: TierOptions['controller'],
+  ): Omit<TierOptions, 'uuid' | 'isDiskLow'>
   /** Called before a leader deletes records for a client. */
   deletes(key: string, before: number): void
 }
@@ -164,12 +168,11 @@ export class BrokerProcess implements Site {
       volume: this.machine.volume,
     })
 
-    const tier = this.#parts.tiers?.optionsOf(this.machine.id, clock)
+    const tier = this.#parts.tiers?.optionsOf(this.machine.id, clock, node.controller)
     const broker: Broker = new Broker({
       ...(tier && {
         tier: {
           ...tier,
-          controller: node.controller,
           uuid: () => this.machine.chance.uuid(),
           isDiskLow: () => broker.writeFault !== null,
         },

@@ -218,8 +218,8 @@ export const BROKERS_BUGS: readonly Mutation[] = [
   mutation(
     'L37: a fetch counts as progress though the log parts from the leader',
     'src/storage-node/broker/replication/replica-session.ts',
-    'if (wanted.fetchOffset < held.start || divergence(held, wanted) !== null) return',
-    'if (wanted.fetchOffset < held.start) return',
+    'if (wanted.fetchOffset < held.localStart || divergence(held, wanted) !== null)',
+    'if (wanted.fetchOffset < held.localStart)',
   ),
   mutation(
     'L34: a follower goes back one epoch at most',

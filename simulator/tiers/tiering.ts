@@ -1,9 +1,11 @@
 import type { Chance } from '../../harness/chance.ts'
+import type { Clock } from '../../src/shared/io/clock.ts'
 import type { Command } from '../../src/shared/metadata/command.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import { ownsBucket } from '../../src/shared/metadata/tier.ts'
 import { isTiered } from '../../src/shared/metadata/tier-config.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
+import type { TierOptions } from '../../src/storage-node/broker/tiers/tiers.ts'
 import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
 import type { BrokerRun, Layer } from '../brokers/run.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
@@ -15,6 +17,7 @@ import { LATE_MS_MAX, VirtualBucket } from './virtual-bucket.ts'
 const KIB = 1024
 const LOOK_MS = 50
 const TROUBLE_MS = 2_000
+const LATE_COMMITS = 0.2
 const SETTLE_MS = 120_000
 
 /** One of these in a run. A recovery cannot know of damage, or of a switch that its copy of the metadata has missed. */
@@ -79,7 +82,7 @@ export class Tiering implements Layer {
 
     world.tiers = {
       deletes: (key, before) => this.#invariants.mayDelete(key, before),
-      optionsOf: (brokerId, clock) => {
+      optionsOf: (brokerId, clock, controller) => {
         const note = (what: string, counter?: 'logsResumed' | 'tiersAdopted') => (event: object) => {
           if (counter !== undefined) coverage.add(counter)
           trace.note(brokerId, what, () => JSON.stringify(event))
@@ -91,7 +94,23 @@ export class Tiering implements Layer {
           adopted: note('adopts', 'tiersAdopted'),
           resumed: note('resumes', 'logsResumed'),
         }
-        return { bucket: this.#bucket.clientOf(clock), limits: brokerPlan.tier!.limits, events }
+        return {
+          bucket: this.#bucket.clientOf(clock),
+          controller: this.#delaying(controller, clock),
+          limits: brokerPlan.tier!.limits,
+          events,
+        }
+      },
+    }
+  }
+
+  /** Some commits time out, and arrive seconds later. */
+  #delaying(controller: TierOptions['controller'], clock: Clock): TierOptions['controller'] {
+    return {
+      noteTierSwept: topicId => controller.noteTierSwept(topicId),
+      commitTier: async commit => {
+        if (this.#isCalm || !this.#chance.happens(LATE_COMMITS)) return controller.commitTier(commit)
+        clock.timer(this.#chance.between(0, LATE_MS_MAX), () => controller.commitTier(commit))
       },
     }
   }

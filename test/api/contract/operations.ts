@@ -83,6 +83,8 @@ const WITHOUT_BODY = [
   ...['pause', 'resume'].map(what => `POST /api/v1/metadata/queues/{groupId}/${what}`),
   ...['drain', 'decommission'].map(what => `POST /api/v1/metadata/brokers/{brokerId}/${what}`),
   'POST /api/v1/storage/schema-registry/clear',
+  'POST /api/v1/storage/bucket-check',
+  'POST /api/v1/metadata/tiers/claim',
 ]
 
 test('the contract is published as OpenAPI 3.1, every operation with a summary and its answers', async () => {

@@ -17,12 +17,13 @@ import { overTheWire, viewOf } from './machine.ts'
 const SEED = process.env.SEED === undefined ? null : Number(process.env.SEED)
 const RUNS = Number(process.env.RUNS ?? 90)
 const SEEDS = SEED === null ? Array.from({ length: RUNS }, (_, i) => i + 1) : [SEED]
-const COMMANDS = 200
+const COMMANDS = 240
 /** Least number of times that each command type is accepted, rejected, and without effect. Types for which one of these is impossible are exempt from it. */
 const LEAST = 5
 const ALWAYS_CHANGES: readonly CommandType[] = [
   'RaiseLeaderEpochsCommand',
   'SetSecurityModeCommand',
+  'CommitTierCommand',
   'AllocateProducerIdsCommand',
   'CreatePartitionsCommand',
   'CreateTopicCommand',
@@ -161,8 +162,8 @@ test('two images have the same hash exactly when they hold the same rows', () =>
     const image = new Image()
     for (let index = 1; index <= COMMANDS; index++) {
       apply(image, history.next(image), index)
-      const { cluster, security, brokers, topics } = renderImage(image)
-      const content = JSON.stringify({ cluster, security, brokers, topics })
+      const { cluster, security, brokers, topics, tiers } = renderImage(image)
+      const content = JSON.stringify({ cluster, security, brokers, topics, tiers })
       assert.equal(hashOf.get(content) ?? image.stateHash, image.stateHash)
       assert.equal(contentOf.get(image.stateHash) ?? content, content)
       hashOf.set(content, image.stateHash)

@@ -8,6 +8,7 @@ import { isWaiting } from '../../../../src/shared/metadata/reassignment.ts'
 import type { Partition } from '../../../../src/shared/metadata/table/partition-table.ts'
 import { allowing } from '../../../../src/shared/security/application-acls.ts'
 import { SECURE } from '../../../../src/shared/security/mode.ts'
+import { tierCommand } from './tier-history.ts'
 
 const NEWEST = FEATURES['metadata.version'].max
 const BROKER_IDS = [0, 1, 2, 3, 7]
@@ -42,6 +43,7 @@ type Draw = (image: Image) => Command
  */
 export class History {
   readonly #chance: Chance
+  readonly #tierChance: Chance
   readonly #draws: readonly [number, Draw][]
   #clock = 1_000_000
   #serial = 0
@@ -49,6 +51,7 @@ export class History {
 
   constructor(seed: number) {
     this.#chance = new Chance(seed)
+    this.#tierChance = new Chance(seed + 1)
     this.#draws = [
       [0.18, image => this.#updateStatus(image)],
       [0.27, image => this.#register(image)],
@@ -71,6 +74,10 @@ export class History {
     const everyN = image.cluster.features['metadata.version'] === NEWEST ? 5 : 50
     if (this.changesSecurity && this.#count % everyN === 1 && this.#securedAt !== this.#count)
       return this.#changeSecurity(image)
+    if (this.changesSecurity && this.#count % (2 * everyN) === 3 && this.#tieredAt !== this.#count) {
+      this.#tieredAt = this.#count
+      return tierCommand(image, this.#tierChance, this.#clock)
+    }
     this.#count += 1
     // These are so rare that they come at fixed places: as random draws they would take the place of other commands.
     if (this.#count % 150 === 0) return { type: 'RaiseLeaderEpochsCommand', time: this.#time(), leap: 1_000 }
@@ -207,6 +214,7 @@ export class History {
 
   changesSecurity = true
   #securedAt = 0
+  #tieredAt = 0
   #securityChanges = 0
 
   #changeSecurity({ security }: Image): Command {

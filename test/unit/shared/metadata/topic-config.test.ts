@@ -130,7 +130,6 @@ describe('a value that Kafka takes is taken from level 16 on, and refused before
     ['min.cleanable.dirty.ratio', '0.5f', '0.5'],
     ['min.cleanable.dirty.ratio', '0x1.8p-2', '0.375'],
     ['message.timestamp.type', 'LogAppendTime', 'LogAppendTime'],
-    ['remote.storage.enable', 'TRUE', 'true'],
     ['local.retention.ms', '-2', '-2'],
     ['follower.replication.throttled.replicas', '0:1, 1:2', '0:1,1:2'],
     ['follower.replication.throttled.replicas', '*', '*'],
@@ -142,4 +141,11 @@ describe('a value that Kafka takes is taken from level 16 on, and refused before
       assert('fault' in before)
       assert.match(before.fault, /taken from metadata.version 16 on/)
     })
+})
+
+test('remote.storage.enable can be true from level 18 on', () => {
+  assert.deepEqual(checkTopicConfig('remote.storage.enable', 'TRUE', 18), { value: 'true' })
+  assert.deepEqual(checkTopicConfig('remote.storage.enable', 'true', 17), {
+    fault: 'remote.storage.enable can be true from metadata.version 18 on (dmq features upgrade)',
+  })
 })

@@ -33,8 +33,8 @@ test('of small batches that unpack to much, only the last one stays open', async
     one.writeUInt32BE(offset, 4)
     return one
   })
-  const read = async () => ({ kind: 'records', batches, aborted: [] })
-  const held: any = { start: 0, isLeader: true, offsetOf: () => 3, read }
+  const readNow = async () => ({ kind: 'records', batches, aborted: [] })
+  const held: any = { start: 0, isLeader: true, offsetOf: () => 3, readNow }
   const source = new JobSource(held, new BatchCache(nodeClock, 2 ** 30), false)
   for (const offset of [0, 1, 2]) await source.open((await source.read(offset, 'sequential'))!)
   assert.deepEqual(
