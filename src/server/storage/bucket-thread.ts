@@ -2,7 +2,7 @@
 
 import type { ListRange } from '../../shared/io/bucket.ts'
 import { type S3Address, S3Bucket } from '../../shared/io/s3-bucket.ts'
-import { answerCalls } from '../../shared/io/thread.ts'
+import { answerCalls, handOver } from '../../shared/io/thread.ts'
 
 /** One try of an upload needs the chunk with this index of its body. Null: the upload is done. */
 export type Wanted = number | null
@@ -58,7 +58,10 @@ answerCalls({
   open(address: S3Address): void {
     bucket = new S3Bucket(address)
   },
-  readPart: (key: string, position: number, bytes: number) => bucket.readPart(key, position, bytes),
+  async readPart(key: string, position: number, bytes: number): Promise<Uint8Array | null> {
+    const part = await bucket.readPart(key, position, bytes)
+    return part && handOver(part)
+  },
   list: (folder: string, range?: ListRange) => bucket.list(folder, range),
   remove: (key: string) => bucket.remove(key),
 

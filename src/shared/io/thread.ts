@@ -99,12 +99,22 @@ function gone(why: string): Error {
   return Object.assign(new Error(`a thread is gone: ${why}`), { code: 'ENOMEM' })
 }
 
+const handedOver = new WeakSet<object>()
+
+/** Called in the thread: lets a result move to the caller, without a copy. Its memory must be its own, and is gone here afterwards. */
+export function handOver(result: Uint8Array): Uint8Array {
+  handedOver.add(result)
+  return result
+}
+
 /** Called in the thread: passes the calls that arrive to this object. */
 export function answerCalls(object: object): void {
   const methods = object as Record<string, (...args: readonly unknown[]) => unknown>
   parentPort!.on('message', async ({ id, name, args }: Call) => {
     try {
-      parentPort!.postMessage({ id, value: await methods[name]!(...args) } satisfies Reply)
+      const value = await methods[name]!(...args)
+      const moved = value instanceof Uint8Array && handedOver.has(value) ? [value.buffer as ArrayBuffer] : []
+      parentPort!.postMessage({ id, value } satisfies Reply, moved)
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
       parentPort!.postMessage({ id, error: { message: messageOf(error), code } } satisfies Reply)
