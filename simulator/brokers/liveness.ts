@@ -20,6 +20,8 @@ const WRITE_MS = 10_000
 const WRITE_AGAIN_MS = 500
 /** Longer than every time by which nodes and members of groups are judged. */
 const SILENCE_MS = 50_000
+/** A heartbeat that was lost with the last fault may cost its broker the session within this time. */
+const LOST_HEARTBEAT_MS = 4_000
 /** Share of the runs that have such a silence. It takes about as long to simulate as the rest of a run. */
 const SILENCES = 0.2
 
@@ -55,6 +57,8 @@ export class BrokerLiveness {
     const { timeline, chance, coverage } = this.#run
     if (!chance.happens(SILENCES)) return false
     coverage.add('longSilences')
+    await this.#run.advance(timeline.now + LOST_HEARTBEAT_MS)
+    await this.#untilWell()
     for (const end = timeline.now + SILENCE_MS; timeline.now < end; ) {
       await this.#run.advance(timeline.now + LOOK_EVERY_MS)
       const what = this.#outOfSync()
@@ -123,14 +127,18 @@ export class BrokerLiveness {
 
   /** Ends all faults, and waits until all is well again, apart from what clients do. */
   async comeRight(): Promise<void> {
-    const { workload, records, operator, brokerNemesis, nemesis, timeline, trace } = this.#run
+    const { workload, records, operator, brokerNemesis, nemesis, trace } = this.#run
     workload.stopped = true
     records.stopped = true
     operator.stop()
     nemesis.stop([])
     brokerNemesis.stop()
     trace.note(0, 'peace', () => 'everything is mended')
+    await this.#untilWell()
+  }
 
+  async #untilWell(): Promise<void> {
+    const { timeline } = this.#run
     const end = timeline.now + PEACE_MS
     let missing: string | null = ''
     while (missing !== null) {

@@ -57,6 +57,8 @@ export type Layer = {
   plan(drawn: BrokerPlan, chance: Chance): BrokerPlan
   /** Called before the first node starts. */
   attach(run: BrokerRun): void
+  /** Called when the nodes run, before any work or fault. */
+  prepare(): Promise<void>
   versionSeen(image: Image, command: Command): void
   startFaults(): void
   stopFaults(): void
@@ -197,6 +199,7 @@ export class BrokerRun extends Run {
   protected override async phases(): Promise<void> {
     this.#layer?.attach(this)
     await this.boot()
+    await this.#layer?.prepare()
     await this.work()
     this.#layer?.startFaults()
     this.nemesis.start()
@@ -218,7 +221,7 @@ export class BrokerRun extends Run {
   }
 
   /** Creates a topic with three replicas, of which two must be in sync. */
-  protected createTopic(topicName: string, numPartitions: number, config = {}): Promise<void> {
+  createTopic(topicName: string, numPartitions: number, config = {}): Promise<void> {
     const isTiered = !INTERNAL_TOPICS.has(topicName) && !('cleanup.policy' in config)
     const body = {
       topicName,

@@ -41,9 +41,7 @@ export class Tiering implements Layer {
 
   plan(drawn: BrokerPlan, chance: Chance): BrokerPlan {
     this.#chance = chance
-    const losing: Trouble[] = drawn.careful
-      ? ['switches']
-      : ['switches', 'recoveries', 'recoveries', 'recoveries']
+    const losing: Trouble[] = ['switches', 'recoveries', 'recoveries', 'recoveries']
     this.#trouble = chance.pick<Trouble>(['none', 'damage', ...(this.#hasClients ? [] : losing)])
     const limits = {
       segmentBytes: chance.pick([200, KIB, 4 * KIB]),
@@ -67,7 +65,8 @@ export class Tiering implements Layer {
       'local.retention.bytes': `${'retention.bytes' in cleanup ? Math.min(localBytes, 500) : localBytes}`,
     })
     const controller = { ...drawn.controller, foundingLevels: { 'metadata.version': NEWEST } }
-    return { hastyFromMs: 1_000, ...drawn, controller, tier: { limits, configFor } }
+    const careful = drawn.careful && this.#trouble !== 'recoveries'
+    return { hastyFromMs: 1_000, ...drawn, careful, controller, tier: { limits, configFor } }
   }
 
   attach(run: BrokerRun): void {
@@ -113,6 +112,14 @@ export class Tiering implements Layer {
         clock.timer(this.#chance.between(0, LATE_MS_MAX), () => controller.commitTier(commit))
       },
     }
+  }
+
+  /** Later on, the check of the bucket refuses most topics. */
+  async prepare(): Promise<void> {
+    if (this.#hasClients) return
+    const isUnclean = this.#run.brokerPlan.allowsLoss && this.#chance.happens(0.5)
+    await this.#run.createTopic('kept', 2, { 'unclean.leader.election.enable': `${isUnclean}` })
+    await this.#run.createTopic('expiring', 1, { 'retention.bytes': '2000' })
   }
 
   detach(): void {
