@@ -1,7 +1,8 @@
 // What does tiered storage cost? npm run bench -- tiers [--only PART,...] ... Needs SeaweedFS, which .ci/run installs.
-import { randomInt } from 'node:crypto'
+import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { startBucketServer } from '../harness/bucket-server.ts'
+import { setTimeout as pause } from 'node:timers/promises'
+import { BUCKET, startBucketServer } from '../harness/bucket-server.ts'
 import type { Cluster } from '../harness/cluster.ts'
 import { readLightly } from '../harness/kafka/light-consumer.ts'
 import { fillEvenly, writeLightly } from '../harness/kafka/light-producer.ts'
@@ -12,7 +13,9 @@ import { numberIn } from '../harness/proc.ts'
 import { TcpProxy } from '../harness/tcp-proxy.ts'
 import { allEvicted, bucketRequests, EVICTING } from '../harness/tiers.ts'
 import { until } from '../harness/until.ts'
+import { ThreadedBucket } from '../src/server/storage/threaded-bucket.ts'
 import { inParallel } from '../src/shared/base/in-parallel.ts'
+import { contentMd5 } from '../src/shared/io/fingerprint.ts'
 import { writeLongTier } from './lib/long-tier.ts'
 import { machineLine } from './lib/machine.ts'
 import { isWritten } from './lib/one-by-one.ts'
@@ -30,6 +33,7 @@ const values = benchOptions('tiers', 'What does tiered storage cost?', {
 })
 const MIB = 2 ** 20
 const RECORD_BYTES = 1_000
+const RATE = 20e6
 const [DELAY_MS, READERS, MEMORY_MIB] = [30, 500, 512]
 
 type Row = readonly [name: string, measure: () => Promise<Figures>]
@@ -75,23 +79,43 @@ async function producers(): Promise<void> {
   const config = { 'remote.storage.enable': 'true', 'local.retention.bytes': `${64 * MIB}` }
   await createTopic(cluster, 'tiered', { numPartitions: 2, config })
 
-  async function write(topic: string, replays = false): Promise<Figures> {
+  // Another client gives the bucket server, and so this machine, the same work.
+  const other = new ThreadedBucket({
+    bucket: BUCKET,
+    prefix: 'other/',
+    endpoint: server.endpoint,
+    timeoutMs: 60_000,
+  })
+  const [object, md5] = [randomBytes(64 * MIB), contentMd5()]
+  md5.add(object)
+  const body = {
+    bytes: object.length,
+    md5: md5.finish(),
+    async *chunks() {
+      for (let at = 0; at < object.length; at += MIB) yield Buffer.from(object.subarray(at, at + MIB))
+    },
+  }
+  const upload = () => Promise.all([other.write(randomUUID(), body), pause((1_000 * object.length) / RATE)])
+
+  async function write(topic: string, beside?: () => Promise<unknown>): Promise<Figures> {
     const ending = AbortSignal.timeout(1_000 * values.seconds)
     const writing = writeLightly(
       { ...old, topic },
-      { recordBytes: RECORD_BYTES, bytesPerSecond: 20e6 },
+      { recordBytes: RECORD_BYTES, bytesPerSecond: RATE },
       ending,
     )
-    while (replays && !ending.aborted) await readLightly(old)
+    while (beside !== undefined && !ending.aborted) await beside()
     const { waitsMs, records } = await writing
     const rate = (records * RECORD_BYTES) / 1e6 / values.seconds
     return { 'p99 ms': percentile(waitsMs, 0.99), 'p50 ms': percentile(waitsMs, 0.5), 'MB/s': rate }
   }
   await compare('producers', [
     ['untiered', () => write('plain')],
+    ['untiered, while another client uploads', () => write('plain', upload)],
     ['tiered', () => write('tiered')],
-    ['tiered, beside a replay', () => write('tiered', true)],
+    ['tiered, beside a replay', () => write('tiered', () => readLightly(old))],
   ])
+  other.close()
 }
 
 async function replay(): Promise<void> {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
 import { S3Bucket } from '../src/shared/io/s3-bucket.ts'
-import { WEED } from './installed.ts'
+import { SEAWEEDFS, WEED } from './installed.ts'
 import { freePorts } from './ports.ts'
 import { ForeignServer } from './server-process.ts'
 import { until } from './until.ts'
@@ -21,6 +21,8 @@ Object.assign(process.env, {
 
 /** Starts SeaweedFS on the loopback interface, with one bucket. From then on, commands of this process find it by `AWS_ENDPOINT_URL`. */
 export async function startBucketServer() {
+  if (!SEAWEEDFS.isInstalled())
+    throw new Error(`SeaweedFS is not at ${WEED}. Install it with: .ci/run clients`)
   const folder = mkdtempSync(join(tmpdir(), 'dmq-buckets-'))
   const credentials = [
     { accessKey: process.env.AWS_ACCESS_KEY_ID, secretKey: process.env.AWS_SECRET_ACCESS_KEY },

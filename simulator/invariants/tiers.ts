@@ -161,7 +161,7 @@ export class TierInvariants {
       }
   }
 
-  checkReplica(held: HeldPartition): void {
+  checkReplica(held: HeldPartition, serves: boolean): void {
     const topic = this.#image?.topicById(held.topicId)
     if (topic === undefined) return
     const [key, { start, localStart }] = [keyOf(held), held]
@@ -174,7 +174,7 @@ export class TierInvariants {
       violated('R1', `${name} has evicted ${localStart} records, and ${row?.end} are tiered`)
 
     const known = held.tier!.remote.row
-    if (held.isLeader && start < Math.min(known?.start ?? 0, localStart) && !held.isTruncating)
+    if (serves && start < Math.min(known?.start ?? 0, localStart) && !held.isTruncating)
       violated('R1', `${name} begins at ${start}, and has neither tier before ${known!.start}`)
     const last = records.length - 1
     const mustAgree =

@@ -166,10 +166,11 @@ export class Tiering implements Layer {
   }
 
   #lookLater(): void {
-    const { timeline, witness } = this.#run
+    const { timeline, witness, world } = this.#run
     timeline.after(LOOK_MS, () => {
       const replicas = this.#replicas()
-      for (const held of replicas) this.#invariants.checkReplica(held)
+      for (const held of replicas)
+        this.#invariants.checkReplica(held, world.machine(held.replica.brokerId).process!.node!.serves)
       this.#invariants.checkObjects()
       const read = replicas.filter(({ start, localStart }) => start < localStart)
       if (read.length > 0) {
