@@ -89,7 +89,7 @@ describe('tiered storage in SeaweedFS', unlessInstalled(SEAWEEDFS), () => {
     await ledBy(cluster, 102)
     await write(cluster, [8])
     assert.deepEqual([(await logOf(cluster)).startOffset, await read(cluster, 'x', 2)], [2, numbers(2, 9)])
-    assert.match(await cluster.dmq('topic', 'describe', 'x'), /in the bucket[^]*UPLOAD LAG/)
+    assert.match(await cluster.dmq('topic', 'describe', 'x'), /in the bucket.*UPLOAD LAG/s)
   })
 
   test('an old backup of the metadata and the bucket bring a topic back, and nothing is deleted before the claim', async () => {
