@@ -12,6 +12,7 @@ const MORTAL = { 'session-timeout-ms': '3000' }
 
 type InnerOptions = {
   readonly rackOf?: (brokerId: number) => string
+  readonly lacksBucket?: boolean
   /** With it, Kafka's clients authenticate as one of these users. */
   readonly security?: SecurityOptions | undefined
   /** Sees the requests of Kafka's clients, and may change their outcome. */
@@ -32,9 +33,9 @@ export class InnerCluster implements Reachable {
   static async start(
     brokers = 1,
     flags: Readonly<Record<string, string>> = {},
-    { security, gate = new Gate(), isMortal = false, ...racks }: InnerOptions = {},
+    { security, gate = new Gate(), isMortal = false, ...more }: InnerOptions = {},
   ): Promise<InnerCluster> {
-    const layout = { brokers, controllers: 1, flags: { ...flags, ...saslFlags(security) }, ...racks }
+    const layout = { brokers, controllers: 1, flags: { ...flags, ...saslFlags(security) }, ...more }
     const nodes = await Nodes.start({ ...layout, controllerFlags: isMortal ? MORTAL : PATIENT }, gate)
     const { body } = await ask('GET', `${nodes.controllerUrl}/api/v1/metadata/brokers`)
     const storage = body.brokers.map(({ brokerId: id, host, port }: any) => ({

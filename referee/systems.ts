@@ -25,7 +25,7 @@ export type System = AsyncDisposable & {
   caughtUp(): Promise<void>
 }
 
-/** `hasTiers`: Kafka gets tiered storage; DMQ always has a bucket in memory. `gate` sees the requests to DMQ. */
+/** `hasTiers`: it has tiered storage, Kafka in a folder and DMQ in memory. `gate` sees the requests to DMQ. */
 export type Extras = { readonly hasTiers?: boolean; readonly gate?: Gate }
 
 const rackOf = (id: number): string => `rack-${id}`
@@ -76,7 +76,7 @@ async function withRules(system: System): Promise<System> {
 export async function startDmq(
   brokers: number,
   hasRights = false,
-  { gate = new Gate() }: Extras = {},
+  { gate = new Gate(), hasTiers }: Extras = {},
 ): Promise<System> {
   const security = hasRights
     ? {
@@ -87,7 +87,7 @@ export async function startDmq(
     : undefined
   // Kafka's default, which a cluster inside a test shortens.
   const flags = { 'group-heartbeat-interval-ms': '5000' }
-  const cluster = await InnerCluster.start(brokers, flags, { rackOf, security, gate })
+  const cluster = await InnerCluster.start(brokers, flags, { rackOf, security, gate, lacksBucket: !hasTiers })
   return withRules({
     hasRights,
     ports: cluster.kafkaPorts,

@@ -143,7 +143,7 @@ export class Trust {
     }
 
     // Recovered metadata trusts no replica.
-    if (command.type === 'RaiseLeaderEpochsCommand' && leader === null) {
+    if (command.type === 'RaiseLeaderEpochsCommand' && (now.isr | now.elr) === 0) {
       this.#trusted.delete(key)
       this.#missing.delete(key)
     }

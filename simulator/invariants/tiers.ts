@@ -15,6 +15,9 @@ import { outcomeOf } from './brokers-outcomes.ts'
 import type { RecordInvariants } from './brokers-records.ts'
 import { violated } from './violation.ts'
 
+/** A follower that has just returned needs a moment to raise its log start. */
+const LOOKS_BEHIND_MAX = 10
+
 /** What is known of one partition. */
 type Tier = {
   /** The newest row that counts, and the segments that it lists. */
@@ -43,6 +46,7 @@ export class TierInvariants {
   readonly #count: (counter: keyof typeof TIER_COUNTERS) => void
   readonly #tiers = new Map<string, Tier>()
   readonly #footers = new Map<string, Footer>()
+  readonly #looksBehind = new WeakMap<HeldPartition, number>()
   #image: Image | null = null
 
   constructor(
@@ -174,7 +178,9 @@ export class TierInvariants {
       violated('R1', `${name} has evicted ${localStart} records, and ${row?.end} are tiered`)
 
     const known = held.tier!.remote.row
-    if (serves && start < Math.min(known?.start ?? 0, localStart) && !held.isTruncating)
+    const isBehind = serves && start < Math.min(known?.start ?? 0, localStart)
+    this.#looksBehind.set(held, isBehind ? (this.#looksBehind.get(held) ?? 0) + 1 : 0)
+    if (this.#looksBehind.get(held)! > (held.isLeader ? 1 : LOOKS_BEHIND_MAX))
       violated('R1', `${name} begins at ${start}, and has neither tier before ${known!.start}`)
     const last = records.length - 1
     const mustAgree =

@@ -42,8 +42,12 @@ export type Size = {
   readonly reach?: Reach
 }
 
-/** A size, more options for all controllers, and the racks of brokers. */
-type Layout = Size & { readonly controllerFlags?: Flags; readonly rackOf?: (brokerId: number) => string }
+/** A size, more options for all controllers, the racks of brokers, and whether they lack the bucket. */
+type Layout = Size & {
+  readonly controllerFlags?: Flags
+  readonly rackOf?: (brokerId: number) => string
+  readonly lacksBucket?: boolean
+}
 
 /** All nodes of a cluster, in this process. */
 export class Nodes {
@@ -110,7 +114,7 @@ export class Nodes {
         new ClusterNode('storage', self, common, (options, setup, parts) =>
           startStorageServer(options, setup, {
             ...parts,
-            bucket: this.bucket,
+            ...(!layout.lacksBucket && { bucket: this.bucket }),
             gate: gate.at(self.id, topicId => this.image.topicById(topicId)?.name),
           }),
         ),

@@ -84,6 +84,7 @@ test('every process serves what docs/reference/metrics.md lists, and nothing els
         'Consumer groups',
         'Delivery of jobs',
         'Schema registry',
+        'Tiered storage',
       ].flatMap(section => documented(section)),
     )
 })

@@ -33,7 +33,7 @@ async function pathsFound(caseName: string, gate: Gate): Promise<string[]> {
   const cases = CASES.filter(({ name }) => name === caseName)
   const { unknown } = compare(
     keptAnswers(),
-    await playOn(brokers => startDmq(brokers, false, { gate }), cases),
+    await playOn((brokers, _, extras) => startDmq(brokers, false, { ...extras, gate }), cases),
   )
   return [...new Set(unknown.map(({ path }) => path.replace(/.*\./, '')))]
 }

@@ -228,6 +228,7 @@ export class TieredPartition {
       epochs: footer.epochs,
       producers,
     })
+    if (!this.#isClosed) this.#raiseStart()
     events.resumed({ ...this.#owner, end: row.end })
   }
 
