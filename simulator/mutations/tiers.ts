@@ -2,7 +2,7 @@ import { type Mutation, mutation, open } from './mutation.ts'
 
 const FOLDER = 'src/storage-node/broker/tiers'
 const [LEADER, PARTITION] = [`${FOLDER}/tier-leader.ts`, `${FOLDER}/tiered-partition.ts`]
-const ADOPTION_TEST = 'test/unit/storage-node/tiers.test.ts'
+const UNIT_TEST = 'test/unit/storage-node/tiers.test.ts'
 const PASSES_OVER = '!contradicts(held, footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch'
 
 function uploadsUpTo(id: string, limit: string, end: string): Mutation {
@@ -85,12 +85,15 @@ export const TIERS_BUGS: readonly Mutation[] = [
     '(first?.ref ?? row.last)?.number',
     'first?.ref.number',
   ),
-  mutation(
-    'objects are deleted by a list whose footer is lost',
-    'TIER',
-    `${FOLDER}/sweeps.ts`,
-    'first?.standsFor ?? ',
-    '',
+  open(
+    UNIT_TEST,
+    mutation(
+      'objects are deleted by a list whose footer is lost',
+      'TIER',
+      `${FOLDER}/sweeps.ts`,
+      'first?.standsFor ?? ',
+      '',
+    ),
   ),
   mutation(
     'an adoption uploads no empty segment',
@@ -114,7 +117,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'this.remote.row === null || agrees(this.held, row)',
   ),
   open(
-    ADOPTION_TEST,
+    UNIT_TEST,
     mutation(
       'an adoption takes the highest key unchecked',
       'TIER',
@@ -124,7 +127,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     ),
   ),
   open(
-    ADOPTION_TEST,
+    UNIT_TEST,
     mutation(
       'an adoption skips each segment that differs from the log',
       'TIER',
@@ -133,12 +136,15 @@ export const TIERS_BUGS: readonly Mutation[] = [
       '!contradicts(held, footer)',
     ),
   ),
-  mutation(
-    'the log start stays behind that of the tier',
-    'TIER',
-    PARTITION,
-    'if (from > start) void this.held.deleteBefore(from)',
-    'if (from > start && isDropped) void this.held.deleteBefore(from)',
+  open(
+    'test/tiers/faults.long.test.ts',
+    mutation(
+      'the log start stays behind that of the tier',
+      'TIER',
+      PARTITION,
+      'if (from > start) void this.held.deleteBefore(from)',
+      'if (from > start && isDropped) void this.held.deleteBefore(from)',
+    ),
   ),
   mutation(
     'an evicted record is out of range',

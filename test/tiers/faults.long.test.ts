@@ -82,6 +82,23 @@ for (const [log, own] of [
     assert.deepEqual(await read(cluster), [0, 1, 2, 3])
   })
 
+test('a replica that has missed a deletion begins where the bucket does, when it wins an unclean election', async () => {
+  await using cluster = await start([1, 2], { 'unclean.leader.election.enable': 'true' })
+  const { nodes, topicId } = cluster
+  await write(cluster, numbers(0, 4))
+  await cluster.inTime('both have evicted', () =>
+    nodes.running.every(({ broker }) => broker.held(topicId, 0)!.localStart === 4),
+  )
+  nodes.kill(2)
+  await ledBy(cluster, 1)
+  await cluster.dmq('topic', 'delete-records', 'x', '--before', '2')
+  await cluster.inTime('the deletion is committed', () => nodes.image.tierOf(topicId, 0).start === 2)
+  nodes.kill(1)
+  await nodes.start(2)
+  await ledBy(cluster, 2)
+  assert.deepEqual([(await logOf(cluster)).startOffset, await read(cluster, 'x', 2)], [2, [2, 3]])
+})
+
 test('an object stays when the response to its commit is lost, and the commit arrives late and twice', async () => {
   await using cluster = await start()
   const { controller } = cluster.nodes.running[0]!.broker.place as any

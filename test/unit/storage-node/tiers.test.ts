@@ -6,8 +6,9 @@ import { nodeClock } from '../../../src/shared/io/node-clock.ts'
 import { NO_TIER } from '../../../src/shared/metadata/tier.ts'
 import { baseOffsetOf } from '../../../src/shared/protocol/kafka/record-batch.ts'
 import { newestSegment } from '../../../src/storage-node/broker/tiers/adoption.ts'
+import { deleteExpired } from '../../../src/storage-node/broker/tiers/sweeps.ts'
 import { ChunkCache } from '../../../src/storage-node/tiers/chunk-cache.ts'
-import { keyOf } from '../../../src/storage-node/tiers/keys.ts'
+import { keyOf, nameIn } from '../../../src/storage-node/tiers/keys.ts'
 import { TIER_LIMITS } from '../../../src/storage-node/tiers/limits.ts'
 import { RemoteChunks } from '../../../src/storage-node/tiers/remote-chunks.ts'
 import { SegmentTree } from '../../../src/storage-node/tiers/segment-tree.ts'
@@ -108,12 +109,25 @@ test('a damaged footer costs only its segment, whichever it is', async () => {
 test('footers that were damaged during an upload serve again when they are put back', async () => {
   const tier = await new Tier().add(6)
   for (const number of [5, 6]) tier.flip(number, -20)
-  const first = await new SegmentTree(tier.newStore(), { ...tier.row, start: 8 }).first(() => true)
-  assert.deepEqual([first!.ref.number, first!.standsFor], [6, 5])
   await tier.add(12)
   for (const number of [5, 6]) tier.flip(number, -20)
   const { read } = tier.reader()
   for (let offset = 0; offset < 36; offset++) assert.equal((await read(offset)).from, offset)
+})
+
+test('no object is deleted that a damaged footer may list', async () => {
+  const tier = await new Tier().add(6)
+  for (const number of [5, 6]) tier.flip(number, -20)
+  const parts = {
+    store: tier.newStore(),
+    place: { clusterId: 'c', image: { cluster: {} } },
+    isStopped: () => false,
+  }
+  await deleteExpired({ topicId: 't', partition: 0 }, { ...tier.row, start: 8 }, parts as never)
+  assert.deepEqual(
+    [...tier.bucket.objects.keys()].map(key => nameIn(key)!.number),
+    [5, 6],
+  )
 })
 
 test('the footer of each segment names a transaction that is aborted across three', async () => {
