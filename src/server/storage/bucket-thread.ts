@@ -1,6 +1,5 @@
 // The S3 client of tiered storage. Signing and TLS take seconds of CPU for each GB, which producers must not wait for.
 
-import { constants, getPriority, setPriority } from 'node:os'
 import type { ListRange } from '../../shared/io/bucket.ts'
 import { type S3Address, S3Bucket } from '../../shared/io/s3-bucket.ts'
 import { answerCalls, handOver } from '../../shared/io/thread.ts'
@@ -51,10 +50,6 @@ class Writing {
     this.#request?.chunk.reject(new Error('the upload was given up'))
   }
 }
-
-// Only on Linux does a thread have a priority of its own.
-if (process.platform === 'linux')
-  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL))
 
 let bucket: S3Bucket
 const writings = new Map<string, Writing>()
