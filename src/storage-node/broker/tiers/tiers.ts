@@ -122,6 +122,8 @@ export class Tiers {
     const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
     if (this.#isSweeping || !place.serves || first?.brokerId !== place.brokerId) return
     this.#isSweeping = true
+    const marked = new Set(image.cluster.tiers?.deleted.map(({ topicId }) => topicId))
+    for (const topicId of this.#sweptAt.keys()) if (!marked.has(topicId)) this.#sweptAt.delete(topicId)
     try {
       for (const deleted of ownsBucket(image.cluster) ? (image.cluster.tiers?.deleted ?? []) : []) {
         const sweptAt = this.#sweptAt.get(deleted.topicId)
