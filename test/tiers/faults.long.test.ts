@@ -6,6 +6,8 @@ import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { createTopic } from '../../harness/kafka-cluster.ts'
 import { allEvicted } from '../../harness/tiers.ts'
 import { until, within } from '../../harness/until.ts'
+import type { TierCommit } from '../../src/shared/metadata/commands/commit-tier.ts'
+import type { StorageNode } from '../../src/storage-node/node/storage-node.ts'
 import { ledBy, logOf, numbers, partitionOf, read, write } from './scene.ts'
 
 const HOUR_MS = 3_600_000
@@ -101,9 +103,9 @@ test('a replica that has missed a deletion begins where the bucket does, when it
 
 test('an object stays when the response to its commit is lost, and the commit arrives late and twice', async () => {
   await using cluster = await start()
-  const { controller } = cluster.nodes.running[0]!.broker.place as any
-  const [commit, held] = [controller.commitTier.bind(controller), [] as unknown[]]
-  controller.commitTier = async (one: unknown) => {
+  const { controller } = cluster.nodes.running[0]!.broker.place as StorageNode
+  const [commit, held] = [controller.commitTier.bind(controller), [] as TierCommit[]]
+  controller.commitTier = async one => {
     if (held.push(one) > 1) for (const each of held) await commit(each)
   }
   await write(cluster, [0, 1])
@@ -179,7 +181,7 @@ test('an object that was put back is not given up', async () => {
   await using cluster = await start()
   await write(cluster, [0])
   await cluster.evict()
-  const [[key, content]] = cluster.bucket.objects as any
+  const [key, content] = [...cluster.bucket.objects][0]!
   cluster.bucket.objects.delete(key)
   cluster.nodes.kill(1)
   await cluster.nodes.start(1)
