@@ -2,147 +2,14 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import type { Command } from 'commander'
 import { CHROMIUM, launch, Visit } from '../../harness/console/browser.ts'
 import { unlessInstalled } from '../../harness/installed.ts'
 import { SecureCluster } from '../../harness/secure-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { PLACES } from '../../src/clients/console/shell/places.ts'
-import { createProgram } from '../../src/program.ts'
 import { findCoordinator } from '../../src/shared/protocol/kafka/apis/find-coordinator.ts'
 import { offsetCommit } from '../../src/shared/protocol/kafka/apis/offset-commit.ts'
-
-/**
- * A command that succeeds, or one with a refusal that only a node can give. `~` is the cluster's folder.
- * METADATA and STORAGE are the addresses of the first node of each kind.
- */
-type Step = string | readonly [line: string, refusal: RegExp]
-
-const SETTING_UP: readonly Step[] = [
-  'topic create orders -p 1 -r 3',
-  'schema register orders-value ~/order.avsc',
-  'produce orders --schema latest --value 7',
-  'queue create mail --partitions 1 --replication-factor 3',
-  'queue send mail --value first',
-  'queue send mail --value later --delay 1h --id later',
-]
-
-const STEPS: readonly Step[] = [
-  'schema list',
-  'schema get orders-value',
-  'schema check orders-value ~/order.avsc',
-  'schema config',
-  'schema adopt',
-  'consume orders --decode',
-  'schema delete orders-value',
-  'topic list',
-  'topic describe orders',
-  'topic alter orders -c retention.ms=3600000',
-  'topic promote --all',
-  'topic delete-records orders -p 0 --before 1',
-  'topic damage orders-0',
-  'queue list',
-  'queue describe mail',
-  'queue jobs mail',
-  'queue scheduled mail',
-  'queue receive mail --wait 1m --reject wrong',
-  'queue reschedule mail later --delay 2h',
-  'queue cancel mail later',
-  'queue pause mail',
-  'queue resume mail',
-  'queue job mail 0:0',
-  'queue jobs mail --by-reason',
-  'queue retry mail 0:0',
-  'queue remove mail 0:0',
-  'queue repeat mail yearly --cron @yearly --value 1',
-  'queue repeats mail',
-  'queue run-now mail yearly',
-  'queue stop-repeating mail yearly',
-  'queue redrive mail',
-  'queue purge mail --yes',
-  'group list',
-  'group describe billing',
-  'explain group billing',
-  'queue delete mail --yes',
-  'group reset-offsets billing --to earliest --yes',
-  'group delete billing',
-  'transaction list',
-  ['transaction describe none', /UNKNOWN_TRANSACTIONAL_ID/],
-  ['transaction abort none', /UNKNOWN_TRANSACTIONAL_ID/],
-  ['transaction resolve orders-0 0 --abort', /no transaction from offset 0/],
-  'cluster',
-  'history',
-  'explain cluster',
-  'explain partition orders-0',
-  'explain broker 101',
-  'explain access admin --topic orders',
-  'plan lose-broker 101',
-  'plan lose-host 101',
-  'plan drain 101',
-  'plan decommission 101',
-  ['plan lose-rack a', /UNKNOWN_RACK/],
-  ['plan remove-broker 102 --force', /BROKER_HAS_REPLICAS/],
-  'plan create-topic other -p 1 -r 1',
-  'plan reassign orders-0=103,102,101',
-  'broker list',
-  'broker describe 101',
-  'broker kept-logs 101',
-  'broker drain 102',
-  'broker undrain 102',
-  'broker decommission 102 --status',
-  ['broker remove 999', /UNKNOWN_BROKER/],
-  'reassign start orders-0=103,102,101',
-  'reassign list',
-  'reassign throttle',
-  ['reassign cancel orders-0', /NO_REASSIGNMENT_IN_PROGRESS/],
-  'rebalance --dry-run',
-  'leader elect',
-  'wait safe-to-stop 101 --timeout 2m',
-  'wait safe-to-roll --timeout 2m',
-  'wait ready STORAGE',
-  'wait in-sync STORAGE',
-  'config set num.partitions=2',
-  'config list',
-  'config remove num.partitions',
-  'features list',
-  'features upgrade',
-  'quota set --client a consumer_byte_rate=10MB',
-  'quota list',
-  'quota remove --client a consumer_byte_rate',
-  'user create ada',
-  'user password ada --keep-old',
-  'user retire-secret ada',
-  'user allow ada',
-  'user disable ada',
-  'user enable ada',
-  'user list',
-  'user describe ada',
-  'role create readers --consume orders',
-  'role grant readers ada',
-  'role list',
-  'role revoke readers ada',
-  'acl add ada --consume orders',
-  'acl list',
-  'acl remove ada --all',
-  'acl suggest',
-  'user delete ada',
-  'security',
-  'security set tls required',
-  'security revoke ~/certs/user-gone/tls.crt',
-  'security revoked',
-  'audit --limit 1',
-  'topic delete orders',
-  'quorum',
-  'quorum add 1 --url METADATA',
-  ['quorum replace 9 8 --url METADATA', /node 9 is not a voter/],
-  ['quorum remove 9', /node 9/],
-  'quorum transfer',
-  'login admin --password-file ~/password',
-  'logout',
-]
-
-/** These run nodes or work on files. `dmq copy` speaks Kafka's protocol, and has tests of its own with TLS. */
-const WITHOUT_A_CLUSTER = /^(up|server|metadata|storage|clone|recover|log|cert|copy)\b/
+import { SETTING_UP, STEPS, type Step } from './every-command.ts'
 
 const PAGES = [
   ...PLACES.map(({ path }) => path),
@@ -157,13 +24,6 @@ const PAGES = [
     'access?tab=acls',
   ],
 ]
-
-function namesOf(command: Command, path: readonly string[] = []): string[] {
-  return command.commands.flatMap(inner => {
-    const words = [...path, inner.name()]
-    return inner.commands.length === 0 ? words.join(' ') : namesOf(inner, words)
-  })
-}
 
 /** Makes a group without members. */
 async function commit(cluster: SecureCluster, groupId: string, name: string): Promise<void> {
@@ -257,12 +117,4 @@ describe('a cluster in which each node has a certificate of its own', () => {
   )
 
   test('every command reaches the nodes that it needs', () => run(STEPS))
-
-  test('no command is left out', () => {
-    const lines = [...SETTING_UP, ...STEPS].map(step => `${[step].flat()[0]} `)
-    const missing = namesOf(createProgram()).filter(
-      name => !WITHOUT_A_CLUSTER.test(name) && !lines.some(line => line.startsWith(`${name} `)),
-    )
-    assert.deepEqual(missing, [], 'add each to STEPS')
-  })
 })
