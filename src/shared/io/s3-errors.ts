@@ -21,10 +21,11 @@ const PASSING_CODES =
 const NETWORK_CODES = /^(E(?!RR_)[A-Z_]+|ERR_STREAM_PREMATURE_CLOSE)$/
 
 const ACCESS =
-  'The credentials need s3:ListBucket and s3:GetObject; to write a backup, also s3:PutObject and s3:DeleteObject'
+  'The credentials need s3:ListBucket and s3:GetObject; to write, also s3:PutObject and s3:DeleteObject'
 const CREDENTIALS = 'Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE'
 const REGION = 'Set AWS_REGION to the region of the bucket'
-const FULL = 'The bucket is full: raise its quota, or delete old records with --keep'
+const FULL =
+  'The bucket is full: raise its quota, or keep fewer records (--keep of dmq copy, retention.ms of a tiered topic)'
 const BY_HOST =
   'This server wants the bucket in the host name. Run: aws configure set s3.addressing_style virtual'
 const REMEDIES: Readonly<Record<string, string>> = {
