@@ -164,6 +164,20 @@ test('of a topic that is deleted and created again in an outage, only the new ob
   assert.deepEqual(await read(cluster), [7])
 })
 
+test('the objects of a deleted topic are not asked for each second in an outage', async t => {
+  await using cluster = await start()
+  await write(cluster, [0])
+  await cluster.evict()
+  cluster.bucket.isDown = true
+  const list = t.mock.method(cluster.bucket, 'list')
+  await cluster.write('DELETE', '/topics/x')
+  await cluster.inTime('the sweep has failed', () => list.mock.callCount() > 0)
+  const before = list.mock.callCount()
+  for (let second = 0; second < 20; second++) await cluster.nodes.ages.advance(1_000, () => {})
+  const tries = list.mock.callCount() - before
+  assert.ok(tries <= 5, `${tries} requests in 20 s`)
+})
+
 test('two clusters share a bucket and the name of a topic', async () => {
   await using one = await start()
   await using other = await start()

@@ -41,6 +41,7 @@ export class Tiers {
   /** When the objects of each deleted topic were first swept by this process. */
   readonly #sweptAt = new Map<string, number>()
   #isSweeping = false
+  #failedAt = Number.NEGATIVE_INFINITY
   #searchedAt = Number.NEGATIVE_INFINITY
   #timer: Timer | null = null
   #isStopped = false
@@ -121,6 +122,7 @@ export class Tiers {
     const { image } = place
     const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
     if (this.#isSweeping || !place.serves || first?.brokerId !== place.brokerId) return
+    if (ages.monotonic() - this.#failedAt < limits.retryMs) return
     this.#isSweeping = true
     const marked = new Set(image.cluster.tiers?.deleted.map(({ topicId }) => topicId))
     for (const topicId of this.#sweptAt.keys()) if (!marked.has(topicId)) this.#sweptAt.delete(topicId)
@@ -137,6 +139,7 @@ export class Tiers {
       await reportUnknownTopics(this.#parts)
     } catch (error) {
       if (!(error instanceof DamagedRecords)) throw error
+      this.#failedAt = ages.monotonic()
     } finally {
       this.#isSweeping = false
     }
