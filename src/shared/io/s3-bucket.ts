@@ -48,11 +48,14 @@ export class S3Bucket implements Bucket, ObjectStore {
     this.#prefix = prefix
     this.#region = region
     const defaults = new S3Client(profile === undefined ? {} : { profile }).config
+    // The SDK searches its files and the cloud's metadata service again for each request, unless it has found a region.
+    let found: Promise<string> | undefined
+    const foundRegion = (): Promise<string> => (found ??= defaults.region().catch(() => 'us-east-1'))
     this.#client = new S3Client({
       ...(endpoint !== undefined && { endpoint }),
       ...(profile !== undefined && { profile }),
       ...(credentials !== undefined && { credentials }),
-      region: async () => this.#region ?? defaults.region().catch(() => 'us-east-1'),
+      region: async () => this.#region ?? (await foundRegion()),
       endpointProvider: (parameters, context) => {
         const ForcePathStyle =
           addressing === 'auto' ? parameters.Endpoint !== undefined : addressing === 'path'
