@@ -41,7 +41,7 @@ export interface Bucket {
 
 /** What tiered storage needs of a bucket. It writes no key twice, and so needs no preconditions. Every method rejects with {@link BucketError}. */
 export interface ObjectStore extends Pick<Bucket, 'locate' | 'list' | 'remove' | 'close'> {
-  /** Returns fewer bytes only at the object's end; null: there is no such object. */
+  /** Returns a buffer that nobody else uses. It has fewer bytes only at the object's end; null: there is no such object. */
   readPart(key: string, position: number, bytes: number): Promise<Buffer | null>
   /** Atomic and durable. */
   write(key: string, body: Upload): Promise<void>

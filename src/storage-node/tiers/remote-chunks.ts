@@ -1,3 +1,5 @@
+import { assert } from '../../shared/base/assert.ts'
+import { free } from '../../shared/base/own-memory.ts'
 import { type Clock, sleep } from '../../shared/io/clock.ts'
 import type { OffsetRange, TierRow } from '../../shared/metadata/tier.ts'
 import { batchBytes } from '../../shared/protocol/kafka/record-batch.ts'
@@ -23,7 +25,7 @@ export type RemoteParts = {
   readonly sound: (range: OffsetRange) => void
 }
 
-/** `aborted`: the transactions with records in it. */
+/** `aborted`: the transactions with records in it. `content` may be freed in the next turn of the event loop: copy what you keep. */
 export type LoadedChunk = OffsetRange & { readonly content: Buffer; readonly aborted: readonly Aborted[] }
 
 type Place = { readonly key: string; readonly chunk: Chunk; readonly aborted: readonly Aborted[] }
@@ -103,14 +105,15 @@ export class RemoteChunks {
   }
 
   async #fetch({ key, chunk, aborted }: Place): Promise<LoadedChunk> {
-    const { store, cache } = this.#parts
+    const { store, cache, clock } = this.#parts
     const { from, to, bytes } = chunk
+    const evicted = (): void => {
+      this.#kept.delete(from)
+      // A replay would cause several full garbage collections a second, and producers wait for each.
+      clock.afterPending(() => free(content))
+    }
     const [content, cached] = await cache
-      .add(
-        bytes,
-        () => store.part(key, chunk),
-        () => this.#kept.delete(from),
-      )
+      .add(bytes, () => store.part(key, chunk), evicted)
       .catch(error => this.#failed(error, chunk))
     this.#parts.sound(chunk)
     const kept = { from, to, content, aborted, cached }
@@ -143,7 +146,8 @@ export class RemoteChunks {
   }
 }
 
-export function* batchesIn({ content }: LoadedChunk): Generator<Buffer> {
+export function* batchesIn({ content }: Pick<LoadedChunk, 'content'>): Generator<Buffer> {
+  assert(content.length > 0, 'a chunk is read before it is freed')
   for (let at = 0; at < content.length; at += batchBytes(content, at))
     yield content.subarray(at, at + batchBytes(content, at))
 }

@@ -54,8 +54,8 @@ async function* batchesOf(
     for (const chunk of (await chunks.footerOf(segment)).chunks) {
       if (!isKept(chunk) || !wants(chunk)) continue
       const offset = Math.max(chunk.from, start)
-      const loaded = await chunks.load(row, offset)
+      const content = Buffer.from((await chunks.load(row, offset)).content)
       chunks.known(offset)
-      for (const batch of batchesIn(loaded)) if (lastOffsetOf(batch) >= start) yield batch
+      for (const batch of batchesIn({ content })) if (lastOffsetOf(batch) >= start) yield batch
     }
 }

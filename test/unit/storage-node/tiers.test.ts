@@ -11,6 +11,7 @@ import { ChunkCache } from '../../../src/storage-node/tiers/chunk-cache.ts'
 import { keyOf, nameIn } from '../../../src/storage-node/tiers/keys.ts'
 import { TIER_LIMITS } from '../../../src/storage-node/tiers/limits.ts'
 import { RemoteChunks } from '../../../src/storage-node/tiers/remote-chunks.ts'
+import { firstSince } from '../../../src/storage-node/tiers/remote-search.ts'
 import { SegmentTree } from '../../../src/storage-node/tiers/segment-tree.ts'
 import { SegmentUpload } from '../../../src/storage-node/tiers/segment-upload.ts'
 import { DamagedObject, TierStore } from '../../../src/storage-node/tiers/tier-store.ts'
@@ -65,7 +66,7 @@ class Tier {
       chunks.known(offset)
       return chunk
     }
-    return { store, cache, lost, read }
+    return { store, cache, chunks, lost, read }
   }
 
   flip(number: number, position: number): void {
@@ -152,6 +153,27 @@ test('500 readers at once stay within the cache, and all get their records', asy
   const offsets = Array.from({ length: 500 }, (_, i) => (37 * i) % 100)
   assert.deepEqual(await Promise.all(offsets.map(async offset => (await read(offset)).from)), offsets)
   assert.equal(most, 5 * BATCH_BYTES)
+})
+
+test('a chunk that gives way is freed, but not under its reader or a search', async () => {
+  const tier = await new Tier().add(2)
+  const get = tier.bucket.readPart.bind(tier.bucket)
+  tier.bucket.readPart = async (...part) => Buffer.from(new Uint8Array((await get(...part))!).buffer)
+  const { store, chunks, read } = tier.reader(BATCH_BYTES)
+  const offsets = [0, 1, 2, 3]
+  const searches = offsets.map(start => firstSince({ store, chunks, row: tier.row, start }, 0, 4))
+  const reads = offsets.map(offset => read(offset).then(({ content }) => baseOffsetOf(content)))
+  assert.deepEqual(await Promise.all(reads), offsets)
+  assert.deepEqual(
+    (await Promise.all(searches)).map(found => found!.offset),
+    offsets,
+  )
+
+  const { content } = await read(0)
+  await read(1)
+  assert.equal(content.length, BATCH_BYTES)
+  await new Promise<void>(nodeClock.afterPending)
+  assert.equal(content.length, 0)
 })
 
 test('a request that hangs fails at its deadline', async () => {
