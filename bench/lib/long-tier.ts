@@ -1,3 +1,4 @@
+import { sumsInThisThread } from '../../src/shared/io/body-sums.ts'
 import { FolderBucket } from '../../src/shared/io/folder-bucket.ts'
 import { nodeAsyncDisk } from '../../src/shared/io/node-async-disk.ts'
 import type { SegmentRef } from '../../src/shared/metadata/tier.ts'
@@ -45,10 +46,14 @@ export async function writeLongTier(tierDir: string, folder: string, segments: n
     const batch = batchWith([{ key: null, value: Buffer.from(`${number}`) }], { timestamp: now })
     batch.writeBigInt64BE(BigInt(number - 1))
     batch.writeInt32BE(0, LEADER_EPOCH_AT)
-    const upload = new SegmentUpload(number - 1, async () => ({ batches: [batch], aborted: [] }))
+    const upload = new SegmentUpload(
+      number - 1,
+      async () => ({ batches: [batch], aborted: [] }),
+      sumsInThisThread(),
+    )
     await upload.fill(number, TIER_LIMITS, now)
     const state = { logStart: 0, epochs: [{ epoch: 0, start: 0 }], earlier: [...listBefore(number)] }
-    const { ref, body } = upload.seal({ key: keyAt(number), number }, state, Buffer.alloc(0))
+    const { ref, body } = await upload.seal({ key: keyAt(number), number }, state, Buffer.alloc(0))
     await bucket.write(ref.key, body)
     refs.set(number, ref)
   }

@@ -99,8 +99,8 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'an adoption uploads no empty segment',
     'TIER',
     LEADER,
-    'await this.#add(row, adopted, new',
-    'if (found !== null) return this.#commit(row, { ...adopted, number: found.ref.number, lastEpoch: epochAt(found.footer.epochs, end - 1) ?? -1 })\nawait this.#add(row, adopted, new',
+    'await this.#withUpload(end, empty',
+    'if (found !== null) return this.#commit(row, { ...adopted, number: found.ref.number, lastEpoch: epochAt(found.footer.epochs, end - 1) ?? -1 })\nawait this.#withUpload(end, empty',
   ),
   mutation(
     'nothing is adopted after a recovery',

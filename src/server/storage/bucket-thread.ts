@@ -1,5 +1,7 @@
-// The S3 client of tiered storage. Signing and TLS take seconds of CPU for each GB, which producers must not wait for.
+// The S3 client of tiered storage. Checksums, signing and TLS take seconds of CPU for each GB, which producers must not wait for.
 
+import { free } from '../../shared/base/own-memory.ts'
+import { type BodySums, sumsInThisThread } from '../../shared/io/body-sums.ts'
 import type { ListRange } from '../../shared/io/bucket.ts'
 import { type S3Address, S3Bucket } from '../../shared/io/s3-bucket.ts'
 import { answerCalls, handOver } from '../../shared/io/thread.ts'
@@ -53,6 +55,7 @@ class Writing {
 
 let bucket: S3Bucket
 const writings = new Map<string, Writing>()
+const sums = new Map<number, BodySums>()
 
 answerCalls({
   open(address: S3Address): void {
@@ -64,6 +67,16 @@ answerCalls({
   },
   list: (folder: string, range?: ListRange) => bucket.list(folder, range),
   remove: (key: string) => bucket.remove(key),
+
+  addToSums(id: number, part: Uint8Array): Promise<number> {
+    if (!sums.has(id)) sums.set(id, sumsInThisThread())
+    return sums
+      .get(id)!
+      .add([part])
+      .finally(() => free(part))
+  },
+  finishSums: (id: number) => (sums.get(id) ?? sumsInThisThread()).finish(),
+  closeSums: (id: number) => void sums.delete(id),
 
   beginWrite(key: string, bytes: number, md5: string): Promise<Wanted> {
     return writings

@@ -1,6 +1,7 @@
+import type { BodySums } from '../../shared/io/body-sums.ts'
 import type { Listed, ListRange, ObjectStore, Upload } from '../../shared/io/bucket.ts'
 import type { S3Address } from '../../shared/io/s3-bucket.ts'
-import { Thread } from '../../shared/io/thread.ts'
+import { handOver, Thread } from '../../shared/io/thread.ts'
 import type { Wanted } from './bucket-thread.ts'
 
 const HEAP_MIB = 64
@@ -10,6 +11,7 @@ export class ThreadedBucket implements ObjectStore {
   readonly #address: S3Address
   readonly #thread = new Thread('./bucket-thread', import.meta.url, HEAP_MIB)
   #opened: Promise<unknown> = Promise.resolve()
+  #lastSums = 0
 
   constructor(address: S3Address) {
     this.#address = address
@@ -36,6 +38,16 @@ export class ThreadedBucket implements ObjectStore {
       }
     } finally {
       this.#thread.call('endWrite', key).catch(() => {})
+    }
+  }
+
+  /** If the thread ends meanwhile, the MD5 is wrong. The server then refuses the body, and the upload begins again. */
+  beginSums(): BodySums {
+    const id = ++this.#lastSums
+    return {
+      add: pieces => this.#call('addToSums', id, handOver(Buffer.concat(pieces))),
+      finish: () => this.#call('finishSums', id),
+      close: () => void this.#thread.call('closeSums', id).catch(() => {}),
     }
   }
 

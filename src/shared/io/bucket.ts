@@ -1,4 +1,5 @@
 import { FatalError } from '../base/errors.ts'
+import type { BodySums } from './body-sums.ts'
 
 /** A body that can be sent more than once. `md5`: in base64; the server refuses bytes that do not match it. */
 export type Upload = {
@@ -45,6 +46,8 @@ export interface ObjectStore extends Pick<Bucket, 'locate' | 'list' | 'remove' |
   readPart(key: string, position: number, bytes: number): Promise<Buffer | null>
   /** Atomic and durable. */
   write(key: string, body: Upload): Promise<void>
+  /** Only a store with a thread of its own has this: it sums up a body there. */
+  beginSums?(): BodySums
 }
 
 /** Applies a range to all names of a folder. */

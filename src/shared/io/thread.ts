@@ -1,6 +1,7 @@
 import { parentPort, Worker } from 'node:worker_threads'
 import { type Deferred, deferred } from '../base/deferred.ts'
 import { messageOf } from '../base/errors.ts'
+import { ownsMemory } from '../base/own-memory.ts'
 
 type Call = { readonly id: number; readonly name: string; readonly args: readonly unknown[] }
 type Reply = {
@@ -10,7 +11,7 @@ type Reply = {
 }
 
 /**
- * An object in a thread of its own: long work there does not block this thread. Arguments and results are copied.
+ * An object in a thread of its own: long work there does not block this thread. Arguments and results are copied, unless they are handed over.
  */
 export class Thread {
   readonly #file: URL
@@ -56,7 +57,7 @@ export class Thread {
     this.#asked.set(call.id, asked)
     // The process does not end while somebody waits for an answer.
     this.#worker.ref()
-    this.#worker.postMessage(call)
+    this.#worker.postMessage(call, movedOf(args))
     return asked.promise
   }
 
@@ -101,10 +102,16 @@ function gone(why: string): Error {
 
 const handedOver = new WeakSet<object>()
 
-/** Called in the thread: lets a result move to the caller, without a copy. Its memory must be its own, and is gone here afterwards. */
-export function handOver(result: Uint8Array): Uint8Array {
-  handedOver.add(result)
-  return result
+/** Lets an argument or a result move to the other thread without a copy, if its memory is its own. It is gone here afterwards. */
+export function handOver(bytes: Uint8Array): Uint8Array {
+  if (ownsMemory(bytes)) handedOver.add(bytes)
+  return bytes
+}
+
+function movedOf(values: readonly unknown[]): ArrayBuffer[] {
+  return values.flatMap(value =>
+    value instanceof Uint8Array && handedOver.has(value) ? (value.buffer as ArrayBuffer) : [],
+  )
 }
 
 /** Called in the thread: passes the calls that arrive to this object. */
@@ -113,8 +120,7 @@ export function answerCalls(object: object): void {
   parentPort!.on('message', async ({ id, name, args }: Call) => {
     try {
       const value = await methods[name]!(...args)
-      const moved = value instanceof Uint8Array && handedOver.has(value) ? [value.buffer as ArrayBuffer] : []
-      parentPort!.postMessage({ id, value } satisfies Reply, moved)
+      parentPort!.postMessage({ id, value } satisfies Reply, movedOf([value]))
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException
       parentPort!.postMessage({ id, error: { message: messageOf(error), code } } satisfies Reply)

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
+import type { BodySums } from '../../shared/io/body-sums.ts'
 import type { Upload } from '../../shared/io/bucket.ts'
-import { contentMd5 } from '../../shared/io/fingerprint.ts'
 import type { SegmentRef } from '../../shared/metadata/tier.ts'
 import {
   isControl,
@@ -30,14 +30,15 @@ export class SegmentUpload {
   readonly #chunks: Chunk[] = []
   /** By the offsets of their markers. */
   readonly #aborted = new Map<number, Aborted>()
-  readonly #md5 = contentMd5()
+  readonly #sums: BodySums
   /** The offset after the last record that consumers get; 0: there is none. */
   recordsEnd = 0
 
   /** It is empty at first. */
-  constructor(from: number, read: StableReader) {
+  constructor(from: number, read: StableReader, sums: BodySums) {
     this.#from = from
     this.#read = read
+    this.#sums = sums
   }
 
   get span(): Span {
@@ -67,7 +68,6 @@ export class SegmentUpload {
         if (records > 0) this.recordsEnd = to
         chunk.to = to
         chunk.bytes += batch.length
-        chunk.crc = crc32(batch, chunk.crc)
         chunk.records += records
         // The largest number stands for a time that is not known.
         chunk.maxTimestamp = Math.min(
@@ -75,18 +75,18 @@ export class SegmentUpload {
           Number.MAX_SAFE_INTEGER,
         )
         chunk.latest = Math.min(Math.max(chunk.latest, timeOr(batch, now)), Number.MAX_SAFE_INTEGER)
-        this.#md5.add(batch)
       }
+      chunk.crc = await this.#sums.add(batches)
       this.#chunks.push(chunk)
     }
   }
 
   /** Ends the segment. `producers`: those of the log as of its end, packed. */
-  seal(
+  async seal(
     { key, number }: Pick<SegmentRef, 'key' | 'number'>,
     state: Pick<Footer, 'logStart' | 'epochs' | 'earlier'>,
     producers: Buffer,
-  ): { readonly ref: SegmentRef; readonly body: Upload } {
+  ): Promise<{ readonly ref: SegmentRef; readonly body: Upload }> {
     const { span } = this
     const footer = encodeFooter({
       format: FOOTER_FORMAT,
@@ -98,10 +98,10 @@ export class SegmentUpload {
       producers: { position: span.bytes, bytes: producers.length, crc: crc32(producers) },
     })
     const end = Buffer.concat([producers, footer])
-    this.#md5.add(end)
+    await this.#sums.add([end])
     return {
       ref: { key, number, footerAt: span.bytes + producers.length, footerBytes: footer.length },
-      body: { bytes: span.bytes + end.length, md5: this.#md5.finish(), chunks: () => this.#body(end) },
+      body: { bytes: span.bytes + end.length, md5: await this.#sums.finish(), chunks: () => this.#body(end) },
     }
   }
 

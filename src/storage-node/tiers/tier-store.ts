@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { messageOf } from '../../shared/base/errors.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
+import { type BodySums, sumsInThisThread } from '../../shared/io/body-sums.ts'
 import {
   BucketError,
   type Listed,
@@ -124,6 +125,16 @@ export class TierStore {
       )
     this.measures.readBytes += content.length
     return content
+  }
+
+  beginSums(): BodySums {
+    const sums = this.#parts.bucket?.beginSums?.() ?? sumsInThisThread()
+    const failed = (error: unknown): Promise<never> => Promise.reject(new BucketUnavailable(messageOf(error)))
+    return {
+      add: pieces => sums.add(pieces).catch(failed),
+      finish: () => sums.finish().catch(failed),
+      close: () => sums.close(),
+    }
   }
 
   async write(key: string, body: Upload): Promise<void> {

@@ -32,18 +32,26 @@ class Tier {
     const store = this.newStore()
     for (let left = count; left > 0; left--) {
       const [{ end }, number] = [this.row, this.row.number + 1]
-      const upload = new SegmentUpload(end, async offset => {
-        const one = batch([record('v')])
-        one.writeBigInt64BE(BigInt(offset))
-        return {
-          batches: [one],
-          aborted: this.aborted.filter(({ first, marker }) => first <= offset && offset <= marker),
-        }
-      })
+      const upload = new SegmentUpload(
+        end,
+        async offset => {
+          const one = batch([record('v')])
+          one.writeBigInt64BE(BigInt(offset))
+          return {
+            batches: [one],
+            aborted: this.aborted.filter(({ first, marker }) => first <= offset && offset <= marker),
+          }
+        },
+        store.beginSums(),
+      )
       await upload.fill(end + 2, limits, TIME)
       const earlier = await new SegmentTree(store, this.row).listBefore(number, limits.groupSize)
       const key = keyOf('c/t/0', { number, leaderEpoch, attempt: 1 }, '0'.repeat(8))
-      const { ref, body } = upload.seal({ key, number }, { logStart: 0, epochs, earlier }, Buffer.alloc(0))
+      const { ref, body } = await upload.seal(
+        { key, number },
+        { logStart: 0, epochs, earlier },
+        Buffer.alloc(0),
+      )
       await store.write(key, body)
       this.row = { ...this.row, end: end + 2, last: ref, number }
     }

@@ -52,11 +52,23 @@ export class TierLeader {
   }
 
   /** Uploads the next segment, up to `end` at most, and commits it with the log start offset. It may be empty. */
-  async upload(row: TierRow, end: number): Promise<void> {
-    const { log } = this.#held
-    const { ages, limits } = this.#parts
+  upload(row: TierRow, end: number): Promise<void> {
     const start = Math.max(row.start, this.#held.start)
-    const upload = new SegmentUpload(Math.max(row.end, start), this.#read)
+    return this.#withUpload(Math.max(row.end, start), upload => this.#upload(row, { start, end }, upload))
+  }
+
+  #withUpload(from: number, work: (upload: SegmentUpload) => Promise<void>): Promise<void> {
+    const sums = this.#parts.store.beginSums()
+    return work(new SegmentUpload(from, this.#read, sums)).finally(() => sums.close())
+  }
+
+  async #upload(
+    row: TierRow,
+    { start, end }: Pick<TierRow, 'start' | 'end'>,
+    upload: SegmentUpload,
+  ): Promise<void> {
+    const { log } = this.#held
+    const { ages, limits, store } = this.#parts
     await upload.fill(end, limits, ages.epoch())
     const { to } = upload.span
     const epochs = log.epochs.filter(one => one.start < to)
@@ -66,7 +78,7 @@ export class TierLeader {
     if (!this.#isCurrent) return
 
     const after = { ...row, start }
-    const totals = start === row.start ? row : await new SegmentTree(this.#parts.store, after).totals()
+    const totals = start === row.start ? row : await new SegmentTree(store, after).totals()
     const sealing = { after, number: row.number + 1, epochs, producers: Buffer.concat(packProducers(newest)) }
     await this.#add(row, { ...after, bytes: totals.bytes, records: totals.records }, upload, sealing)
   }
@@ -111,12 +123,13 @@ export class TierLeader {
       recordsEnd: end,
       recoveredAt: place.image.cluster.recoveredAt ?? 0,
     }
-    await this.#add(row, adopted, new SegmentUpload(end, this.#read), {
+    const sealing = {
       after,
       number: (found?.ref ?? row).number + 1,
       epochs: found?.footer.epochs ?? [],
       producers: found === null ? Buffer.alloc(0) : await store.part(found.ref.key, found.footer.producers),
-    })
+    }
+    await this.#withUpload(end, empty => this.#add(row, adopted, empty, sealing))
   }
 
   /** `next`: the new row without the segment. */
@@ -130,7 +143,11 @@ export class TierLeader {
     const [folder] = foldersOf(place, { topicId: this.#held.topicId, partition: this.#held.id })
     const key = keyOf(folder!, { number, leaderEpoch: this.epoch, attempt: ++this.#attempts }, uuid())
     const earlier = await new SegmentTree(store, after).listBefore(number, limits.groupSize)
-    const { ref, body } = upload.seal({ key, number }, { logStart: next.start, epochs, earlier }, producers)
+    const { ref, body } = await upload.seal(
+      { key, number },
+      { logStart: next.start, epochs, earlier },
+      producers,
+    )
     await store.write(key, body)
 
     const { from, to, bytes, records, latest } = upload.span
