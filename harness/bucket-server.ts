@@ -74,11 +74,13 @@ export async function createBucket(endpoint: string): Promise<void> {
     forcePathStyle: true,
     requestChecksumCalculation: 'WHEN_REQUIRED',
   })
-  await until(`${endpoint} stores an object`, async () => {
-    await client.send(new CreateBucketCommand({ Bucket: BUCKET })).catch(() => {})
-    return client
-      .send(new PutObjectCommand({ Bucket: BUCKET, Key: 'first', Body: 'x'.repeat(10_000) }))
-      .catch(() => null)
-  })
+  // SeaweedFS takes one object at once, and then warms up for 15 s. A storage node does not wait that long.
+  for (let stored = 0; stored < 2; stored++)
+    await until(`${endpoint} stores an object`, async () => {
+      await client.send(new CreateBucketCommand({ Bucket: BUCKET })).catch(() => {})
+      return client
+        .send(new PutObjectCommand({ Bucket: BUCKET, Key: 'first', Body: 'x'.repeat(10_000) }))
+        .catch(() => null)
+    })
   client.destroy()
 }
