@@ -68,11 +68,11 @@ answerCalls({
   list: (folder: string, range?: ListRange) => bucket.list(folder, range),
   remove: (key: string) => bucket.remove(key),
 
-  addToSums(id: number, part: Uint8Array): Promise<number> {
+  addToSums(id: number, part: Uint8Array, crc: number): Promise<number> {
     if (!sums.has(id)) sums.set(id, sumsInThisThread())
     return sums
       .get(id)!
-      .add([part])
+      .add([part], crc)
       .finally(() => free(part))
   },
   finishSums: (id: number) => (sums.get(id) ?? sumsInThisThread()).finish(),

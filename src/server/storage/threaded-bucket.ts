@@ -45,7 +45,7 @@ export class ThreadedBucket implements ObjectStore {
   beginSums(): BodySums {
     const id = ++this.#lastSums
     return {
-      add: pieces => this.#call('addToSums', id, handOver(Buffer.concat(pieces))),
+      add: (pieces, crc) => this.#call('addToSums', id, handOver(Buffer.concat(pieces)), crc),
       finish: () => this.#call('finishSums', id),
       close: () => void this.#thread.call('closeSums', id).catch(() => {}),
     }

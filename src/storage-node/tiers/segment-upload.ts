@@ -9,7 +9,7 @@ import {
   recordCountOf,
 } from '../../shared/protocol/kafka/record-batch.ts'
 import { type Aborted, isAbortedBy } from '../records/producers/transactions.ts'
-import { timeOr } from '../records/segments/segment-file.ts'
+import { bytesOf, timeOr } from '../records/segments/segment-file.ts'
 import { type Chunk, encodeFooter, FOOTER_FORMAT, type Footer, joined, type Span } from './footer.ts'
 import type { TierLimits } from './limits.ts'
 
@@ -51,16 +51,20 @@ export class SegmentUpload {
       if (span.bytes >= segmentBytes || this.#aborted.size >= ABORTED_MAX) return
       const { batches, aborted } = await this.#read(span.to, end, Math.min(chunkBytes, segmentBytes))
       for (const one of aborted) this.#aborted.set(one.marker, one)
-      const chunk = {
-        from: span.to,
-        to: span.to,
-        position: span.bytes,
-        bytes: 0,
-        crc: 0,
-        records: 0,
-        maxTimestamp: -1,
-        latest: -1,
-      }
+      // A read ends with its file, and each chunk costs its readers a request.
+      const fits = (this.#chunks.at(-1)?.bytes ?? chunkBytes) + bytesOf(batches) <= chunkBytes
+      const chunk = fits
+        ? { ...this.#chunks.pop()! }
+        : {
+            from: span.to,
+            to: span.to,
+            position: span.bytes,
+            bytes: 0,
+            crc: 0,
+            records: 0,
+            maxTimestamp: -1,
+            latest: -1,
+          }
       for (const batch of batches) {
         const to = lastOffsetOf(batch) + 1
         const records =
@@ -76,7 +80,7 @@ export class SegmentUpload {
         )
         chunk.latest = Math.min(Math.max(chunk.latest, timeOr(batch, now)), Number.MAX_SAFE_INTEGER)
       }
-      chunk.crc = await this.#sums.add(batches)
+      chunk.crc = await this.#sums.add(batches, chunk.crc)
       this.#chunks.push(chunk)
     }
   }
@@ -98,7 +102,7 @@ export class SegmentUpload {
       producers: { position: span.bytes, bytes: producers.length, crc: crc32(producers) },
     })
     const end = Buffer.concat([producers, footer])
-    await this.#sums.add([end])
+    await this.#sums.add([end], 0)
     return {
       ref: { key, number, footerAt: span.bytes + producers.length, footerBytes: footer.length },
       body: { bytes: span.bytes + end.length, md5: await this.#sums.finish(), chunks: () => this.#body(end) },

@@ -131,7 +131,7 @@ export class TierStore {
     const sums = this.#parts.bucket?.beginSums?.() ?? sumsInThisThread()
     const failed = (error: unknown): Promise<never> => Promise.reject(new BucketUnavailable(messageOf(error)))
     return {
-      add: pieces => sums.add(pieces).catch(failed),
+      add: (pieces, crc) => sums.add(pieces, crc).catch(failed),
       finish: () => sums.finish().catch(failed),
       close: () => sums.close(),
     }

@@ -15,7 +15,7 @@ test('the thread sums up two bodies at once, and leaves their pieces as they wer
   async function sumUp(): Promise<void> {
     const parts = [[1_000_000], [0], [3, 70_000], [10]].map(sizes => sizes.map(size => randomBytes(size)))
     const [sums, whole] = [bucket.beginSums(), Buffer.concat(parts.flat())]
-    for (const pieces of parts) assert.equal(await sums.add(pieces), crc32(Buffer.concat(pieces)))
+    for (const pieces of parts) assert.equal(await sums.add(pieces, 7), crc32(Buffer.concat(pieces), 7))
     assert.equal(await sums.finish(), createHash('md5').update(whole).digest('base64'))
     assert.deepEqual(Buffer.concat(parts.flat()), whole)
     sums.close()

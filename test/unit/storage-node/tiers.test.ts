@@ -24,6 +24,7 @@ class Tier {
   readonly bucket = new MemoryBucket()
   row = NO_TIER
   aborted: any[] = []
+  chunkBytes = BATCH_BYTES
 
   newStore = (more = {}) =>
     new TierStore({ bucket: this.bucket, clock: nodeClock, limits: { ...limits, ...more } })
@@ -44,7 +45,7 @@ class Tier {
         },
         store.beginSums(),
       )
-      await upload.fill(end + 2, limits, TIME)
+      await upload.fill(end + 2, { ...limits, chunkBytes: this.chunkBytes }, TIME)
       const earlier = await new SegmentTree(store, this.row).listBefore(number, limits.groupSize)
       const key = keyOf('c/t/0', { number, leaderEpoch, attempt: 1 }, '0'.repeat(8))
       const { ref, body } = await upload.seal(
@@ -94,6 +95,17 @@ test('each offset is found with one footer for each level of the list', async ()
     bytes: 134 * BATCH_BYTES,
     records: 133,
   })
+})
+
+test('short reads of the local log share a chunk, if they fit', async () => {
+  for (const [chunkBytes, expected] of [
+    [2 * BATCH_BYTES, { to: 2, bytes: 2 * BATCH_BYTES }],
+    [2 * BATCH_BYTES - 1, { to: 1, bytes: BATCH_BYTES }],
+  ] as const) {
+    const tier = await Object.assign(new Tier(), { chunkBytes }).add(1)
+    const { to, content } = await tier.reader().read(0)
+    assert.deepEqual({ to, bytes: content.length }, expected)
+  }
 })
 
 test('a changed offset in an object is damage, and costs only its chunk', async () => {
