@@ -34,7 +34,8 @@ export class ThreadedBucket implements ObjectStore {
         wanted !== null;
       ) {
         if (wanted === 0) chunks = body.chunks()[Symbol.asyncIterator]()
-        wanted = (await this.#thread.call('feed', key, (await chunks.next()).value ?? null)) as Wanted
+        const { done, value } = await chunks.next()
+        wanted = (await this.#thread.call('feed', key, done ? null : handOver(value))) as Wanted
       }
     } finally {
       this.#thread.call('endWrite', key).catch(() => {})

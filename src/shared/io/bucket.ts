@@ -44,7 +44,7 @@ export interface Bucket {
 export interface ObjectStore extends Pick<Bucket, 'locate' | 'list' | 'remove' | 'close'> {
   /** Returns a buffer that nobody else uses. It has fewer bytes only at the object's end; null: there is no such object. */
   readPart(key: string, position: number, bytes: number): Promise<Buffer | null>
-  /** Atomic and durable. */
+  /** Atomic and durable. It may take the memory of each chunk away. */
   write(key: string, body: Upload): Promise<void>
   /** Only a store with a thread of its own has this: it sums up a body there. */
   beginSums?(): BodySums

@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { Loan } from '../../shared/base/memory-pool.ts'
 import type { BodySums } from '../../shared/io/body-sums.ts'
 import type { Upload } from '../../shared/io/bucket.ts'
 import type { SegmentRef } from '../../shared/metadata/tier.ts'
@@ -21,6 +22,7 @@ export type StableReader = (
   offset: number,
   to: number,
   bytesMax: number,
+  loan: Loan,
 ) => Promise<{ readonly batches: readonly Buffer[]; readonly aborted: readonly Aborted[] }>
 
 /** A remote segment before its upload. The batches are read twice, for the footer and to be sent, and are never all in memory. */
@@ -49,7 +51,8 @@ export class SegmentUpload {
   async fill(end: number, { segmentBytes, chunkBytes }: TierLimits, now: number): Promise<void> {
     for (let span = this.span; span.to < end; span = this.span) {
       if (span.bytes >= segmentBytes || this.#aborted.size >= ABORTED_MAX) return
-      const { batches, aborted } = await this.#read(span.to, end, Math.min(chunkBytes, segmentBytes))
+      const loan = new Loan()
+      const { batches, aborted } = await this.#read(span.to, end, Math.min(chunkBytes, segmentBytes), loan)
       for (const one of aborted) this.#aborted.set(one.marker, one)
       // A read ends with its file, and each chunk costs its readers a request.
       const fits = (this.#chunks.at(-1)?.bytes ?? chunkBytes) + bytesOf(batches) <= chunkBytes
@@ -82,6 +85,7 @@ export class SegmentUpload {
       }
       chunk.crc = await this.#sums.add(batches, chunk.crc)
       this.#chunks.push(chunk)
+      loan.end()
     }
   }
 
@@ -112,10 +116,13 @@ export class SegmentUpload {
   async *#body(end: Buffer): AsyncGenerator<Buffer> {
     for (const { from, to, bytes } of this.#chunks)
       for (let offset = from; offset < to; ) {
-        const { batches } = await this.#read(offset, to, bytes)
+        const loan = new Loan()
+        const { batches } = await this.#read(offset, to, bytes, loan)
         offset = lastOffsetOf(batches.at(-1)!) + 1
-        yield Buffer.concat(batches)
+        const part = Buffer.concat(batches)
+        loan.end()
+        yield part
       }
-    yield end
+    yield Buffer.from(end)
   }
 }

@@ -182,7 +182,7 @@ export class TierStore {
     const [key, content, sum] = [`${folder}/${name}`, Buffer.from('dmq checks this bucket\n'), contentMd5()]
     sum.add(content)
     const chunks = async function* (): AsyncGenerator<Buffer> {
-      yield content
+      yield Buffer.from(content)
     }
     const body = { bytes: content.length, md5: sum.finish(), chunks }
     try {

@@ -83,8 +83,13 @@ export class TierLeader {
     await this.#add(row, { ...after, bytes: totals.bytes, records: totals.records }, upload, sealing)
   }
 
-  readonly #read: StableReader = async (offset, to, bytesMax) => {
-    const found = await this.#held.readLocal({ offset, bytesMax, upTo: 'lastStableOffset' })
+  readonly #read: StableReader = async (offset, to, bytesMax, loan) => {
+    const found = await this.#held.readLocal({
+      offset,
+      bytesMax,
+      upTo: 'lastStableOffset',
+      lending: { loan },
+    })
     if (found.kind === 'damaged') throw found.damage
     const batches = found.kind === 'records' ? found.batches.filter(batch => lastOffsetOf(batch) < to) : []
     if (found.kind !== 'records' || batches.length === 0 || !this.#isCurrent)
