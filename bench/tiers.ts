@@ -21,6 +21,7 @@ import { machineLine } from './lib/machine.ts'
 import { isWritten } from './lib/one-by-one.ts'
 import { benchOptions } from './lib/options.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
+import { LAST_SIGNAL, PROFILE_FLAGS } from './lib/servers.ts'
 import { percentile } from './lib/stats.ts'
 
 const values = benchOptions('tiers', 'What does tiered storage cost?', {
@@ -58,8 +59,10 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 
 function startCluster(brokers: number, args: (cluster: Cluster) => string[]): Promise<Cluster> {
   return startKafkaCluster(brokers, [], 1, undefined, async cluster => {
-    for (const node of cluster.storage)
+    for (const node of cluster.storage) {
+      node.runtime = [...node.runtime, ...PROFILE_FLAGS]
       node.ownArgs = [...node.ownArgs, '--memory', `${MEMORY_MIB}MiB`, ...args(cluster)]
+    }
   })
 }
 
@@ -75,6 +78,9 @@ async function tiered(cluster: Cluster, topic: string, numPartitions: number, by
 async function producers(): Promise<void> {
   await using cluster = await startCluster(1, () => server.tierArgs('producers'))
   const old = await tiered(cluster, 'old', 1, values.megabytes * 1e6)
+  const local = { ...old, topic: 'local' }
+  await createTopic(cluster, local.topic)
+  await fillEvenly(local, RECORD_BYTES, values.megabytes * 1e6)
   await createTopic(cluster, 'plain', { numPartitions: 2 })
   const config = { 'remote.storage.enable': 'true', 'local.retention.bytes': `${64 * MIB}` }
   await createTopic(cluster, 'tiered', { numPartitions: 2, config })
@@ -109,13 +115,22 @@ async function producers(): Promise<void> {
     const rate = (records * RECORD_BYTES) / 1e6 / values.seconds
     return { 'p99 ms': percentile(waitsMs, 0.99), 'p50 ms': percentile(waitsMs, 0.5), 'MB/s': rate }
   }
+  async function withQuota(measure: () => Promise<Figures>): Promise<Figures> {
+    const set = (rate: number | null) =>
+      cluster.write('PATCH', '/quotas', { user: null, limits: { consumer_byte_rate: rate } })
+    await set(RATE)
+    return measure().finally(() => set(null))
+  }
   await compare('producers', [
     ['untiered', () => write('plain')],
     ['untiered, while another client uploads', () => write('plain', upload)],
+    ['untiered, beside a replay from the disk', () => write('plain', () => readLightly(local))],
     ['tiered', () => write('tiered')],
     ['tiered, beside a replay', () => write('tiered', () => readLightly(old))],
+    ['tiered, beside a replay with a quota', () => withQuota(() => write('tiered', () => readLightly(old)))],
   ])
   other.close()
+  await cluster.storage[0]!.end(LAST_SIGNAL)
 }
 
 async function replay(): Promise<void> {
