@@ -153,6 +153,7 @@ test('the dashboard can be imported: ids are unique, every panel has its place, 
   const rows = board.panels.filter(({ type }: any) => type === 'row').map(({ title }: any) => title)
   assert.deepEqual(rows, [
     ...['Quorum', 'Latency', 'Brokers and partitions', 'Records and clients', 'Sync', 'Process', 'Queues'],
+    'Tiered storage',
   ])
 })
 
