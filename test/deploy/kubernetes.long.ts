@@ -9,6 +9,7 @@ import { growth } from './kubernetes/parts/growth.ts'
 import { nodes } from './kubernetes/parts/nodes.ts'
 import type { Part } from './kubernetes/parts/part.ts'
 import { securing } from './kubernetes/parts/securing.ts'
+import { tiers } from './kubernetes/parts/tiers.ts'
 import { upgrade } from './kubernetes/parts/upgrade.ts'
 import { Release } from './kubernetes/release.ts'
 import type { HelmVersion } from './tools.ts'
@@ -67,4 +68,5 @@ describe('releases that leave the nodes alone', { concurrency: true, timeout }, 
   part(securing, 4, 'from open to secure, a renewed certificate, a scheduled backup')
 })
 
+part(tiers, 4, 'a bucket for a running cluster, and a lost volume')
 part(nodes, 3, 'a taint, zones, a killed node, a drain of each, and no upgrade that stops a second server')

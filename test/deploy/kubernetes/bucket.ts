@@ -5,8 +5,15 @@ import { until } from '../../../harness/until.ts'
 import { CONTROL } from './addresses.ts'
 import type { Machine } from './machine.ts'
 
-/** Starts SeaweedFS with the bucket `backups`. Returns the variables with which `dmq copy` reaches it, and asks nobody else. */
-export async function startBucket(control: Machine): Promise<string[]> {
+let started: Promise<string[]> | undefined
+
+/** Starts SeaweedFS with the bucket `backups`, once for all parts. Returns the variables with which DMQ reaches it, and asks nobody else. */
+export function startBucket(control: Machine): Promise<string[]> {
+  started ??= start(control)
+  return started
+}
+
+async function start(control: Machine): Promise<string[]> {
   const keys = ['AWS_ACCESS_KEY_ID=tests', 'AWS_SECRET_ACCESS_KEY=secret-of-the-tests']
   const weed = join(root, WEED)
   const flags = `-s3 -s3.port.iceberg=0 -ip=${CONTROL} -master.telemetry=false -dir=/tmp -master.volumeSizeLimitMB=64 -volume.max=100 -volume.minFreeSpace=1MiB`
