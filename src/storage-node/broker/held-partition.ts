@@ -5,9 +5,8 @@ import { awaitedReplicas } from '../../shared/metadata/reassignment.ts'
 import { countOf } from '../../shared/metadata/replication.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
 import type { TierRow } from '../../shared/metadata/tier.ts'
-import { localRetention, takesUploads } from '../../shared/metadata/tier-config.ts'
 import type { Topic } from '../../shared/metadata/topic.ts'
-import { COPY_OF, configNumber } from '../../shared/metadata/topic-config.ts'
+import { COPY_OF } from '../../shared/metadata/topic-config.ts'
 import {
   headerOf,
   isControl,
@@ -23,11 +22,9 @@ import type { Aborted, TransactionInDoubt } from '../records/producers/transacti
 import { Transactions } from '../records/producers/transactions.ts'
 import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
-import type { SegmentLimits } from '../records/segments/segment-file.ts'
 import { DamagedRecords } from '../records/segments/segment-file.ts'
 import type { TieredEnd } from '../records/tiered-end.ts'
 import { Arrivals } from './arrivals.ts'
-import { isCompacted, isDeleting } from './cleanup/cleanup-policy.ts'
 import type { AppendOptions, AppendResult, LocalPartition, Reached } from './local-partition.ts'
 import type { Later, ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
 import { NO_RECORDS, readLog, searchLog } from './partition-reads.ts'
@@ -39,6 +36,7 @@ import type {
   UnendedTransaction,
 } from './producer-status.ts'
 import { activeProducers, producerStatus, unendedTransactions } from './producer-status.ts'
+import { segmentLimits } from './segment-limits.ts'
 import type { TieredPartition } from './tiers/tiered-partition.ts'
 import { Waiters } from './waiters.ts'
 
@@ -551,24 +549,4 @@ export class HeldPartition implements LocalPartition, LogEnds {
 export function heldOf(partition: LocalPartition): HeldPartition {
   assert(partition instanceof HeldPartition, 'every local partition comes from this room')
   return partition
-}
-
-/** Segments in the time that records are kept. Whole segments are deleted: with four, no record is kept for much longer. */
-const SEGMENTS_IN_RETENTION = 4
-/** Segments of a tiered partition. A disk that is low can evict only those that are uploaded whole. */
-const TIERED_BYTES = { min: 1024 * 1024, max: 256 * 1024 * 1024 }
-
-function segmentLimits(config: Readonly<Record<string, string>>): SegmentLimits {
-  const retentionMs = configNumber(config, 'retention.ms')
-  const shortMs =
-    retentionMs < 0 || !isDeleting(config) ? Number.POSITIVE_INFINITY : retentionMs / SEGMENTS_IN_RETENTION
-  const lagMs = isCompacted(config) ? configNumber(config, 'max.compaction.lag.ms') : Number.POSITIVE_INFINITY
-  const segmentMs = Math.min(configNumber(config, 'segment.ms'), shortMs, lagMs)
-  const segmentBytes = configNumber(config, 'segment.bytes')
-  if (!takesUploads(config)) return { segmentMs, segmentBytes }
-  const localBytes = Math.max(TIERED_BYTES.min, localRetention(config, 'bytes') / SEGMENTS_IN_RETENTION)
-  return {
-    segmentMs: Math.min(segmentMs, localRetention(config, 'ms') / SEGMENTS_IN_RETENTION),
-    segmentBytes: Math.min(segmentBytes, localBytes, TIERED_BYTES.max),
-  }
 }
