@@ -240,11 +240,11 @@ function checkSequence(log: NamedLog, { numbered }: StoredRecord, committed: Com
   if (numbered === undefined) return
   const { producer, sequence } = numbered
   const { records, real } = log.stored
-  const written = (at: number) =>
-    records[at] === DELETED && at >= real!.start ? committed[at]?.record : records[at]
-  const last = written(
-    records.findLastIndex((_, at) => written(at)?.numbered?.producer === producer),
-  )?.numbered
+  const written = (at: number) => (records[at] === DELETED ? committed[at]?.record : records[at])?.numbered
+  const isOwn = (_: unknown, at: number): boolean => written(at)?.producer === producer
+  // A log may have begun behind all records of the producer, and then does not know it.
+  const isKnown = records.some((record, at) => (record !== DELETED || at >= real!.start) && isOwn(record, at))
+  const last = isKnown ? written(records.findLastIndex(isOwn)) : undefined
   if (last !== undefined && sequence !== last.sequence + 1)
     wrong('P10', log, `takes sequence ${sequence} of producer ${producer} after ${last.sequence}`)
 }
