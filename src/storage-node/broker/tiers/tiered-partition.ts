@@ -105,8 +105,8 @@ export class TieredPartition {
   }
 
   /** Deletes what is in neither tier: it has expired in the bucket, or was deleted there when tiered storage was switched off. */
-  #raiseStart(): void {
-    const [{ row }, { start, localStart }] = [this.remote, this.held]
+  #raiseStart(localStart = this.held.localStart): void {
+    const [{ row }, { start }] = [this.remote, this.held]
     if (row === null || !this.#parts.place.serves) return
     const isDropped = row.end < localStart && localStart <= row.droppedEnd
     const from = isDropped ? localStart : Math.min(row.start, localStart)
@@ -249,6 +249,8 @@ export class TieredPartition {
       this.remote.row?.droppedEnd === row.droppedEnd &&
       takesUploads(this.#config)
     if (this.#isClosed || held.isTruncating || !isSame) return
+    // Else the log start would lie in neither tier for as long as the disk takes.
+    this.#raiseStart(end)
     await held.evictBefore(end)
     if (!this.#isClosed) this.#raiseStart()
   }
