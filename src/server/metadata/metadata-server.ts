@@ -17,12 +17,13 @@ import { counted } from '../../shared/base/counted.ts'
 import { FatalError } from '../../shared/base/errors.ts'
 import { servedUrl } from '../../shared/base/node-address.ts'
 import { RequestMeasures } from '../../shared/http/request-measures.ts'
-import type { Clock } from '../../shared/io/clock.ts'
+import { type Clock, timeoutOf } from '../../shared/io/clock.ts'
 import type { OnClosing } from '../../shared/io/closing.ts'
 import type { Network } from '../../shared/io/network.ts'
 import { STREAM_PATH } from '../../shared/io/node-network.ts'
 import type { Service } from '../../shared/io/services.ts'
 import { CONTROLLER_SESSION } from '../../shared/io/session.ts'
+import { withTimeoutFactor } from '../../shared/io/timeout-factor.ts'
 import type { World } from '../../shared/io/world.ts'
 import { Image } from '../../shared/metadata/image.ts'
 import type { Readiness } from '../../shared/rest/operations/endpoint.ts'
@@ -90,8 +91,9 @@ export type MetadataServer = Server & Pick<Context, 'nodeId' | 'consensus' | 'me
 export async function startMetadataServer(
   options: Options,
   setup: NodeSetup,
-  { fatal, foundsAtOnce = false, ...world }: MetadataParts,
+  given: MetadataParts,
 ): Promise<MetadataServer> {
+  const { fatal, foundsAtOnce = false, ...world } = withTimeoutFactor(given, options.timeoutFactor!)
   const { clock, random, sockets } = world
   const { services, self, key, log, folder, lock } = setup
   checkClusterSize(setup, options)
@@ -160,7 +162,7 @@ export async function startMetadataServer(
     ...(singleSignOn && { singleSignOn }),
     equipment: () => ({ certificate: nodeSecurity.certificate, listeners: [] }),
     urlOf: id => addresses.of(id),
-    timeoutMs: WRITE_TIMEOUT_MS,
+    timeoutMs: timeoutOf(clock, WRITE_TIMEOUT_MS),
     oldestProtocol: () => node.oldestProtocol,
   }
   const common = front(options, services, log)

@@ -224,6 +224,13 @@ export const OPTIONS = {
     'for tests: whether freed buffers are overwritten, so that a use after free shows',
     { default: 'false', hidden: true },
   ),
+  timeoutFactor: spec(
+    'server.timeout-factor',
+    'timeout-factor',
+    'integer',
+    'for tests: multiplies the timeouts of commits, of logins, and of requests to other nodes and to the bucket',
+    { env: 'DMQ_TIMEOUT_FACTOR', min: 1, max: 100, default: 1, hidden: true },
+  ),
   snapshotBytes: spec(
     'kraft.snapshot-bytes',
     'snapshot-bytes',

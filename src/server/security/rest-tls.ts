@@ -11,7 +11,7 @@ import { type TlsChoice, tlsPolicy } from '../../shared/io/tls/tls-policy.ts'
 
 type Parts = {
   readonly certificates: Certificates | null
-  readonly options: TlsChoice
+  readonly options: TlsChoice & { readonly timeoutFactor?: number | null }
   readonly onClosing: OnClosing
 }
 
@@ -35,6 +35,7 @@ export async function listenForRest(
       takesPlain: true,
       onClosing,
       hasRoom: () => open < openMax,
+      timeoutFactor: options.timeoutFactor ?? 1,
     },
     socket => {
       for (const serve of serving) serve.call(server, socket)

@@ -11,6 +11,7 @@ import { openFilesMax } from '../../shared/io/descriptors.ts'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import { CONTROLLER_SESSION, REPLICATION_SESSION } from '../../shared/io/session.ts'
 import type { SessionNetwork } from '../../shared/io/session-network.ts'
+import { withTimeoutFactor } from '../../shared/io/timeout-factor.ts'
 import type { Dial } from '../../shared/io/tls/node-dialer.ts'
 import type { World } from '../../shared/io/world.ts'
 import { PRODUCER_IDS_ARE_GIVEN, PRODUCER_IDS_ARE_UNIQUE } from '../../shared/metadata/features.ts'
@@ -98,8 +99,9 @@ export type StorageServer = Server & {
 export async function startStorageServer(
   options: Options,
   setup: NodeSetup,
-  parts: StorageParts,
+  given: StorageParts,
 ): Promise<StorageServer> {
+  const parts = withTimeoutFactor(given, options.timeoutFactor!)
   const { services, self, key, log, folder, lock, diskSpace } = setup
   const { disk, asyncDisk, sockets, clock, ages = clock, fatal, gate, rewriter } = parts
   const bucket = parts.bucket ?? bucketOf(options, asyncDisk)

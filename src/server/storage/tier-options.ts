@@ -14,7 +14,7 @@ const SILENCE_MS = 10_000
 
 /** Null: the options name none. Throws {@link FatalError}. */
 export function bucketOf(
-  { tierBucket, tierEndpoint, tierDir }: Options,
+  { tierBucket, tierEndpoint, tierDir, timeoutFactor }: Options,
   disk: AsyncDisk,
 ): ObjectStore | null {
   if (tierBucket !== null && tierDir !== null)
@@ -26,7 +26,11 @@ export function bucketOf(
     throw new FatalError(
       `--tier-bucket is ${JSON.stringify(tierBucket)}; expected s3://BUCKET or s3://BUCKET/PREFIX`,
     )
-  return new ThreadedBucket({ ...address, endpoint: tierEndpoint ?? undefined, timeoutMs: SILENCE_MS })
+  return new ThreadedBucket({
+    ...address,
+    endpoint: tierEndpoint ?? undefined,
+    timeoutMs: SILENCE_MS * timeoutFactor!,
+  })
 }
 
 export function tierLogger(log: Log, nameOf: TopicNames): TierEvents {

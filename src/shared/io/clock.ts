@@ -6,10 +6,20 @@ export interface Clock {
   timer(delayMs: number, callback: () => unknown): Timer
   /** Calls back when everything that is ready now (messages, finished writes) has been handled. */
   afterPending(callback: () => void): void
+  /** See {@link timeoutOf}. Default: 1. */
+  readonly timeoutFactor?: number | undefined
 }
 
 export interface Timer {
   cancel(): void
+}
+
+/**
+ * Returns a limit that only a failure should reach, such as that of a commit. Tests stretch all of them by one factor, so that
+ * a node which gets no core for seconds is not taken for a failed one. Pauses and polls are no such limits.
+ */
+export function timeoutOf(clock: Pick<Clock, 'timeoutFactor'>, ms: number): number {
+  return ms * (clock.timeoutFactor ?? 1)
 }
 
 /** Resolves so many milliseconds from now, or a little later. */

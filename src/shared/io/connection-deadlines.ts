@@ -1,3 +1,4 @@
+import { timeoutOf } from './clock.ts'
 import type { Closing } from './closing.ts'
 import type { ServerClock } from './request-client.ts'
 
@@ -22,13 +23,13 @@ export type Activity = {
 
 /** Tells when a client has kept the node waiting for too long: with half a request, with its login, or with nothing at all. */
 export class ConnectionDeadlines {
-  readonly #clock: Pick<ServerClock, 'monotonic'>
+  readonly #clock: Pick<ServerClock, 'monotonic' | 'timeoutFactor'>
   /** Time at which bytes came last, or an answer left. */
   #activeAt: number
   /** Moves on by the time that the stranger waits for answers. Infinity: the client is no stranger. */
   #strangerSince = Number.POSITIVE_INFINITY
 
-  constructor(clock: Pick<ServerClock, 'monotonic'>) {
+  constructor(clock: Pick<ServerClock, 'monotonic' | 'timeoutFactor'>) {
     this.#clock = clock
     this.#activeAt = clock.monotonic()
   }
@@ -58,19 +59,19 @@ export class ConnectionDeadlines {
   /** Returns why the client has kept this node waiting for too long; null: it has not. */
   overdue(now: number, { awaitsBytes, awaitsAnswer, isPaused, blocksSince }: Activity): Closing | null {
     const silentMs = now - this.#activeAt
-    if (awaitsBytes && silentMs > STALLED_MS)
+    if (awaitsBytes && silentMs > timeoutOf(this.#clock, STALLED_MS))
       return {
         reason: 'stalled',
         text: `half a request came, and nothing more for ${STALLED_MS / 1_000} s. Look at the client, and at the network`,
       }
-    if (now - blocksSince > HELD_MS)
+    if (now - blocksSince > timeoutOf(this.#clock, HELD_MS))
       return {
         reason: 'stalled',
         text: `for ${HELD_MS / 1_000} s it kept memory that others wait for, with half a request or an answer that it did not take. Look at the client`,
       }
     // It is the client that waits: for a node that is starting, or for its turn among many logins.
     if (awaitsAnswer) return null
-    if (now - this.#strangerSince > STRANGER_MS)
+    if (now - this.#strangerSince > timeoutOf(this.#clock, STRANGER_MS))
       return { reason: 'login', text: `it has not logged in within ${STRANGER_MS / 1_000} s` }
     if (!isPaused && silentMs > IDLE_MS)
       return {

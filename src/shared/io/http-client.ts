@@ -2,6 +2,7 @@ import { Agent, type IncomingMessage, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { bodyIn } from '../base/body-text.ts'
 import { CONNECT_TIMEOUT } from '../base/network-errors.ts'
+import { timeoutOf } from './clock.ts'
 import type { Dial, Expected } from './tls/node-dialer.ts'
 import { connectionBy } from './tls/node-dialer.ts'
 
@@ -35,6 +36,8 @@ const CONNECTION_MS = 3_000
 const CONNECTIONS = { keepAlive: true, maxSockets: 8, timeout: CONNECTION_MS }
 
 export type HttpOptions = {
+  /** Multiplies the `timeoutMs` of each request. */
+  readonly timeoutFactor?: number
   /** Opens the connections of a node that has a certificate. */
   readonly dial?: Dial | null
   /** For a command: every address is reached with TLS, also those that the cluster names with `http://`. */
@@ -68,7 +71,7 @@ export class HttpClient {
   }
 
   async send({ timeoutMs, ...rest }: HttpRequest): Promise<HttpAnswer> {
-    const signal = AbortSignal.timeout(Math.ceil(timeoutMs))
+    const signal = AbortSignal.timeout(Math.ceil(timeoutOf(this.#options, timeoutMs)))
     try {
       const response = await this.#answer({ ...rest, signal })
       const { statusCode, headers } = response

@@ -8,7 +8,7 @@ import type { Peer } from './tls/peer.ts'
 /** The pieces of an answer. Null: there is no answer. Undefined: the answer is to close the connection. */
 export type Response = readonly Piece[] | null | undefined
 
-export type ServerClock = Pick<Clock, 'monotonic' | 'timer' | 'afterPending'>
+export type ServerClock = Pick<Clock, 'monotonic' | 'timer' | 'afterPending' | 'timeoutFactor'>
 
 /** The client at the other end of one connection. */
 export type Client = {

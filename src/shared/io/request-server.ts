@@ -71,7 +71,9 @@ export class RequestServer {
     const { sendsFiles = false, onClosing = () => {} } = this.#options
     const accept = (socket: Socket): void => this.accept(new TcpClientSocket(socket, sendsFiles), name)
     const hasRoom = (): boolean => this.#hasRoomForHandshake()
-    const acceptor = tls && new TlsAcceptor({ ...tls, takesPlain: false, onClosing, hasRoom }, accept)
+    const { timeoutFactor } = this.#clock
+    const acceptor =
+      tls && new TlsAcceptor({ ...tls, takesPlain: false, onClosing, hasRoom, timeoutFactor }, accept)
     if (acceptor) this.#acceptors.add(acceptor)
     const server = createServer({ noDelay: true }, socket =>
       acceptor ? acceptor.take(socket) : accept(socket),

@@ -1,7 +1,7 @@
 import { assert } from '../../shared/base/assert.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
 import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
-import { type Clock, sleep, within } from '../../shared/io/clock.ts'
+import { type Clock, sleep, timeoutOf, within } from '../../shared/io/clock.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../shared/metadata/internal-topics.ts'
 import type { PeerMessage } from '../../shared/protocol/peers/message.ts'
 import type { Peers } from './peers.ts'
@@ -87,7 +87,7 @@ export class PeerClient {
     for (let backoffMs = BACKOFF_MS.first; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS.max)) {
       const result = await attempt()
       const elapsedMs = clock.monotonic() - began
-      if (result !== UNKNOWN || elapsedMs >= timeoutMs || this.#isStopped) return result
+      if (result !== UNKNOWN || elapsedMs >= timeoutOf(clock, timeoutMs) || this.#isStopped) return result
       await sleep(clock, elapsedMs < 2 * RETRY_TIMEOUT_MS ? backoffMs : BACKOFF_MS.inLongOutage)
     }
   }
@@ -104,11 +104,11 @@ export class PeerClient {
     const { clock, peers, requestsMax } = this.#parts
     const slots = this.#commitSlots.get(brokerId) ?? new Semaphore(Math.max(1, requestsMax >> 1))
     this.#commitSlots.set(brokerId, slots)
-    const sendBy = clock.monotonic() + COMMIT_TIMEOUT_MS
+    const sendBy = clock.monotonic() + timeoutOf(clock, COMMIT_TIMEOUT_MS)
     const asking = slots.run(async () =>
       clock.monotonic() < sendBy ? ((await peers.ask(brokerId, message, request)) ?? UNKNOWN) : UNKNOWN,
     )
-    return within<Response | Unknown>(asking, 2 * COMMIT_TIMEOUT_MS, clock, UNKNOWN)
+    return within<Response | Unknown>(asking, timeoutOf(clock, 2 * COMMIT_TIMEOUT_MS), clock, UNKNOWN)
   }
 
   /** Asks the leaders of the items' partitions until each item has a result. */

@@ -1,6 +1,6 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
-import { type Clock, within } from '../../shared/io/clock.ts'
+import { type Clock, timeoutOf, within } from '../../shared/io/clock.ts'
 import type { Hello, Session, SessionAnswer, SessionDialer } from '../../shared/io/session.ts'
 import { MalformedMessage } from '../../shared/protocol/kafka/wire-reader.ts'
 import type { PeerMessage } from '../../shared/protocol/peers/message.ts'
@@ -77,7 +77,7 @@ export class Peers {
 
   async #askRemote(brokerId: number, name: string, body: Buffer): Promise<Buffer | null> {
     const session = await this.#sessionWith(brokerId)
-    const answer = await session?.request(name, body, TIMEOUT_MS).catch(() => {
+    const answer = await session?.request(name, body, timeoutOf(this.#parts.clock, TIMEOUT_MS)).catch(() => {
       session.close('a request was not answered')
     })
     return answer?.status === 200 ? (answer.body as Buffer) : null
@@ -124,7 +124,12 @@ export class Peers {
       return { status: 200, body: message.response.encode(await handle(request)) }
     try {
       const responding = handle(request).then(message.response.encode)
-      const response = await within(responding, RESPONSE_MS_MAX, this.#parts.clock, null)
+      const response = await within(
+        responding,
+        timeoutOf(this.#parts.clock, RESPONSE_MS_MAX),
+        this.#parts.clock,
+        null,
+      )
       return response === null ? { status: 504, body: [] } : { status: 200, body: response }
     } catch (error) {
       if (error instanceof DmqError) return { status: 200, body: message.encodeError(error) }

@@ -1,7 +1,6 @@
 import { assert } from '../../shared/base/assert.ts'
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
-import type { Clock } from '../../shared/io/clock.ts'
-import { type Timer, within } from '../../shared/io/clock.ts'
+import { type Clock, type Timer, timeoutOf, within } from '../../shared/io/clock.ts'
 import { rulesOfPartition } from '../../shared/metadata/queue-limits.ts'
 import { type ShareRules, shareRulesOf } from '../../shared/metadata/share-config.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
@@ -224,7 +223,12 @@ export class SharePartitionLeader implements Writable {
     this.changed()
     if (this.isOver) return Promise.resolve(false)
     const next = this.#writeSoon()
-    next.inTime ??= within(next.outcome.promise, COMMIT_TIMEOUT_MS, this.#parts.broker.clock, false)
+    next.inTime ??= within(
+      next.outcome.promise,
+      timeoutOf(this.#parts.broker.clock, COMMIT_TIMEOUT_MS),
+      this.#parts.broker.clock,
+      false,
+    )
     return next.inTime
   }
 

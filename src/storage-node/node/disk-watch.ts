@@ -1,4 +1,4 @@
-import type { Clock } from '../../shared/io/clock.ts'
+import { type Clock, timeoutOf } from '../../shared/io/clock.ts'
 import type { BrokerEvents } from './events.ts'
 
 /** A disk hangs when one write takes this long. */
@@ -7,7 +7,7 @@ export const HANGS_MS = 10_000
 const LOOKS = 5
 
 export type DiskWatchParts = {
-  readonly clock: Pick<Clock, 'monotonic'>
+  readonly clock: Pick<Clock, 'monotonic' | 'timeoutFactor'>
   readonly events: Pick<BrokerEvents, 'diskHangs'>
   /** Returns a number that identifies the write of records that is under way; null: there is none. */
   readonly recordsWrite?: () => number | null
@@ -38,7 +38,7 @@ export class DiskWatch {
     this.#write = write
     this.#looks += 1
 
-    const hangs = write !== null && now - this.#since >= HANGS_MS && this.#looks > LOOKS
+    const hangs = write !== null && now - this.#since >= timeoutOf(clock, HANGS_MS) && this.#looks > LOOKS
     if (hangs !== this.hangs) events.diskHangs({ hangs })
     this.hangs = hangs
     return hangs

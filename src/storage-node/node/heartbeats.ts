@@ -1,4 +1,4 @@
-import type { Clock } from '../../shared/io/clock.ts'
+import { type Clock, timeoutOf } from '../../shared/io/clock.ts'
 import { type BrokerStatus, isActiveStatus } from '../../shared/metadata/broker.ts'
 import type { RestRequest } from '../../shared/protocol/rest/request.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
@@ -103,7 +103,7 @@ export class Heartbeats {
   async #timed(url: string, request: RestRequest<typeof routes.heartbeat>): Promise<HeartbeatAnswer | null> {
     const sentAt = this.#clock.monotonic()
     try {
-      const { status, body } = await this.#session.send(url, request, TIMEOUT_MS)
+      const { status, body } = await this.#session.send(url, request, timeoutOf(this.#clock, TIMEOUT_MS))
       this.#measures.heartbeatAnswered(status, this.#clock.monotonic() - sentAt)
       return body
     } catch (error) {

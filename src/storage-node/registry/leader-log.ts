@@ -1,5 +1,5 @@
 import { DmqError } from '../../shared/base/errors.ts'
-import { within } from '../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../shared/io/clock.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { decompressed } from '../../shared/protocol/kafka/compression.ts'
@@ -117,7 +117,8 @@ export class LeaderLog {
     const result = held.appendAsLeader(batchWith(bytes, { timestamp: broker.ages.epoch() }))
     if (result.kind !== 'appended') throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
     const committed = new Promise<boolean>(resolve => held.whenCommitted(result.endOffset, resolve))
-    if (!(await within(committed, COMMIT_MS, broker.clock, false))) throw outcomeUnknown()
+    if (!(await within(committed, timeoutOf(broker.clock, COMMIT_MS), broker.clock, false)))
+      throw outcomeUnknown()
   }
 
   async #announce(): Promise<void> {

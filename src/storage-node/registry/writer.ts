@@ -1,5 +1,5 @@
 import { Semaphore } from '../../shared/base/semaphore.ts'
-import { within } from '../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../shared/io/clock.ts'
 import { readOnlyReason, SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -57,7 +57,7 @@ export class Writer {
   async #inTime(change: Change): Promise<unknown> {
     const progress = { isLate: false, isWriting: false }
     const making = this.#turns.run(() => this.#make(change, progress))
-    const made = await within(making, ANSWER_MS, this.#broker.clock, null)
+    const made = await within(making, timeoutOf(this.#broker.clock, ANSWER_MS), this.#broker.clock, null)
     if (made !== null) return made.result
     progress.isLate = true
     throw progress.isWriting

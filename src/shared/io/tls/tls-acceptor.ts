@@ -2,6 +2,7 @@ import { constants, type X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
 import { lineOf } from '../../base/errors.ts'
+import { timeoutOf } from '../clock.ts'
 import type { ClosingReason, OnClosing } from '../closing.ts'
 import type { Certificates } from './certificates.ts'
 import { chainOf, notePeer } from './peer.ts'
@@ -23,6 +24,8 @@ export type TlsAcceptorOptions = {
   /** True while the server has room for another connection, counting those in their handshakes. Otherwise the oldest of those is closed for it. */
   readonly hasRoom: () => boolean
   readonly onClosing: OnClosing
+  /** Multiplies the time for a handshake. */
+  readonly timeoutFactor?: number | undefined
 }
 
 /** Takes the connections of a port, and hands on those that have finished their handshakes. */
@@ -61,7 +64,7 @@ export class TlsAcceptor {
         `it has sent nothing, or not finished its handshake of TLS, within ${HANDSHAKE_MS / 1_000} s`,
         'stalled',
       )
-    this.#unfinished.set(key, { socket, deadline: setTimeout(late, HANDSHAKE_MS) })
+    this.#unfinished.set(key, { socket, deadline: setTimeout(late, timeoutOf(this.#options, HANDSHAKE_MS)) })
     const end = (): void => void socket.destroy()
     socket.on('error', end).on('end', end)
     socket.once('close', () => this.#unfinished.get(key)?.socket === socket && this.#forget(key))

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../shared/base/errors.ts'
 import { pool } from '../../../shared/base/memory-pool.ts'
-import type { Clock, Timer } from '../../../shared/io/clock.ts'
+import { type Clock, type Timer, timeoutOf } from '../../../shared/io/clock.ts'
 import type { Hello, Session, SessionDialer } from '../../../shared/io/session.ts'
 import { membersOf } from '../../../shared/metadata/replication.ts'
 import { fetch, plainFetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
@@ -221,7 +221,11 @@ export class ReplicaFetcher implements Fetcher {
     this.#asked += 1
     for (const followed of named) followed.told = { epoch: followed.epoch, offset: followed.held.end }
     try {
-      const { body } = await session.request(REPLICA_FETCH, requestOf(named, this.#parts.limits), TIMEOUT_MS)
+      const { body } = await session.request(
+        REPLICA_FETCH,
+        requestOf(named, this.#parts.limits),
+        timeoutOf(this.#parts.clock, TIMEOUT_MS),
+      )
       if (this.#session !== session) return
       this.#asked -= 1
       // Not when the session opens: a leader that refuses this node closes it only then.

@@ -1,5 +1,5 @@
 import { assert } from '../../../shared/base/assert.ts'
-import { type Clock, within } from '../../../shared/io/clock.ts'
+import { type Clock, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { type EndMarker, markerBatch, readMarker } from '../../../shared/protocol/kafka/end-marker.ts'
 import {
   headerOf,
@@ -159,7 +159,7 @@ export class CoordinatorLog<R> {
       if (isCommitted) committed?.()
       return isCommitted
     })
-    return within(outcome, COMMIT_MS_MAX, this.#clock, false)
+    return within(outcome, timeoutOf(this.#clock, COMMIT_MS_MAX), this.#clock, false)
   }
 
   /** Returns the offset after the entry; null: it cannot be committed now, or is too long. */

@@ -1,4 +1,4 @@
-import { type Clock, type Timer, within } from '../../../shared/io/clock.ts'
+import { type Clock, type Timer, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { partitionOfId } from '../../../shared/metadata/internal-topics.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
@@ -66,7 +66,7 @@ export class Shards<S extends Shard> {
   async createTopic(): Promise<void> {
     const { broker, createTopic } = this.#parts
     await createTopic()
-    await broker.waitForMetadata(() => this.#partitionCount > 0, CREATE_MS_MAX)
+    await broker.waitForMetadata(() => this.#partitionCount > 0, timeoutOf(broker.clock, CREATE_MS_MAX))
   }
 
   /** Returns the shard that keeps this id, or why it cannot be asked here. Waits a moment for one that is being loaded. */

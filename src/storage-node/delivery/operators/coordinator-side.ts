@@ -1,7 +1,7 @@
 /** What the coordinator of a share group tells operators, and does for them. The node that asks has checked the rights. */
 
 import { DmqError } from '../../../shared/base/errors.ts'
-import { within } from '../../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -116,7 +116,12 @@ export class CoordinatorSide {
       Map.groupBy(items, item => peerClient.leaderOf(item)),
       async ([leader, own]) => {
         if (typeof leader !== 'number') return
-        const response = await within(peers.ask(leader, message, own), LEADER_TIMEOUT_MS, clock, null)
+        const response = await within(
+          peers.ask(leader, message, own),
+          timeoutOf(clock, LEADER_TIMEOUT_MS),
+          clock,
+          null,
+        )
         for (const [i, result] of response?.entries() ?? []) results.set(own[i]!, result)
       },
     )

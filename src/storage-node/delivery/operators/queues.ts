@@ -1,5 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
+import { timeoutOf } from '../../../shared/io/clock.ts'
 import { isRedriveGroup, redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import type { PeerMessage, RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -155,7 +156,7 @@ export class Queues {
   /** Makes a share group in a topic, and resolves when this node can hand out its jobs. */
   async open(group: string, { version, topic, from }: OpenQueueBody): Promise<{ readonly isNew: boolean }> {
     const broker = this.#broker
-    await broker.waitForMetadata(image => image.version >= version, RETRY_TIMEOUT_MS)
+    await broker.waitForMetadata(image => image.version >= version, timeoutOf(broker.clock, RETRY_TIMEOUT_MS))
     if (broker.peerClient.partitionOfGroup(group) === null) await this.#groups.createTopic()
     if (broker.place.image.version < version || broker.peerClient.partitionOfGroup(group) === null)
       throw noCoordinator(group)

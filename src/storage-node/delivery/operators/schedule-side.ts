@@ -1,7 +1,7 @@
 /** The schedule of a queue, for operators. */
 
 import { DmqError } from '../../../shared/base/errors.ts'
-import { within } from '../../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -35,7 +35,8 @@ export async function scheduleOf(broker: Broker, topics: readonly string[]): Pro
   const { leader } = image.partition(rows[0]!)
   const asking =
     leader === null ? null : broker.peers.ask(leader, messages.showSchedule, { topicId, id: null, limit: 0 })
-  const shown = asking && (await within(asking, LEADER_MS_MAX, broker.clock, null))?.schedule
+  const shown =
+    asking && (await within(asking, timeoutOf(broker.clock, LEADER_MS_MAX), broker.clock, null))?.schedule
   if (shown == null) return { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 }
   const { count, nextDueAt, lateMs, fault, refused, repeating, nextRunAt, skipping, takenIds, isFull } = shown
   return {

@@ -1,4 +1,4 @@
-import { sleep, within } from '../../../shared/io/clock.ts'
+import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { digestOf } from '../../../shared/io/fingerprint.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { SCHEDULES_KEEP_STATE } from '../../../shared/metadata/features.ts'
@@ -264,7 +264,12 @@ export class ScheduleLeader {
 
   /** Resolves with whether all that was appended so far is committed in time. */
   committed(): Promise<boolean> {
-    return within(this.#whenCommitted(this.#end), COMMIT_TIMEOUT_MS, this.#broker.clock, false)
+    return within(
+      this.#whenCommitted(this.#end),
+      timeoutOf(this.#broker.clock, COMMIT_TIMEOUT_MS),
+      this.#broker.clock,
+      false,
+    )
   }
 
   #whenCommitted(offset: number): Promise<boolean> {

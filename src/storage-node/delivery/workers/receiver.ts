@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { within } from '../../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -131,7 +131,7 @@ export class Receiver {
     const { clock } = this.#broker
     const asked = queues[0]!
     const waitEnd = clock.monotonic() + asked.waitMs
-    const retryEnd = clock.monotonic() + RETRY_TIMEOUT_MS
+    const retryEnd = clock.monotonic() + timeoutOf(clock, RETRY_TIMEOUT_MS)
     const countWakes = (): number => lines.reduce((sum, { wakes }) => sum + wakes, 0)
     for (let { beside } = asked; !asked.left.aborted; beside = undefined) {
       const wakes = countWakes()

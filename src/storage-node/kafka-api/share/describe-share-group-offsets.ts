@@ -1,4 +1,4 @@
-import { within } from '../../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { ApiError, RequestOf, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { READ_COMMITTED, READ_UNCOMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
@@ -136,6 +136,6 @@ async function endsOf(context: KafkaContext, group: KeptShareGroup): Promise<Map
         if (errorCode === KAFKA_ERRORS.NONE)
           ends.set(shareName({ topicId: ids.get(name)!, partition }), offset)
   })
-  await within<unknown>(Promise.all(asking), ENDS_MS_MAX, broker.clock, null)
+  await within<unknown>(Promise.all(asking), timeoutOf(broker.clock, ENDS_MS_MAX), broker.clock, null)
   return ends
 }

@@ -1,6 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { within } from '../../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { batchWith } from '../../../shared/protocol/kafka/records.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { loginNeeded } from '../../../shared/rest/rights/judge.ts'
@@ -35,7 +35,7 @@ export const handleStoreAuditEvents = storageEndpoint(
     const result = led.held.appendAsLeader(batch, { needsMinIsr: true })
     if (result.kind !== 'appended') throw notNow(`${AUDIT_TOPIC} has too few in-sync replicas`)
     const committed = new Promise<boolean>(resolve => led.held.whenCommitted(result.endOffset, resolve))
-    if (!(await within(committed, COMMIT_MS, clock, false)))
+    if (!(await within(committed, timeoutOf(clock, COMMIT_MS), clock, false)))
       throw notNow(`the followers of ${AUDIT_TOPIC} do not confirm`)
     return new Answer(204)
   },

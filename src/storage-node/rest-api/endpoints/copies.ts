@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { within } from '../../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import {
@@ -96,7 +96,7 @@ async function take(
       return isReached
     },
   )
-  const isCommitted = await within(committing, COMMIT_MS, clock, false)
+  const isCommitted = await within(committing, timeoutOf(clock, COMMIT_MS), clock, false)
   return isCommitted
     ? { start: held.start, end, isAppended: isNext }
     : { why: 'its records are not committed yet' }

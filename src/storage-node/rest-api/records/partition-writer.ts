@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
+import { timeoutOf } from '../../../shared/io/clock.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { BATCH_HEADER_BYTES, type InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
@@ -177,7 +178,12 @@ export async function send(
 ): Promise<Written> {
   const leader = client.leaderOf(topic, index)
   const topics = [{ name: topic, partitions: [{ index, records }] }]
-  const request = { transactionalId: null, acks: ALL, timeoutMs: COMMIT_MS, topics }
+  const request = {
+    transactionalId: null,
+    acks: ALL,
+    timeoutMs: timeoutOf(client.broker.clock, COMMIT_MS),
+    topics,
+  }
   const answer = leader === null ? null : await client.ask(leader, produce, 9, request)
   const outcome = answer?.topics[0]?.partitions[0]
   if (outcome === undefined) return unavailable(`partition ${index} of ${topic} has no leader now`)

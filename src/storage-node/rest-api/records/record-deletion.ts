@@ -1,6 +1,7 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { timeIn } from '../../../shared/base/time-text.ts'
+import { timeoutOf } from '../../../shared/io/clock.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { deleteRecords } from '../../../shared/protocol/kafka/apis/delete-records.ts'
 import { EARLIEST, LATEST } from '../../../shared/protocol/kafka/apis/list-offsets.ts'
@@ -69,7 +70,7 @@ export function deletePlanned({ client, topic }: Deletion, planned: readonly Pla
   return inParallel(planned, AT_ONCE, async ({ partition, to }) => {
     const leader = client.leaderOf(topic, partition)
     const request = {
-      timeoutMs: TIMEOUT_MS,
+      timeoutMs: timeoutOf(client.broker.clock, TIMEOUT_MS),
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, offset: to }] }],
     }
     const answer = leader === null ? null : await client.ask(leader, deleteRecords, 2, request)

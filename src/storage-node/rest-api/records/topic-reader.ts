@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { sleep } from '../../../shared/io/clock.ts'
+import { sleep, timeoutOf } from '../../../shared/io/clock.ts'
 import { fetch, plainFetch, READ_COMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
@@ -70,7 +70,7 @@ export class TopicReader {
       const left = this.#needy
       if (isHeld || left.length < needy.length) movedAt = clock.monotonic()
       needy = left
-      if (clock.monotonic() - movedAt > PATIENCE_MS) throw this.#stuck()
+      if (clock.monotonic() - movedAt > timeoutOf(clock, PATIENCE_MS)) throw this.#stuck()
       yield []
     }
   }
