@@ -7,6 +7,7 @@ import { type Answer, ask } from './http.ts'
 import { Links } from './links.ts'
 import { answers, type NodeKind, NodeProcess, type ServiceEntry } from './node-process.ts'
 import { freePorts } from './ports.ts'
+import { TIMEOUT_FACTOR } from './timeouts.ts'
 import { until } from './until.ts'
 
 /**
@@ -23,7 +24,7 @@ export type ClusterOptions = {
   /** The metadata node that all storage nodes are paired with. */
   pair?: number
   args?: readonly string[]
-  /** True: nodes take silence for a failure as soon as they do for users. */
+  /** True: nodes take silence for a failure as soon as they do for users, and commits time out as soon. */
   hasDefaultTimeouts?: boolean
   /** True: each metadata node reaches the others over {@link Cluster.links}. Clients reach them directly. */
   hasLinks?: boolean
@@ -42,6 +43,7 @@ export class Cluster {
   readonly storage: NodeProcess[] = []
   readonly links = new Links()
   readonly #args: readonly string[]
+  readonly #timeoutFactor: string
 
   static async start(options: ClusterOptions): Promise<Cluster> {
     return (await Cluster.prepare(options)).startAll()
@@ -63,7 +65,9 @@ export class Cluster {
   static async prepare(options: ClusterOptions): Promise<Cluster> {
     const { home = mkdtempSync(join(tmpdir(), 'dmq-')), args = [], hosts } = options
     mkdirSync(home, { recursive: true })
-    const cluster = new Cluster(home, [...(options.hasDefaultTimeouts ? [] : PATIENT), ...args])
+    const cluster = options.hasDefaultTimeouts
+      ? new Cluster(home, args, '1')
+      : new Cluster(home, [...PATIENT, ...args], TIMEOUT_FACTOR)
     const { metadata, storage } = await entriesOf(options)
     const services = cluster.#writeServices('services', metadata, storage)
 
@@ -82,9 +86,10 @@ export class Cluster {
     return cluster
   }
 
-  private constructor(home: string, args: readonly string[]) {
+  private constructor(home: string, args: readonly string[], timeoutFactor: string) {
     this.home = home
     this.#args = args
+    this.#timeoutFactor = timeoutFactor
   }
 
   /** Writes a file that lists nodes. Returns the arguments that name it. `storage` left out: the file has no such list. */
@@ -101,6 +106,7 @@ export class Cluster {
 
   #add(kind: NodeKind, entry: ServiceEntry, args: readonly string[]): NodeProcess {
     const node = new NodeProcess(kind, entry, this.home, args)
+    node.timeoutFactor = this.#timeoutFactor
     this[kind].push(node)
     return node
   }

@@ -4,11 +4,13 @@ import { saslFlags, secure } from '../src/testing/secure.ts'
 import type { SecurityOptions } from '../src/testing/types.ts'
 import { dmq } from './cli.ts'
 import { type Answer, ask } from './http.ts'
-import type { Reachable } from './kafka-cluster.ts'
+import { fence, type Reachable } from './kafka-cluster.ts'
+import { keepLog } from './kept-logs.ts'
+import { TIMEOUT_FACTOR } from './timeouts.ts'
 
-/** No broker of an inner cluster fails. One that a test registers by hand sends no heartbeats, and must stay ONLINE all the same. */
-const PATIENT = { 'session-timeout-ms': '600000' }
-const MORTAL = { 'session-timeout-ms': '3000' }
+const TIMEOUTS = { 'timeout-factor': TIMEOUT_FACTOR }
+/** No session of an inner cluster ends. A broker that a test registers by hand sends no heartbeats, and must stay ONLINE all the same. */
+const PATIENT = { ...TIMEOUTS, 'session-timeout-ms': '600000' }
 
 type InnerOptions = {
   readonly rackOf?: (brokerId: number) => string
@@ -17,8 +19,6 @@ type InnerOptions = {
   readonly security?: SecurityOptions | undefined
   /** Sees the requests of Kafka's clients, and may change their outcome. */
   readonly gate?: Gate
-  /** Set when the test kills brokers: they are then fenced within seconds. */
-  readonly isMortal?: boolean
 }
 
 /** The nodes of a cluster in this thread, on disks in memory: for tests that need no process. They start in a tenth of the time. */
@@ -33,10 +33,15 @@ export class InnerCluster implements Reachable {
   static async start(
     brokers = 1,
     flags: Readonly<Record<string, string>> = {},
-    { security, gate = new Gate(), isMortal = false, ...more }: InnerOptions = {},
+    { security, gate = new Gate(), ...more }: InnerOptions = {},
   ): Promise<InnerCluster> {
-    const layout = { brokers, controllers: 1, flags: { ...flags, ...saslFlags(security) }, ...more }
-    const nodes = await Nodes.start({ ...layout, controllerFlags: isMortal ? MORTAL : PATIENT }, gate)
+    const layout = {
+      brokers,
+      controllers: 1,
+      flags: { ...TIMEOUTS, ...flags, ...saslFlags(security) },
+      ...more,
+    }
+    const nodes = await Nodes.start({ ...layout, controllerFlags: PATIENT }, gate)
     const { body } = await ask('GET', `${nodes.controllerUrl}/api/v1/metadata/brokers`)
     const storage = body.brokers.map(({ brokerId: id, host, port }: any) => ({
       entry: { id, host, port },
@@ -75,12 +80,19 @@ export class InnerCluster implements Reachable {
     return this.write('GET', path)
   }
 
+  /** Kills a broker at once. Resolves when it is fenced. */
+  kill(brokerId: number): Promise<void> {
+    this.nodes.kill(brokerId)
+    return fence(this, brokerId)
+  }
+
   /** Runs a command of the CLI; returns what it prints. */
   dmq(...args: string[]): Promise<string> {
     return dmq([this.url], ...args)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    keepLog('inner cluster', `${this.nodes.logs.all.join('\n')}\n`)
     await this.nodes.stop()
   }
 }

@@ -48,6 +48,14 @@ export async function kafkaPort(
   })
 }
 
+/** Fences a broker that is killed or paused. A session that is short enough to wait for would also end for a broker that is only slow. */
+export async function fence(cluster: Pick<Reachable, 'read' | 'write'>, brokerId: number): Promise<void> {
+  const { brokerEpoch } = (await cluster.read(`/brokers/${brokerId}`)).body
+  const heartbeat = { brokerId, brokerEpoch, timestamp: Date.now(), metadataVersion: 0, wantFence: true }
+  const { status, body } = await cluster.write('POST', `/heartbeat/${brokerId}`, heartbeat)
+  assert.equal(status, 200, JSON.stringify(body))
+}
+
 /** A change is answered when the broker that was asked knows it. Resolves when the others do too. `url`: a metadata node. */
 export async function knownToAll(url: string): Promise<void> {
   const { brokers } = await readFrom({ url }, '/api/v1/metadata/brokers')

@@ -4,6 +4,7 @@ import { HEAP_FLAGS } from '../src/server/heap-flags.ts'
 import { ask } from './http.ts'
 import { CLUSTER_KEY, main } from './program.ts'
 import { ServerProcess } from './server-process.ts'
+import { TIMEOUT_FACTOR } from './timeouts.ts'
 import { until } from './until.ts'
 
 export type ServiceEntry = { id: number; host: string; port: number; rack?: string }
@@ -22,6 +23,7 @@ export class NodeProcess extends ServerProcess {
   /** The command that runs Node, with flags for it. */
   runtime: readonly string[] = [process.execPath]
   env: NodeJS.ProcessEnv = {}
+  timeoutFactor = TIMEOUT_FACTOR
 
   constructor(kind: NodeKind, entry: ServiceEntry, home: string, args: readonly string[]) {
     super(`${kind} ${entry.id}`)
@@ -49,7 +51,16 @@ export class NodeProcess extends ServerProcess {
 
     this.spawn([...this.runtime, ...flags, release, this.kind, ...identity, ...this.#args, ...this.ownArgs], {
       // A node with a channel to this process, which is told so by DMQ_SUPERVISED, also ends when this process is killed.
-      env: { ...process.env, CLUSTER_KEY, LOG_FORMAT: 'json', DMQ_SUPERVISED: '1', ...compiled, ...this.env },
+      env: {
+        ...process.env,
+        CLUSTER_KEY,
+        LOG_FORMAT: 'json',
+        DMQ_SUPERVISED: '1',
+        // As a flag, it would keep older releases from starting.
+        DMQ_TIMEOUT_FACTOR: this.timeoutFactor,
+        ...compiled,
+        ...this.env,
+      },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     })
   }

@@ -1,5 +1,6 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { keepLog } from './kept-logs.ts'
 import { explainers, within } from './until.ts'
 
 const OUTPUT_CHARACTERS_MAX = 100_000
@@ -41,6 +42,7 @@ export abstract class ServerProcess {
     for (const pipe of [child.stdout, child.stderr])
       pipe?.on('data', (chunk: Buffer) => {
         this.output = (this.output + chunk.toString()).slice(-OUTPUT_CHARACTERS_MAX)
+        keepLog(`${this.name} pid ${child.pid}`, chunk)
       })
   }
 

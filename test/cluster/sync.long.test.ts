@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
 import { ask } from '../../harness/http.ts'
+import { fence } from '../../harness/kafka-cluster.ts'
 import type { NodeProcess } from '../../harness/node-process.ts'
 import { until } from '../../harness/until.ts'
 import { encodePieces } from '../../src/shared/base/piece-stream.ts'
@@ -206,16 +207,7 @@ test('a storage node that stood still while the ring ran over comes back by the 
   await using cluster = await Cluster.start({
     metadata: 1,
     storage: 2,
-    args: [
-      '--change-ring-bytes',
-      '4096',
-      '--session-timeout-ms',
-      '10000',
-      '--heartbeat-interval-ms',
-      '200',
-      '--log-level',
-      'debug',
-    ],
+    args: ['--change-ring-bytes', '4096', '--heartbeat-interval-ms', '200', '--log-level', 'debug'],
   })
   await inSync(cluster)
   const node = cluster.storage[0]!
@@ -226,10 +218,7 @@ test('a storage node that stood still while the ring ran over comes back by the 
     await topic(cluster, `t-${performance.now()}`, 1)
     return (await ask('GET', `${controller.url}${METADATA}/sync?since=${since}`)).body.snapshot !== undefined
   })
-  await until('it is OFFLINE', async () => {
-    const { body } = await ask('GET', `${(await cluster.controller()).url}${METADATA}/brokers/101`)
-    return body.status === 'OFFLINE'
-  })
+  await fence(cluster, 101)
   node.wake()
   await inSync(cluster)
   assert.ok(node.logged('sync').some(({ by }) => by === 'snapshot'))

@@ -8,7 +8,7 @@ import { batchOfValues, topicOfBatches } from '../../harness/copying.ts'
 import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { clientOf } from '../../harness/kafka/kafkajs.ts'
-import { createTopic, kafkaPort } from '../../harness/kafka-cluster.ts'
+import { createTopic, fence, kafkaPort } from '../../harness/kafka-cluster.ts'
 import { until } from '../../harness/until.ts'
 import { covers } from '../../src/shared/protocol/kafka/copied-batches.ts'
 
@@ -270,7 +270,7 @@ test('what waits for an open transaction is counted in the last line, in both di
 })
 
 test('a stream through a metadata node ends when its broker hangs and is fenced', async () => {
-  await using own = await Cluster.start({ metadata: 1, storage: 1, args: ['--session-timeout-ms', '3000'] })
+  await using own = await Cluster.start({ metadata: 1, storage: 1 })
   await createTopic(own, 'followed')
   const following = await until('it is read', () =>
     fetch(`${own.metadata[0]!.url}/api/v1/metadata/records/followed?live=true`).then(
@@ -278,8 +278,9 @@ test('a stream through a metadata node ends when its broker hangs and is fenced'
     ),
   )
   own.storage[0]!.pause()
-  await assert.rejects(following.text())
-  assert.equal((await own.read('/brokers/101')).body.status, 'OFFLINE')
+  const ended = assert.rejects(following.text())
+  await fence(own, 101)
+  await ended
 })
 
 test('the place to go on from may name 5,000 partitions', async () => {

@@ -92,7 +92,7 @@ export class DeliveryScene extends QueueScene {
   /** Kills a storage node, and starts it again. Resolves when all partitions of these topics have all replicas in sync. */
   async bounce(brokerId: number, topics: readonly string[]): Promise<void> {
     const { nodes } = this.cluster
-    nodes.kill(brokerId)
+    await this.cluster.kill(brokerId)
     await nodes.start(brokerId)
     await until('all replicas are in sync', async () => {
       const all = [GROUPS_TOPIC, ...topics]

@@ -6,7 +6,7 @@ import { receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
 describe('queues while nodes fail', () => {
-  const shared = sharedScene(3, { isMortal: true })
+  const shared = sharedScene(3)
 
   test('locks, receipts, backoffs and holes outlive a rolling restart, and nothing else comes again', async () => {
     const { scene } = shared
@@ -54,7 +54,7 @@ describe('queues while nodes fail', () => {
     await scene.known(scene.write('POST', '/topics', { topicName: 'lossy', assignments: [[2, 3]], config }))
     await scene.create({ name: 'lossy' })
     await scene.send('lossy', ['kept'])
-    nodes.kill(3)
+    await scene.cluster.kill(3)
     await until(
       'the follower is out',
       async () => nodes.image.partition(nodes.image.topic('lossy')!.rows[0]!).isr === 1,
@@ -63,7 +63,7 @@ describe('queues while nodes fail', () => {
     const jobs = await scene.take('lossy', 3)
     await scene.accept('lossy', jobs.slice(0, 2))
 
-    nodes.kill(2)
+    await scene.cluster.kill(2)
     await nodes.start(3)
     await until('the short log leads', async () => nodes.leaderOf('lossy', 0)?.brokerId === 3)
     await nodes.start(2)

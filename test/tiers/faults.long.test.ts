@@ -15,7 +15,7 @@ const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': `${HOUR_
 const never = () => new Promise<never>(() => {})
 
 async function start(replicas = [1], config = {}) {
-  const cluster = await InnerCluster.start(replicas.length, {}, { isMortal: true })
+  const cluster = await InnerCluster.start(replicas.length)
   const topicId = await createTopic(cluster, 'x', {
     assignments: [replicas],
     config: { ...TIERED, ...config },
@@ -43,12 +43,12 @@ test('a leader that is killed at any step of an upload leaves each offset once, 
     const { leader } = await partitionOf(cluster)
     if (step === 'after the commit') {
       await cluster.inTime(step, async () => (await logOf(cluster)).remoteEndOffset === 2 * i + 2)
-      nodes.kill(leader)
+      await cluster.kill(leader)
     } else {
       bucket.write = async (key, body) => {
         bucket.write = put
         if (step === 'after the object') await put(key, body)
-        nodes.kill(leader)
+        await cluster.kill(leader)
         throw new Error('its process is gone')
       }
       await cluster.inTime(step, () => nodes.running.length === 1)
@@ -69,15 +69,15 @@ for (const [log, own] of [
     await using cluster = await start([2, 1], { 'unclean.leader.election.enable': 'true' })
     const { nodes } = cluster
     await write(cluster, [0])
-    nodes.kill(1)
+    await cluster.kill(1)
     await ledBy(cluster, 2)
     await write(cluster, own)
-    nodes.kill(2)
+    await cluster.kill(2)
     await nodes.start(1)
     await ledBy(cluster, 1)
     await write(cluster, [1, 2])
     await cluster.evict()
-    nodes.kill(1)
+    await cluster.kill(1)
     await nodes.start(2)
     await ledBy(cluster, 2)
     await write(cluster, [3])
@@ -91,11 +91,11 @@ test('a replica that has missed a deletion begins where the bucket does, when it
   await cluster.inTime('both have evicted', () =>
     nodes.running.every(({ broker }) => broker.held(topicId, 0)!.localStart === 4),
   )
-  nodes.kill(2)
+  await cluster.kill(2)
   await ledBy(cluster, 1)
   await cluster.dmq('topic', 'delete-records', 'x', '--before', '2')
   await cluster.inTime('the deletion is committed', () => nodes.image.tierOf(topicId, 0).start === 2)
-  nodes.kill(1)
+  await cluster.kill(1)
   await nodes.start(2)
   await ledBy(cluster, 2)
   assert.deepEqual([(await logOf(cluster)).startOffset, await read(cluster, 'x', 2)], [2, [2, 3]])
@@ -197,7 +197,7 @@ test('an object that was put back is not given up', async () => {
   await cluster.evict()
   const [key, content] = [...cluster.bucket.objects][0]!
   cluster.bucket.objects.delete(key)
-  cluster.nodes.kill(1)
+  await cluster.kill(1)
   await cluster.nodes.start(1)
   await assert.rejects(read(cluster), { actual: 56 })
   cluster.bucket.objects.set(key, content)
@@ -229,7 +229,7 @@ test('a job in a bucket that hangs keeps its attempts, and holds up no other job
   assert.deepEqual(await until('the first delivery', receive), [[0, 1]])
   await cluster.evict('mail')
   // No cache has the record after this.
-  nodes.kill(1)
+  await cluster.kill(1)
   await nodes.start(1)
 
   const [get, outage] = [bucket.readPart.bind(bucket), Promise.withResolvers<void>()]
