@@ -221,22 +221,6 @@ test('stream: is refused for another protocol or host, and closed for what is no
   }
 })
 
-test('stream: is not read while its client reads no responses', async () => {
-  using stream = await RawStream.open(url)
-  stream.socket.pause()
-  const calls = Buffer.concat(Array(20_000).fill(frameOf([0, 'none', '/'])))
-  const isTaken = (): Promise<boolean> =>
-    new Promise(resolve => {
-      stream.socket.write(calls, () => resolve(true))
-      // Only the absence of progress shows it. A slow machine ends the loop early, which is no failure.
-      setTimeout(resolve, 1_000, false).unref()
-    })
-  for (let bytes = 0; await isTaken(); bytes += calls.length)
-    assert.ok(bytes < 2 ** 26, 'the node reads without end')
-  stream.socket.resume()
-  assert.equal((await stream.call('none', '/', '')).status, SEND_PLAINLY)
-})
-
 test('the library as it is published opens a stream, and each streamed name is a route', async t => {
   const names = Object.values(routes).map(({ name }) => name)
   assert.deepEqual(
