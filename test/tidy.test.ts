@@ -146,6 +146,14 @@ test('a module that test files share has no hooks or tests of its own: in a shar
     assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), /^(before|after|describe|test)\w*\(/m, file)
 })
 
+test('every property test has a seed', () => {
+  for (const file of globSync('test/**/*.ts', { cwd: root })) {
+    const source = readFileSync(join(root, file), 'utf8')
+    if (/\bfc\.(assert|check|sample)\(/.test(source))
+      assert.match(source, /^import fc from '.*harness\/fast-check\.ts'/m, file)
+  }
+})
+
 test('only broker/ reaches past the face of a partition into its replica, its log and its producers', () => {
   for (const file of files.filter(name => roomOf(name) !== 'storage-node/broker'))
     assert.doesNotMatch(importsOf(file).join(' '), /\/held-partition\.ts/, file)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
-import fc from 'fast-check'
 import { Cluster } from '../../harness/cluster.ts'
+import fc from '../../harness/fast-check.ts'
 import { type Answer, ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import type { Route } from '../../src/shared/protocol/rest/route.ts'

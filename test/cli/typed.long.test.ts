@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import fc from 'fast-check'
 import { runDmq } from '../../harness/cli.ts'
+import fc from '../../harness/fast-check.ts'
 import { ask } from '../../harness/http.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { until } from '../../harness/until.ts'

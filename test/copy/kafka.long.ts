@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
-import { randomBytes, randomInt } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { type Admin, CompressionTypes, type ITopicConfig, type Kafka } from 'kafkajs'
 import { runKafka, startKafka } from '../../harness/apache-kafka/kafka.ts'
+import { Chance } from '../../harness/chance.ts'
 import type { Cluster } from '../../harness/cluster.ts'
 import { batchOfValues, copy, refusedCopy, startCopy, topicOfBatches } from '../../harness/copying.ts'
 import { CLIENTS, CODECS, CONFLUENT, ForeignClient } from '../../harness/foreign-client.ts'
@@ -384,8 +385,9 @@ describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
       }
     }
     const commands = [start(), start()]
+    const chance = new Chance(1)
     for (let kill = 0; kill < 50; kill++) {
-      await writer.more(1 + randomInt(60))
+      await writer.more(chance.between(1, 60))
       if (kill === 25) {
         await members[0]!.end('SIGKILL')
         members[0]!.start()

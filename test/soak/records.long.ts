@@ -8,7 +8,7 @@ test('storage nodes lose power, are cut off and wiped, and so on: acknowledged r
   // Each fault occurs once.
   const { figures, violations } = await records({
     faultsMax: FAULTS.length,
-    seed: 1,
+    seed: Number(process.env.SEED ?? 1),
     clients: 3,
     losesPower: true,
     tell,

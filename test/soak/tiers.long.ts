@@ -9,7 +9,14 @@ test(
   unlessInstalled(SEAWEEDFS),
   async t => {
     const tell = (line: string): void => t.diagnostic(line)
-    const options = { faultsMax: FAULTS.length, seed: 1, clients: 3, losesPower: true, hasTiers: true, tell }
+    const options = {
+      faultsMax: FAULTS.length,
+      seed: Number(process.env.SEED ?? 1),
+      clients: 3,
+      losesPower: true,
+      hasTiers: true,
+      tell,
+    }
     assert.deepEqual((await records(options)).violations, [])
   },
 )

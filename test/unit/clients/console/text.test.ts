@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { dmq } from '../../../../src/clients/console/text/commands.ts'
 import { shown } from '../../../../src/clients/console/text/content.ts'
 import { csv } from '../../../../src/clients/console/text/export.ts'

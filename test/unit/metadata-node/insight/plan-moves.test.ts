@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { planOf } from '../../../../src/metadata-node/insight/plan/plan.ts'
 import { commandsFor, notesOnMoves } from '../../../../src/metadata-node/insight/plan/planned.ts'
 import { renderImage } from '../../../../src/shared/protocol/rest/metadata-json.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { mergeBatches } from '../../../../src/metadata-node/raft-log/batch.ts'
 import type { Batch } from '../../../../src/metadata-node/raft-log/raft-log.ts'
 import { applied, describe, type Model, record, sameModel } from './model.ts'

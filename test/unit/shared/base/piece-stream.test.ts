@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { encodePieces, PieceReader } from '../../../../src/shared/base/piece-stream.ts'
 
 const SEED = Number(process.env.SEED ?? 1)

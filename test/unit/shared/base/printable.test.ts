@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { readableLine } from '../../../../src/server/log/log-line.ts'
 import { printable, printableLines, printableValue } from '../../../../src/shared/base/printable.ts'
 

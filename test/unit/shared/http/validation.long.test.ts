@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Ajv } from 'ajv'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { METADATA } from '../../../../src/metadata-node/rest-api/metadata-api.ts'
 import { faultIn, type Schema } from '../../../../src/shared/http/schema-fault.ts'
 import { validatorFor } from '../../../../src/shared/http/validation.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { type RowHash, RowHasher, StateHash } from '../../../../src/shared/metadata/state-hash.ts'
 import { drained, Machine, moved, newTopic, plainBroker } from './machine.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import type { Acl, Operation, ResourceType } from '../../../../src/shared/security/acl.ts'
 import { aclKey, OPERATIONS, onCluster, onGroup, onTopic } from '../../../../src/shared/security/acl.ts'
 import { aclCommand, suggestedAcls } from '../../../../src/shared/security/acl-commands.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../harness/fast-check.ts'
 import { scramClient } from '../../../../harness/kafka/sasl-client.ts'
 import { ClusterKey } from '../../../../src/shared/io/cluster-key.ts'
 import type { Caller } from '../../../../src/shared/security/caller.ts'

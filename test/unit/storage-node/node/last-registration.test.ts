@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { seeded } from '../../../../harness/chance.ts'
 import { MemoryDisk, outages } from '../../../../harness/disks/memory-disk.ts'
 import { LastRegistration } from '../../../../src/storage-node/node/last-registration.ts'
 
@@ -19,7 +20,7 @@ test('the epoch under which a process served is known to the next one, however i
   const first = on(disk)
   first.registers('a')
   first.registered(7)
-  for (const left of [disk.killed(), ...outages(disk, 100, Math.random)])
+  for (const left of [disk.killed(), ...outages(disk, 100, seeded(1))])
     assert.deepEqual(on(left).find(), { brokerEpoch: 7 })
 })
 
@@ -43,7 +44,7 @@ test('power fails while a registration is noted: there is the one from before, o
   disk.changed = () => moments.push(disk.killed())
   on(disk).registered(8)
   for (const moment of moments)
-    for (const left of outages(moment, 50, Math.random))
+    for (const left of outages(moment, 50, seeded(1)))
       assert.ok([7, 8].includes(on(left).find()?.brokerEpoch ?? 0))
 })
 

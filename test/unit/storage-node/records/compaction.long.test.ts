@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
 import { seeded } from '../../../../harness/chance.ts'
 import { MemoryDisk, outages } from '../../../../harness/disks/memory-disk.ts'
+import fc from '../../../../harness/fast-check.ts'
 import { markerBatch } from '../../../../src/shared/protocol/kafka/end-marker.ts'
 import {
   BATCH_HEADER_BYTES,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
+import fc from '../../../../harness/fast-check.ts'
 import { TRANSACTIONAL } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../src/shared/protocol/kafka/records.ts'
 import { Transactions } from '../../../../src/storage-node/records/producers/transactions.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../../harness/fast-check.ts'
 import { planDecommission } from '../../../../../src/metadata-node/controller/placement/decommission.ts'
 import { placePartitions } from '../../../../../src/metadata-node/controller/placement/place-partitions.ts'
 import { planRebalance } from '../../../../../src/metadata-node/controller/placement/rebalance.ts'

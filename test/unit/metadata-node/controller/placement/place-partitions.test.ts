@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../../harness/fast-check.ts'
 import { placePartitions } from '../../../../../src/metadata-node/controller/placement/place-partitions.ts'
 import type { BrokerLoad } from '../../../../../src/metadata-node/controller/placement/view.ts'
 import { DmqError } from '../../../../../src/shared/base/errors.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../../harness/fast-check.ts'
 import { planDecommission } from '../../../../../src/metadata-node/controller/placement/decommission.ts'
 import { Replacements } from '../../../../../src/metadata-node/controller/placement/replacement.ts'
 import type { PlacementView } from '../../../../../src/metadata-node/controller/placement/view.ts'

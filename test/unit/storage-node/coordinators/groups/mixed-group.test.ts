@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../../harness/fast-check.ts'
 import { newTopic } from '../../../shared/metadata/machine.ts'
 import { Coordinator } from './coordinator.ts'
 import {
