@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import {
   createTopics,
   describeTransactions,
+  fetch,
   findCoordinator,
   GROUP,
   metadata,
@@ -13,6 +14,7 @@ import type { AnyApi, RequestOf, ResponseOf } from '../src/shared/protocol/kafka
 import { KAFKA_ERRORS } from '../src/shared/protocol/kafka/error-codes.ts'
 import { until } from '../src/testing/until.ts'
 import { FieldReader, type Fields } from './fields.ts'
+import { readOn } from './read-on.ts'
 import { ADMIN, usersFor } from './rights.ts'
 import { connectTo, type System } from './systems.ts'
 
@@ -149,6 +151,8 @@ export class Stage {
       await this.#system.caughtUp()
     const { transactionalId } = request as { transactionalId?: string | null }
     if (api.name === 'EndTxn' && transactionalId) await this.ended(transactionalId)
+    if (api.name === 'Fetch' && answer !== null)
+      await readOn(request as never, answer as never, next => this.#send(fetch, version, next, user))
     return answer
   }
 
