@@ -16,6 +16,8 @@ type Setting = {
   readonly input?: string | Buffer
   /** Counts for commands that get a process. */
   readonly cwd?: string
+  /** The path of a `dmq`, such as that of an older release. It gets a process. */
+  readonly program?: string
 }
 
 /** Commands that need a process: they run nodes, take the locks of their folders, or write secrets under its umask. */
@@ -24,8 +26,13 @@ const OF_A_PROCESS = ['metadata', 'storage', 'server', 'up', 'log', 'recover', '
 const idleThreads: Worker[] = []
 
 /** Starts `dmq` as a process, with pipes on all sides: for tests of signals and pipes. `env` is added to our environment. */
-export function spawnDmq(args: readonly string[], env: NodeJS.ProcessEnv = {}, cwd = '.'): Started {
-  const child = spawn(process.execPath, [main, ...args], { env: { ...process.env, ...env }, cwd })
+export function spawnDmq(
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+  cwd = '.',
+  program = main,
+): Started {
+  const child = spawn(process.execPath, [program, ...args], { env: { ...process.env, ...env }, cwd })
   endWithUs(child)
   // A command that refuses its input does not read it to the end.
   child.stdin.on('error', () => {})
@@ -33,15 +40,15 @@ export function spawnDmq(args: readonly string[], env: NodeJS.ProcessEnv = {}, c
   return Object.assign(child, { ended: all.then(([[code], out, err]) => ({ code, out, err })) })
 }
 
-/** Runs a command line of `dmq` to its end; in the short suite in a thread of this process if it can, which takes a fraction of the time. */
+/** Runs a command line of `dmq` to its end; under `npm test` in a thread of this process if it can, which takes a fraction of the time. */
 export function runCommand(
   args: readonly string[],
-  { env = {}, input = '', cwd }: Setting = {},
+  { env = {}, input = '', cwd, program }: Setting = {},
 ): Promise<Run> {
   const what = `dmq ${args.join(' ').slice(0, 200)} ends`
-  if (process.env.DMQ_TEST_COMMANDS === 'thread' && !OF_A_PROCESS.includes(args[0]!))
+  if (process.env.DMQ_TEST_COMMANDS === 'thread' && program === undefined && !OF_A_PROCESS.includes(args[0]!))
     return within(what, inThread({ args, env: { ...process.env, ...env }, input }))
-  const child = spawnDmq(args, env, cwd)
+  const child = spawnDmq(args, env, cwd, program)
   child.stdin!.end(input)
   return within(what, child.ended)
 }

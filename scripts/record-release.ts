@@ -1,10 +1,23 @@
-// npm run record-release: writes down the names that programs may rely on from this commit on. Run it at a release, and commit the file.
+// npm run record-release: saves the names that programs may rely on from this commit on, and data of all kinds that it can store.
+// Run it at a release, and commit the files. With the commit of an earlier release as argument, it saves only the data of that one.
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { install } from '../harness/old-release.ts'
+import { main, root } from '../harness/program.ts'
+import { archiveOf, recordOf } from '../test/releases/stored/archive.ts'
+import { recordData } from '../test/releases/stored/record.ts'
 import { surface } from '../test/releases/surface.ts'
 
-const commit = execFileSync('git', ['rev-parse', '--short=7', 'HEAD'], { encoding: 'utf8' }).trim()
-const path = join(import.meta.dirname, '..', 'test', 'releases', `${commit}.txt`)
-writeFileSync(path, `${(await surface()).join('\n')}\n`)
-console.log(`wrote ${path}`)
+const [earlier] = process.argv.slice(2)
+const commit = execFileSync('git', ['rev-parse', '--verify', `${earlier ?? 'HEAD'}^{commit}`], {
+  encoding: 'utf8',
+}).slice(0, 7)
+
+if (earlier === undefined) {
+  const path = join(root, 'test', 'releases', `${commit}.txt`)
+  writeFileSync(path, `${(await surface()).join('\n')}\n`)
+  console.log(`wrote ${path}`)
+}
+await recordData(commit, earlier === undefined ? main : install(commit))
+console.log(`wrote ${archiveOf(commit)} and ${recordOf(commit)}`)

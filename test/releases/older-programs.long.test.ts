@@ -1,4 +1,4 @@
-// What a release has stored opens, whole, in this one. Each release writes its data here, with its own program.
+// The programs of older releases, on what this one has written and beside it.
 
 import assert from 'node:assert/strict'
 import { hash } from 'node:crypto'
@@ -15,58 +15,14 @@ import { createTopic, kafkaPort, startKafkaCluster } from '../../harness/kafka-c
 import { installed } from '../../harness/old-release.ts'
 import { freePorts } from '../../harness/ports.ts'
 import { until } from '../../harness/until.ts'
-import { RELEASES } from './releases.ts'
 
-const WITHOUT_RECORDS = ['3b578aa']
 const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' }
 const QUICK = ['--group-initial-rebalance-delay-ms', '0']
 const KEYS = 10
 
-for (const release of RELEASES)
-  describe(`data of ${release}`, { concurrency: true }, () => {
-    const { program, skip } = installed(release)
-    const hasRecords = !WITHOUT_RECORDS.includes(release)
-
-    for (const signal of ['SIGTERM', 'SIGKILL'] as const)
-      test(`opens after ${signal}`, { skip }, async () => {
-        await using cluster = await Cluster.prepare({ metadata: 1, storage: 1 })
-        const [metadata, storage] = [cluster.metadata[0]!, cluster.storage[0]!]
-        // A snapshot, and entries behind it.
-        metadata.ownArgs = ['--snapshot-bytes', '4096']
-        if (hasRecords) storage.ownArgs = ['--kafka-port', `${(await freePorts(1))[0]}`, ...QUICK]
-        for (const node of cluster.all) node.start(program)
-        await cluster.ready()
-
-        for (let i = 0; i < 40; i++)
-          await createTopic(cluster, `topic-${i}`, { config: { 'retention.ms': `${i + 1}000` } })
-        if (hasRecords) await writeRecords(cluster)
-        await storage.end(signal)
-        await until(
-          'the broker is offline',
-          async () => (await cluster.read(`/brokers/${storage.entry.id}`)).body.status === 'OFFLINE',
-        )
-        const stored = await stateOf(cluster)
-        await metadata.end(signal)
-
-        metadata.start()
-        assert.deepEqual(await stateOf(cluster), stored)
-        storage.start()
-        await cluster.ready()
-        if (hasRecords) await assertRecords(cluster)
-
-        await cluster.dmq('features', 'upgrade')
-        for (const node of [storage, metadata]) assert.equal(await node.end('SIGTERM'), 0)
-        await cluster.startAll()
-        if (hasRecords) await assertRecords(cluster)
-        for (const node of cluster.all) assert.doesNotMatch(node.output, /"event":"\w+\.diverged"/)
-      })
-  })
-
-async function stateOf(cluster: Cluster) {
-  const read = (path: string) => readFrom(cluster.metadata[0]!, `/api/v1/metadata${path}`)
-  const { topics } = await read('/cluster?consistency=linearizable')
-  const { version, stateHash } = await read('/sync/status')
-  return { version, stateHash, topics: topics.map(({ topicName }: any) => topicName) }
+async function topicsOf(cluster: Cluster): Promise<string[]> {
+  const { topics } = await readFrom(cluster.metadata[0]!, '/api/v1/metadata/cluster?consistency=linearizable')
+  return topics.map(({ topicName }: any) => topicName)
 }
 
 function numbered(from: number, count: number) {
@@ -149,6 +105,7 @@ for (const [earlier, signal] of [
   ['1bce9ae', 'SIGTERM'],
   ['1bce9ae', 'SIGKILL'],
   ['92e5dea', 'SIGKILL'],
+  ['d3448b3', 'SIGKILL'],
 ] as const)
   describe(`back to ${earlier}, before the level is raised`, () => {
     const { program, skip } = installed(earlier)
@@ -168,10 +125,10 @@ for (const [earlier, signal] of [
       await rollTo()
       for (let i = 0; i < 40; i++) await createTopic(cluster, `topic-${i}`)
       await writeRecords(cluster)
-      const { topics } = await stateOf(cluster)
+      const topics = await topicsOf(cluster)
 
       await rollTo(program)
-      assert.deepEqual((await stateOf(cluster)).topics, topics)
+      assert.deepEqual(await topicsOf(cluster), topics)
       await assertRecords(cluster)
       await createTopic(cluster, 'afterwards')
 

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict'
+import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { createTopic } from '../../../harness/kafka-cluster.ts'
+import { OddServer } from '../../copy/odd-server.ts'
+import { LARGE, linesOf, numbered, produce } from './records.ts'
+import { Scene, type Subject } from './scene.ts'
+
+/** The levels of the releases that brought each format. Backups themselves have no level. */
+const FORMAT_1 = 16
+const FORMAT_2 = 18
+
+const copy = (scene: Scene, ...args: string[]) => scene.dmq('copy', '--timeout', '2m', ...args)
+const sourceOf = (scene: Scene) => ['--from', `kafka://localhost:${scene.kafkaPort}`]
+const endpointOf = (server: OddServer) => ['--s3-endpoint', `http://127.0.0.1:${server.port}`]
+
+/** Verifies a backup, and restores it into an empty cluster. */
+async function restored(scene: Scene, ...from: string[]): Promise<Scene> {
+  await copy(scene, '--from', ...from, '--verify')
+  const target = await Scene.prepare(scene.release)
+  try {
+    await target.start(...target.cluster.all)
+    await copy(target, '--from', ...from, '--to', target.metadata.url, '--finish')
+    return target
+  } catch (error) {
+    await target[Symbol.asyncDispose]()
+    throw error
+  }
+}
+
+/** A backup in a folder, of all that the subjects before it have written. `held` are those that a backup holds. */
+export function folderBackup(held: readonly Subject[]): Subject {
+  return {
+    name: 'a backup in a folder',
+    since: FORMAT_1,
+    write: async scene => void (await copy(scene, ...sourceOf(scene), '--to', scene.path('backup'))),
+    async read(scene) {
+      await using target = await restored(scene, scene.path('backup'))
+      const contents: Record<string, unknown> = {}
+      for (const { name, since, read } of held)
+        if (since <= scene.release.level) contents[name] = await read(target)
+      return contents
+    },
+  }
+}
+
+/** Its closed files make it one of format 2. */
+export const bucketBackup: Subject = {
+  name: 'a backup in a bucket',
+  since: FORMAT_2,
+  async write(scene) {
+    await using server = await OddServer.start()
+    await createTopic(scene.cluster, 'large')
+    for (let round = 0; round < 3; round++) {
+      for (let i = 0; i < 2; i++)
+        await produce(scene, { topic: 'large', messages: numbered(4 * round + 2 * i, 2, LARGE) })
+      await copy(scene, ...sourceOf(scene), '--topic', 'large', '--to', 's3://backups', ...endpointOf(server))
+    }
+    await scene.dmq('topic', 'delete', 'large')
+    assert.ok([...server.objects.keys()].some(key => key.startsWith('lists/')))
+    for (const [key, content] of server.objects) {
+      const path = join(scene.path('backup-bucket'), key)
+      mkdirSync(dirname(path), { recursive: true })
+      writeFileSync(path, content)
+    }
+  },
+  async read(scene) {
+    await using server = await OddServer.start()
+    const cwd = scene.path('backup-bucket')
+    for (const key of globSync('**', { cwd }))
+      if (statSync(join(cwd, key)).isFile()) server.objects.set(key, readFileSync(join(cwd, key)))
+    await using target = await restored(scene, 's3://backups', ...endpointOf(server))
+    return await linesOf(target, 'large', 12)
+  },
+}
