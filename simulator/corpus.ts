@@ -1,4 +1,4 @@
-/** Seeds that showed something once. `npm run test-long` runs them; the short ones run with every test. */
+/** Seeds that showed something once. `npm run test-long` runs them. */
 export type KeptSeed = { readonly seed: number; readonly nodes: number | null; readonly why: string }
 
 /**

@@ -12,10 +12,11 @@ Exits with 1 if a bug escapes, or cannot be planted because the code has changed
 
 Usage: npm run mutate -- [OPTION ...] [PART ...]
 
-  PART       only bugs whose case and name contain it, or another PART, such as "T19 " or "snapshot" (default: all)
-  --table    the result as tables in Markdown, on standard output: of consensus, of the whole system
-  --json     the result as JSON on standard output
-  --help     this text
+  PART         only bugs whose case and name contain it, or another PART, such as "T19 " or "snapshot" (default: all)
+  --shard I/N  only every Nth of these bugs, from the Ith on
+  --table      the result as tables in Markdown, on standard output: of consensus, of the whole system
+  --json       the result as JSON on standard output
+  --help       this text
 
 Examples:
   npm run mutate
@@ -38,7 +39,7 @@ function parse(args: readonly string[], all: readonly Mutation[]): Options {
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: { table: flag, json: flag, help: flag },
+    options: { table: flag, json: flag, help: flag, shard: { type: 'string', default: '1/1' } },
   })
   if (values.table && values.json) throw new Error('--table and --json are both given; expected one of them')
 
@@ -49,9 +50,15 @@ function parse(args: readonly string[], all: readonly Mutation[]): Options {
       `no planted bug has ${JSON.stringify(nothing)} in its case and name; npm run mutate -- ${JSON.stringify(all[0]?.id)} is one that there is`,
     )
 
+  const [, shard, shards] = /^(\d+)\/(\d+)$/.exec(values.shard)?.map(Number) ?? []
+  if (!(shard! >= 1 && shard! <= shards!))
+    throw new Error(`--shard is ${JSON.stringify(values.shard)}; expected one such as 2/4`)
+
   const wanted = new Set(positionals.flatMap(of))
   return {
-    chosen: positionals.length === 0 ? all : all.filter(mutation => wanted.has(mutation)),
+    chosen: all
+      .filter(mutation => positionals.length === 0 || wanted.has(mutation))
+      .filter((_, i) => i % shards! === shard! - 1),
     form: values.table ? 'table' : values.json ? 'json' : 'lines',
     help: values.help,
   }
