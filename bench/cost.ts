@@ -55,6 +55,10 @@ const values = benchOptions('cost', 'What does a record or a job cost a storage 
   only: [Object.keys(ROWS).join(), 'the rows to measure, with commas'],
   beside: ['', 'commits or folders of DMQ to compare with, with commas; from 0.4 on'],
   count: ['time', 'time, or instructions: that needs valgrind, and some minutes for each row'],
+  limit: [
+    0,
+    'with instructions: exit with 1 if a row takes more than this percentage of the first of --beside',
+  ],
 })
 
 /** The processes whose figures make one line. `base`: the line that it is compared with. */
@@ -146,6 +150,11 @@ async function measure(row: Row, checkouts: ReadonlyMap<string, string>, folder:
     return [name, ...keys.map(key => `${cellOf([figures[i]![key]!])}${ratio(key)}`)]
   })
   console.log(`\n${table([row.title, ...keys], rows)}`)
+
+  const percent = (100 * figures.at(-1)![keys[0]!]!) / figures[0]![keys[0]!]!
+  if (!countsInstructions || values.limit === 0 || percent <= values.limit) return
+  console.log(`${keys[0]}: ${percent.toFixed(1)} % of ${names[0]}; the limit is ${values.limit} %`)
+  process.exitCode = 1
 }
 
 const unknown = values.only.split(',').find(name => !Object.hasOwn(ROWS, name))
