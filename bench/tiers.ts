@@ -1,4 +1,4 @@
-// What does tiered storage cost? npm run bench -- tiers [--only PART,...] ... Needs SeaweedFS, which .ci/run installs.
+// What does tiered storage cost? npm run bench -- tiers [--only PART,...] ... Needs SeaweedFS, which .ci/clients installs.
 import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'

@@ -22,7 +22,7 @@ Object.assign(process.env, {
 /** Starts SeaweedFS on the loopback interface, with one bucket. From then on, commands of this process find it by `AWS_ENDPOINT_URL`. */
 export async function startBucketServer() {
   if (!SEAWEEDFS.isInstalled())
-    throw new Error(`SeaweedFS is not at ${WEED}. Install it with: .ci/run clients`)
+    throw new Error(`SeaweedFS is not at ${WEED}. Install it with: .ci/clients seaweedfs`)
   const folder = mkdtempSync(join(tmpdir(), 'dmq-buckets-'))
   const credentials = [
     { accessKey: process.env.AWS_ACCESS_KEY_ID, secretKey: process.env.AWS_SECRET_ACCESS_KEY },

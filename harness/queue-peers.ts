@@ -6,8 +6,8 @@ import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 
 const FOLDER = resolve('.dmq', 'queue-peers')
-const SERVERS = ['redis-server=8', 'rabbitmq-server=4.2']
-const CLIENTS = ['bullmq@6.9.0', 'ioredis@5', 'amqplib@2.4.4']
+const SERVERS = ['redis-server=8.8.0', 'rabbitmq-server=4.2.5']
+const CLIENTS = ['bullmq@6.9.0', 'ioredis@5.9.2', 'amqplib@2.4.4']
 
 function installOnce(folder: string, program: string, args: readonly string[]): void {
   const done = `${folder}.done`

@@ -58,7 +58,7 @@ function isOwnFailure({ details }: Failure): boolean {
   return (details.error as { failureType?: string }).failureType !== 'subtestsFailed'
 }
 
-function inFull({ name, file, line, details: { error } }: Failure): string {
+export function inFull({ name, file, line, details: { error } }: Failure): string {
   const where = file === undefined ? '' : `\n  at ${relative('.', file)}:${line}`
   return `\n✖ ${name}${where}\n${inspect(error.cause ?? error, { depth: 4 }).replaceAll(/^/gm, '  ')}\n`
 }

@@ -1,5 +1,5 @@
-// Installs the last commit in both ways, locally and globally, into empty folders outside the clone. Then it writes and reads a record
-// with `dmq up`, and with `dmq/testing`. It also runs the samples of the README in a fresh clone.
+// installs.ts pack|git: installs the last commit that way, locally and globally, into empty folders outside the clone. Then it writes and
+// reads a record with `dmq up`, and with `dmq/testing`. With `pack` it also runs the samples of the README in a fresh clone.
 
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
@@ -59,24 +59,28 @@ async function tryCommand(dmq: string, cwd: string): Promise<void> {
   }
 }
 
-const clone = join(home, 'clone')
-await run(home, 'git', 'clone', '--quiet', root, clone)
-// Two commands at once in a fresh clone: one waits for the other's install.
-await Promise.all([run(clone, 'npm', 'pack'), run(clone, 'npm', 'start', '--', '--help')])
-await tryReadme(clone)
-const [packed] = globSync(join(clone, 'dmq-*.tgz'))
-const commit = (await run(root, 'git', 'rev-parse', 'HEAD')).trim()
-
-for (const [way, source] of Object.entries({ pack: packed!, git: `git+${pathToFileURL(root)}#${commit}` })) {
-  const project = emptyFolder(`${way}-local`)
-  writeFileSync(join(project, 'package.json'), '{}')
-  await run(project, 'npm', 'install', source)
-  await tryCommand(join(project, 'node_modules', '.bin', 'dmq'), project)
-  assert.equal(await run(project, 'node', '--input-type=module', '-e', WITH_TESTING), 'hello\n')
-
-  const prefix = emptyFolder(`${way}-global`)
-  // Without --install-links, npm links a global package from git to a folder that it then deletes.
-  await run(prefix, 'npm', 'install', '--global', '--install-links', '--prefix', prefix, source)
-  await tryCommand(join(prefix, 'bin', 'dmq'), prefix)
-  console.log(`installed by ${way}, locally and globally: a record is written and read`)
+async function packed(): Promise<string> {
+  const clone = join(home, 'clone')
+  await run(home, 'git', 'clone', '--quiet', root, clone)
+  // Two commands at once in a fresh clone: one waits for the other's install.
+  await Promise.all([run(clone, 'npm', 'pack'), run(clone, 'npm', 'start', '--', '--help')])
+  await tryReadme(clone)
+  return globSync(join(clone, 'dmq-*.tgz'))[0]!
 }
+
+const way = process.argv[2]
+assert.ok(way === 'pack' || way === 'git', `the way is ${way}; expected pack or git`)
+const commit = (await run(root, 'git', 'rev-parse', 'HEAD')).trim()
+const source = way === 'pack' ? await packed() : `git+${pathToFileURL(root)}#${commit}`
+
+const project = emptyFolder('local')
+writeFileSync(join(project, 'package.json'), '{}')
+await run(project, 'npm', 'install', source)
+await tryCommand(join(project, 'node_modules', '.bin', 'dmq'), project)
+assert.equal(await run(project, 'node', '--input-type=module', '-e', WITH_TESTING), 'hello\n')
+
+const prefix = emptyFolder('global')
+// Without --install-links, npm links a global package from git to a folder that it then deletes.
+await run(prefix, 'npm', 'install', '--global', '--install-links', '--prefix', prefix, source)
+await tryCommand(join(prefix, 'bin', 'dmq'), prefix)
+console.log(`installed by ${way}, locally and globally: a record is written and read`)

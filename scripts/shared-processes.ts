@@ -9,7 +9,7 @@ const UNIT = join('test', 'unit') + sep
 const FILES_MAX = { unit: 24, others: 6 }
 const SUITES = new URL('file-suites.ts', import.meta.url)
 
-/** Returns generated files to hand to `node --test`, each of which runs some of `files`. They are deleted when this process ends. */
+/** Returns generated files to run as tests, each of which runs some of `files`. They are deleted when this process ends. */
 export function inSharedProcesses(files: readonly string[]): string[] {
   const { unit = [], others = [] } = Object.groupBy(files, file =>
     file.startsWith(UNIT) ? 'unit' : 'others',
@@ -19,7 +19,6 @@ export function inSharedProcesses(files: readonly string[]): string[] {
   const folder = mkdtempSync(join(tmpdir(), 'dmq-tests-'))
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
   return shares.map((share, i) => {
-    // Node starts files in the order of their names.
     const path = join(folder, `${String(i).padStart(3, '0')}.test.mjs`)
     writeFileSync(
       path,

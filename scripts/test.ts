@@ -1,17 +1,21 @@
 // npm test: all tests except the long ones.
 // npm run test-long: the long ones, which kill, cut off and restart whole clusters for minutes, or try thousands of random histories.
-// npm test -- FILE ...: only these files. Cluster tests start real processes and often wait for them, so several files run at a time on
-// the two cores that they are made for. Those of the short suite share processes (`shared-processes.ts`).
+// npm test -- --part NAME: the files of one part of CI (`ci/parts.ts`). With files after the name, only those, as a suite.
+// npm test -- FILE ...: only these files, with a line for each test. Flags of `node --test` may stand before them.
 // A run always ends: anything that a failed test leaves behind ends with its process (`test-process.ts`). No limit here is about
-// speed. DMQ_TEST_SLOWEST=N prints the N slowest files in the end, and DMQ_TEST_REPORTER=spec every test of a suite.
-// With DMQ_TEST_SKIPS=fail, a skipped test fails the run.
+// speed. docs/internals/tests.md has the environment variables.
 
-import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { bundleProgram, bundleTesting, writeConsole } from './bundle.ts'
+import { filesOf, longFiles, partNamed } from './ci/parts.ts'
 import { runAll } from './run.ts'
 import { inSharedProcesses } from './shared-processes.ts'
-import { printSlowestAtExit } from './test-times.ts'
+import { runSuite } from './suite.ts'
+import { longestFirst, watchTimes } from './test-times.ts'
+
+/** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
+const SHORT_RUN = { concurrency: { min: 5, max: 5 }, timeoutMs: 600_000 }
+const LONG_RUN = { concurrency: { min: 3, max: 6 }, timeoutMs: 1_200_000 }
 
 // Hundreds of processes run the same sources: each is compiled once.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '..', 'node_modules', '.cache', 'compiled')
@@ -19,39 +23,37 @@ process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, '..', 'node_modules
 await Promise.all([bundleProgram(), bundleTesting(), writeConsole()])
 process.env.DMQ_COMPILED = '1'
 process.env.STORAGE_SPOIL_MEMORY = 'true'
-const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
-/** The node's limits for a handshake and a login are real seconds, so these files need both cores. */
-const ALONE = ['test/kafka/crowd.long.test.ts']
-/** Files at a time, and the limit for one test: enough for the slowest on a machine that is eight times as slow. A test may set its own. */
-const SHORT_RUN = { concurrency: 5, timeoutMs: 600_000 }
-const LONG_RUN = { concurrency: 3, timeoutMs: 1_200_000 }
+process.env.DMQ_TEST_COMMANDS ??= 'thread'
+process.env.DMQ_TEST_TIMEOUT_FACTOR ??= '4'
+watchTimes()
 
-const [first, ...rest] = process.argv.slice(2)
-const files =
-  first === undefined
-    ? inSharedProcesses(globSync('test/**/*.test.ts', { exclude: LONG }).sort())
-    : first === '--long'
-      ? globSync(LONG).sort()
-      : [first, ...rest]
-const isLong = files.some(file => /\blong\b/.test(file))
-const { concurrency, timeoutMs } = isLong ? LONG_RUN : SHORT_RUN
-// The long tests have the time to run each command as a process, as users do.
-process.env.DMQ_TEST_COMMANDS ??= isLong ? 'process' : 'thread'
-const isWholeSuite = first === undefined || first === '--long'
-const reporters = [
-  process.env.DMQ_TEST_REPORTER ?? (isWholeSuite ? './scripts/brief-reporter.ts' : 'spec'),
-  ...(process.env.DMQ_TEST_SKIPS === 'fail' ? ['./scripts/no-skips.ts'] : []),
-]
-if (process.env.DMQ_TEST_SLOWEST !== undefined) printSlowestAtExit(Number(process.env.DMQ_TEST_SLOWEST))
-const runs = [files.filter(file => ALONE.includes(file)), files.filter(file => !ALONE.includes(file))]
-runAll(
-  (first === '--long' ? runs : [files]).map((some): [string, ...string[]] => [
-    'node',
-    '--test',
-    `--test-concurrency=${concurrency}`,
-    `--test-timeout=${timeoutMs}`,
-    '--import=./scripts/test-process.ts',
-    ...reporters.flatMap(reporter => [`--test-reporter=${reporter}`, '--test-reporter-destination=stdout']),
-    ...some,
-  ]),
-)
+const args = process.argv.slice(2)
+const [first, part, ...some] = args
+if (first === undefined)
+  process.exitCode = await runSuite(inSharedProcesses(filesOf(partNamed('short'))), SHORT_RUN)
+else if (first === '--long') process.exitCode = await runSuite(longestFirst(longFiles()), LONG_RUN)
+else if (first === '--part')
+  process.exitCode = await runSuite(
+    longestFirst(some.length > 0 ? some : filesOf(partNamed(part!))),
+    LONG_RUN,
+  )
+else runNamed()
+
+function runNamed(): never {
+  const { concurrency, timeoutMs } = args.some(file => /\blong\b/.test(file)) ? LONG_RUN : SHORT_RUN
+  const reporters = [
+    process.env.DMQ_TEST_REPORTER ?? 'spec',
+    ...(process.env.DMQ_TEST_SKIPS === 'fail' ? ['./scripts/no-skips.ts'] : []),
+  ]
+  runAll([
+    [
+      'node',
+      '--test',
+      `--test-concurrency=${concurrency.min}`,
+      `--test-timeout=${timeoutMs}`,
+      '--import=./scripts/test-process.ts',
+      ...reporters.flatMap(reporter => [`--test-reporter=${reporter}`, '--test-reporter-destination=stdout']),
+      ...args,
+    ],
+  ])
+}

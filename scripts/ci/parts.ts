@@ -1,0 +1,224 @@
+// The parts of CI. Each runs alone on a clean checkout, and within an hour. Every file of tests belongs to exactly one.
+
+import { globSync } from 'node:fs'
+import { root } from '../../harness/program.ts'
+import { LAST_RELEASE } from '../../test/releases/releases.ts'
+
+export type Part = {
+  readonly name: string
+  readonly about: string
+  /** `gate`: for each change. `shared`: each night, and the gate takes a share of these. `nightly`: only each night. */
+  readonly stage: 'gate' | 'shared' | 'nightly'
+  /** A line of bash that installs what it needs. */
+  readonly install?: string
+  /** Patterns of its files of tests. A file that several parts name belongs to the first of them, and to `long` or `short` last. */
+  readonly files?: readonly string[]
+  /** A line of bash. Default: {@link suiteOf}. In the second stage, `SEED` is a fresh one. */
+  readonly command?: string
+}
+
+const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
+const SIMULATIONS = ['', '--joins', '--brokers 6 --hosts'].concat(
+  ['', '--clients', '--copies', '--schemas', '--queues', '--tiers', '--clones'].map(
+    flag => `--brokers 4 ${flag}`,
+  ),
+)
+const BUG_PARTS = 4
+const READS_RECORDS = 'test/kafka/{protocol,{follow,large-reads,replication}.long}.test.ts'
+
+const script = (file: string): string => `node scripts/bootstrap.mjs scripts/${file}`
+export const suiteOf = (name: string): string => `npm test --silent -- --part ${name}`
+
+const GATE: readonly Omit<Part, 'stage'>[] = [
+  { name: 'check', about: 'lint, format and types', command: 'npm run --silent check' },
+  {
+    name: 'short',
+    about: 'npm test',
+    install: '.ci/clients python',
+    files: ['test/**/*.test.ts'],
+    command: '.ci/with-postgres npm test',
+  },
+  {
+    name: 'long',
+    about:
+      "the long tests that need only Node, with the kept seeds, Kafka's kept answers and the data of each release",
+    files: LONG,
+  },
+  {
+    name: 'outside',
+    about: 'one path through librdkafka, Chromium, PostgreSQL, nginx and the last release',
+    install: '.ci/clients debian python',
+    files: [
+      'test/compat/{compression-type,mixed-group}.long.test.ts',
+      'test/console/queues.long.test.ts',
+      'test/cluster/{log-stores,mirror,postgres-tls}.long.test.ts',
+      'test/unit/metadata-node/mirror/contract.long.test.ts',
+      'test/queue-client/{links,page}.long.test.ts',
+      'test/kafka/transactions.long.test.ts',
+      'test/releases/rolling.long.test.ts',
+    ],
+    command: `.ci/with-postgres ${suiteOf('outside')}`,
+  },
+  {
+    name: 'no-sendfile',
+    about: 'the other way of records to their consumers',
+    command: `STORAGE_SENDFILE=false ${suiteOf('long')} ${READS_RECORDS}`,
+  },
+  {
+    name: 'pack',
+    about: "the README's samples, and an install of the packed package",
+    command: script('installs.ts pack'),
+  },
+]
+
+const SHARED: readonly Omit<Part, 'stage'>[] = [
+  {
+    name: 'clients',
+    about: "foreign clients, and Kafka's own tools",
+    install: '.ci/clients debian python kaskade go kafka',
+    files: ['test/compat/*.test.ts', 'test/copy/old-kafka.long.test.ts'],
+  },
+  {
+    name: 'schemas',
+    about: 'foreign serializers, and the judges of schemas',
+    install: '.ci/clients schemas',
+    files: ['test/schemas/{clients,referees}.long.test.ts'],
+  },
+  {
+    name: 'console',
+    about: 'the console in Chromium',
+    install: '.ci/clients debian',
+    files: ['test/console/*.test.ts', 'test/security/own-certificates.long.test.ts'],
+  },
+  {
+    name: 'seaweedfs',
+    about: 'backups and tiers in a real bucket',
+    install: '.ci/clients seaweedfs',
+    files: ['test/copy/bucket{,-store}.long.test.ts', 'test/tiers/bucket.long.test.ts'],
+  },
+  {
+    name: 'releases',
+    about: 'upgrades and downgrades with the programs of older releases',
+    files: [
+      'test/releases/older-*.long.test.ts',
+      'test/long/upgrade.test.ts',
+      'test/cluster/rolling-upgrade.long.test.ts',
+    ],
+  },
+  {
+    name: 'chart',
+    about: 'the chart, the unit and the Compose files',
+    install: '.ci/deploy-tools',
+    files: ['test/deploy/{chart,units}.long.ts'],
+  },
+  { name: 'examples', about: 'examples/ on each supported runtime', command: 'npm run --silent examples' },
+  { name: 'installs', about: 'an install from git', command: script('installs.ts git') },
+  {
+    name: 'referee',
+    about: 'the same requests to Apache Kafka and to DMQ',
+    install: '.ci/clients kafka',
+    command: `npm run --silent referee -- --seed \${SEED:-1}`,
+  },
+]
+
+const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
+  { name: 'audit', about: 'known vulnerabilities of shipped packages', command: script('audit.ts') },
+  {
+    name: 'seeds',
+    about: 'fresh seeds of the simulator',
+    command: SIMULATIONS.map(mode => `npm run --silent simulate -- --minutes 4 --seed $SEED ${mode}`).join(
+      ' && ',
+    ),
+  },
+  ...Array.from({ length: BUG_PARTS }, (_, i) => ({
+    name: `bugs-${i + 1}`,
+    about: 'planted bugs, which the simulator must find',
+    command: `npm run --silent mutate -- --shard ${i + 1}/${BUG_PARTS}`,
+  })),
+  {
+    name: 'soaks',
+    about: 'records, tiers and transactions at real processes, with loss of power',
+    install: '.ci/clients python seaweedfs',
+    files: ['test/soak/*.long.ts'],
+    // Each takes both cores.
+    command: `for file in test/soak/*.long.ts; do ${suiteOf('soaks')} $file; done`,
+  },
+  {
+    name: 'endurance',
+    about: "copies from and to Apache Kafka, and the stalls of a large cluster's requests",
+    install: '.ci/clients debian python go kafka',
+    files: ['test/copy/kafka.long.ts', 'test/long/stalls.long.ts'],
+  },
+  {
+    name: 'deploy',
+    about: "the image, readiness, and the manual's commands on machines with systemd",
+    install: '.ci/deploy-tools',
+    files: ['test/deploy/{image,manual,readiness}.long.ts'],
+  },
+  {
+    name: 'kubernetes',
+    about: 'the chart on a real Kubernetes',
+    install: '.ci/deploy-tools kubernetes',
+    files: ['test/deploy/kubernetes.long.ts'],
+  },
+  {
+    name: 'buckets',
+    about: 'backups in MinIO and Ceph',
+    install: '.ci/bucket-servers',
+    files: ['test/copy/servers.long.ts'],
+  },
+  {
+    name: 'large-copy',
+    about: '10 GB through dmq copy; needs 30 GB of disk',
+    install: '.ci/clients seaweedfs',
+    files: ['test/copy/large.long.ts'],
+  },
+  {
+    name: 'keycloak',
+    about: 'single sign-on at a real Keycloak',
+    install: '.ci/clients debian && .ci/keycloak',
+    files: ['test/security/keycloak.long.ts'],
+  },
+  {
+    name: 'bullmq',
+    about: 'the same steps in DMQ and in BullMQ',
+    files: ['test/queue-client/bullmq.long.ts'],
+  },
+  {
+    name: 'cost',
+    about: 'no record or job takes over 5 % more instructions than in the last release',
+    install: '.ci/clients valgrind',
+    command: `npm run --silent bench -- cost --count instructions --beside ${LAST_RELEASE} --limit 105`,
+  },
+]
+
+export const PARTS: readonly Part[] = [
+  ...GATE.map(part => ({ ...part, stage: 'gate' as const })),
+  ...SHARED.map(part => ({ ...part, stage: 'shared' as const })),
+  ...NIGHTLY.map(part => ({ ...part, stage: 'nightly' as const })),
+]
+
+export function partNamed(name: string): Part {
+  const part = PARTS.find(one => one.name === name)
+  if (part !== undefined) return part
+  console.error(`there is no part ${name}; expected one of: ${PARTS.map(one => one.name).join(' ')}`)
+  process.exit(2)
+}
+
+const matching = (patterns: readonly string[] = []): string[] => globSync(patterns, { cwd: root }).sort()
+
+export function longFiles(): string[] {
+  return matching(LONG)
+}
+
+export function filesOf(part: Part): string[] {
+  const before = PRECEDENCE.slice(0, PRECEDENCE.indexOf(part))
+  const taken = new Set(before.flatMap(({ files }) => matching(files)))
+  return matching(part.files).filter(file => !taken.has(file))
+}
+
+const PRECEDENCE = [
+  ...PARTS.filter(({ name }) => name !== 'short' && name !== 'long'),
+  partNamed('long'),
+  partNamed('short'),
+]

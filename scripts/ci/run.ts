@@ -1,0 +1,60 @@
+// What `.ci/run` does. Its comment has the arguments.
+
+import { execFileSync, spawnSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
+import { table } from '../../src/clients/cli/table.ts'
+import { PARTS, type Part, partNamed, suiteOf } from './parts.ts'
+import { shareOf } from './share.ts'
+
+const args = process.argv.slice(2)
+const isAll = args[0] === 'all'
+
+if (args[0] === 'list')
+  console.log(
+    table(
+      ['PART', 'STAGE', 'WHAT'],
+      PARTS.map(one => [one.name, one.stage, one.about]),
+    ),
+  )
+else if (args[0] === 'second-stage')
+  console.log(JSON.stringify(PARTS.filter(({ stage }) => stage !== 'gate').map(({ name }) => name)))
+else process.exitCode = runParts(chosen()) ? 0 : 1
+
+function chosen(): readonly Part[] {
+  if (isAll) return PARTS
+  const gate = PARTS.filter(({ stage }) => stage === 'gate').map(({ name }) => name)
+  return (args.length > 0 ? args : [...gate, 'share']).map(name =>
+    name === 'share' ? share() : partNamed(name),
+  )
+}
+
+/** It is a part of the gate, so its seeds are the fixed ones. */
+function share(): Part {
+  const part = shareOf(execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }))
+  return { ...part, name: `share: ${part.name}`, stage: 'gate', command: part.command ?? suiteOf(part.name) }
+}
+
+function runParts(parts: readonly Part[]): boolean {
+  const seed = process.env.SEED ?? `${randomInt(1, 2 ** 30)}`
+  const rows: string[][] = []
+  let havePassed = true
+  for (const { name, stage, install = 'true', command = suiteOf(name) } of parts) {
+    const isFresh = stage !== 'gate'
+    console.log(`== ${name}${isFresh ? `, with SEED=${seed}` : ''}`)
+    const began = performance.now()
+    const env = { ...process.env, ...(isFresh && { SEED: seed }) }
+    const { status } = spawnSync('bash', ['-euc', `${install} || exit; ${command}`], {
+      stdio: 'inherit',
+      env,
+    })
+    rows.push([
+      name,
+      status === 0 ? 'passed' : 'FAILED',
+      `${Math.round((performance.now() - began) / 1_000)}`,
+    ])
+    havePassed &&= status === 0
+    if (!havePassed && !isAll) break
+  }
+  console.log(`\n${table(['PART', 'RESULT', 'SECONDS'], rows)}`)
+  return havePassed
+}
