@@ -1,0 +1,52 @@
+# Runs `.ci/run` on a fresh machine. The two other workflows call it.
+name: parts
+on:
+  workflow_call:
+    inputs:
+      parts:
+        description: The arguments of .ci/run. Empty for the gate.
+        type: string
+        default: ''
+permissions:
+  contents: read
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    # The parts install Debian's packages, and need root for namespaces and small disks.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init --ulimit nofile=524288
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # Tests of upgrades build old releases from their commits.
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: harness/clients/franz-go/go.mod
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Install Java and Python
+        run: |
+          git config --global --add safe.directory '*'
+          apt-get update
+          apt-get install -y --no-install-recommends openjdk-17-jdk-headless maven python3-venv iproute2
+          python3 -m venv /opt/python
+          echo /opt/python/bin >>"$GITHUB_PATH"
+      - name: .ci/run ${{ inputs.parts }}
+        env:
+          PARTS: ${{ inputs.parts }}
+        shell: bash
+        run: |
+          read -ra parts <<<"$PARTS"
+          .ci/run "${parts[@]}"
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: test-logs-${{ inputs.parts || 'gate' }}
+          path: .dmq/test-logs
+          include-hidden-files: true
+          if-no-files-found: ignore
