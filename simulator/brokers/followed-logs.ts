@@ -2,7 +2,7 @@ import type { KeptLogs } from '../../src/storage-node/broker/cleanup/kept-logs.t
 import type { PartitionLog } from '../../src/storage-node/records/partition-log.ts'
 import type { Records } from '../../src/storage-node/records/records.ts'
 import type { LogOwner } from '../../src/storage-node/records/records-parts.ts'
-import { DamagedRecords } from '../../src/storage-node/records/segments/segment-file.ts'
+import { DamagedRecords } from '../../src/storage-node/records/unreadable-records.ts'
 import type { LogInvariants, NamedLog } from '../invariants/brokers-logs.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { DELETED, LOST, StoredLog, storedLog } from './stored-log.ts'

@@ -4,7 +4,7 @@ import type { Image } from '../../src/shared/metadata/image.ts'
 import { isAdopted, type SegmentRef, type TierRow } from '../../src/shared/metadata/tier.ts'
 import { baseOffsetOf, batchBytes, lastOffsetOf } from '../../src/shared/protocol/kafka/record-batch.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
-import type { ReadResult } from '../../src/storage-node/broker/partition-reads.ts'
+import { isUnreadable, type ReadResult } from '../../src/storage-node/broker/partition-reads.ts'
 import { decodeFooter, type Footer } from '../../src/storage-node/tiers/footer.ts'
 import { nameIn } from '../../src/storage-node/tiers/keys.ts'
 import { type StoredRecord, same, show, storedIn } from '../brokers/stored-log.ts'
@@ -196,7 +196,7 @@ export class TierInvariants {
     const found = await held.read({ offset, bytesMax: 500, upTo: 'highWatermark' })
     const known = held.tier!.remote.row
     const isInLog = offset >= Math.max(held.start, known?.start ?? 0) && held.log.number === number
-    if (!isInLog || offset >= held.localStart || found.kind === 'damaged') return found
+    if (!isInLog || offset >= held.localStart || isUnreadable(found)) return found
     if (found.kind === 'outOfRange' || !(baseOffsetOf(found.batches[0] ?? Buffer.alloc(8, 1)) <= offset))
       violated('R4', `broker ${held.replica.brokerId} has no record at offset ${offset} of ${key}`)
     for (const batch of found.batches)

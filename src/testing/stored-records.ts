@@ -4,7 +4,7 @@ import { decompressed } from '../shared/protocol/kafka/compression.ts'
 import { lastOffsetOf } from '../shared/protocol/kafka/record-batch.ts'
 import { type KeyAndValue, type ReadRecord, recordsIn } from '../shared/protocol/kafka/records.ts'
 import type { LocalPartition } from '../storage-node/broker/local-partition.ts'
-import { isVisible } from '../storage-node/broker/partition-reads.ts'
+import { isUnreadable, isVisible } from '../storage-node/broker/partition-reads.ts'
 import type { Registry } from '../storage-node/registry/registry.ts'
 import { decoderOf } from '../storage-node/rest-api/records/record-decoder.ts'
 import { jsonOf, type TopicRecord } from '../storage-node/rest-api/records/topic-record.ts'
@@ -29,7 +29,7 @@ export async function storedRecords(held: LocalPartition, from = held.start): Pr
   const found: StoredRecord[] = []
   for (let offset = start; offset < lastStableOffset; ) {
     const read = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'lastStableOffset' })
-    if (read.kind === 'damaged') throw read.damage
+    if (isUnreadable(read)) throw read.error
     if (read.kind === 'outOfRange' || read.batches.length === 0) break
     const { batches, aborted } = read
     const counting = batches.filter(batch => isVisible(batch, aborted))

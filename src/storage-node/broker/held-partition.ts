@@ -22,8 +22,8 @@ import type { Aborted, TransactionInDoubt } from '../records/producers/transacti
 import { Transactions } from '../records/producers/transactions.ts'
 import type { Records } from '../records/records.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
-import { DamagedRecords } from '../records/segments/segment-file.ts'
 import type { TieredEnd } from '../records/tiered-end.ts'
+import { UnreadableRecords } from '../records/unreadable-records.ts'
 import { Arrivals } from './arrivals.ts'
 import type { AppendOptions, AppendResult, LocalPartition, Reached } from './local-partition.ts'
 import type { Later, ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
@@ -353,7 +353,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     const remote = isRemote ? Math.round((row!.records * (row!.end - first)) / (row!.end - row!.start)) : 0
     return this.#log.reader.countBefore(this.highWatermark, isRemote ? row!.end : from).then(
       local => (local === null ? null : remote + local),
-      error => (error instanceof DamagedRecords ? null : Promise.reject(error)),
+      error => (error instanceof UnreadableRecords ? null : Promise.reject(error)),
     )
   }
 

@@ -11,9 +11,9 @@ import type { PartitionLog } from '../records/partition-log.ts'
 import type { Aborted } from '../records/producers/transactions.ts'
 import { isAbortedBy } from '../records/producers/transactions.ts'
 import type { Lending } from '../records/segments/segment-file.ts'
-import { DamagedRecords } from '../records/segments/segment-file.ts'
 import { INTERVAL_BYTES } from '../records/segments/segment-index.ts'
 import type { TrustedRange } from '../records/segments/segment-search.ts'
+import { DamagedRecords, UnreadableRecords } from '../records/unreadable-records.ts'
 
 /** The end up to which a reader may go. Only readers up to the last stable offset are told of aborted transactions. */
 export type ReadLimit = 'logEnd' | 'durableEnd' | 'highWatermark' | 'lastStableOffset'
@@ -31,6 +31,9 @@ export type ReadRequest = {
   readonly takesFiles?: boolean
 }
 
+/** `unavailable`: nothing is known to be lost, and a later read may succeed. The error has the cause. */
+export type Unreadable = { readonly kind: 'damaged' | 'unavailable'; readonly error: UnreadableRecords }
+
 export type ReadResult =
   /** `batches` is empty if there is nothing to read before the limit. `inFile`: further batches, behind those. */
   | {
@@ -41,7 +44,7 @@ export type ReadResult =
     }
   /** The offset lies before the log start offset, or behind the log end offset. */
   | { readonly kind: 'outOfRange' }
-  | { readonly kind: 'damaged'; readonly damage: DamagedRecords }
+  | Unreadable
 
 /** The records are being loaded from the bucket. The read is to be repeated when `loaded` has resolved. */
 export type Later = { readonly kind: 'later'; readonly loaded: Promise<void> }
@@ -49,7 +52,7 @@ export type Later = { readonly kind: 'later'; readonly loaded: Promise<void> }
 export type TimeResult =
   | { readonly kind: 'found'; readonly offset: number; readonly timestamp: number }
   | { readonly kind: 'none' }
-  | { readonly kind: 'damaged'; readonly damage: DamagedRecords }
+  | Unreadable
 
 const SEARCH_BYTES = 1024 * 1024
 
@@ -70,7 +73,7 @@ export async function readLog(
     if (offset >= end) return NO_RECORDS
 
     const haveChanged = log.segments.watch()
-    const found = await recordsOf(log, request, end).catch(asDamage)
+    const found = await recordsOf(log, request, end).catch(asUnreadable)
     if (offset < log.start) return { kind: 'outOfRange' }
     // A compaction or a repair changes the aborted transactions with the segments. They must be those of these batches.
     if (upTo !== 'lastStableOffset' || !haveChanged()) return found
@@ -125,7 +128,9 @@ export async function searchLog(
   time: number | 'latest',
   end: number,
 ): Promise<TimeResult> {
-  const batch = await (time === 'latest' ? log.reader.latest() : log.reader.firstSince(time)).catch(asDamage)
+  const batch = await (time === 'latest' ? log.reader.latest() : log.reader.firstSince(time)).catch(
+    asUnreadable,
+  )
   if (batch !== null && !Buffer.isBuffer(batch)) return batch
   if (batch === null || lastOffsetOf(batch) >= end) return { kind: 'none' }
   const since = time === 'latest' ? maxTimestampOf(batch) : time
@@ -143,7 +148,7 @@ async function searchFrom(
 ): Promise<TimeResult> {
   let best = time === 'latest' ? await latestRecord(kept, log.start) : null
   for (let next = offset; next < end && next >= log.start; ) {
-    const batches = await Promise.try(() => log.read(next, SEARCH_BYTES)).catch(asDamage)
+    const batches = await Promise.try(() => log.read(next, SEARCH_BYTES)).catch(asUnreadable)
     if (!Array.isArray(batches)) return batches
     for (const batch of batches.filter(one => lastOffsetOf(one) < end)) {
       if (maxTimestampOf(batch) < (time === 'latest' ? (best?.timestamp ?? -1) + 1 : time)) continue
@@ -155,9 +160,13 @@ async function searchFrom(
   return best === null ? { kind: 'none' } : { kind: 'found', ...best }
 }
 
-export function asDamage(error: unknown): { readonly kind: 'damaged'; readonly damage: DamagedRecords } {
-  if (error instanceof DamagedRecords) return { kind: 'damaged', damage: error }
-  throw error
+export function asUnreadable(error: unknown): Unreadable {
+  if (!(error instanceof UnreadableRecords)) throw error
+  return { kind: error instanceof DamagedRecords ? 'damaged' : 'unavailable', error }
+}
+
+export function isUnreadable(result: { readonly kind: string }): result is Unreadable {
+  return result.kind === 'damaged' || result.kind === 'unavailable'
 }
 
 /** True if consumers get the records of this batch: it is no marker, and none of these transactions has written it. */

@@ -2,7 +2,7 @@ import { decompressed } from '../../shared/protocol/kafka/compression.ts'
 import { headerOf, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../shared/protocol/kafka/records.ts'
 import type { LocalPartition } from './local-partition.ts'
-import { isVisible } from './partition-reads.ts'
+import { isUnreadable, isVisible } from './partition-reads.ts'
 
 const READ_BYTES = 64 * 1024
 
@@ -31,7 +31,7 @@ export async function nextRecord(
       upTo: 'highWatermark',
       passesGaps: true,
     })
-    if (found.kind === 'damaged') throw found.damage
+    if (isUnreadable(found)) throw found.error
     // They were deleted meanwhile.
     if (found.kind === 'outOfRange' || found.batches.length === 0) return null
     const aborted = await held.abortedBetween(next, lastOffsetOf(found.batches.at(-1)!) + 1)
@@ -67,6 +67,6 @@ async function timeFrom(batch: Buffer, offset: number): Promise<number> {
 /** Returns the offset of the first record since a time (epoch milliseconds); the high watermark if there is none. */
 export async function offsetAt(held: LocalPartition, time: number): Promise<number> {
   const found = await held.offsetForTime(time, 'highWatermark')
-  if (found.kind === 'damaged') throw found.damage
+  if (isUnreadable(found)) throw found.error
   return found.kind === 'found' ? found.offset : held.highWatermark
 }

@@ -6,6 +6,7 @@ import type { SharePartitionKey } from '../../shared/protocol/kafka/share-record
 import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker, Refusal } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
+import { isUnreadable } from '../broker/partition-reads.ts'
 import { changeIn } from '../coordinators/groups/share/stored-shares.ts'
 import { JobMemory } from '../queues/job-memory.ts'
 import { type JobCounters, newJobCounters } from '../queues/share-partition.ts'
@@ -132,7 +133,7 @@ export class Delivery {
     const end = held.offsetOf(upTo)
     if (startsAt === 'latest') return end
     const found = await held.offsetForTime(Math.max(0, this.broker.ages.epoch() - startsAt), upTo)
-    return found.kind === 'damaged' ? null : found.kind === 'found' ? found.offset : end
+    return isUnreadable(found) ? null : found.kind === 'found' ? found.offset : end
   }
 
   #lead(

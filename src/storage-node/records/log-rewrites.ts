@@ -8,8 +8,8 @@ import type { RecordsMeasures } from './measures.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { isPassing } from './patience.ts'
 import type { RecordsStatus } from './records-status.ts'
-import { DamagedRecords } from './segments/segment-file.ts'
 import type { SegmentFlusher } from './segments/segment-flusher.ts'
+import { UnreadableRecords } from './unreadable-records.ts'
 
 export type LogRewritesParts = {
   readonly status: RecordsStatus
@@ -115,7 +115,7 @@ export class LogRewrites {
 
     const done = work().catch((error: unknown) => {
       // Nothing has changed: what could not be written is tried again later.
-      if (error instanceof DamagedRecords || error instanceof NoRoom || isPassing(error)) stopped(error)
+      if (error instanceof UnreadableRecords || error instanceof NoRoom || isPassing(error)) stopped(error)
       else this.#parts.status.fail(error)
       return false
     })

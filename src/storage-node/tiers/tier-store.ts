@@ -12,7 +12,7 @@ import {
 import { type Clock, within } from '../../shared/io/clock.ts'
 import { contentMd5 } from '../../shared/io/fingerprint.ts'
 import type { SegmentRef } from '../../shared/metadata/tier.ts'
-import { DamagedRecords } from '../records/segments/segment-file.ts'
+import { DamagedRecords, UnavailableRecords } from '../records/unreadable-records.ts'
 import {
   decodeFooter,
   FOOTER_FORMAT,
@@ -32,11 +32,7 @@ const LATE = Symbol('late')
 export const NO_BUCKET = 'it has no bucket for tiered storage: start it with --tier-bucket s3://BUCKET/PREFIX'
 
 /** The bucket cannot be asked now. That says nothing about its objects. */
-export class BucketUnavailable extends DamagedRecords {
-  constructor(message: string) {
-    super(message, true)
-  }
-}
+export class BucketUnavailable extends UnavailableRecords {}
 
 /** The bucket has answered, and an object is missing or is not what was written. */
 export class DamagedObject extends DamagedRecords {}

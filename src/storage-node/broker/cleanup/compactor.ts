@@ -8,7 +8,7 @@ import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import type { CompactionRules } from '../../records/compaction/compaction-rules.ts'
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { RecordEvents } from '../events.ts'
 import { type HeldPartition, heldOf } from '../held-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
@@ -165,7 +165,7 @@ export class Compactor {
     this.#delay(held, 'failed', reason)
     events.notCompacted({ topicId, partition, reason })
     // Only a reader marks a segment as damaged, and so has it repaired.
-    if (error instanceof DamagedRecords) await held.log.damage.scrub(() => this.#pause())
+    if (error instanceof UnreadableRecords) await held.log.damage.scrub(() => this.#pause())
     return false
   }
 

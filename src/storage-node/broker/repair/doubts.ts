@@ -3,7 +3,7 @@ import { headerOf, isControl, isTransactional } from '../../../shared/protocol/k
 import { thinnedBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
 import type { LogRewrites } from '../../records/log-rewrites.ts'
 import type { TransactionInDoubt } from '../../records/producers/transactions.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { RecordEvents } from '../events.ts'
 import { type HeldPartition, heldOf } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
@@ -25,7 +25,7 @@ export type DoubtsParts = {
   readonly hasSpace: () => boolean
 }
 
-/** Resolves with the batch that replaces one of a transaction in doubt. Throws {@link DamagedRecords} if it cannot tell. */
+/** Resolves with the batch that replaces one of a transaction in doubt. Throws {@link UnreadableRecords} if it cannot tell. */
 type Judge = (batch: Buffer) => Promise<Buffer>
 
 /**
@@ -105,7 +105,8 @@ export class Doubts {
     )
     const asked = others.map(id => peerRecords.visibleOffsets(id, held, batch).catch(unlessDamaged))
     const answers = (await Promise.all(asked)).filter(offsets => offsets !== null)
-    if (answers.length === 0) throw new DamagedRecords('no other replica knows how the transaction has ended')
+    if (answers.length === 0)
+      throw new UnavailableRecords('no other replica knows how the transaction has ended')
 
     const visible = new Set(answers.flat())
     return thinnedBatch(
@@ -141,6 +142,6 @@ function belongsTo({ producerId, first, hole }: TransactionInDoubt, batch: Buffe
 }
 
 function unlessDamaged(error: unknown): null {
-  if (error instanceof DamagedRecords) return null
+  if (error instanceof UnreadableRecords) return null
   throw error
 }

@@ -5,7 +5,8 @@ import { rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.t
 import type { Gap } from '../../records/gaps.ts'
 import type { LogRewrites } from '../../records/log-rewrites.ts'
 import type { Aborted } from '../../records/producers/transactions.ts'
-import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
+import { DamagedRange } from '../../records/segments/segment-file.ts'
+import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { RecordEvents } from '../events.ts'
 import { type HeldPartition, heldOf } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
@@ -46,11 +47,11 @@ export class LostRecords {
     const lost: Gap[] = []
     try {
       if (!this.#parts.rewrites.closeGaps(held.log))
-        throw new DamagedRecords('the log is being written. Try again')
+        throw new UnavailableRecords('the log is being written. Try again')
       if (await this.#canBeCopiedWhole(held)) return []
       for (const range of held.log.damage.ranges) await drain(this.#salvaged(held, range, lost))
     } catch (error) {
-      throw error instanceof DamagedRecords ? undecided(error) : error
+      throw error instanceof UnreadableRecords ? undecided(error) : error
     }
     return lost
   }
@@ -62,7 +63,7 @@ export class LostRecords {
     const all: Gap[] = held.isLeader ? [...(await lostInBucket(held))] : []
     if (all.length > 0) await held.tier!.giveUp()
     if (all.length > 0 && held.tier!.lost.length > 0)
-      throw undecided(new DamagedRecords('the controller has not confirmed it. Try again'))
+      throw undecided(new UnavailableRecords('the controller has not confirmed it. Try again'))
     for (const gap of all) events.givenUp({ topicId: held.topicId, partition: held.id, ...gap })
     if ((await this.#findLocal(held)).length === 0) return all
 
@@ -97,7 +98,7 @@ export class LostRecords {
       const leaderEpoch = log.epochAt(from) ?? -1
       const epochEnd = log.endOfEpoch(leaderEpoch)?.end ?? log.end
       const to = Math.min(lacking.to, copies.lackedTo, epochEnd, from + COVERED_MAX)
-      if (to <= from) throw new DamagedRecords('the log was cut meanwhile')
+      if (to <= from) throw new UnavailableRecords('the log was cut meanwhile')
 
       lost.push({ from, to })
       // If the index of aborted transactions is lost too, only these records could give it back.
@@ -117,7 +118,7 @@ export class LostRecords {
     let lackedTo = Number.POSITIVE_INFINITY
     for (const other of held.replica.partition.replicas) {
       if (other === brokerId || image.broker(other) === undefined) continue
-      if (!image.isActive(other)) throw new DamagedRecords(awayText(other))
+      if (!image.isActive(other)) throw new UnavailableRecords(awayText(other))
 
       try {
         return { found: await ask(other) }
@@ -162,7 +163,7 @@ function awayText(brokerId: number): string {
   return `broker ${brokerId} may have them, and is away. Start it. If it is gone permanently: dmq broker remove ${brokerId} --force`
 }
 
-function undecided({ message }: DamagedRecords): DmqError {
+function undecided({ message }: UnreadableRecords): DmqError {
   return new DmqError(
     'RECORDS_UNREADABLE',
     `it is not known whether the damaged records are lost: ${message}`,

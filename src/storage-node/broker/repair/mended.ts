@@ -2,20 +2,22 @@ import type { Image } from '../../../shared/metadata/image.ts'
 import { configList } from '../../../shared/metadata/topic-config.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import type { Gap } from '../../records/gaps.ts'
-import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
+import { DamagedRange } from '../../records/segments/segment-file.ts'
+import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import { isUnreadable } from '../partition-reads.ts'
 
 const BYTES_AT_ONCE = 1024 * 1024
 
 /** Resolves with at least one batch from the beginning of a range that this disk lacks. `damage`: the reason why it lacks it. */
-export type Filler = (range: Gap, damage: DamagedRecords) => Promise<Buffer[]>
+export type Filler = (range: Gap, damage: UnreadableRecords) => Promise<Buffer[]>
 
 /** Reads a range of a log: sound batches from this disk, and the others from `fill`. */
 export async function* mended(held: HeldPartition, { from, to }: Gap, fill: Filler): AsyncGenerator<Buffer> {
   for (let offset = Math.max(from, held.localStart); offset < to; ) {
     const own = await ownAt(held, offset)
     const lacking = { from: offset, to: own instanceof DamagedRange ? Math.min(own.to, to) : to }
-    for (const batch of own instanceof DamagedRecords ? await fill(lacking, own) : own) {
+    for (const batch of own instanceof UnreadableRecords ? await fill(lacking, own) : own) {
       // The range ends here, or there is a gap to fill.
       if (baseOffsetOf(batch) > offset || offset >= to) break
       yield batch
@@ -30,14 +32,14 @@ export async function hasFilledGap(held: HeldPartition, range: Gap): Promise<boo
   return gap !== undefined && Array.isArray(await ownAt(held, Math.max(gap.from, held.localStart)))
 }
 
-/** Reads a range from this disk alone. Throws {@link DamagedRecords} at the first record that it lacks. */
+/** Reads a range from this disk alone. Throws {@link UnreadableRecords} at the first record that it lacks. */
 export function ownBatches(held: HeldPartition, range: Gap): AsyncGenerator<Buffer> {
   return mended(held, range, (_, damage) => Promise.reject(damage))
 }
 
-async function ownAt(held: HeldPartition, offset: number): Promise<Buffer[] | DamagedRecords> {
+async function ownAt(held: HeldPartition, offset: number): Promise<Buffer[] | UnreadableRecords> {
   const found = await held.readLocal({ offset, bytesMax: BYTES_AT_ONCE, upTo: 'logEnd', passesGaps: true })
-  if (found.kind === 'damaged') return found.damage
+  if (isUnreadable(found)) return found.error
   const batches = found.kind === 'records' ? found.batches : []
   const base = batches[0] === undefined ? Number.POSITIVE_INFINITY : baseOffsetOf(batches[0])
   return base <= offset ? batches : new DamagedRange(held.log.segments.folder, offset, base)

@@ -22,7 +22,8 @@ import { recordsIn } from '../../../shared/protocol/kafka/records.ts'
 import { coveredBy, rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Gap } from '../../records/gaps.ts'
-import { DamagedRange, DamagedRecords } from '../../records/segments/segment-file.ts'
+import { DamagedRange } from '../../records/segments/segment-file.ts'
+import { DamagedRecords, UnavailableRecords } from '../../records/unreadable-records.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Peers } from '../peers.ts'
 
@@ -34,7 +35,7 @@ type Wanted = {
 }
 
 /** Thrown when another replica has answered that it cannot give the records. */
-export class NotAtPeer extends DamagedRecords {
+export class NotAtPeer extends UnavailableRecords {
   /** The offset from which on it may have records again. */
   readonly to: number
 
@@ -44,7 +45,7 @@ export class NotAtPeer extends DamagedRecords {
   }
 }
 
-/** Reads records from the replicas on other storage nodes, and gives them the records of this one. All methods throw {@link DamagedRecords}. */
+/** Reads records from the replicas on other storage nodes, and gives them the records of this one. All methods throw {@link UnreadableRecords}. */
 export class PeerRecords {
   readonly #peers: Peers
   readonly #bytesAtOnce: number
@@ -138,9 +139,9 @@ export class PeerRecords {
       topics: [{ name: '', topicId, partitions: [partition] }],
     })
     const found = answer?.topics[0]?.partitions[0]
-    if (found === undefined) throw new DamagedRecords(`broker ${brokerId} does not answer`)
+    if (found === undefined) throw new UnavailableRecords(`broker ${brokerId} does not answer`)
     if (found.errorCode !== KAFKA_ERRORS.NONE)
-      throw new DamagedRecords(`broker ${brokerId} cannot read them now; its log has the reason`)
+      throw new UnavailableRecords(`broker ${brokerId} cannot read them now; its log has the reason`)
 
     const batches = unbroken(Buffer.concat(found.records))
     const next = batches[0] === undefined ? found.logStartOffset : baseOffsetOf(batches[0])
@@ -178,8 +179,8 @@ async function recordsFor(
     }
 
   const segment = held.log.damage.ranges.find(({ to }) => to > offset)
-  if (!(found.damage instanceof DamagedRange) || segment === undefined) return notNow
-  return { logStartOffset: Math.min(found.damage.to, segment.to) }
+  if (!(found.error instanceof DamagedRange) || segment === undefined) return notNow
+  return { logStartOffset: Math.min(found.error.to, segment.to) }
 }
 
 /** Returns the batches before the first one that is damaged, or that comes after a gap. */
@@ -217,7 +218,7 @@ async function partOf(batch: Buffer, { from, to }: Gap): Promise<Buffer> {
   )
 }
 
-/** Throws {@link DamagedRecords} if the batch cannot be decompressed. */
+/** Throws {@link UnreadableRecords} if the batch cannot be decompressed. */
 export function recordsOf(batch: Buffer): Promise<ReadRecord[]> {
   return decompressed(batch).then(recordsIn, (error: unknown) =>
     Promise.reject(new DamagedRecords(messageOf(error))),

@@ -16,7 +16,7 @@ import {
 } from '../../../shared/protocol/kafka/record-batch.ts'
 import { WireReader } from '../../../shared/protocol/kafka/wire-reader.ts'
 import { WireWriter } from '../../../shared/protocol/kafka/wire-writer.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { ReplicationEvents } from '../events.ts'
 import type { Fetcher, HeldPartition } from '../held-partition.ts'
@@ -293,7 +293,7 @@ export class ReplicaFetcher implements Fetcher {
       )
       this.synced(held)
     } catch (error) {
-      if (!(error instanceof DamagedRecords)) throw error
+      if (!(error instanceof UnreadableRecords)) throw error
       this.#askAgain(followed, error.message)
     }
   }

@@ -10,6 +10,7 @@ import { WireWriter } from '../../../shared/protocol/kafka/wire-writer.ts'
 import type { Member } from '../../partition/replica.ts'
 import { ByPartition } from '../by-partition.ts'
 import type { Follower, HeldPartition } from '../held-partition.ts'
+import { isUnreadable } from '../partition-reads.ts'
 import type { CopyLimit } from './copy-limit.ts'
 
 /** The name of a request for records: a Fetch of Kafka's protocol, without its header. */
@@ -244,7 +245,7 @@ async function read(
   })
   if (isOver()) return null
   if (found.kind === 'outOfRange') return notHere(answer, fetchOffset, held!)
-  if (found.kind === 'damaged') return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
+  if (isUnreadable(found)) return { ...answer, errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
 
   const records = found.batches
   const hasGap = records[0] !== undefined && baseOffsetOf(records[0]) > fetchOffset

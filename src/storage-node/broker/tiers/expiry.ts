@@ -1,6 +1,6 @@
 import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
 import { isGivenUp } from '../../../shared/metadata/tier.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import type { ListEntry } from '../../tiers/footer.ts'
 import { SegmentTree } from '../../tiers/segment-tree.ts'
 import type { TierStore } from '../../tiers/tier-store.ts'
@@ -57,7 +57,7 @@ export class Expiry {
           throw error
         })
         if (contradicts(this.#held, footer))
-          throw new DamagedRecords(`${ref.key} has other records than this replica`, true)
+          throw new UnavailableRecords(`${ref.key} has other records than this replica`)
       }
       if (from <= covered) covered = to
     }

@@ -2,13 +2,15 @@ import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
 import { TIERED } from '../../../shared/metadata/topic-config.ts'
 import { lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
-import { bytesOf, DamagedRecords, fitting, LargeBatch } from '../../records/segments/segment-file.ts'
+import { bytesOf, fitting, LargeBatch } from '../../records/segments/segment-file.ts'
+import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import { batchesIn, type LoadedChunk, RemoteChunks, type RemoteParts } from '../../tiers/remote-chunks.ts'
 import { firstSince, largestTimestamp, type Searched } from '../../tiers/remote-search.ts'
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import {
-  asDamage,
+  asUnreadable,
+  isUnreadable,
   type Later,
   type ReadRequest,
   type ReadResult,
@@ -89,7 +91,7 @@ export class RemoteLog {
   #known(request: ReadRequest): ReadResult | Promise<ReadResult> | null {
     const [{ offset }, row] = [request, this.#row]
     if (offset < Math.max(this.#held.start, row?.start ?? 0)) return { kind: 'outOfRange' }
-    if (row === null || offset >= row.end) return asDamage(unlisted())
+    if (row === null || offset >= row.end) return asUnreadable(unlisted())
     const lost = row.givenUp.find(({ from, to }) => from <= offset && offset < to)
     if (lost !== undefined)
       return this.#standIn({ from: offset, to: Math.min(lost.to, this.#held.localStart) })
@@ -106,7 +108,7 @@ export class RemoteLog {
     const done = chunks.patiently(attempt).then(
       () => void this.#loads.delete(offset),
       error => {
-        load.failure = { result: asDamage(error), at: this.#parts.clock.monotonic() }
+        load.failure = { result: asUnreadable(error), at: this.#parts.clock.monotonic() }
       },
     )
     const load: Load = { done, failure: null }
@@ -152,8 +154,8 @@ export class RemoteLog {
   async search(time: number | 'latest', end: number, local: () => Promise<TimeResult>): Promise<TimeResult> {
     for (;;) {
       const { start, localStart } = this.#held
-      const found = await this.#search(time, end, local).catch(asDamage)
-      if (this.#held.localStart === localStart && (found.kind !== 'damaged' || this.#held.start === start))
+      const found = await this.#search(time, end, local).catch(asUnreadable)
+      if (this.#held.localStart === localStart && (!isUnreadable(found) || this.#held.start === start))
         return found
     }
   }
@@ -175,16 +177,15 @@ export class RemoteLog {
 
     const newest = time === 'latest' ? await local() : null
     const since = time === 'latest' ? await remote(largestTimestamp) : time
-    if (newest !== null && newest.kind !== 'none' && (newest.kind === 'damaged' || newest.timestamp > since))
+    if (newest !== null && newest.kind !== 'none' && (isUnreadable(newest) || newest.timestamp > since))
       return newest
     const found = await remote(searched => firstSince(searched, since, localStart))
     return found !== null && found.offset < end ? { kind: 'found', ...found } : (newest ?? local())
   }
 }
 
-function unlisted(): DamagedRecords {
-  return new DamagedRecords(
+function unlisted(): UnavailableRecords {
+  return new UnavailableRecords(
     `these records were evicted, and the metadata does not list them in the bucket. After dmq recover, the topic needs ${TIERED}=true and a leader`,
-    true,
   )
 }

@@ -2,12 +2,13 @@ import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
 import { lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { packProducers } from '../../records/producers/packed-producers.ts'
 import { Producers } from '../../records/producers/producers.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import type { Footer } from '../../tiers/footer.ts'
 import { keyOf } from '../../tiers/keys.ts'
 import { type Listing, SegmentTree } from '../../tiers/segment-tree.ts'
 import { SegmentUpload, type StableReader } from '../../tiers/segment-upload.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import { isUnreadable } from '../partition-reads.ts'
 import { epochAt, newestSegment } from './adoption.ts'
 import { foldersOf, type TierParts } from './tier-parts.ts'
 
@@ -22,7 +23,7 @@ type Sealing = Pick<Footer, 'epochs'> & {
   readonly producers: Buffer
 }
 
-/** Changes the tier of a partition in one leader epoch: first the bucket, then the row. One call at a time. Methods throw {@link DamagedRecords}. */
+/** Changes the tier of a partition in one leader epoch: first the bucket, then the row. One call at a time. Methods throw {@link UnreadableRecords}. */
 export class TierLeader {
   readonly epoch: number
   readonly #held: HeldPartition
@@ -90,10 +91,10 @@ export class TierLeader {
       upTo: 'lastStableOffset',
       lending: { loan },
     })
-    if (found.kind === 'damaged') throw found.damage
+    if (isUnreadable(found)) throw found.error
     const batches = found.kind === 'records' ? found.batches.filter(batch => lastOffsetOf(batch) < to) : []
     if (found.kind !== 'records' || batches.length === 0 || !this.#isCurrent)
-      throw new DamagedRecords(`the log has changed at offset ${offset} during the upload`, true)
+      throw new UnavailableRecords(`the log has changed at offset ${offset} during the upload`)
     return { batches, aborted: found.aborted }
   }
 

@@ -9,7 +9,7 @@ import { isTiered, localRetention, takesUploads } from '../../../shared/metadata
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import { agrees } from './adoption.ts'
 import { Expiry, type Kept } from './expiry.ts'
@@ -139,7 +139,7 @@ export class TieredPartition {
     )
       return Promise.resolve()
     const failed = (error: unknown): void => {
-      if (!(error instanceof DamagedRecords)) throw error
+      if (!(error instanceof UnreadableRecords)) throw error
       const { message: reason } = error
       if (before === undefined) events.failed({ ...this.#owner, reason })
       this.#faults.set(duty, {
@@ -187,12 +187,12 @@ export class TieredPartition {
     if (bytes === 0) return false
     const [from, { localStart, log }] = [Math.max(row.end, this.held.start), this.held]
     if (from < localStart)
-      throw new DamagedRecords(
+      throw new UnavailableRecords(
         `offsets ${from} to ${localStart - 1} are neither here nor in the bucket. Uploads go on after: dmq topic delete-records`,
       )
     // Each replica has compacted by itself, so their batches differ.
     if (from < log.compaction.end)
-      throw new DamagedRecords(
+      throw new UnavailableRecords(
         `it was compacted up to offset ${log.compaction.end}. Uploads begin when those records are deleted`,
       )
     if (bytes >= limits.segmentBytes || !isTime) return bytes >= limits.segmentBytes
@@ -217,7 +217,7 @@ export class TieredPartition {
   /** Empties the log, and lets it go on at the end of the tier, unless `isWanted` says otherwise once the footer is here. */
   async resume(logStart: number, isWanted: () => boolean): Promise<void> {
     const [{ row }, { store, events }] = [this.remote, this.#parts]
-    if (row?.last == null) throw new DamagedRecords('the metadata does not say yet what the bucket has', true)
+    if (row?.last == null) throw new UnavailableRecords('the metadata does not say yet what the bucket has')
     const { key } = row.last
     const footer = await store.footer(row.last)
     const producers = await store.part(key, footer.producers)
@@ -261,7 +261,7 @@ export class TieredPartition {
     if (row === null || (row.end < held.localStart && held.start < held.localStart)) return held.start
     return this.#expiry
       .logStartFor(row, kept)
-      .catch(error => (error instanceof DamagedRecords ? held.start : Promise.reject(error)))
+      .catch(error => (error instanceof UnreadableRecords ? held.start : Promise.reject(error)))
   }
 
   async #sweep(): Promise<void> {

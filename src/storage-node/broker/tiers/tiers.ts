@@ -4,7 +4,7 @@ import type { Timer } from '../../../shared/io/clock.ts'
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
 import { NO_TIER, ownsBucket } from '../../../shared/metadata/tier.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
-import { DamagedRecords } from '../../records/segments/segment-file.ts'
+import { UnreadableRecords } from '../../records/unreadable-records.ts'
 import { ChunkCache } from '../../tiers/chunk-cache.ts'
 import { CHECKS_FOLDER } from '../../tiers/keys.ts'
 import { TIER_LIMITS, type TierLimits } from '../../tiers/limits.ts'
@@ -138,7 +138,7 @@ export class Tiers {
       this.#searchedAt = ages.monotonic()
       await reportUnknownTopics(this.#parts)
     } catch (error) {
-      if (!(error instanceof DamagedRecords)) throw error
+      if (!(error instanceof UnreadableRecords)) throw error
       this.#failedAt = ages.monotonic()
     } finally {
       this.#isSweeping = false

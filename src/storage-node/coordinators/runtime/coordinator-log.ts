@@ -11,6 +11,7 @@ import {
 } from '../../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, type KeyAndValue, recordsIn } from '../../../shared/protocol/kafka/records.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
+import { isUnreadable } from '../../broker/partition-reads.ts'
 
 const READ_BYTES = 1024 * 1024
 /** Kafka's `offsets.commit.timeout.ms`. */
@@ -123,7 +124,7 @@ export class CoordinatorLog<R> {
 
     for (let offset = held.start; offset < end; ) {
       const found = await held.read({ offset, bytesMax: READ_BYTES, upTo: 'logEnd' })
-      if (found.kind === 'damaged') throw found.damage
+      if (isUnreadable(found)) throw found.error
       if (found.kind === 'outOfRange' || found.batches.length === 0)
         throw new Error(`nothing is read at offset ${offset}`)
       const { batches } = found

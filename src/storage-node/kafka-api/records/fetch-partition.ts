@@ -2,7 +2,7 @@ import type { Topic } from '../../../shared/metadata/topic.ts'
 import { abortedList, fetched, READ_COMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import type { Broker, Led } from '../../broker/broker.ts'
-import { NO_RECORDS } from '../../broker/partition-reads.ts'
+import { isUnreadable, NO_RECORDS } from '../../broker/partition-reads.ts'
 import type { Lending } from '../../records/segments/segment-file.ts'
 import { bytesOf, LargeBatch } from '../../records/segments/segment-file.ts'
 import { codeOf } from '../refusal.ts'
@@ -113,7 +113,7 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
   if (found.kind === 'later') return { ...nothing, loaded: found.loaded }
   if (found.kind === 'outOfRange')
     return failed(wanted, KAFKA_ERRORS.OFFSET_OUT_OF_RANGE, { ...state, logStartOffset: held.start })
-  if (found.kind === 'damaged') return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
+  if (isUnreadable(found)) return failed(wanted, KAFKA_ERRORS.KAFKA_STORAGE_ERROR, state)
 
   const bytes = bytesOf(found.batches) + (found.inFile?.length ?? 0)
   // Only the very first batch of an answer may be larger than what was asked for.

@@ -10,7 +10,7 @@ import {
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Broker, Led } from '../../broker/broker.ts'
-import type { ReadLimit } from '../../broker/partition-reads.ts'
+import { isUnreadable, type ReadLimit } from '../../broker/partition-reads.ts'
 import { handler } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
@@ -92,6 +92,6 @@ async function find({ held }: Led, timestamp: number, upTo: ReadLimit): Promise<
   }
 
   const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo)
-  if (found.kind === 'damaged') return null
+  if (isUnreadable(found)) return null
   return found.kind === 'found' ? found : NOTHING
 }

@@ -10,10 +10,10 @@ import type { Gap } from '../gaps.ts'
 import type { AbortedIndex } from '../producers/aborted-index.ts'
 import type { Producers } from '../producers/producers.ts'
 import { isAbortedBy } from '../producers/transactions.ts'
-import { DamagedRecords } from '../segments/segment-file.ts'
 import type { ClosedSegment, SegmentList } from '../segments/segment-list.ts'
 import type { SegmentReplacer } from '../segments/segment-replacer.ts'
 import type { SegmentSearch } from '../segments/segment-search.ts'
+import { UnreadableRecords } from '../unreadable-records.ts'
 import type { CompactedPart } from './compacted-part.ts'
 import type { CompactionRules, DueWork } from './compaction-rules.ts'
 import { LastBatches } from './last-batches.ts'
@@ -85,13 +85,13 @@ export class Compaction {
     this.#outlived = Math.min(work.tombstones.at(-1)?.end ?? log.compacted.outlived, compactedElsewhere)
   }
 
-  /** Resolves with whether any segment was replaced. Throws {@link DamagedRecords} and {@link NoRoom}. */
+  /** Resolves with whether any segment was replaced. Throws {@link UnreadableRecords} and {@link NoRoom}. */
   async run(): Promise<boolean> {
     try {
       await this.#run()
     } catch (error) {
       // The files that it was reading may be deleted.
-      if (!(error instanceof DamagedRecords && this.#isOver())) throw error
+      if (!(error instanceof UnreadableRecords && this.#isOver())) throw error
     }
     return this.#hasReplaced
   }

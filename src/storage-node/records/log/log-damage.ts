@@ -1,9 +1,9 @@
 import { type Gap, gapText } from '../gaps.ts'
 import type { OpenFiles } from '../segments/open-files.ts'
 import type { Segment } from '../segments/segment.ts'
-import { DamagedRecords } from '../segments/segment-file.ts'
 import { SegmentIndex } from '../segments/segment-index.ts'
 import type { SegmentSearch } from '../segments/segment-search.ts'
+import { DamagedRecords, UnreadableRecords } from '../unreadable-records.ts'
 import type { LogContent } from './log-content.ts'
 
 type Content = Pick<LogContent, 'segments' | 'gaps' | 'closedRanges' | 'now' | 'changed'>
@@ -40,7 +40,7 @@ export class LogDamage {
 
   /** Notes an error of a read at this offset, and returns it. */
   noteError(error: unknown, offset: number): unknown {
-    if (!(error instanceof DamagedRecords) || error.isPassing) return error
+    if (!(error instanceof DamagedRecords)) return error
     if (this.#mark(offset, true)) this.onDamaged(error.message)
     return error
   }
@@ -68,7 +68,7 @@ export class LogDamage {
         await this.#check(base, pause)
         this.#mark(base, false)
       } catch (error) {
-        if (!(this.noteError(error, base) instanceof DamagedRecords)) throw error
+        if (!(this.noteError(error, base) instanceof UnreadableRecords)) throw error
       }
     const [gap] = this.#log.gaps.all
     if (gap !== undefined) this.onDamaged(gapText(gap))
@@ -82,7 +82,7 @@ export class LogDamage {
     return this.#log.segments.all.filter(isDue).map(({ base }) => base)
   }
 
-  /** Reads all of the segment that begins at this offset. Throws {@link DamagedRecords}. */
+  /** Reads all of the segment that begins at this offset. Throws {@link UnreadableRecords}. */
   async #check(base: number, pause: (bytes: number) => Promise<void>): Promise<void> {
     const log = this.#log
     const segment = log.segments.all.find(one => one.base === base)

@@ -36,7 +36,7 @@ export class LogReader {
 
   /**
    * Returns whole batches from the one with `offset` on: at least one, then as many as fit. Empty at the end. Without
-   * `lending` they belong to the caller. Throws {@link DamagedRecords}.
+   * `lending` they belong to the caller. Throws {@link UnreadableRecords}.
    */
   read(offset: number, bytesMax: number, lending?: Lending): Buffer[] | Promise<Buffer[]> {
     if (!this.isInMemory(offset)) return this.#readFlushed(offset, bytesMax, lending)
@@ -69,7 +69,7 @@ export class LogReader {
 
   /**
    * Counts the records before `to`, and from `from` on, that consumers get: no markers, and none that was aborted or compacted away.
-   * Null: an index has to be built first. Throws {@link DamagedRecords}.
+   * Null: an index has to be built first. Throws {@link UnreadableRecords}.
    */
   async countBefore(to: number, from = 0): Promise<number | null> {
     const log = this.#log

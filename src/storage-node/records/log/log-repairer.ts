@@ -87,7 +87,7 @@ export class LogRepairer {
 
   /**
    * Reads the transactions again that are not compacted here, and so finds those whose markers an older release has
-   * lost. Resolves with false if the segments change meanwhile. Throws {@link DamagedRecords}.
+   * lost. Resolves with false if the segments change meanwhile. Throws {@link UnreadableRecords}.
    */
   checkTransactions(): Promise<boolean> {
     const haveChanged = this.#log.segments.watch()

@@ -2,8 +2,8 @@ import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import type { AbortedIndex } from '../producers/aborted-index.ts'
 import { Producers } from '../producers/producers.ts'
 import type { Aborted } from '../producers/transactions.ts'
-import { DamagedRecords } from '../segments/segment-file.ts'
 import type { TieredEnd } from '../tiered-end.ts'
+import { UnreadableRecords } from '../unreadable-records.ts'
 import type { LogContent } from './log-content.ts'
 import type { LogReader } from './log-reader.ts'
 
@@ -39,7 +39,7 @@ export class LogTruncator {
       const [batch] = await this.#reader.read(offset, 1)
       return batch === undefined ? offset : Math.max(this.#log.start, Math.min(offset, baseOffsetOf(batch)))
     } catch (error) {
-      if (!(error instanceof DamagedRecords)) throw error
+      if (!(error instanceof UnreadableRecords)) throw error
       // An earlier truncation could remove committed records. A batch that spans the offset counts as damaged, and is repaired.
       return offset
     }
@@ -48,7 +48,7 @@ export class LogTruncator {
   /** Reads what {@link truncate} needs for this offset. If that is damaged, transactions that reach over it are not known any more. */
   async prepare(offset: number): Promise<void> {
     this.#recalled = await this.#aborted.recall(offset).catch((error: unknown) => {
-      if (error instanceof DamagedRecords) return []
+      if (error instanceof UnreadableRecords) return []
       throw error
     })
   }

@@ -34,7 +34,7 @@ type IndexedLog = Pick<RelearnedLog, 'start' | 'committed' | 'transactions' | 'r
 
 /**
  * The aborted transactions of a log. All but the newest lie in files beside its segments, and are read when a consumer
- * needs them. A file that is missing or damaged is made again from the records. Methods throw {@link DamagedRecords}.
+ * needs them. A file that is missing or damaged is made again from the records. Methods throw {@link UnreadableRecords}.
  */
 export class AbortedIndex {
   readonly #parts: AbortedIndexParts

@@ -41,7 +41,7 @@ export class Relearning {
     }
   }
 
-  /** Reads on in the log. Null: it has reached the end, in this turn of the event loop. Throws {@link DamagedRecords}. */
+  /** Reads on in the log. Null: it has reached the end, in this turn of the event loop. Throws {@link UnreadableRecords}. */
   catchUp(): Promise<void> | null {
     while (this.#offset < this.#log.end) {
       const batches = this.#log.read(Math.max(this.#offset, this.#log.start), SCAN_BYTES)

@@ -2,8 +2,8 @@ import { crc32 } from 'node:zlib'
 import { messageOf } from '../../../shared/base/errors.ts'
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { isShortage } from '../../../shared/io/descriptors.ts'
+import { UnavailableRecords } from '../unreadable-records.ts'
 import type { OpenFiles } from './open-files.ts'
-import { DamagedRecords } from './segment-file.ts'
 
 /** The beginning of a file of rows, as a checkpoint knows it. Bytes behind it mean nothing. */
 export type StoredRows = { readonly rows: number; readonly salt: number }
@@ -25,7 +25,7 @@ const ENTRY_BYTES = 400
  * salt of the file that the checkpoint has. So a search reads a few rows, and never believes one that is damaged or left over from another log. Rows that
  * were read lately stay in memory.
  *
- * Reads give null if the file is missing or damaged. They throw {@link DamagedRecords} if the system is short of something.
+ * Reads give null if the file is missing or damaged. They throw {@link UnreadableRecords} if the system is short of something.
  */
 export class RowFiles {
   readonly #files: OpenFiles
@@ -102,7 +102,7 @@ export class RowFiles {
       const count = await this.#files.use(path, file => file.read(bytes, from * (width + 1) * NUMBER_BYTES))
       if (count !== bytes.length) return null
     } catch (error) {
-      if (isShortage(error)) throw new DamagedRecords(`${path}: ${messageOf(error)}`, true)
+      if (isShortage(error)) throw new UnavailableRecords(`${path}: ${messageOf(error)}`)
       return null
     }
     const numbers = new Float64Array((to - from) * width)

@@ -7,24 +7,13 @@ import {
   timeOf,
 } from '../../../shared/protocol/kafka/record-batch.ts'
 import { readAroundErrors } from '../read-readable.ts'
+import { DamagedRecords } from '../unreadable-records.ts'
 
 /** Bytes that are read at a time in a long search. */
 export const SCAN_BYTES = 1024 * 1024
 
 /** Limits of a segment: its size in bytes, and the time between its first and its latest record in milliseconds. */
 export type SegmentLimits = { readonly segmentBytes: number; readonly segmentMs: number }
-
-/** Thrown when batches on the disk are not what was written there. */
-export class DamagedRecords extends Error {
-  override name = 'DamagedRecords'
-  /** True: the system could not read the batches just now, because it is short of something. They may be sound. */
-  readonly isPassing: boolean
-
-  constructor(message: string, isPassing = false) {
-    super(message)
-    this.isPassing = isPassing
-  }
-}
 
 /** Thrown when a file was read, and it is known how far the damage goes. */
 export class DamagedRange extends DamagedRecords {

@@ -4,20 +4,13 @@ import { isAbsent, isShortage } from '../../../shared/io/descriptors.ts'
 import { decompressed } from '../../../shared/protocol/kafka/compression.ts'
 import { baseOffsetOf, lastOffsetOf, maxTimestampOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../../shared/protocol/kafka/records.ts'
+import { DamagedRecords, UnavailableRecords } from '../unreadable-records.ts'
 import type { OpenFiles } from './open-files.ts'
 import type { RowFiles } from './row-files.ts'
 import type { Segment } from './segment.ts'
 import { indexPath, isIndexed } from './segment.ts'
 import type { Lending } from './segment-file.ts'
-import {
-  bytesOf,
-  DamagedRange,
-  DamagedRecords,
-  fitting,
-  LargeBatch,
-  SCAN_BYTES,
-  withoutSlack,
-} from './segment-file.ts'
+import { bytesOf, DamagedRange, fitting, LargeBatch, SCAN_BYTES, withoutSlack } from './segment-file.ts'
 import type { BatchPlace, IndexRow, IsBefore } from './segment-index.ts'
 import { hiddenIn, INTERVAL_BYTES, rowAt, SegmentIndex } from './segment-index.ts'
 import type { LogFacts, Run, RunParts } from './sound-runs.ts'
@@ -42,7 +35,7 @@ export type ReaderParts = {
 /** Whole batches of a segment that need not be read: from the offset `from` up to `to`. */
 export type Stretch = { readonly from: BatchPlace; readonly to: BatchPlace }
 
-/** Reads the segments of one log, and builds an index that is missing. Every method throws {@link DamagedRecords}. */
+/** Reads the segments of one log, and builds an index that is missing. Every method throws {@link UnreadableRecords}. */
 export class SegmentReader {
   readonly #parts: ReaderParts
   readonly #log: LogFacts
@@ -207,7 +200,8 @@ export class SegmentReader {
     } catch (error) {
       if (error instanceof LargeBatch) throw error
       if (isAbsent(error)) return null
-      throw new DamagedRecords(`${path}: ${messageOf(error)}`, isShortage(error))
+      const message = `${path}: ${messageOf(error)}`
+      throw isShortage(error) ? new UnavailableRecords(message) : new DamagedRecords(message)
     }
   }
 }

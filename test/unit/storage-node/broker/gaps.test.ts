@@ -8,7 +8,7 @@ import { KAFKA_ERRORS } from '../../../../src/shared/protocol/kafka/error-codes.
 import { baseOffsetOf, TRANSACTIONAL } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { batchWith } from '../../../../src/shared/protocol/kafka/records.ts'
 import { CoordinatorLog } from '../../../../src/storage-node/coordinators/runtime/coordinator-log.ts'
-import { DamagedRecords } from '../../../../src/storage-node/records/segments/segment-file.ts'
+import { DamagedRecords } from '../../../../src/storage-node/records/unreadable-records.ts'
 import { Client } from '../kafka-api/client.ts'
 import { contentOf } from '../records/store.ts'
 import { hasAborted } from '../records/transactional.ts'

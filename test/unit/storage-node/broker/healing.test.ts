@@ -7,7 +7,7 @@ import { decompressed } from '../../../../src/shared/protocol/kafka/compression.
 import { batchWith, recordsIn } from '../../../../src/shared/protocol/kafka/records.ts'
 import type { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
 import { segmentName } from '../../../../src/storage-node/records/segments/segment.ts'
-import { DamagedRecords } from '../../../../src/storage-node/records/segments/segment-file.ts'
+import { DamagedRecords } from '../../../../src/storage-node/records/unreadable-records.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
 import { contentOf } from '../records/store.ts'

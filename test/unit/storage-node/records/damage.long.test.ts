@@ -9,7 +9,7 @@ import {
 } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import { readCheckpoint } from '../../../../src/storage-node/records/checkpoint/read-checkpoint.ts'
 import type { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
-import { DamagedRecords } from '../../../../src/storage-node/records/segments/segment-file.ts'
+import { DamagedRecords } from '../../../../src/storage-node/records/unreadable-records.ts'
 import { batchOf } from './batches.ts'
 import { durable, logOf, openRecords, SMALL } from './store.ts'
 

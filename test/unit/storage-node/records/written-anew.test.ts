@@ -6,7 +6,7 @@ import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import { baseOffsetOf, stamp } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { SharedLogParts } from '../../../../src/storage-node/records/partition-log.ts'
 import { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
-import { DamagedRecords } from '../../../../src/storage-node/records/segments/segment-file.ts'
+import { DamagedRecords } from '../../../../src/storage-node/records/unreadable-records.ts'
 import { batchOf } from './batches.ts'
 import { contentOf, durable, openRecordsOn, SMALL } from './store.ts'
 

@@ -4,7 +4,7 @@ import { Chance } from '../../../../harness/chance.ts'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
-import { DamagedRecords } from '../../../../src/storage-node/records/segments/segment-file.ts'
+import { DamagedRecords } from '../../../../src/storage-node/records/unreadable-records.ts'
 import { batchOf } from './batches.ts'
 import { durable, logOf, openRecords } from './store.ts'
 
