@@ -102,6 +102,7 @@ export class ControllerDesk implements Site {
           return { id, url: urlOf(id), incarnationId: isKnown ? incarnationOf(other) : null }
         }),
       timeoutMs: WRITE_TIMEOUT_MS,
+      random: { uuid: () => chance.uuid() },
       oldestProtocol: () => null,
     }
 

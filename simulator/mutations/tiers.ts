@@ -1,17 +1,18 @@
 import { type Mutation, mutation, open } from './mutation.ts'
 
 const FOLDER = 'src/storage-node/broker/tiers'
-const [LEADER, PARTITION] = [`${FOLDER}/tier-leader.ts`, `${FOLDER}/tiered-partition.ts`]
+const LEADER = `${FOLDER}/tier-leader.ts`
+const PARTITION = `${FOLDER}/tiered-partition.ts`
 const UNIT_TEST = 'test/unit/storage-node/tiers.test.ts'
-const PASSES_OVER = '!contradicts(held, footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch'
+const PASSES_OVER = '!contradicts(held, found.footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch'
 
 function uploadsUpTo(id: string, limit: string, end: string): Mutation {
   const edits = [
-    { file: LEADER, find: "upTo: 'lastStableOffset'", replace: `upTo: '${limit}'` },
+    { file: `${FOLDER}/log-upload.ts`, find: "upTo: 'lastStableOffset'", replace: `upTo: '${limit}'` },
     {
       file: PARTITION,
-      find: 'leader.upload(row, held.lastStableOffset)',
-      replace: `leader.upload(row, ${end})`,
+      find: 'stableEnd: held.lastStableOffset,',
+      replace: `stableEnd: ${end},`,
     },
   ]
   return { id, bugClass: 'TIER', edits }
@@ -68,7 +69,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     `${FOLDER}/sweeps.ts`,
     '  const first = await new SegmentTree',
-    `for await (const { key, number } of parts.store.list(foldersOf(parts.place, owner)[0]!, row.number + 1)) await remove(key, parts)
+    `for await (const { key } of store.list(folderOf(ownFolderOf(place)!, owner), row.number + 1)) await remove(key)
   const first = await new SegmentTree`,
   ),
   mutation(
@@ -76,7 +77,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     LEADER,
     'await this.#commit(row, { ...row, start, ...totals })',
-    "await (await import('./sweeps.ts')).deleteExpired({ topicId: this.#held.topicId, partition: this.#held.id }, { ...row, start }, this.#parts)\nawait this.#commit(row, { ...row, start, ...totals })",
+    "await (await import('./sweeps.ts')).deleteExpired({ topicId: this.#held.topicId, partition: this.#held.id }, { ...row, start }, this.#parts, key => this.#parts.store.remove(key))\nawait this.#commit(row, { ...row, start, ...totals })",
   ),
   mutation(
     'the last segment is deleted too',
@@ -99,8 +100,8 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'an adoption uploads no empty segment',
     'TIER',
     LEADER,
-    'await this.#withUpload(end, empty',
-    'if (found !== null) return this.#commit(row, { ...adopted, number: found.ref.number, lastEpoch: epochAt(found.footer.epochs, end - 1) ?? -1 })\nawait this.#withUpload(end, empty',
+    'await this.#addEmpty(\n      row,\n      { ...adopted,',
+    'await this.#commit(\n      row,\n      { ...adopted,',
   ),
   mutation(
     'nothing is adopted after a recovery',
@@ -133,7 +134,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
       'TIER',
       `${FOLDER}/adoption.ts`,
       PASSES_OVER,
-      '!contradicts(held, footer)',
+      '!contradicts(held, found.footer)',
     ),
   ),
   open(
@@ -142,8 +143,8 @@ export const TIERS_BUGS: readonly Mutation[] = [
       'the log start stays behind that of the tier',
       'TIER',
       PARTITION,
-      'if (from > start) void this.held.deleteBefore(from)',
-      'if (from > start && isDropped) void this.held.deleteBefore(from)',
+      'if (from > this.held.start) void',
+      'if (from > this.held.start && isDropped) void',
     ),
   ),
   mutation(

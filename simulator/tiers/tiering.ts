@@ -56,6 +56,8 @@ export class Tiering implements Layer {
       readMs: 2_000,
       lookMs: 500,
       retryMs: 300,
+      repairMs: 3_000,
+      lowDiskBytes: 100,
       sweepMs: 10_000,
       sweepAgainMs: 2 * LATE_MS_MAX,
     }
@@ -90,6 +92,8 @@ export class Tiering implements Layer {
           failed: note('tier fails'),
           unknown: note('tier unknown'),
           lost: note('tier lost'),
+          newer: note('tier newer'),
+          replaced: note('replaces'),
           adopted: note('adopts', 'tiersAdopted'),
           resumed: note('resumes', 'logsResumed'),
         }
@@ -107,6 +111,7 @@ export class Tiering implements Layer {
   #delaying(controller: TierOptions['controller'], clock: Clock): TierOptions['controller'] {
     return {
       noteTierSwept: topicId => controller.noteTierSwept(topicId),
+      tieBucket: location => controller.tieBucket(location),
       commitTier: async commit => {
         if (this.#isCalm || !this.#chance.happens(LATE_COMMITS)) return controller.commitTier(commit)
         clock.timer(this.#chance.between(0, LATE_MS_MAX), () => controller.commitTier(commit))

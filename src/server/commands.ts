@@ -155,6 +155,7 @@ type CloneFlags = {
   readonly name: string
   readonly fromVoter: number
   readonly logStore: string
+  readonly toBucketEnd?: boolean
   readonly yes?: boolean
   readonly json?: boolean
 }
@@ -174,6 +175,10 @@ function cloning(program: Command): void {
       1,
     )
     .addOption(logStoreOption())
+    .option(
+      '--to-bucket-end',
+      'tiered topics go on where the bucket ends, although everything else is of the snapshot',
+    )
     .option('--yes', 'do it; without this, only show what would be done')
     .option('--json', 'print JSON')
     .addHelpText(

@@ -31,6 +31,7 @@ export const STEPS: readonly Step[] = [
   'topic damage orders-0',
   'tier list',
   'tier claim --yes',
+  ['tier move', /has no bucket/],
   'queue list',
   'queue describe mail',
   'queue jobs mail',

@@ -2,39 +2,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ask } from '../../harness/http.ts'
-import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { createTopic } from '../../harness/kafka-cluster.ts'
-import { allEvicted } from '../../harness/tiers.ts'
 import { until, within } from '../../harness/until.ts'
 import type { TierCommit } from '../../src/shared/metadata/commands/commit-tier.ts'
 import type { StorageNode } from '../../src/storage-node/node/storage-node.ts'
-import { ledBy, logOf, numbers, partitionOf, read, write } from './scene.ts'
+import { HOUR_MS, ledBy, logOf, numbers, partitionOf, read, startTiered, TIERED, write } from './scene.ts'
 
-const HOUR_MS = 3_600_000
-const TIERED = { 'remote.storage.enable': 'true', 'local.retention.ms': `${HOUR_MS}`, 'retention.ms': '-1' }
 const never = () => new Promise<never>(() => {})
 
-async function start(replicas = [1], config = {}) {
-  const cluster = await InnerCluster.start(replicas.length)
-  const topicId = await createTopic(cluster, 'x', {
-    assignments: [replicas],
-    config: { ...TIERED, ...config },
-  })
-  const { bucket, ages } = cluster.nodes
-  const anHour = () => ages.advance(HOUR_MS, () => {})
-  return Object.assign(cluster, {
-    topicId,
-    bucket,
-    anHour,
-    evict: (topic = 'x') => allEvicted(cluster, topic, anHour),
-    /** Lets hours pass until that is so. */
-    inTime: (what: string, isSo: () => unknown) => until(what, () => anHour().then(isSo)),
-    keys: () => [...bucket.objects.keys()],
-  })
-}
-
 test('a leader that is killed at any step of an upload leaves each offset once, and no orphan', async () => {
-  await using cluster = await start([1, 2])
+  await using cluster = await startTiered([1, 2])
   const { bucket, nodes } = cluster
   const put = bucket.write.bind(bucket)
   for (const [i, step] of ['before the object', 'after the object', 'after the commit'].entries()) {
@@ -66,7 +43,7 @@ for (const [log, own] of [
   ['diverged', [100, 101, 102, 103, 104]],
 ] as const)
   test(`tiered records stay when a ${log} log wins an unclean election`, async () => {
-    await using cluster = await start([2, 1], { 'unclean.leader.election.enable': 'true' })
+    await using cluster = await startTiered([2, 1], { 'unclean.leader.election.enable': 'true' })
     const { nodes } = cluster
     await write(cluster, [0])
     await cluster.kill(1)
@@ -85,7 +62,7 @@ for (const [log, own] of [
   })
 
 test('a replica that has missed a deletion begins where the bucket does, when it wins an unclean election', async () => {
-  await using cluster = await start([1, 2], { 'unclean.leader.election.enable': 'true' })
+  await using cluster = await startTiered([1, 2], { 'unclean.leader.election.enable': 'true' })
   const { nodes, topicId } = cluster
   await write(cluster, numbers(0, 4))
   await cluster.inTime('both have evicted', () =>
@@ -102,7 +79,7 @@ test('a replica that has missed a deletion begins where the bucket does, when it
 })
 
 test('an object stays when the response to its commit is lost, and the commit arrives late and twice', async () => {
-  await using cluster = await start()
+  await using cluster = await startTiered()
   const { controller } = cluster.nodes.running[0]!.broker.place as StorageNode
   const [commit, held] = [controller.commitTier.bind(controller), [] as TierCommit[]]
   controller.commitTier = async one => {
@@ -115,7 +92,7 @@ test('an object stays when the response to its commit is lost, and the commit ar
 })
 
 test('a hundred failed uploads do not count towards retention', async () => {
-  await using cluster = await start([1], { 'retention.bytes': '1000' })
+  await using cluster = await startTiered([1], { 'retention.bytes': '1000' })
   const { bucket } = cluster
   const put = bucket.write.bind(bucket)
   bucket.write = (key, body) => put(key, body).then(() => Promise.reject(new Error('the response is lost')))
@@ -128,7 +105,7 @@ test('a hundred failed uploads do not count towards retention', async () => {
 })
 
 test('retention frees the disk while an upload hangs', async () => {
-  await using cluster = await start([1], { 'local.retention.ms': '1' })
+  await using cluster = await startTiered([1], { 'local.retention.ms': '1' })
   let isHanging = false
   cluster.bucket.write = () => {
     isHanging = true
@@ -142,7 +119,7 @@ test('retention frees the disk while an upload hangs', async () => {
 })
 
 test('of a topic that is deleted and created again in an outage, only the new objects remain', async () => {
-  await using cluster = await start()
+  await using cluster = await startTiered()
   await write(cluster, [0])
   await cluster.evict()
   cluster.bucket.isDown = true
@@ -165,7 +142,7 @@ test('of a topic that is deleted and created again in an outage, only the new ob
 })
 
 test('the objects of a deleted topic are not asked for each second in an outage', async t => {
-  await using cluster = await start()
+  await using cluster = await startTiered()
   await write(cluster, [0])
   await cluster.evict()
   cluster.bucket.isDown = true
@@ -179,8 +156,8 @@ test('the objects of a deleted topic are not asked for each second in an outage'
 })
 
 test('two clusters share a bucket and the name of a topic', async () => {
-  await using one = await start()
-  await using other = await start()
+  await using one = await startTiered()
+  await using other = await startTiered()
   Object.assign(other.bucket, { objects: one.bucket.objects })
   for (const [i, cluster] of [one, other].entries()) {
     await write(cluster, [i])
@@ -192,7 +169,7 @@ test('two clusters share a bucket and the name of a topic', async () => {
 })
 
 test('an object that was put back is not given up', async () => {
-  await using cluster = await start()
+  await using cluster = await startTiered()
   await write(cluster, [0])
   await cluster.evict()
   const [key, content] = [...cluster.bucket.objects][0]!
@@ -206,7 +183,7 @@ test('an object that was put back is not given up', async () => {
 })
 
 test('objects of an unknown topic are reported, and stay', async () => {
-  await using cluster = await start()
+  await using cluster = await startTiered()
   const key = `${(await cluster.read('/cluster')).body.clusterId}/forgotten/0/000000000001-0-1-00000000`
   cluster.bucket.objects.set(key, Buffer.from('x'))
   await cluster.inTime('it is reported', () =>
@@ -216,7 +193,7 @@ test('objects of an unknown topic are reported, and stay', async () => {
 })
 
 test('a job in a bucket that hangs keeps its attempts, and holds up no other job', async () => {
-  await using cluster = await start()
+  await using cluster = await startTiered()
   const { bucket, nodes } = cluster
   await cluster.dmq('queue', 'create', 'mail', '--partitions', '1')
   await cluster.write('PATCH', '/topics/mail', { config: TIERED })

@@ -1,11 +1,69 @@
 import assert from 'node:assert/strict'
+import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { produce } from '../../harness/kafka/apis.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { readAll } from '../../harness/kafka/read-all.ts'
 import { batch, produceRequest, record } from '../../harness/kafka/requests.ts'
-import { kafkaPort, type Reachable } from '../../harness/kafka-cluster.ts'
+import { createTopic, kafkaPort, type Reachable } from '../../harness/kafka-cluster.ts'
+import { allEvicted } from '../../harness/tiers.ts'
 import { until } from '../../harness/until.ts'
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
+
+export const HOUR_MS = 3_600_000
+export const TIERED = {
+  'remote.storage.enable': 'true',
+  'local.retention.ms': `${HOUR_MS}`,
+  'retention.ms': '-1',
+}
+
+/** Starts an inner cluster with the tiered topic x. */
+export async function startTiered(replicas = [1], config = {}, flags = {}) {
+  const cluster = await InnerCluster.start(replicas.length, flags)
+  const topicId = await createTopic(cluster, 'x', {
+    assignments: [replicas],
+    config: { ...TIERED, ...config },
+  })
+  const { bucket, ages } = cluster.nodes
+  const anHour = () => ages.advance(HOUR_MS, () => {})
+  /** Lets hours pass until that is so. */
+  const inTime = (what: string, isSo: () => unknown) => until(what, () => anHour().then(isSo))
+  return Object.assign(cluster, {
+    topicId,
+    bucket,
+    anHour,
+    inTime,
+    evict: (topic = 'x') => allEvicted(cluster, topic, anHour),
+    uploaded: () => inTime('all is uploaded', () => isUploaded(cluster)),
+    keys: () => [...bucket.objects.keys()],
+    /** The replica of x on a broker. */
+    replicaOn: (id: number) =>
+      [...cluster.nodes.running.find(({ broker }) => broker.place.brokerId === id)!.broker.tiers.all].find(
+        ({ held }) => held.topicId === topicId,
+      )!.held,
+  })
+}
+
+export async function isUploaded(cluster: Reachable, topic = 'x'): Promise<boolean> {
+  const { remoteEndOffset, endOffset } = await logOf(cluster, topic)
+  return remoteEndOffset === endOffset
+}
+
+/** Resolves with the first finding of `dmq explain` that matches, as JSON. */
+export function findingOf(
+  cluster: Reachable,
+  pattern: RegExp,
+  meanwhile?: () => Promise<unknown>,
+): Promise<string> {
+  let findings: string[] = []
+  return until(
+    () => `${pattern} is a finding: ${findings}`,
+    async () => {
+      await meanwhile?.()
+      findings = (await cluster.read('/explain')).body.findings.map((one: object) => JSON.stringify(one))
+      return findings.find(one => pattern.test(one))
+    },
+  )
+}
 
 export const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
 
@@ -31,11 +89,16 @@ export const ledBy = (cluster: Reachable, id: number, inSync = 1) =>
   })
 
 /** Writes each number as a batch. */
-export async function write(cluster: Reachable, values: readonly number[], name = 'x'): Promise<void> {
+export async function write(
+  cluster: Reachable,
+  values: readonly number[],
+  name = 'x',
+  key: string | null = null,
+): Promise<void> {
   const client = await RawClient.connect(await leaderPort(cluster, name))
   for (const value of values)
     await until(`${value} is taken`, async () => {
-      const records = batch([record(`${value}`, null, Date.now())])
+      const records = batch([record(`${value}`, key, Date.now())])
       const answer = await client.ask(produce, 9, produceRequest({ name, topicId: '' }, records))
       const { errorCode } = answer.topics[0]!.partitions[0]!
       if (errorCode === KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER) return false

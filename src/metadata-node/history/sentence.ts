@@ -59,6 +59,8 @@ function commandText(command: Command, done: Done): string {
     case 'ChangeTiersCommand':
       if ('claims' in command)
         return 'the cluster has claimed its objects in the bucket, and deletes them again'
+      if ('tiesTo' in command) return `tiered storage is tied to ${command.tiesTo}`
+      if ('movesTo' in command) return `tiered storage uses ${command.movesTo}`
       return 'formerId' in command
         ? `the cluster is a clone of ${command.formerId}`
         : `the objects of the deleted topic ${command.sweptTopicId} are gone from the bucket`

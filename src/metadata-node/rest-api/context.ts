@@ -1,5 +1,6 @@
 import { DmqError, remedied } from '../../shared/base/errors.ts'
 import { Answer } from '../../shared/http/answer.ts'
+import type { Random } from '../../shared/io/random.ts'
 import type { MetadataProcess } from '../../shared/protocol/rest/node-schemas.ts'
 import type { NodeReport } from '../../shared/protocol/rest/security-schemas.ts'
 import { type Call, endpointsOf } from '../../shared/rest/endpoint.ts'
@@ -19,6 +20,7 @@ export type Context = NodeParts &
     /** What this node has for TLS and for Kafka's clients. */
     readonly equipment: () => Pick<NodeReport, 'certificate' | 'listeners'>
     readonly links: BrokerLinks
+    readonly random: Pick<Random, 'uuid'>
     /** The oldest Raft protocol that a connected metadata node speaks; null while none is connected. */
     readonly oldestProtocol: () => number | null
     /** Time to wait for a commit or a version when the request does not say. */

@@ -136,6 +136,7 @@ import { handleSyncPush } from './sync/sync-push.ts'
 import { handleSyncSnapshot } from './sync/sync-snapshot.ts'
 import { handleSyncConsistency, handleSyncStatus } from './sync/sync-status.ts'
 import { handleAlterPartitions } from './topics/alter-partitions.ts'
+import { handleMoveTiers, handleTieBucket } from './topics/bucket.ts'
 import { handleCreateTopic } from './topics/create-topic.ts'
 import { handleDeleteTopic } from './topics/delete-topic.ts'
 import { handleIsrStatusBatch } from './topics/isr-status-batch.ts'
@@ -196,8 +197,10 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleAllocateProducerIds,
   handleCommitTier,
   handleNoteTierSwept,
+  handleTieBucket,
   handleDescribeTiers,
   handleClaimTiers,
+  handleMoveTiers,
   changesAt(() => METADATA),
   handleRegisterBroker,
   handleUnregisterBroker,

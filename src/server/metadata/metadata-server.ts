@@ -163,6 +163,7 @@ export async function startMetadataServer(
     equipment: () => ({ certificate: nodeSecurity.certificate, listeners: [] }),
     urlOf: id => addresses.of(id),
     timeoutMs: timeoutOf(clock, WRITE_TIMEOUT_MS),
+    random,
     oldestProtocol: () => node.oldestProtocol,
   }
   const common = front(options, services, log)

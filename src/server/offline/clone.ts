@@ -6,11 +6,13 @@ import { hash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { decodeHardState } from '../../metadata-node/consensus/entry-codec.ts'
+import { cloneIdFrom } from '../../shared/base/clone-id.ts'
 import { FatalError } from '../../shared/base/errors.ts'
 import { LockFile } from '../../shared/io/lock-file.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
 import { nodeDisk } from '../../shared/io/node-disk.ts'
 import { nodeRandom } from '../../shared/io/node-random.ts'
+import { CLONES_KEEP_THEIR_TIERS } from '../../shared/metadata/features.ts'
 import { apply } from '../../shared/metadata/metadata.ts'
 import { CopyFile } from '../../storage-node/node/copy/copy-file.ts'
 import { LEARNED_URLS_FILE } from '../../storage-node/node/learned-urls.ts'
@@ -21,6 +23,7 @@ import { CLONE_FILE, type CloneNote, type CopiedNode, copiedNodesIn } from './cl
 import { giveToOwner } from './folder-owner.ts'
 import { forgetBrokers } from './forget-brokers.ts'
 import { recover } from './recover.ts'
+import { NOTHING_IS_DELETED } from './recovery-text.ts'
 import { withStoppedNode } from './stopped-node.ts'
 
 export type CloneOptions = {
@@ -28,6 +31,8 @@ export type CloneOptions = {
   /** Id of the metadata node whose metadata the clone begins with. */
   readonly fromVoter: number
   readonly logStore: string
+  /** True: tiered partitions go on where the bucket ends, and not where the snapshot does. */
+  readonly toBucketEnd?: boolean
   readonly dryRun: boolean
 }
 
@@ -38,6 +43,8 @@ export type Cloned = {
   readonly clusterId: string
   readonly fromVoter: number
   readonly nodes: readonly { readonly folder: string; readonly step: Step }[]
+  /** Where tiered partitions go on. Left out: there are none, or this machine does not keep the metadata. */
+  readonly tiers?: 'snapshot' | 'bucketEnd'
   readonly done: boolean
 }
 
@@ -47,20 +54,24 @@ const STAYS = [SET_ASIDE, CLONE_FILE, 'lock', 'lock.held', MODE_FILE]
 
 /** Turns the copied data directories on this machine into nodes of a new cluster. It can be repeated. Throws {@link FatalError}. */
 export async function clone(folders: readonly string[], options: CloneOptions): Promise<Cloned> {
-  const { name, fromVoter, dryRun } = options
+  const { name, fromVoter, toBucketEnd = false, dryRun } = options
   if (name.trim() === '') throw new FatalError('--name is empty; expected any name, such as drill')
   const nodes = copiedNodesIn(folders)
   const originalClusterId = await originalOf(nodes, options)
   const clusterId = cloneIdOf(originalClusterId, name)
   const steps = nodes.map(node => ({ folder: node.folder, step: stepOf(node, options) }))
-  const result = { originalClusterId, clusterId, fromVoter, nodes: steps, done: !dryRun }
 
   const foldersWith = (step: Step): string[] =>
     steps.filter(one => one.step === step).map(({ folder }) => folder)
   const copies = foldersWith('keepsRecords')
     .filter(folder => clusterOfStorageNode(folder) === originalClusterId)
     .map(folder => join(folder, 'metadata-copy'))
-  const recovery = { copies, withoutCopies: copies.length === 0, nodeId: null, cloneId: clusterId }
+  const recovery = {
+    copies,
+    withoutCopies: copies.length === 0,
+    nodeId: null,
+    clone: { clusterId, goesForward: toBucketEnd },
+  }
   const change = async (step: Step, work: (folder: string) => Promise<unknown>): Promise<void> => {
     for (const folder of foldersWith(step)) await noting(folder, { name, originalClusterId, fromVoter }, work)
   }
@@ -73,7 +84,10 @@ export async function clone(folders: readonly string[], options: CloneOptions): 
       { ...recovery, copies: [], dryRun: true },
     )
   // It refuses a voter that cannot begin a cluster, while nothing has changed yet.
-  for (const folder of foldersWith('keepsMetadata')) await plan(folder)
+  const plans = await Promise.all(foldersWith('keepsMetadata').map(plan))
+  const tiers =
+    plans.some(({ hasTiers }) => hasTiers) && ({ tiers: toBucketEnd ? 'bucketEnd' : 'snapshot' } as const)
+  const result: Cloned = { originalClusterId, clusterId, fromVoter, nodes: steps, ...tiers, done: !dryRun }
   for (const folder of foldersWith('startsEmpty')) {
     // A node that is no voter, or is half emptied, has nothing to say about that.
     const voters = (await plan(folder).catch(() => null))?.voters
@@ -100,8 +114,7 @@ export async function clone(folders: readonly string[], options: CloneOptions): 
 }
 
 function cloneIdOf(originalClusterId: string, name: string): string {
-  const digest = hash('sha256', `${originalClusterId} ${name}`)
-  return digest.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, '$1-$2-8$3-a$4-$5')
+  return cloneIdFrom(hash('sha256', `${originalClusterId} ${name}`))
 }
 
 /** Returns the cluster that all these nodes are copies of. Also makes sure that none of them runs. */
@@ -175,7 +188,7 @@ async function recoverAsClone(
     recover(nodeDisk, nodeRandom, { folder, logStore }, { ...recovery, dryRun: false, ...more })
   const withoutCopies = { copies: [], withoutCopies: true }
   // An earlier run may have come this far.
-  if ((await run({ ...withoutCopies, dryRun: true })).clusterId === recovery.cloneId) return
+  if ((await run({ ...withoutCopies, dryRun: true })).clusterId === recovery.clone?.clusterId) return
   await run((await run({ dryRun: true })).diverged === null ? {} : withoutCopies)
 }
 
@@ -212,7 +225,16 @@ const STEP_TEXTS: Readonly<Record<Step, string>> = {
   wasCloned: 'is part of the clone already',
 }
 
-export function cloneText({ originalClusterId, clusterId, fromVoter, nodes, done }: Cloned): string {
+const TIER_TEXTS = {
+  snapshot:
+    'tiered topics have what the snapshot had. Objects that the original has uploaded since stay in the bucket, unused',
+  bucketEnd:
+    'tiered topics go on where the bucket ends, with its deletions too. That tears them from all else, which is of the snapshot: ' +
+    'transactions are partial, jobs run again, and the new records of a transactional producer may be dropped as duplicates',
+} as const
+const TIER_RULES = `the clone needs a release that supports metadata.version ${CLONES_KEEP_THEIR_TIERS}. ${NOTHING_IS_DELETED}`
+
+export function cloneText({ originalClusterId, clusterId, fromVoter, nodes, tiers, done }: Cloned): string {
   const next = done
     ? [
         `done. Run the same command on the other machines, and then start all of them under their new names. Metadata node ${fromVoter} must be among them`,
@@ -225,6 +247,7 @@ export function cloneText({ originalClusterId, clusterId, fromVoter, nodes, done
   return [
     `the copy of cluster ${originalClusterId} ${done ? 'is now' : 'becomes'} cluster ${clusterId}`,
     ...nodes.map(({ folder, step }) => `- ${folder} ${STEP_TEXTS[step]}`),
+    ...(tiers === undefined ? [] : [TIER_TEXTS[tiers], TIER_RULES]),
     ...next,
   ].join('\n')
 }

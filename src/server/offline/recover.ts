@@ -11,17 +11,17 @@ import { FatalError } from '../../shared/base/errors.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import { nodeClock } from '../../shared/io/node-clock.ts'
 import type { Random } from '../../shared/io/random.ts'
-import { beforeItsLevel, COMMAND_TYPES, type Command, encodeCommand } from '../../shared/metadata/command.ts'
-import type { RaiseLeaderEpochsCommand } from '../../shared/metadata/commands/raise-leader-epochs.ts'
+import { COMMAND_TYPES, encodeCommand } from '../../shared/metadata/command.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { writeImage } from '../../shared/metadata/snapshot.ts'
+import { hasTiers } from '../../shared/metadata/tier-config.ts'
 import type { Mode } from '../../shared/security/mode.ts'
 import { OPEN } from '../../shared/security/mode.ts'
 import { openIdentity } from '../identity.ts'
 import { modeKeptIn } from '../security/kept-mode.ts'
 import { divergenceOf } from './divergence.ts'
-import { forgetBrokers } from './forget-brokers.ts'
 import { newestCopy, type StorageCopy } from './newest-copy.ts'
+import { type Cloning, recoveryCommands } from './recovery-commands.ts'
 import { COPIES_NEEDED, divergedText, type Recovery } from './recovery-text.ts'
 import { type Place, type StoppedNode, withStoppedNode } from './stopped-node.ts'
 
@@ -39,8 +39,8 @@ export type RecoveryOptions = {
   readonly nodeId: number | null
   /** Set to change nothing, and only tell how far this log goes. The log that goes furthest loses least. */
   readonly dryRun: boolean
-  /** Set for a copy that is to run beside its original, as the cluster with this id. */
-  readonly cloneId?: string
+  /** Set for a copy that is to run beside its original, as a cluster of its own. */
+  readonly clone?: Cloning
 }
 
 /**
@@ -79,7 +79,7 @@ async function recoverNode(
   node: StoppedNode,
   store: SnapshotStore,
   given: StorageCopy | null,
-  { copies, withoutCopies, dryRun, cloneId }: RecoveryOptions,
+  { copies, withoutCopies, dryRun, clone }: RecoveryOptions,
   kept: Mode | null,
 ): Promise<Recovery> {
   const { nodeId: id, directoryUuid: uuid } = node.identity
@@ -99,12 +99,18 @@ async function recoverNode(
   const needsCopies = copies.length === 0 && !withoutCopies && image.brokers().length > 0
   const found = describe(id, restored, before, copy)
   const diverged = copy && divergenceOf({ ...found, image: metadata.image }, copy)
-  const told = { ...found, needsCopies, diverged, security: newerMode(image.security.mode, kept) }
+  const told = {
+    ...found,
+    needsCopies,
+    hasTiers: hasTiers(image),
+    diverged,
+    security: newerMode(image.security.mode, kept),
+  }
   if (dryRun) return told
   if (needsCopies) throw new FatalError(`nothing has been changed: ${COPIES_NEEDED}`)
   if (diverged !== null) throw new FatalError(divergedText(diverged, id))
 
-  const recoveryEpoch = await begin({ node, store, restored, before, known, metadata, copy, cloneId })
+  const recoveryEpoch = await begin({ node, store, restored, before, known, metadata, copy, clone })
   return { ...told, recoveryEpoch, done: true }
 }
 
@@ -127,6 +133,7 @@ function describe(
     copy: copy === null ? null : { path: copy.path, version: copy.head.version },
     security: copy?.image.security.mode ?? OPEN,
     needsCopies: false,
+    hasTiers: copy !== null && hasTiers(copy.image),
     diverged: null,
     done: false,
   }
@@ -198,35 +205,6 @@ function lacks(
   return copy.head.recoveryEpoch > recoveryEpoch || !isInLog
 }
 
-/** More epochs than any partition has had since the copy that the metadata is recovered from. */
-const EPOCHS_LEFT_OUT = 1_000_000
-/** Leader epochs have 32 bits. As seconds since then, they last until 2088. */
-const FIRST_SECOND = Date.UTC(2020) / 1_000
-
-/**
- * Raises all leader epochs, as well as other releases that may be in the cluster know how. The first new epoch is the time, in seconds: also if the same
- * backup is put back twice, no epoch is given out twice.
- */
-function raiseEpochs(metadata: MetadataState, index: number): void {
-  const time = nodeClock.epoch()
-  const firstEpoch = Math.max(0, Math.floor(time / 1_000) - FIRST_SECOND)
-  const type = 'RaiseLeaderEpochsCommand'
-  const commands: RaiseLeaderEpochsCommand[] = [
-    { type, time, firstEpoch },
-    { type, time, leap: EPOCHS_LEFT_OUT },
-  ]
-  const command = commands.find(each => beforeItsLevel(metadata.image, each) === null)
-  if (command !== undefined) metadata.apply(index, type, Buffer.from(encodeCommand(command)))
-}
-
-/** Each command must be applied before the next is taken. */
-function* cloneCommands(image: Image, formerId: string): Generator<Command> {
-  const time = nodeClock.epoch()
-  yield* forgetBrokers(image, time)
-  const ofTiers = { type: 'ChangeTiersCommand', time, formerId } as const
-  if (beforeItsLevel(image, ofTiers) === null) yield ofTiers
-}
-
 function takeOver(metadata: MetadataState, image: Image): void {
   const restoration = metadata.restore()
   for (const piece of writeImage(image)) restoration.take(piece)
@@ -245,7 +223,7 @@ type Beginning = {
   readonly metadata: MetadataState
   /** Takes the place of the log. */
   readonly copy: StorageCopy | null
-  readonly cloneId: string | undefined
+  readonly clone: Cloning | undefined
 }
 
 /**
@@ -263,24 +241,25 @@ async function begin({
   known,
   metadata,
   copy,
-  cloneId,
+  clone,
 }: Beginning): Promise<number> {
   const { hardState, last } = restored
   const term = later(Math.max(hardState.term, lastTerm(restored)))
   const recoveryEpoch = later(Math.max(before.recoveryEpoch, copy?.head.recoveryEpoch ?? 0))
   if (copy !== null) takeOver(metadata, copy.image)
-  const at = { index: Math.max(last, metadata.image.version) + 1, term }
-  if (cloneId !== undefined)
-    for (const command of cloneCommands(metadata.image, before.clusterId))
-      metadata.apply(at.index++, command.type, Buffer.from(encodeCommand(command)))
-  raiseEpochs(metadata, at.index)
+  const first = Math.max(last, metadata.image.version) + 1
+  const at = { index: first - 1, term }
+  for (const command of recoveryCommands(metadata.image, before.clusterId, clone, nodeClock.epoch()))
+    metadata.apply(++at.index, command.type, Buffer.from(encodeCommand(command)))
+  // Below the level of leaping epochs there is no command, and the snapshot needs an index all the same.
+  at.index = Math.max(at.index, first)
 
   const nothing = { resetTo: null, truncateFrom: null, firstIndex: 0, records: [], state: null }
-  const clusterId = cloneId ?? before.clusterId
+  const clusterId = clone?.clusterId ?? before.clusterId
   const state = encodeHardState({ ...hardState, clusterId, term, votedFor: known.id })
   await node.log.append({ ...nothing, state })
   // The address in the log is that of the original.
-  const voter = cloneId === undefined ? known : { id: known.id, uuid: known.uuid }
+  const voter = clone === undefined ? known : { id: known.id, uuid: known.uuid }
   const alone = {
     ...before,
     index: at.index,

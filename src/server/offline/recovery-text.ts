@@ -16,12 +16,16 @@ export type Recovery = {
   readonly copy: { readonly path: string; readonly version: number } | null
   /** Set when there are storage nodes, and the operator has given neither --copy nor --without-copies. */
   readonly needsCopies: boolean
+  /** True if it has tiered topics, or objects of former ones. */
+  readonly hasTiers: boolean
   /** Set when log and copy each have something that the other lacks. The operator must choose one. */
   readonly diverged: Divergence | null
   /** The security mode that the recovered cluster has. */
   readonly security: Mode
   readonly done: boolean
 }
+
+export const NOTHING_IS_DELETED = 'Nothing is deleted in the bucket until you run dmq tier claim --yes'
 
 export const COPIES_NEEDED =
   'this log may lack what storage nodes know: topics, and where records lie since. Storage nodes stop serving records that the recovered metadata ' +
@@ -54,6 +58,7 @@ export function recoveryText(recovery: Recovery): string {
   const facts = [
     `metadata node ${nodeId} of cluster ${clusterId}, whose voters are ${voters.join(', ')}`,
     `the recovered cluster is ${isOpen(recovery.security) ? 'open to everybody' : 'guarded'}: ${modeText(recovery.security)}`,
+    ...(recovery.hasTiers ? [`tiered topics go on where the bucket ends. ${NOTHING_IS_DELETED}`] : []),
   ]
   if (done)
     return [

@@ -52,6 +52,7 @@ export class RecordsHealth {
     const { broker, space } = this.#parts
     const bytes = new Map<string, number>()
     const damaged: string[] = []
+    const inBucket = new Set<string>()
     const delayed: NonNullable<StorageHealth['delayed']> = []
     const lostInBucket = new Set<LocalPartition>(
       [...broker.tiers.all].filter(({ lost }) => lost.length > 0).map(({ held }) => held),
@@ -61,6 +62,7 @@ export class RecordsHealth {
       if (topic === undefined) continue
       bytes.set(topic, (bytes.get(topic) ?? 0) + held.bytes)
       if (held.isDamaged || lostInBucket.has(held)) damaged.push(`${topic}-${held.id}`)
+      if (lostInBucket.has(held)) inBucket.add(`${topic}-${held.id}`)
       const delay = delayed.length < NAMED_IN_HEALTH ? broker.compactor.delayOf(held) : null
       if (delay !== null)
         delayed.push({ ...delay, partition: `${topic}-${held.id}`, reason: delay.reason.slice(0, 1_000) })
@@ -70,13 +72,29 @@ export class RecordsHealth {
       broker.place.serves && !broker.isCatchingUp
         ? this.#forecast.look(at, bytes, space.roomForClients)
         : null
+    const partitions = damaged.slice(0, NAMED_IN_HEALTH)
+    const ofBucket = inBucket.size > 0 && { inBucket: partitions.filter(name => inBucket.has(name)) }
     return {
       ...(filling === null ? {} : { filling: { ...filling, topics: [...filling.topics] } }),
-      ...(damaged.length === 0
-        ? {}
-        : { damaged: { count: damaged.length, partitions: damaged.slice(0, NAMED_IN_HEALTH) } }),
+      ...(damaged.length === 0 ? {} : { damaged: { count: damaged.length, partitions, ...ofBucket } }),
       ...(delayed.length === 0 ? {} : { delayed }),
       ...this.#tierHealth(),
+      ...this.#leftObjects(),
+    }
+  }
+
+  #leftObjects(): Pick<StorageHealth, 'undeleted' | 'newer'> {
+    const { tiers } = this.#parts.broker
+    const { fault } = tiers.deletedTopics
+    const newer = [...tiers.all]
+      .flatMap(tier => tier.newer ?? [])
+      .reduce((sum, one) => ({ objects: sum.objects + one.objects, bytes: sum.bytes + one.bytes }), {
+        objects: 0,
+        bytes: 0,
+      })
+    return {
+      ...(fault !== null && { undeleted: { reason: fault.reason.slice(0, 1_000), since: fault.since } }),
+      ...(newer.objects > 0 && { newer }),
     }
   }
 

@@ -1,5 +1,11 @@
 import type { BodySums } from '../../shared/io/body-sums.ts'
-import type { Listed, ListRange, ObjectStore, Upload } from '../../shared/io/bucket.ts'
+import {
+  BucketError,
+  type Listed,
+  type ListRange,
+  type ObjectStore,
+  type Upload,
+} from '../../shared/io/bucket.ts'
 import type { S3Address } from '../../shared/io/s3-bucket.ts'
 import { handOver, Thread } from '../../shared/io/thread.ts'
 import type { Wanted } from './bucket-thread.ts'
@@ -74,6 +80,10 @@ export class ThreadedBucket implements ObjectStore {
       })
     }
     await this.#opened
-    return this.#thread.call(name, ...args) as Promise<T>
+    return this.#thread.call(name, ...args).catch(asBucketError) as Promise<T>
   }
+}
+
+function asBucketError({ message, code }: NodeJS.ErrnoException): never {
+  throw new BucketError(message, code === 'refused' || code === 'archived' ? code : 'passing')
 }

@@ -1,4 +1,5 @@
 import { bucketIn } from '../../shared/base/bucket-address.ts'
+import { counted } from '../../shared/base/counted.ts'
 import { FatalError } from '../../shared/base/errors.ts'
 import type { AsyncDisk } from '../../shared/io/async-disk.ts'
 import type { ObjectStore } from '../../shared/io/bucket.ts'
@@ -49,7 +50,7 @@ export function tierLogger(log: Log, nameOf: TopicNames): TierEvents {
       log(
         'error',
         'tier.lost',
-        `${name}: offsets ${event.from} to ${event.to - 1} cannot be read: ${event.reason}. See: dmq topic damage ${name}`,
+        `${name}: offsets ${event.from} to ${event.to - 1} cannot be read from the bucket: ${event.reason}. Replicas that have them upload them again. See: dmq topic damage ${name}`,
         event,
       )
     },
@@ -58,6 +59,20 @@ export function tierLogger(log: Log, nameOf: TopicNames): TierEvents {
         'info',
         'tier.resumed',
         `${partitionOf(event)}: this replica begins at offset ${event.end}, where the bucket ends`,
+        event,
+      ),
+    replaced: event =>
+      log(
+        'warn',
+        'tier.replaced',
+        `${partitionOf(event)}: offsets ${event.from} to ${event.to - 1} were lost in the bucket, and this replica has uploaded them again`,
+        event,
+      ),
+    newer: event =>
+      log(
+        'warn',
+        'tier.newer',
+        `${partitionOf(event)}: the original of this clone has uploaded ${counted(event.objects, 'object')} after the snapshot. They stay in the bucket, unused. See: dmq tier list`,
         event,
       ),
     unknown: event =>

@@ -314,13 +314,19 @@ export const LOG_EVENTS = {
   'tier.failed': event(
     'warn',
     'storage',
-    'An upload, an eviction or a deletion in the bucket has failed. It is tried again.',
+    'A read, an upload, an eviction or a deletion in the bucket has failed. It is tried again.',
   ),
   'tier.lost': event(
     'error',
     'storage',
-    'An object in the bucket is missing or damaged. Consumers wait at its offsets.',
+    'An object in the bucket is missing or damaged. Consumers wait at its offsets, unless a replica has the records.',
   ),
+  'tier.newer': event(
+    'warn',
+    'storage',
+    'The original of this clone has uploaded objects after the snapshot. They stay in the bucket.',
+  ),
+  'tier.replaced': event('warn', 'storage', 'A replica has uploaded records again that the bucket had lost.'),
   'tier.resumed': event(
     'info',
     'storage',

@@ -68,4 +68,9 @@ export class BucketError extends FatalError {
     super(message)
     this.trouble = trouble
   }
+
+  /** Only the message and the code of an error pass from one thread to another. */
+  get code(): Trouble {
+    return this.trouble
+  }
 }

@@ -6,14 +6,20 @@ import {
   GetObjectCommand,
   ListObjectsV2Command,
   PutObjectCommand,
-  S3Client,
+  type S3Client,
 } from '@aws-sdk/client-s3'
-import { awsSettings } from './aws-settings.ts'
 import type { Bucket, Guard, Listed, ListRange, ObjectStore, Precondition, Upload } from './bucket.ts'
 import { sleep } from './clock.ts'
-import { hasProxy, ProxyAgent } from './https-proxy.ts'
 import { nodeClock } from './node-clock.ts'
-import { bucketErrorOf, ForeignResponse, isAbsent, regionIn, statusOf } from './s3-errors.ts'
+import { S3Clients } from './s3-clients.ts'
+import {
+  bucketErrorOf,
+  ForeignResponse,
+  isAboutCredentials,
+  isAbsent,
+  regionIn,
+  statusOf,
+} from './s3-errors.ts'
 
 /** `prefix` is empty, or ends with a slash. `timeoutMs`: how long a connection may be silent. */
 export type S3Address = {
@@ -30,49 +36,34 @@ const BACKOFF_MS = 200
 /** How a server takes the ETag of a conditional write. Ceph's gateway knows it only without quotes, and some servers have none. */
 type Conditions = 'quoted' | 'unquoted' | 'none'
 
+/** A server may take long to answer the upload of more than this: it syncs slow disks, or a proxy before it buffers the body. */
+const LARGE_BYTES = 64 * 1024
+
+type UploadOptions = {
+  readonly condition?: object
+  readonly guard?: Guard | undefined
+  readonly isLarge?: boolean
+}
+
 /** Carries the error of a guard past the tries. */
 class Guarded extends Error {}
 
 /** A bucket of Amazon S3, or of a server with its API. Credentials, region and endpoint are found as by the AWS CLI. */
 export class S3Bucket implements Bucket, ObjectStore {
-  readonly #client: S3Client
+  readonly #clients: S3Clients
   readonly #bucket: string
   readonly #prefix: string
   #conditions: Promise<Conditions> | null = null
-  #region: string | undefined
 
   /** Throws `BucketError`. */
   constructor({ bucket, prefix, endpoint, timeoutMs }: S3Address) {
-    const { profile, credentials, region, addressing, ca } = awsSettings()
     this.#bucket = bucket
     this.#prefix = prefix
-    this.#region = region
-    const defaults = new S3Client(profile === undefined ? {} : { profile }).config
-    // The SDK searches its files and the cloud's metadata service again for each request, unless it has found a region.
-    let found: Promise<string> | undefined
-    const foundRegion = (): Promise<string> => (found ??= defaults.region().catch(() => 'us-east-1'))
-    this.#client = new S3Client({
-      ...(endpoint !== undefined && { endpoint }),
-      ...(profile !== undefined && { profile }),
-      ...(credentials !== undefined && { credentials }),
-      region: async () => this.#region ?? (await foundRegion()),
-      endpointProvider: (parameters, context) => {
-        const ForcePathStyle =
-          addressing === 'auto' ? parameters.Endpoint !== undefined : addressing === 'path'
-        return defaults.endpointProvider({ ...parameters, ForcePathStyle }, context)
-      },
-      // The SDK's own checksums need a trailer that many servers refuse. Content-MD5 does the same work.
-      requestChecksumCalculation: 'WHEN_REQUIRED',
-      responseChecksumValidation: 'WHEN_REQUIRED',
-      maxAttempts: 1,
-      requestHandler: {
-        connectionTimeout: timeoutMs,
-        socketTimeout: timeoutMs,
-        // Given mere options, the SDK sends large uploads through an agent that has none of them.
-        ...((hasProxy() || ca !== undefined) && { httpsAgent: new ProxyAgent({ ca }) }),
-      },
-      logger: { debug() {}, info() {}, warn() {}, error() {} },
-    })
+    this.#clients = new S3Clients(endpoint, timeoutMs)
+  }
+
+  get #client(): S3Client {
+    return this.#clients.quick
   }
 
   locate(key: string): string {
@@ -101,7 +92,8 @@ export class S3Bucket implements Bucket, ObjectStore {
   }
 
   async write(key: string, body: Upload): Promise<void> {
-    await this.#trying('write', key, () => this.#upload(key, body, {}))
+    const isLarge = body.bytes > LARGE_BYTES
+    await this.#trying('write', key, () => this.#upload(key, body, { isLarge }))
   }
 
   /** Too few bytes would be taken for damage, so they count only if the server says that the object ends there. */
@@ -143,7 +135,7 @@ export class S3Bucket implements Bucket, ObjectStore {
 
   async put(key: string, body: Buffer | Upload, precondition: Precondition, guard?: Guard): Promise<boolean> {
     const condition = conditionOf(await this.#foundConditions(), precondition)
-    return this.#trying('write', key, () => this.#upload(key, body, condition, guard))
+    return this.#trying('write', key, () => this.#upload(key, body, { condition, guard }))
   }
 
   async hasConditions(): Promise<boolean> {
@@ -163,7 +155,7 @@ export class S3Bucket implements Bucket, ObjectStore {
     const body = Buffer.from('dmq finds out whether this server has conditional writes\n')
     const takes = (conditions: Conditions, precondition: Precondition): Promise<boolean | null> =>
       this.#trying('write', key, () =>
-        this.#upload(key, body, conditionOf(conditions, precondition)).catch(error =>
+        this.#upload(key, body, { condition: conditionOf(conditions, precondition) }).catch(error =>
           conditions !== 'none' && [400, 501].includes(statusOf(error)!) && regionIn(error) === undefined
             ? null
             : Promise.reject(error),
@@ -182,7 +174,11 @@ export class S3Bucket implements Bucket, ObjectStore {
   }
 
   /** Resolves with false if the condition does not hold. */
-  async #upload(key: string, body: Buffer | Upload, condition: object, guard?: Guard): Promise<boolean> {
+  async #upload(
+    key: string,
+    body: Buffer | Upload,
+    { condition = {}, guard, isLarge = false }: UploadOptions,
+  ): Promise<boolean> {
     const { bytes, md5, chunks } = Buffer.isBuffer(body) ? uploadOf(body) : body
     const checked = () => guard?.().catch(cause => Promise.reject(new Guarded('', { cause })))
     if (bytes === 0) await checked()
@@ -202,7 +198,8 @@ export class S3Bucket implements Bucket, ObjectStore {
       ContentMD5: md5,
     })
     try {
-      requireEtag((await this.#client.send(command, { abortSignal: failure.signal })).ETag)
+      const client = isLarge ? this.#clients.patient : this.#client
+      requireEtag((await client.send(command, { abortSignal: failure.signal })).ETag)
       return true
     } catch (error) {
       if (statusOf(error) === 412 || (isAbsent(error) && 'IfMatch' in condition)) return false
@@ -259,7 +256,7 @@ export class S3Bucket implements Bucket, ObjectStore {
   }
 
   close(): void {
-    this.#client.destroy()
+    this.#clients.close()
   }
 
   #orNull<T>(verb: string, key: string, request: () => Promise<T>): Promise<T | null> {
@@ -270,13 +267,14 @@ export class S3Bucket implements Bucket, ObjectStore {
 
   async #trying<T>(verb: string, key: string, request: () => Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
-      const region = this.#region
+      const { region, quick } = this.#clients
       try {
         return await request()
       } catch (error) {
         if (error instanceof Guarded) throw error.cause
-        this.#region = regionIn(error) ?? this.#region
-        if (this.#region !== region && tries < TRIES) continue
+        this.#clients.region = regionIn(error) ?? this.#clients.region
+        const isRenewed = isAboutCredentials(error) && (await this.#clients.renew(quick))
+        if ((isRenewed || this.#clients.region !== region) && tries < TRIES) continue
         const failure = bucketErrorOf(`${verb} ${this.locate(key)}`, error)
         if (failure.trouble !== 'passing' || tries >= TRIES) throw failure
         // S3 asks for growing pauses when it says SlowDown.

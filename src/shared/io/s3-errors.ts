@@ -18,6 +18,8 @@ export class ForeignResponse extends Error {}
 
 const PASSING_CODES =
   /^(RequestTimeout|RequestTimeTooSkewed|BadDigest|IncompleteBody|ExpiredToken|TimeoutError)$/
+const CREDENTIAL_CODES =
+  /^(AccessDenied|CredentialsProviderError|ExpiredToken|InvalidAccessKeyId|InvalidToken|SignatureDoesNotMatch|TokenRefreshRequired)$/
 const NETWORK_CODES = /^(E(?!RR_)[A-Z_]+|ERR_STREAM_PREMATURE_CLOSE)$/
 
 const ACCESS =
@@ -53,6 +55,10 @@ export function statusOf(error: unknown): number | undefined {
 
 export function isAbsent(error: unknown): boolean {
   return (error as Failure).Code === 'NoSuchKey'
+}
+
+export function isAboutCredentials(error: unknown): boolean {
+  return CREDENTIAL_CODES.test((error as Failure).name)
 }
 
 /** Returns the region of the bucket, if the refusal names it. */

@@ -32,6 +32,8 @@ import * as updateTopicConfig from './commands/update-topic-config.ts'
 import { type Decision, type Moment, type Rejection, reject } from './decision.ts'
 import {
   ACCESS_CAN_BE_REVOKED,
+  BUCKETS_ARE_TIED,
+  CLONES_KEEP_THEIR_TIERS,
   DAMAGE_IS_PER_PARTITION,
   LEVELS_OF_COMMANDS,
   MISSING_DISKS_ARE_KEPT,
@@ -135,6 +137,9 @@ export function beforeItsLevel({ cluster }: Image, command: Pick<Command, 'type'
 }
 
 function leastLevel(command: Pick<Command, 'type'>): number {
+  if ('tiesTo' in command || 'movesTo' in command) return BUCKETS_ARE_TIED
+  if ('goesForward' in command || 'deletesNewer' in command || 'isExtension' in command)
+    return CLONES_KEEP_THEIR_TIERS
   if ('allows' in command || 'rotation' in command) return ACCESS_CAN_BE_REVOKED
   if ('issuerRoles' in command) return SINGLE_SIGN_ON
   if ('moveBytesPerSecond' in command) return MOVES_HAVE_A_RATE
@@ -165,7 +170,7 @@ function decideInForce(image: Image, command: Command, moment: Moment): Decision
     case 'SetSecurityModeCommand':
       return setSecurityMode.decide(image, command, moment)
     case 'ChangeTiersCommand':
-      return changeTiers.decide(image, command)
+      return changeTiers.decide(image, command, moment)
     case 'CommitTierCommand':
       return commitTier.decide(image, command)
     case 'CreatePartitionsCommand':

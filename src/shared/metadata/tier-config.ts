@@ -1,3 +1,4 @@
+import type { Image } from './image.ts'
 import { INTERNAL_TOPICS } from './internal-topics.ts'
 import type { Topic } from './topic.ts'
 import { configList, configNumber, TIERED } from './topic-config.ts'
@@ -46,4 +47,10 @@ export function tierConfigFault(name: string, before: Config, after: Config): st
       return `${local} is ${kept}, but nothing leaves the disk while ${COPY_DISABLE}=true. Set it to -2, or to ${total}`
   }
   return null
+}
+
+/** True if a topic is tiered, or the bucket may still have objects of one that was. */
+export function hasTiers(image: Image): boolean {
+  const isAnyTiered = image.topicNames.some(name => isTiered(image.topic(name)!.config))
+  return isAnyTiered || !image.tiers.isEmpty || (image.cluster.tiers?.deleted.length ?? 0) > 0
 }

@@ -30,7 +30,7 @@ export type TierRow = {
   readonly latest: number
   /** Everything before `end` was in the bucket at this time, by the clock of its leader. */
   readonly uploadedAt: number
-  /** Null: the bucket has nothing. */
+  /** Null: the bucket has nothing. In a clone this segment may go on behind `end`, with records of the original. */
   readonly last: SegmentRef | null
   /** The highest number that counts. An object with this or a lower one that is not in the list never will be. */
   readonly number: number
@@ -40,6 +40,8 @@ export type TierRow = {
   readonly givenUp: readonly OffsetRange[]
   /** The end that the row had when tiered storage was last switched off. What a replica had evicted before it is deleted. */
   readonly droppedEnd: number
+  /** For each folder of a cluster that this one is a clone of: the highest number there that belongs to the snapshot. */
+  readonly inherited?: Readonly<Record<string, number>>
 }
 
 export const NO_TIER: TierRow = {
@@ -72,9 +74,23 @@ export type DeletedTier = {
 export type ClusterTiers = {
   /** The {@link ClusterRow.recoveredAt} for which an operator has claimed the bucket. */
   readonly claimedFor: number
-  /** Ids of the clusters that this one is a clone of. Their objects may be in its lists. */
+  /** The folders that it had before, the latest first: those of its originals. Their objects may be in its lists. */
   readonly formerIds: readonly string[]
   readonly deleted: readonly DeletedTier[]
+  /** The bucket and prefix that it is tied to. Storage nodes with another one change nothing there. */
+  readonly location?: string
+  /** The folder for new objects. Left out: the cluster id. Null: the running cluster has yet to choose it. */
+  readonly folder?: string | null
+  readonly clone?: TierClone
+}
+
+export type TierClone = {
+  /** The {@link ClusterRow.recoveredAt} that `dmq clone` has set. */
+  readonly clonedAt: number
+  /** True: its partitions go on where the bucket ends, and not where the snapshot does. */
+  readonly goesForward: boolean
+  /** True: what the original has uploaded after the snapshot is not deleted. */
+  readonly keepsNewer: boolean
 }
 
 export const NO_TIERS: ClusterTiers = { claimedFor: 0, formerIds: [], deleted: [] }
@@ -103,6 +119,7 @@ export function tierRowOf(given: TierRow): TierRow {
     recoveredAt: given.recoveredAt,
     givenUp: given.givenUp.map(({ from, to }) => ({ from, to })),
     droppedEnd: given.droppedEnd,
+    ...(given.inherited && { inherited: given.inherited }),
   }
 }
 
@@ -114,6 +131,14 @@ export function ownsBucket({ recoveredAt = 0, tiers = NO_TIERS }: ClusterRow): b
 /** False: the row may be older than what replicas have evicted. Its leader must look into the bucket first. */
 export function isAdopted({ recoveredAt = 0 }: ClusterRow, { createdAt }: Topic, tier: TierRow): boolean {
   return tier.recoveredAt === recoveredAt || createdAt > recoveredAt
+}
+
+/** Where a partition that is not adopted goes on: at the end of its snapshot, of its original's objects, or of its own. */
+export type Adoption = 'snapshot' | 'original' | 'own'
+
+export function adoptionOf({ recoveredAt, tiers }: ClusterRow): Adoption {
+  if (tiers?.clone === undefined || tiers.clone.clonedAt !== recoveredAt) return 'own'
+  return tiers.clone.goesForward ? 'original' : 'snapshot'
 }
 
 export function isGivenUp({ givenUp }: TierRow, { from, to }: OffsetRange): boolean {

@@ -119,13 +119,6 @@ export class Broker {
     const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
     const hasSpace = (): boolean => this.writeFault === null
     const waitForMetadata = (isMet: () => boolean, ms: number) => this.waitForMetadata(isMet, ms)
-    const tiers = new Tiers(parts.tier ?? WITHOUT_BUCKET, { place, clock, ages, waitForMetadata })
-    this.tiers = tiers
-    this.#replicas = new Replicas({ ...parts, ages, tiers, fetcherOf, changed, followed, damaged })
-
-    this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
-    this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
-
     this.peers = new Peers({
       clock,
       dialer: parts.dialer,
@@ -133,8 +126,22 @@ export class Broker {
       hello: brokerId => this.#hello(brokerId),
       url: brokerId => this.#urlOf(brokerId),
     })
+    const tiers = new Tiers(parts.tier ?? WITHOUT_BUCKET, {
+      place,
+      clock,
+      ages,
+      waitForMetadata,
+      peers: this.peers,
+      held: (topicId, id) => this.#replicas.of(topicId, id),
+    })
+    this.tiers = tiers
+    this.#replicas = new Replicas({ ...parts, ages, tiers, fetcherOf, changed, followed, damaged })
+
+    this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
+    this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
+
     this.peerClient = new PeerClient({ clock, place, peers: this.peers, requestsMax: limits.peerRequestsMax })
-    const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes)
+    const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes, clock)
     const { rewrites } = parts.records
     this.#repairer = new Repairer({ ...parts, rewrites, hasSpace, peerRecords, held: this.#replicas.of })
     this.lostRecords = new LostRecords({ ...parts, rewrites, peerRecords })

@@ -26,8 +26,17 @@ import type { TieredEnd } from '../records/tiered-end.ts'
 import { UnreadableRecords } from '../records/unreadable-records.ts'
 import { Arrivals } from './arrivals.ts'
 import type { AppendOptions, AppendResult, LocalPartition, Reached } from './local-partition.ts'
-import type { Later, ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
-import { NO_RECORDS, readLog, searchLog } from './partition-reads.ts'
+import {
+  ANY_SEARCHER,
+  type Later,
+  NO_RECORDS,
+  type ReadLimit,
+  type ReadRequest,
+  type ReadResult,
+  readLog,
+  searchLog,
+  type TimeResult,
+} from './partition-reads.ts'
 import type { Place } from './place.ts'
 import type {
   ActiveProducer,
@@ -271,11 +280,15 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return Promise.resolve(request.offset === 0 ? NO_RECORDS : { kind: 'outOfRange' })
   }
 
-  async offsetForTime(time: number | 'latest', upTo: ReadLimit): Promise<TimeResult> {
+  async offsetForTime(
+    time: number | 'latest',
+    upTo: ReadLimit,
+    searcher = ANY_SEARCHER,
+  ): Promise<TimeResult> {
     const [log, end] = [this.#log, this.offsetOf(upTo)]
     if (log === null) return { kind: 'none' }
-    const local = (): Promise<TimeResult> => searchLog(log, time, end)
-    return this.tier === null ? local() : this.tier.remote.search(time, end, local)
+    const local = (): Promise<TimeResult> => searcher.withMemory(() => searchLog(log, time, end))
+    return this.tier === null ? local() : this.tier.remote.search({ time, end, local, searcher })
   }
 
   offsetOf(limit: ReadLimit): number {

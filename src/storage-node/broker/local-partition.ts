@@ -4,7 +4,7 @@ import type { EpochEnd } from '../records/leader-epochs.ts'
 import type { SequenceVerdict } from '../records/producers/producers.ts'
 import type { Aborted } from '../records/producers/transactions.ts'
 import type { SegmentState } from '../records/segments/segment.ts'
-import type { Later, ReadLimit, ReadRequest, ReadResult, TimeResult } from './partition-reads.ts'
+import type { Later, ReadLimit, ReadRequest, ReadResult, Searcher, TimeResult } from './partition-reads.ts'
 import type {
   ActiveProducer,
   OpenTransaction,
@@ -100,7 +100,7 @@ export type LocalPartition = {
   /** Takes what lies before {@link localStart} for out of range. */
   readLocal(request: ReadRequest): Promise<ReadResult>
   /** Finds the first record that reaches a time (epoch milliseconds), or the one with the latest time. */
-  offsetForTime(time: number | 'latest', upTo: ReadLimit): Promise<TimeResult>
+  offsetForTime(time: number | 'latest', upTo: ReadLimit, searcher?: Searcher): Promise<TimeResult>
   /** Returns the transactions that were aborted, and have records between these offsets. */
   abortedBetween(from: number, to: number): Promise<readonly Aborted[]>
   /** Calls back once when there is more to read. Returns a function that cancels this. */

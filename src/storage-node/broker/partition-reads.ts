@@ -1,4 +1,5 @@
 import type { FileRange } from '../../shared/base/file-range.ts'
+import { type Clock, within } from '../../shared/io/clock.ts'
 import {
   baseOffsetOf,
   isControl,
@@ -46,8 +47,32 @@ export type ReadResult =
   | { readonly kind: 'outOfRange' }
   | Unreadable
 
-/** The records are being loaded from the bucket. The read is to be repeated when `loaded` has resolved. */
-export type Later = { readonly kind: 'later'; readonly loaded: Promise<void> }
+/**
+ * The records are being loaded from the bucket. The read is to be repeated when `loaded` has resolved. A reader that holds what others
+ * need waits for `waitMs` at most. That is 0 once the bucket has kept any reader of the partition waiting for a second.
+ */
+export type Later = { readonly kind: 'later'; readonly loaded: Promise<void>; readonly waitMs: number }
+
+/** Who searches by time. `withMemory` runs the parts that read records, and never a wait for the bucket. */
+export type Searcher = {
+  readonly withMemory: <T>(work: () => Promise<T>) => Promise<T>
+  readonly isWaiting: () => boolean
+}
+
+export const ANY_SEARCHER: Searcher = { withMemory: work => work(), isWaiting: () => true }
+
+/** Resolves with whether the records were loaded within {@link Later.waitMs}. */
+export async function isLoadedSoon({ loaded, waitMs }: Later, clock: Clock): Promise<boolean> {
+  return (
+    waitMs > 0 &&
+    within(
+      loaded.then(() => true),
+      waitMs,
+      clock,
+      false,
+    )
+  )
+}
 
 export type TimeResult =
   | { readonly kind: 'found'; readonly offset: number; readonly timestamp: number }

@@ -1,3 +1,4 @@
+import { DmqError } from '../../shared/base/errors.ts'
 import { decompressed } from '../../shared/protocol/kafka/compression.ts'
 import { headerOf, lastOffsetOf } from '../../shared/protocol/kafka/record-batch.ts'
 import { recordsIn } from '../../shared/protocol/kafka/records.ts'
@@ -67,6 +68,10 @@ async function timeFrom(batch: Buffer, offset: number): Promise<number> {
 /** Returns the offset of the first record since a time (epoch milliseconds); the high watermark if there is none. */
 export async function offsetAt(held: LocalPartition, time: number): Promise<number> {
   const found = await held.offsetForTime(time, 'highWatermark')
-  if (isUnreadable(found)) throw found.error
+  if (isUnreadable(found))
+    throw new DmqError(
+      'RECORDS_UNREADABLE',
+      `the records of partition ${held.id} cannot be searched: ${found.error.message}`,
+    )
   return found.kind === 'found' ? found.offset : held.highWatermark
 }

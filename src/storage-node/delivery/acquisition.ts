@@ -1,17 +1,15 @@
-import { within } from '../../shared/io/clock.ts'
 import { crc32c } from '../../shared/protocol/kafka/crc32c.ts'
 import { murmur2 } from '../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type ReadRecord } from '../../shared/protocol/kafka/records.ts'
 import type { AcquiredJob, LockOwner } from '../queues/job.ts'
 import { Grant } from '../queues/share-partition.ts'
 import type { HeldSuspects } from '../queues/suspects.ts'
+import type { BucketWait } from './bucket-wait.ts'
 import type { JobSource, Piece } from './job-source.ts'
 import type { SharePartitionLeader } from './share-partition-leader.ts'
 
 /** An acquisition ends after so many reads: a long run of aborted records must not hold up its node. */
 const READS_MAX = 64
-/** So long it waits for its first record, if that is in the bucket. */
-const LOADING_MS = 200
 /** It ends after it has unpacked this much too: its records keep their whole batches in memory. */
 const UNPACKED_BYTES_MAX = 8 * 1024 * 1024
 /** The longest record that goes to a worker over HTTP. Nodes pass no longer messages to each other. */
@@ -29,6 +27,8 @@ export type Demand = {
    * acquired. `records`: at most `max` records, each by itself.
    */
   readonly form: 'batches' | 'exact' | 'records'
+  /** Waits a little for the first record, if that is in the bucket. Left out: the worker has jobs already. */
+  readonly waitForBucket?: BucketWait | undefined
 }
 
 export type LockedRecord = {
@@ -45,7 +45,7 @@ export type Acquisition = {
   readonly bytes: number
   /** Those that the worker holds now. */
   readonly suspects: HeldSuspects
-  /** True: it has ended at records that cannot be read. They wait for their repair. */
+  /** True: it has ended at records that cannot be read. They wait for their repair, or for the bucket. */
   readonly isDamaged: boolean
 }
 
@@ -137,7 +137,7 @@ class Acquirer {
     if (found !== null && 'loaded' in found) {
       this.#piece = undefined
       const back = this.#share.passOver(offset, found.loaded)
-      if (this.#reads === 1 && this.#jobs.size === 0) await within(back, LOADING_MS, this.#share.clock, null)
+      if (this.#reads === 1 && this.#jobs.size === 0) await this.#demand.waitForBucket?.(back, found.waitMs)
     } else this.#piece = found ?? undefined
     this.#now = this.#share.now
   }

@@ -3,7 +3,7 @@ import { Semaphore } from '../../shared/base/semaphore.ts'
 import { isCover } from '../../shared/protocol/kafka/copied-batches.ts'
 import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../shared/protocol/kafka/record-batch.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
-import { isVisible, type Later, type ReadLimit } from '../broker/partition-reads.ts'
+import { isLoadedSoon, isVisible, type Later, type ReadLimit } from '../broker/partition-reads.ts'
 import type { BatchCache, Cached } from './batch-cache.ts'
 import { OpenedBatch } from './opened-batch.ts'
 
@@ -90,12 +90,12 @@ export class JobSource {
     return span !== undefined && span.pieces[0]!.first <= offset ? span : undefined
   }
 
-  /** Reads from an offset before {@link end} on. Null: it cannot be read now. */
+  /** Reads from an offset before {@link end} on. Null: it cannot be read now. Its callers serve peers, so it waits for the bucket only briefly. */
   async read(offset: number, access: Access, needsBatch = false): Promise<Piece | null> {
     for (;;) {
       const found = await this.readNow(offset, access, needsBatch)
       if (found === null || !('loaded' in found)) return found
-      await found.loaded
+      if (!(await isLoadedSoon(found, this.#cache.clock))) return null
     }
   }
 

@@ -58,20 +58,32 @@ export class ControllerRequests {
     return callNode(node, routes.allocateProducerIds, { body: place.broker }).catch(() => null)
   }
 
-  /** Never rejects: the metadata shows the result. */
-  async commitTier(commit: TierCommit): Promise<void> {
-    const place = this.#parts.place()
-    if (place === null) return
-    const node = { http: this.#parts.http, url: place.url, timeoutMs: TIMEOUT_MS }
-    await callNode(node, routes.commitTier, { body: { ...place.broker, ...commit } }).catch(() => {})
+  commitTier(commit: TierCommit): Promise<void> {
+    return this.#tell((node, broker) => callNode(node, routes.commitTier, { body: { ...broker, ...commit } }))
+  }
+
+  noteTierSwept(topicId: string): Promise<void> {
+    return this.#tell((node, broker) =>
+      callNode(node, routes.noteTierSwept, { body: { ...broker, topicId } }),
+    )
+  }
+
+  tieBucket(location: string): Promise<void> {
+    return this.#tell((node, broker) => callNode(node, routes.tieBucket, { body: { ...broker, location } }))
   }
 
   /** Never rejects: the metadata shows the result. */
-  async noteTierSwept(topicId: string): Promise<void> {
+  async #tell(
+    call: (
+      node: Parameters<typeof callNode>[0],
+      broker: { readonly brokerId: number; readonly brokerEpoch: number },
+    ) => Promise<unknown>,
+  ): Promise<void> {
     const place = this.#parts.place()
     if (place === null) return
-    const node = { http: this.#parts.http, url: place.url, timeoutMs: TIMEOUT_MS }
-    await callNode(node, routes.noteTierSwept, { body: { ...place.broker, topicId } }).catch(() => {})
+    await call({ http: this.#parts.http, url: place.url, timeoutMs: TIMEOUT_MS }, place.broker).catch(
+      () => {},
+    )
   }
 
   /** Passes on a change that a client of this node wants. Never rejects. */

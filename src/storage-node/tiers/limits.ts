@@ -16,6 +16,8 @@ export const TIER_LIMITS = {
   uploadsMax: 4,
   /** No committed record waits longer for its upload. */
   uploadWaitMs: HOUR_MS,
+  /** On a low disk, this much is uploaded without waiting. Less frees too little to be worth its requests. */
+  lowDiskBytes: MIB,
   /** Deadlines of an upload, and of any other request. */
   uploadMs: 300_000,
   requestMs: 15_000,
@@ -25,6 +27,8 @@ export const TIER_LIMITS = {
   lookMs: 1_000,
   /** Time until work that has failed is tried again. */
   retryMs: 5_000,
+  /** Time until replicas are asked again for records that the bucket has lost. */
+  repairMs: 600_000,
   /** Time between two searches for orphans and missing objects in a partition. */
   sweepMs: 24 * HOUR_MS,
   /** The objects of a deleted topic are deleted again after this time: an upload may arrive late. */

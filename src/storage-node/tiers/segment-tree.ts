@@ -1,18 +1,18 @@
 import type { SegmentRef, TierRow } from '../../shared/metadata/tier.ts'
-import { type Footer, joined, type ListEntry } from './footer.ts'
-import { nameIn, newestFirst } from './keys.ts'
+import { type Footer, joined, type ListEntry, type Span } from './footer.ts'
+import { folderIn, nameIn, newestFirst } from './keys.ts'
 import { DamagedObject, type TierStore } from './tier-store.ts'
 
 /** A lost footer is replaced by one of the segments that lie at most this many numbers before it. */
 const PREDECESSORS_MAX = 64
 
-/** The segments of a partition that end with `last`, from `start` on. */
+/** The segments of a partition up to `last`, from `start` to `end`. */
 export type Listing = Pick<TierRow, 'start' | 'end' | 'last' | 'latest' | 'bytes' | 'records'>
 
 /** `standsFor`: set if its footer is lost. It then stands for all segments from this number on that could not be read. */
 export type Segment = ListEntry & { readonly standsFor?: number }
 
-const UNKNOWN_TIME = Number.MAX_SAFE_INTEGER
+export const UNKNOWN_TIME = Number.MAX_SAFE_INTEGER
 
 export function isSingle({ firstNumber, ref }: ListEntry): boolean {
   return firstNumber === ref.number
@@ -53,7 +53,7 @@ export class SegmentTree {
     const footer = await this.#store.footer(all.ref).catch(nullIfDamaged)
     // What is pieced together without a footer is never stored: the object may be put back.
     if (footer === null) return [all]
-    let list = listOf(all.ref, footer).filter(({ to }) => to > this.#listing.start)
+    let list = cutAt(listOf(all.ref, footer), all.to).filter(({ to }) => to > this.#listing.start)
     for (let size = groupSize; number % size === 0 && size <= number; size *= groupSize) {
       const members = list.filter(({ firstNumber }) => firstNumber >= number - size)
       const [first, last] = [members[0], members.at(-1)]
@@ -93,13 +93,13 @@ export class SegmentTree {
   async #membersOf(group: ListEntry): Promise<Segment[]> {
     const footer = await this.#store.footer(group.ref).catch(nullIfDamaged)
     const all = footer === null ? await this.#withoutFooter(group) : listOf(group.ref, footer)
-    return all.filter(({ ref }) => ref.number >= group.firstNumber)
+    return cutAt(all, group.to).filter(({ ref }) => ref.number >= group.firstNumber)
   }
 
   /** The predecessor has the list too. Of several objects with one number, the one that was uploaded last was committed. */
   async #withoutFooter(group: ListEntry): Promise<Segment[]> {
     const { key, number } = group.ref
-    const folder = key.slice(0, key.lastIndexOf('/'))
+    const folder = folderIn(key)
     const lowest = Math.max(group.firstNumber, number - PREDECESSORS_MAX)
     const listed = await Array.fromAsync(this.#store.list(folder, lowest, number))
     const older = listed.filter(({ leaderEpoch }) => leaderEpoch <= nameIn(key)!.leaderEpoch)
@@ -128,6 +128,13 @@ export class SegmentTree {
 
 function listOf(ref: SegmentRef, { earlier, span }: Footer): ListEntry[] {
   return [...earlier, { ...span, firstNumber: ref.number, ref }]
+}
+
+/** A clone's list ends with its snapshot, wherever the objects of its original do. What is cut has no known largest timestamp. */
+export function cutAt<Entry extends Span>(entries: readonly Entry[], end: number): Entry[] {
+  return entries
+    .filter(({ from, to }) => to <= end || from < end)
+    .map(entry => (entry.to <= end ? entry : { ...entry, to: end, maxTimestamp: UNKNOWN_TIME }))
 }
 
 export function nullIfDamaged(error: unknown): null {

@@ -13,11 +13,12 @@ import { type Aborted, isAbortedBy } from '../records/producers/transactions.ts'
 import { bytesOf, timeOr } from '../records/segments/segment-file.ts'
 import { type Chunk, encodeFooter, FOOTER_FORMAT, type Footer, joined, type Span } from './footer.ts'
 import type { TierLimits } from './limits.ts'
+import { UNKNOWN_TIME } from './segment-tree.ts'
 
 /** A segment ends after this many aborted transactions, so that its footer stays small. */
 const ABORTED_MAX = 10_000
 
-/** Reads stable batches of the local log: at least one, and none behind `to`. It throws if the log cannot give them any more. */
+/** Reads stable batches of the local log: at least one, and none that begins at `to` or later. It throws if the log cannot give them any more. */
 export type StableReader = (
   offset: number,
   to: number,
@@ -33,6 +34,7 @@ export class SegmentUpload {
   /** By the offsets of their markers. */
   readonly #aborted = new Map<number, Aborted>()
   readonly #sums: BodySums
+  #bridge: Span | null = null
   /** The offset after the last record that consumers get; 0: there is none. */
   recordsEnd = 0
 
@@ -44,7 +46,12 @@ export class SegmentUpload {
   }
 
   get span(): Span {
-    return joined(this.#from, this.#chunks)
+    return this.#bridge ?? joined(this.#from, this.#chunks)
+  }
+
+  /** Makes it stand for offsets whose records it does not have. Readers look for those in replacements. `now`: epoch milliseconds. */
+  bridge(to: number, now: number): void {
+    this.#bridge = { ...joined(this.#from, []), to, maxTimestamp: UNKNOWN_TIME, latest: Math.floor(now) }
   }
 
   /** Adds batches until the segment is full, or has reached `end`. `now`: epoch milliseconds. */

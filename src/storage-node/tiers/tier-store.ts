@@ -21,7 +21,15 @@ import {
   type Part,
   TRAILER_BYTES,
 } from './footer.ts'
-import { type ListedSegment, nameIn, numberText } from './keys.ts'
+import {
+  type ListedReplacement,
+  type ListedSegment,
+  nameIn,
+  numberText,
+  REPLACEMENTS,
+  replacementIn,
+  replacementsFrom,
+} from './keys.ts'
 import type { TierLimits } from './limits.ts'
 
 /** The share of the cache that footers get. Parsed, they take about twice their bytes. */
@@ -34,6 +42,9 @@ export const NO_BUCKET = 'it has no bucket for tiered storage: start it with --t
 /** The bucket cannot be asked now. That says nothing about its objects. */
 export class BucketUnavailable extends UnavailableRecords {}
 
+/** The bucket has answered, and refuses this request. It may take one for another object. */
+export class BucketRefusal extends BucketUnavailable {}
+
 /** The bucket has answered, and an object is missing or is not what was written. */
 export class DamagedObject extends DamagedRecords {}
 
@@ -42,6 +53,8 @@ export type TierStoreParts = {
   readonly bucket: ObjectStore | null
   readonly clock: Clock
   readonly limits: TierLimits
+  /** Returns why this may not be the bucket of the cluster; null: nothing says so. An object that is absent there is not lost. */
+  readonly whyWrongBucket?: () => Promise<string | null>
 }
 
 /** The bucket as remote segments. Each request is made once, with a deadline. Methods throw {@link BucketUnavailable} and {@link DamagedObject}. */
@@ -97,7 +110,7 @@ export class TierStore {
   }
 
   /** Finds the footer of an object that no list names. */
-  async refOf({ key, number, bytes }: ListedSegment): Promise<SegmentRef> {
+  async refOf({ key, number, bytes }: Pick<ListedSegment, 'key' | 'number' | 'bytes'>): Promise<SegmentRef> {
     const footerBytes = footerBytesBy(
       await this.#read(key, Math.max(0, bytes - TRAILER_BYTES), TRAILER_BYTES),
     )
@@ -114,11 +127,12 @@ export class TierStore {
 
   async #read(key: string, position: number, bytes: number): Promise<Buffer> {
     const content = await this.#ask('read', key, bucket => bucket.readPart(key, position, bytes))
-    if (content === null)
-      throw this.#damaged(
-        key,
-        'is missing. Does a lifecycle rule expire it, or has this node another bucket?',
-      )
+    if (content === null) {
+      const wrong = (await this.#parts.whyWrongBucket?.()) ?? null
+      throw wrong === null
+        ? this.#damaged(key, 'is missing. Does a lifecycle rule expire it?')
+        : new BucketUnavailable(wrong)
+    }
     this.measures.readBytes += content.length
     return content
   }
@@ -156,17 +170,35 @@ export class TierStore {
 
   /** Yields the segments of a folder in the order of their numbers, from one number up to another. */
   async *list(folder: string, from = 0, to = Number.POSITIVE_INFINITY): AsyncGenerator<ListedSegment> {
-    const range = { max: this.#parts.limits.pageKeys, ...(Number.isFinite(to) && { before: numberText(to) }) }
-    for (let after: string | null = numberText(from); after !== null; ) {
-      const wanted: ListRange = { ...range, after }
-      const page: Listed[] = await this.#ask('list', folder, bucket => bucket.list(folder, wanted))
-      for (const { name, bytes } of page) {
-        const key = `${folder}/${name}`
-        const segment = nameIn(key)
-        if (segment !== null) yield { ...segment, key, bytes }
-      }
-      after = page.length < range.max ? null : page.at(-1)!.name
+    const before = Number.isFinite(to) ? numberText(to) : REPLACEMENTS
+    for await (const object of this.#objectsIn(folder, { after: numberText(from), before })) {
+      const segment = nameIn(object.key)
+      if (segment !== null) yield { ...segment, ...object }
     }
+  }
+
+  /** Yields the replacements of a folder that end behind an offset, in the order of their ends. */
+  async *listReplacements(folder: string, offset = -1): AsyncGenerator<ListedReplacement> {
+    for await (const object of this.#objectsIn(folder, { after: replacementsFrom(offset + 1) })) {
+      const replacement = replacementIn(object.key)
+      if (replacement !== null) yield { ...replacement, ...object }
+    }
+  }
+
+  async *#objectsIn(folder: string, range: ListRange): AsyncGenerator<{ key: string; bytes: number }> {
+    const max = this.#parts.limits.pageKeys
+    for (let wanted: ListRange | null = { ...range, max }; wanted !== null; ) {
+      const asked: ListRange = wanted
+      const page: Listed[] = await this.#ask('list', folder, bucket => bucket.list(folder, asked))
+      for (const { name, bytes } of page) yield { key: `${folder}/${name}`, bytes }
+      wanted = page.length < max ? null : { ...asked, after: page.at(-1)!.name }
+    }
+  }
+
+  /** True if a folder has a segment with this number, or a higher one. */
+  async hasSegments(folder: string, from = 0): Promise<boolean> {
+    const range = { after: numberText(from), before: REPLACEMENTS, max: 1 }
+    return (await this.#ask('list', folder, bucket => bucket.list(folder, range))).length > 0
   }
 
   async namesIn(folder: string): Promise<string[]> {
@@ -211,7 +243,8 @@ export class TierStore {
       throw new Error(`cannot ${verb} ${bucket.locate(key)}: no response within ${ms / 1_000} s`)
     } catch (error) {
       this.measures.failures += 1
-      throw new BucketUnavailable(messageOf(error))
+      const isRefused = error instanceof BucketError && error.trouble !== 'passing'
+      throw new (isRefused ? BucketRefusal : BucketUnavailable)(messageOf(error))
     }
   }
 

@@ -12,6 +12,7 @@ import { keyOf, nameIn } from '../../../src/storage-node/tiers/keys.ts'
 import { TIER_LIMITS } from '../../../src/storage-node/tiers/limits.ts'
 import { RemoteChunks } from '../../../src/storage-node/tiers/remote-chunks.ts'
 import { firstSince } from '../../../src/storage-node/tiers/remote-search.ts'
+import { Replacements } from '../../../src/storage-node/tiers/replacements.ts'
 import { SegmentTree } from '../../../src/storage-node/tiers/segment-tree.ts'
 import { SegmentUpload } from '../../../src/storage-node/tiers/segment-upload.ts'
 import { DamagedObject, TierStore } from '../../../src/storage-node/tiers/tier-store.ts'
@@ -67,6 +68,7 @@ class Tier {
       clock: nodeClock,
       limits,
       isStopped: () => false,
+      replacements: new Replacements({ store, folders: () => ['c/t/0'], fits: () => true }),
       sound() {},
       damaged: range => lost.push(range),
     })
@@ -139,12 +141,10 @@ test('footers that were damaged during an upload serve again when they are put b
 test('no object is deleted that a damaged footer may list', async () => {
   const tier = await new Tier().add(6)
   for (const number of [5, 6]) tier.flip(number, -20)
-  const parts = {
-    store: tier.newStore(),
-    place: { clusterId: 'c', image: { cluster: {} } },
-    isStopped: () => false,
-  }
-  await deleteExpired({ topicId: 't', partition: 0 }, { ...tier.row, start: 8 }, parts as never)
+  const parts = { store: tier.newStore(), place: { clusterId: 'c', image: { cluster: {} } } }
+  await deleteExpired({ topicId: 't', partition: 0 }, { ...tier.row, start: 8 }, parts as never, key =>
+    tier.bucket.remove(key),
+  )
   assert.deepEqual(
     [...tier.bucket.objects.keys()].map(key => nameIn(key)!.number),
     [5, 6],
@@ -181,7 +181,9 @@ test('a chunk that gives way is freed, but not under its reader or a search', as
   tier.bucket.readPart = async (...part) => Buffer.from(new Uint8Array((await get(...part))!).buffer)
   const { store, chunks, read } = tier.reader(BATCH_BYTES)
   const offsets = [0, 1, 2, 3]
-  const searches = offsets.map(start => firstSince({ store, chunks, row: tier.row, start }, 0, 4))
+  const searches = offsets.map(start =>
+    firstSince({ store, chunks, row: tier.row, start, withMemory: work => work() }, 0, 4),
+  )
   const reads = offsets.map(offset => read(offset).then(({ content }) => baseOffsetOf(content)))
   assert.deepEqual(await Promise.all(reads), offsets)
   assert.deepEqual(
@@ -216,8 +218,7 @@ test('an adoption passes over a segment only if the log contradicts it, and has 
       lastEpoch: epochs.at(-1) ?? null,
       epochAt: (at: number) => epochs[at] ?? null,
     }
-    const parts = { store: tier.newStore(), place: { clusterId: 'c', image: { cluster: {} } } }
-    return (await newestSegment(held as never, NO_TIER, parts as never))!.ref.number
+    return (await newestSegment(held as never, NO_TIER, 'c/t/0', tier.newStore()))!.ref.number
   }
   assert.deepEqual(
     [

@@ -8,6 +8,9 @@ import { table } from '../table.ts'
 const UNCLAIMED =
   'The metadata was recovered or cloned, so nothing is deleted in the bucket. If no other cluster needs these objects, run: dmq tier claim --yes'
 
+const KEEPS_NEWER =
+  'Objects that the original has uploaded after the snapshot stay in the bucket. To delete them: dmq tier claim --yes --delete-newer'
+
 export function tier(program: Command): void {
   const group = program.command('tier').description('tiered storage: the old records of topics in a bucket')
 
@@ -29,7 +32,9 @@ export function tier(program: Command): void {
           ...(tiers.deletedTopics === 0
             ? []
             : [`the objects of ${counted(tiers.deletedTopics, 'deleted topic')} are still to be deleted`]),
+          ...(tiers.location ? [`the bucket is ${tiers.location}`] : []),
           ...(tiers.isClaimed ? [] : [UNCLAIMED]),
+          ...(tiers.keepsNewer ? [KEEPS_NEWER] : []),
         ]
         print(tiers, () => lines.join('\n'))
       }),
@@ -38,15 +43,37 @@ export function tier(program: Command): void {
   clusterOptions(group.command('claim'))
     .description('let a recovered or cloned cluster delete expired objects again')
     .option('--yes', 'confirm that no other cluster needs the objects of this one')
+    .option('--delete-newer', 'in a clone, also delete what its original has uploaded after the snapshot')
     .addHelpText('after', '\nExample:\n  dmq tier claim --yes')
-    .action(({ yes = false }: { yes?: boolean }, command: Command) => {
-      if (!yes)
-        command.error(
-          'error: if the original of this cluster still runs, it loses the objects that this one deletes. Confirm with --yes',
-        )
-      return inSession(command, async ({ client, print }) => {
-        await client.call(routes.claimTiers, {})
-        print({ isClaimed: true }, () => 'this cluster deletes its expired objects again')
-      })
-    })
+    .action(
+      ({ yes = false, deleteNewer = false }: { yes?: boolean; deleteNewer?: boolean }, command: Command) => {
+        if (!yes)
+          command.error(
+            'error: if the original of this cluster still runs, it loses the objects that this one deletes. Confirm with --yes',
+          )
+        return inSession(command, async ({ client, print }) => {
+          await client.call(routes.claimTiers, { query: deleteNewer ? { deleteNewer } : {} })
+          const { keepsNewer } = await client.call(routes.describeTiers, {})
+          const lines = [
+            'this cluster deletes its expired objects again',
+            ...(keepsNewer ? [KEEPS_NEWER] : []),
+          ]
+          print({ isClaimed: true, keepsNewer }, () => lines.join('\n'))
+        })
+      },
+    )
+
+  clusterOptions(group.command('move'))
+    .description('use the bucket that the brokers have now, after you have copied the objects there')
+    .option(
+      '--without-objects',
+      'use it although it lacks the objects: evicted records are LOST unless they come back',
+    )
+    .addHelpText('after', '\nExample:\n  dmq tier move')
+    .action(({ withoutObjects = false }: { withoutObjects?: boolean }, command: Command) =>
+      inSession(command, async ({ client, print }) => {
+        const moved = await client.call(routes.moveTiers, { body: { withoutObjects } })
+        print(moved, () => `this cluster keeps its objects in ${moved.location}`)
+      }),
+    )
 }

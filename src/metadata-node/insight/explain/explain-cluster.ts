@@ -20,6 +20,7 @@ import { whyDiskMissing } from './missing-disk.ts'
 import { joins, missingVoters } from './missing-voters.ts'
 import { storageFindings } from './storage-findings.ts'
 import { strangerFindings } from './stranger-findings.ts'
+import { keptObjects } from './tier-findings.ts'
 import { troublesOf } from './troubles.ts'
 
 /** A voter that has not answered for this long is away. */
@@ -67,6 +68,7 @@ export function explainCluster(facts: ClusterFacts): Verdict {
     ...brokerFindings(facts),
     ...partitionsWith('underReplicated', facts),
     ...sharedHosts(facts.image).map(found => ranked('AT_RISK', 'broker', null, found)),
+    ...tierFindings(facts),
     ...groupFindings(facts),
     ...queueFindings(facts),
     ...deadJobFindings(facts),
@@ -226,6 +228,11 @@ function brokerFindings({ image, history, brokers, round, quorum }: ClusterFacts
       ...listenerFindings(broker, active).map(found => about(found)),
     ]
   })
+}
+
+function tierFindings({ image, brokers }: ClusterFacts): Ranked[] {
+  const reports = brokers.flatMap(({ health }) => storageHealthIn(health ?? undefined) ?? [])
+  return keptObjects(image, reports).map(found => ranked('AT_RISK', 'topic', null, found))
 }
 
 function groupFindings({ round, now }: ClusterFacts): Ranked[] {

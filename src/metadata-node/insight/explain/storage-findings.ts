@@ -4,6 +4,7 @@ import { timeText } from '../../../shared/base/time-text.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { CompactionDelayView, StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
 import { type Finding, finding } from './finding.ts'
+import { lostInBucket, objectsStay, tierFails } from './tier-findings.ts'
 
 /** A disk that is full later than this is no finding. */
 const FILLS_MS = 3 * 24 * 3_600_000
@@ -26,12 +27,13 @@ export function whyCannotWrite(
 /** Explains what a storage node has reported of its records. */
 export function storageFindings(broker: Broker, health: StorageHealth | null): Finding[] {
   const { brokerId } = broker
-  const { filling, damaged, tier, delayed = [], certificateExpiresAt: expiresAt } = health ?? {}
+  const { filling, damaged, tier, undeleted, delayed = [], certificateExpiresAt: expiresAt } = health ?? {}
   return [
     whyCannotWrite(broker, health),
     filling !== undefined && filling.fullInMs < FILLS_MS ? diskFills(brokerId, filling) : null,
-    damaged === undefined ? null : recordsDamaged(brokerId, damaged.partitions, damaged.count),
+    ...(damaged === undefined ? [] : damageFindings(brokerId, damaged)),
     tier === undefined ? null : tierFails(brokerId, tier),
+    undeleted === undefined ? null : objectsStay(brokerId, undeleted),
     expiresAt === undefined
       ? null
       : finding(
@@ -58,6 +60,18 @@ function diskFills(brokerId: number, { fullInMs, topics }: NonNullable<StorageHe
   })
 }
 
+function damageFindings(
+  brokerId: number,
+  { count, partitions, inBucket = [] }: NonNullable<StorageHealth['damaged']>,
+): Finding[] {
+  const onDisk = partitions.filter(name => !inBucket.includes(name))
+  if (onDisk.length === 0) return [lostInBucket(inBucket, count)]
+  return [
+    recordsDamaged(brokerId, onDisk, count - inBucket.length),
+    ...(inBucket.length > 0 ? [lostInBucket(inBucket)] : []),
+  ]
+}
+
 /** `names`: the first partitions of `count`, such as `orders-3`. */
 export function recordsDamaged(brokerId: number, names: readonly string[], count = names.length): Finding {
   const more = count > names.length ? ` and ${count - names.length} more` : ''
@@ -66,22 +80,6 @@ export function recordsDamaged(brokerId: number, names: readonly string[], count
     `broker ${brokerId} cannot read some records of ${names.join(', ')}${more}: consumers wait there`,
     {
       remedy: `they are copied from other replicas by themselves. If this stays: dmq topic damage ${names[0]}`,
-    },
-  )
-}
-
-function tierFails(
-  brokerId: number,
-  { count, partitions, reason, since, lagBytes, localBytes, remoteBytes }: NonNullable<StorageHealth['tier']>,
-): Finding {
-  const more = count > partitions.length ? ` and ${count - partitions.length} more` : ''
-  const sizes = `${sizeText(localBytes)} on its disk, ${sizeText(remoteBytes)} in the bucket, an upload lag of ${sizeText(lagBytes)}`
-  return finding(
-    'TIER_FAILS',
-    `tiered storage of ${partitions.join(', ')}${more} fails on broker ${brokerId} (${sizes}): ${reason}`,
-    {
-      since: Math.round(since),
-      remedy: 'it is tried again by itself. Until then nothing leaves the disk, so watch its free space',
     },
   )
 }

@@ -8,8 +8,8 @@ import { AUDIT_TOPIC } from '../../../shared/security/audit-event.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
+import { checkBuckets } from './bucket.ts'
 import { topicText } from './texts.ts'
-import { checkBuckets } from './tiers.ts'
 import { configOf } from './update-topic.ts'
 
 export const handleCreateTopic = metadataEndpoint(routes.createTopic, async (context, call) => {
@@ -17,7 +17,8 @@ export const handleCreateTopic = metadataEndpoint(routes.createTopic, async (con
   const { topics } = context.controller.duties
   if (topic.topicName === AUDIT_TOPIC && call.caller.node?.kind !== 'storage')
     throw new DmqError('INTERNAL_TOPIC', `${AUDIT_TOPIC} is the audit log, which storage nodes create`)
-  if (TIERED in topic.config) await checkBuckets(context, topic.topicName, topic.config)
+  if (TIERED in topic.config)
+    await checkBuckets(context, topic.topicName, topic.config, call.body.validateOnly === true)
   if (call.body.validateOnly === true) {
     await topics.create(topic, null)
     return { valid: true }

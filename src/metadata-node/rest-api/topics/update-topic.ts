@@ -9,8 +9,8 @@ import { minIsrNotesOf } from '../../controller/moves/replica-moves.ts'
 import { configTexts } from '../config-texts.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
+import { checkBuckets } from './bucket.ts'
 import { topicText } from './texts.ts'
-import { checkBuckets } from './tiers.ts'
 
 export const handleUpdateTopic = metadataEndpoint(routes.updateTopic, async (context, call) => {
   const { name } = call.params
@@ -26,7 +26,8 @@ export const handleUpdateTopic = metadataEndpoint(routes.updateTopic, async (con
   if (validateOnly && config === undefined)
     throw new DmqError('INVALID_REQUEST', 'validateOnly is for configs; `dmq plan` shows what moves would do')
 
-  if (config !== undefined && TIERED in config) await checkBuckets(context, name, configOf(config))
+  if (config !== undefined && TIERED in config)
+    await checkBuckets(context, name, configOf(config), validateOnly)
   if (config !== undefined) await topics.updateConfig(name, configOf(config), validateOnly ? null : write)
   if (replicationFactor === undefined)
     return new TextParts(topicText(context.security.accessOf(call.caller), context.metadata.image, name))

@@ -10,6 +10,8 @@ export type TierCommit = {
   readonly leaderEpoch: number
   /** The first offset of the segment that it adds. Left out: it adds none. */
   readonly from?: number
+  /** Set when the list is replaced by a longer one that was found in the bucket. */
+  readonly isExtension?: true
   readonly tier: TierRow
 }
 
@@ -56,8 +58,9 @@ export function decide(image: Image, command: CommitTierCommand): Decision {
 }
 
 /** True if the list of segments gets no gap and no overlap. */
-function continues(before: TierRow, { from, tier }: TierCommit): boolean {
+function continues(before: TierRow, { from, isExtension, tier }: TierCommit): boolean {
   if (tier.start < before.start) return false
+  if (isExtension) return tier.end > before.end && tier.number >= before.number
   if (from === undefined)
     return tier.end === before.end && tier.number === before.number && tier.last?.key === before.last?.key
   const isNext = tier.number === before.number + 1 && tier.last?.number === tier.number

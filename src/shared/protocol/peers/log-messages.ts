@@ -2,7 +2,7 @@
 
 import type { Caller } from '../../security/caller.ts'
 import { fetch } from '../kafka/apis/fetch.ts'
-import { i32, i64, uuid } from '../kafka/fields.ts'
+import { bool, i32, i64, list, struct, text, uuid } from '../kafka/fields.ts'
 import { LENGTH_BYTES } from '../kafka/headers.ts'
 import { MalformedMessage } from '../kafka/wire-reader.ts'
 import { binaryMessage, fromJson, kafkaMessage, type PeerMessage } from './message.ts'
@@ -21,6 +21,24 @@ export const compactedEnd = binaryMessage({
  * sender can tell by the epoch whether they are the same as its own. Releases before 0.3 give committed ones only.
  */
 export const readReplica = kafkaMessage({ name: 'committed', version: 17, isIdempotent: true, api: fetch })
+
+/** Asks a replica to upload again what it has of offsets that the bucket has lost. It is repeated until the replica is done. */
+export const reupload = binaryMessage({
+  name: 'reupload',
+  version: 0,
+  isIdempotent: true,
+  request: { topicId: uuid, partition: i32, ranges: list(struct({ from: i64, to: i64 })) },
+  response: { isDone: bool, fault: text.nullable() },
+})
+
+/** Asks a leader what its readers have met in the bucket just now. Kafka's protocol has only one error code for all of that. */
+export const bucketTrouble = binaryMessage({
+  name: 'bucket-trouble',
+  version: 0,
+  isIdempotent: true,
+  request: { topicId: uuid, partition: i32 },
+  response: { isLoading: bool, isLost: bool, cause: text.nullable() },
+})
 
 const RAW = { encode: (parts: readonly Buffer[]) => parts, decode: (body: Buffer) => [body] }
 

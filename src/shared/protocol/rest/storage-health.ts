@@ -27,7 +27,14 @@ const StorageHealth = Type.Object({
   /** Set from 30 days before a certificate of the node expires: that time. */
   certificateExpiresAt: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 48 })),
   strangers: Type.Optional(StrangerList),
-  damaged: Type.Optional(Type.Object({ count: Type.Integer(), partitions: Type.Array(Short, Some) })),
+  /** `inBucket`: those of `partitions` whose records the bucket has lost. */
+  damaged: Type.Optional(
+    Type.Object({
+      count: Type.Integer(),
+      partitions: Type.Array(Short, Some),
+      inBucket: Type.Optional(Type.Array(Short, Some)),
+    }),
+  ),
   /** Partitions for which tiered storage fails, with the cause of the first, and the bytes that wait for their upload. */
   tier: Type.Optional(
     Type.Object({
@@ -40,6 +47,10 @@ const StorageHealth = Type.Object({
       remoteBytes: Type.Number(),
     }),
   ),
+  /** Why the objects of a deleted topic stay in the bucket. */
+  undeleted: Type.Optional(Type.Object({ reason: Short, since: Type.Number() })),
+  /** In a clone: what its original has uploaded after the snapshot, in the partitions that this node leads. */
+  newer: Type.Optional(Type.Object({ objects: Type.Integer(), bytes: Type.Number() })),
   delayed: Type.Optional(
     Type.Array(Type.Object({ partition: Short, ...CompactionDelaySchema.properties }), Some),
   ),

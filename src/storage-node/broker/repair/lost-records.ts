@@ -11,6 +11,7 @@ import type { RecordEvents } from '../events.ts'
 import { type HeldPartition, heldOf } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
 import type { Place } from '../place.ts'
+import { awayText } from './away-text.ts'
 import { damagedRanges, isAlike, mended, rangesToMend } from './mended.ts'
 import { NotAtPeer, type PeerRecords } from './peer-records.ts'
 
@@ -38,7 +39,7 @@ export class LostRecords {
   /** Returns the lost offsets in the segments that are known to be damaged. Throws RECORDS_UNREADABLE if that cannot be told now. */
   async find(partition: LocalPartition): Promise<Gap[]> {
     const held = heldOf(partition)
-    return [...(await lostInBucket(held)), ...(await this.#findLocal(held))]
+    return [...(await inBucket(held.tier?.findLost())), ...(await this.#findLocal(held))]
   }
 
   async #findLocal(held: HeldPartition): Promise<Gap[]> {
@@ -60,10 +61,7 @@ export class LostRecords {
   async giveUp(partition: LocalPartition): Promise<Gap[]> {
     const held = heldOf(partition)
     const { rewrites, events } = this.#parts
-    const all: Gap[] = held.isLeader ? [...(await lostInBucket(held))] : []
-    if (all.length > 0) await held.tier!.giveUp()
-    if (all.length > 0 && held.tier!.lost.length > 0)
-      throw undecided(new UnavailableRecords('the controller has not confirmed it. Try again'))
+    const all = await inBucket(held.tier?.giveUp())
     for (const gap of all) events.givenUp({ topicId: held.topicId, partition: held.id, ...gap })
     if ((await this.#findLocal(held)).length === 0) return all
 
@@ -159,10 +157,6 @@ async function drain(batches: AsyncIterable<Buffer>): Promise<void> {
   for await (const _ of batches);
 }
 
-function awayText(brokerId: number): string {
-  return `broker ${brokerId} may have them, and is away. Start it. If it is gone permanently: dmq broker remove ${brokerId} --force`
-}
-
 function undecided({ message }: UnreadableRecords): DmqError {
   return new DmqError(
     'RECORDS_UNREADABLE',
@@ -177,6 +171,10 @@ function notRewritten(): DmqError {
   )
 }
 
-async function lostInBucket({ tier }: HeldPartition): Promise<readonly Gap[]> {
-  return (await tier?.confirmLost().catch(error => Promise.reject(undecided(error)))) ?? []
+async function inBucket(lost: Promise<Gap[]> | undefined): Promise<Gap[]> {
+  return (
+    (await lost?.catch(error =>
+      Promise.reject(error instanceof UnreadableRecords ? undecided(error) : error),
+    )) ?? []
+  )
 }

@@ -1,4 +1,5 @@
 import { messageOf } from '../../../shared/base/errors.ts'
+import type { Clock } from '../../../shared/io/clock.ts'
 import {
   abortedList,
   fetched,
@@ -25,6 +26,7 @@ import type { Gap } from '../../records/gaps.ts'
 import { DamagedRange } from '../../records/segments/segment-file.ts'
 import { DamagedRecords, UnavailableRecords } from '../../records/unreadable-records.ts'
 import type { HeldPartition } from '../held-partition.ts'
+import { isLoadedSoon } from '../partition-reads.ts'
 import type { Peers } from '../peers.ts'
 
 type Wanted = {
@@ -55,13 +57,14 @@ export class PeerRecords {
     peers: Peers,
     held: (topicId: string, partition: number) => HeldPartition | undefined,
     bytesAtOnce: number,
+    clock: Clock,
   ) {
     this.#peers = peers
     this.#bytesAtOnce = bytesAtOnce
     peers.serve(messages.readReplica, async request => {
       const { topicId, partitions } = request.topics[0]!
       const wanted = partitions[0]!
-      const found = await recordsFor(held(topicId, wanted.partition), wanted, request.isolationLevel)
+      const found = await recordsFor(held(topicId, wanted.partition), wanted, request.isolationLevel, clock)
 
       const partition = { ...fetched, partitionIndex: wanted.partition, ...found }
       const topics = [{ name: '', topicId, partitions: [partition] }]
@@ -156,6 +159,7 @@ async function recordsFor(
   held: HeldPartition | undefined,
   { fetchOffset: offset, currentLeaderEpoch, partitionMaxBytes }: Wanted,
   isolationLevel: number,
+  clock: Clock,
 ): Promise<Partial<typeof fetched>> {
   const notNow = { errorCode: KAFKA_ERRORS.KAFKA_STORAGE_ERROR }
   if (held === undefined) return notNow
@@ -164,12 +168,11 @@ async function recordsFor(
   const isStable = isolationLevel === READ_COMMITTED
   const upTo = isStable ? 'lastStableOffset' : currentLeaderEpoch < 0 ? 'highWatermark' : 'durableEnd'
   // The first batch is all that is needed to tell an outcome.
-  const found = await held.read({
-    offset,
-    bytesMax: isStable ? 1 : partitionMaxBytes,
-    upTo,
-    passesGaps: true,
-  })
+  const request = { offset, bytesMax: isStable ? 1 : partitionMaxBytes, upTo, passesGaps: true } as const
+  let found = await held.readNow(request)
+  // This request has a slot that commits need too. The other node asks again.
+  while (found.kind === 'later' && (await isLoadedSoon(found, clock))) found = await held.readNow(request)
+  if (found.kind === 'later') return notNow
   if (found.kind === 'outOfRange') return {}
   if (found.kind === 'records')
     return {

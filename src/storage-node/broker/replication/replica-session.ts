@@ -262,9 +262,10 @@ function bytesOf({ records }: typeof fetched): number {
 function notHere(
   answer: typeof fetched,
   offset: number,
-  { start, localStart }: HeldPartition,
+  { start, localStart, tier }: HeldPartition,
 ): typeof fetched {
   const isTiered = start <= offset && offset < localStart
+  if (isTiered) tier?.followerResumes()
   const errorCode = isTiered ? KAFKA_ERRORS.OFFSET_MOVED_TO_TIERED_STORAGE : KAFKA_ERRORS.OFFSET_OUT_OF_RANGE
   return { ...answer, logStartOffset: start, errorCode }
 }

@@ -3,13 +3,16 @@
 import type { SegmentRef, TierRow } from '../../../shared/metadata/tier.ts'
 import { type EpochStart, LeaderEpochs } from '../../records/leader-epochs.ts'
 import type { Footer } from '../../tiers/footer.ts'
-import { type ListedSegment, newestFirst } from '../../tiers/keys.ts'
+import { folderOf, type ListedSegment, nameIn, newestFirst } from '../../tiers/keys.ts'
+import { rangesWithin } from '../../tiers/offset-ranges.ts'
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
-import { DamagedObject } from '../../tiers/tier-store.ts'
+import type { TierStore } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { foldersOf, type TierParts } from './tier-parts.ts'
+import { clusterFoldersOf, ownerOf, type TierParts } from './tier-parts.ts'
 
 const CANDIDATES_AT_ONCE = 256
+/** Empty segments use numbers up. So many may have been committed since an object that has arrived late. */
+const SEALS_MAX = 64
 
 export function epochAt(epochs: readonly EpochStart[], offset: number): number | null {
   return new LeaderEpochs(epochs).at(offset)
@@ -28,49 +31,111 @@ export function contradicts(held: HeldPartition, { span, epochs }: Footer): bool
   return here !== null && there !== null && here !== there
 }
 
+export type FoundSegment = { readonly ref: SegmentRef; readonly footer: Footer }
+
 /**
- * Returns the segment that was uploaded last. It passes over one only if the log contradicts it and ends in a later epoch: an unclean
- * election has given that one up. Null: the bucket has none.
+ * Returns the row of a snapshot for its clone. The disks and the metadata were not copied at the same instant, so the row may list
+ * records that the log never had. It then ends where the disk begins, and the leader uploads the rest again.
+ */
+export function restoredRow(held: HeldPartition, row: TierRow, formerFolders: readonly string[]): TierRow {
+  const inherited = {
+    ...Object.fromEntries(formerFolders.map(folder => [folder, row.number])),
+    ...row.inherited,
+  }
+  if (agrees(held, row)) return { ...row, inherited }
+
+  const end = Math.min(row.end, held.localStart)
+  const start = Math.min(row.start, end)
+  const share = (figure: number): number =>
+    start === end ? 0 : Math.round((figure * (end - start)) / (row.end - start))
+  return {
+    ...row,
+    inherited,
+    start,
+    end,
+    last: start === end ? null : row.last,
+    lastEpoch: held.epochAt(end - 1) ?? -1,
+    bytes: share(row.bytes),
+    records: share(row.records),
+    recordsEnd: Math.min(row.recordsEnd, end),
+    givenUp: rangesWithin(row.givenUp, { from: start, to: end }),
+  }
+}
+
+/**
+ * Returns the segment in a folder that was uploaded last, if that is a successor of the row's. It passes over one only if the log
+ * contradicts it and ends in a later epoch: an unclean election has given that one up.
  */
 export async function newestSegment(
   held: HeldPartition,
   row: TierRow,
-  parts: TierParts,
-): Promise<{ readonly ref: SegmentRef; readonly footer: Footer } | null> {
-  const { store } = parts
+  folder: string,
+  store: TierStore,
+): Promise<FoundSegment | null> {
   for (
-    let some = await candidates(held, row, parts);
+    let some = await successors(row, folder, store);
     some.length > 0;
-    some = await candidates(held, row, parts, some.at(-1))
+    some = await successors(row, folder, store, some.at(-1))
   )
     for (const segment of some) {
-      const ref = await store.refOf(segment).catch(nullIfDamaged)
-      const footer = ref && (await store.footer(ref).catch(nullIfDamaged))
-      if (footer === null) continue
-      if (!contradicts(held, footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch)
-        return { ref: ref!, footer }
+      const found = await opened(segment, store)
+      if (found === null || found.footer.span.to < row.end) continue
+      if (!contradicts(held, found.footer) || (held.lastEpoch ?? -1) <= segment.leaderEpoch) return found
     }
-  if (row.last === null) return null
-  throw new DamagedObject(
-    `${store.location} has no segment of this partition, although the metadata names ${row.last.key}. Is it the right bucket?`,
-  )
+  return null
 }
 
-/** Returns the newest segments, or those that are older than `behind`. A partition may have more than fit into memory. */
-async function candidates(
-  held: HeldPartition,
+/** Returns the newest segments that outrank the row's, or those that are older than `behind`. A partition may have more than fit into memory. */
+async function successors(
   row: TierRow,
-  { store, place }: TierParts,
+  folder: string,
+  store: TierStore,
   behind?: ListedSegment,
 ): Promise<ListedSegment[]> {
   const newest = (all: ListedSegment[]): ListedSegment[] => all.sort(newestFirst).slice(0, CANDIDATES_AT_ONCE)
+  const named = row.last && nameIn(row.last.key)
   let found: ListedSegment[] = []
   // Objects from before tiered storage was switched off are deleted, though they may still be there.
-  const from = row.last === null ? row.number + 1 : 0
-  for (const folder of foldersOf(place, { topicId: held.topicId, partition: held.id }))
-    for await (const segment of store.list(folder, from)) {
-      if (behind === undefined || newestFirst(behind, segment) < 0) found.push(segment)
-      if (found.length > 4 * CANDIDATES_AT_ONCE) found = newest(found)
-    }
+  for await (const segment of store.list(folder, named === null ? row.number + 1 : 0)) {
+    const isSuccessor = named === null || newestFirst(segment, named) < 0
+    if (isSuccessor && (behind === undefined || newestFirst(behind, segment) < 0)) found.push(segment)
+    if (found.length > 4 * CANDIDATES_AT_ONCE) found = newest(found)
+  }
   return newest(found)
+}
+
+/**
+ * Returns the first segment that has the last record which the log has evicted. Its list has the records before that one.
+ * `passed`: the keys of those that were looked at before, to which it adds.
+ */
+export async function segmentAtLocalStart(
+  held: HeldPartition,
+  row: TierRow,
+  { store, place }: TierParts,
+  passed: Set<string>,
+): Promise<FoundSegment | null> {
+  const offset = held.localStart - 1
+  for (const folder of clusterFoldersOf(place)) {
+    const from = row.inherited?.[folder] ?? Math.max(0, row.number - SEALS_MAX)
+    const fitting: (FoundSegment & { readonly name: ListedSegment })[] = []
+    for await (const name of store.list(folderOf(folder, ownerOf(held)), from)) {
+      if (fitting.length > 0 && name.number > fitting[0]!.name.number) break
+      const found = passed.has(name.key) ? null : await opened(name, store)
+      if (found === null) continue
+      const { span, epochs, chunks } = found.footer
+      const hasIt = chunks.length > 0 && span.from <= offset && offset < span.to
+      if (hasIt && epochAt(epochs, offset) === held.epochAt(offset)) fitting.push({ ...found, name })
+      else passed.add(name.key)
+    }
+    // Of several objects with one number, the one that was uploaded last was committed.
+    if (fitting.length > 0) return fitting.sort((a, b) => newestFirst(a.name, b.name))[0]!
+  }
+  return null
+}
+
+/** Null: it is damaged. */
+async function opened(segment: ListedSegment, store: TierStore): Promise<FoundSegment | null> {
+  const ref = await store.refOf(segment).catch(nullIfDamaged)
+  const footer = ref && (await store.footer(ref).catch(nullIfDamaged))
+  return footer && { ref: ref!, footer }
 }

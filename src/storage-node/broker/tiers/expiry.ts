@@ -1,8 +1,8 @@
 import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
-import { isGivenUp } from '../../../shared/metadata/tier.ts'
 import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import type { ListEntry } from '../../tiers/footer.ts'
-import { SegmentTree } from '../../tiers/segment-tree.ts'
+import { rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
+import { nullIfDamaged, SegmentTree } from '../../tiers/segment-tree.ts'
 import type { TierStore } from '../../tiers/tier-store.ts'
 import { DamagedObject } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
@@ -45,23 +45,26 @@ export class Expiry {
     return wanted >= log.flushedEnd ? wanted : (log.segments.holding(wanted)?.base ?? log.start)
   }
 
-  /** Throws unless this very node finds the records before `end` in the bucket, with the leader epochs that it has itself. */
-  async verify(row: TierRow, end: number, lost: (range: OffsetRange, reason: string) => void): Promise<void> {
-    const { localStart } = this.#held
-    let covered = Math.max(localStart, row.start)
-    const tree = new SegmentTree(this.#store, row)
-    for await (const { ref, from, to } of tree.segments(span => span.to > localStart && span.from < end)) {
-      if (!isGivenUp(row, { from: Math.max(from, row.start), to })) {
-        const footer = await this.#store.readFooter(ref).catch(error => {
-          if (error instanceof DamagedObject) lost({ from, to }, error.message)
-          throw error
-        })
-        if (contradicts(this.#held, footer))
-          throw new UnavailableRecords(`${ref.key} has other records than this replica`)
-      }
-      if (from <= covered) covered = to
+  /**
+   * Looks in the bucket for the records of the disk before `end`, and returns those that no listed object has. `lost` is told why.
+   * Throws if an object has other leader epochs than this replica.
+   */
+  async unlisted(row: TierRow, end: number, lost: (reason: string) => void): Promise<OffsetRange[]> {
+    const leaving = { from: Math.max(this.#held.localStart, row.start), to: end }
+    const wanted = rangesWithout([leaving], row.givenUp)
+    const isWanted = (span: OffsetRange): boolean => rangesWithin(wanted, span).length > 0
+    const found: OffsetRange[] = []
+    for await (const { ref, from, to } of new SegmentTree(this.#store, row).segments(isWanted)) {
+      const footer = await this.#store.readFooter(ref).catch(error => {
+        if (error instanceof DamagedObject) lost(error.message)
+        return nullIfDamaged(error)
+      })
+      if (footer === null || footer.chunks.length === 0) continue
+      if (contradicts(this.#held, { ...footer, span: { ...footer.span, to } }))
+        throw new UnavailableRecords(`${ref.key} has other records than this replica`)
+      found.push({ from: Math.max(from, footer.span.from), to })
     }
-    if (covered < end) throw new DamagedObject(`no segment in the bucket has offset ${covered}`)
+    return rangesWithout(wanted, found)
   }
 
   /** Returns where the log should begin. Each offset counts once. If the whole tier has expired, that needs no request. */

@@ -14,14 +14,32 @@ import {
   type Later,
   type ReadRequest,
   type ReadResult,
+  type Searcher,
   type TimeResult,
 } from '../partition-reads.ts'
+import type { TierFault } from './duties.ts'
 
 /** A reader that was woken finds the error of its load for this long. */
 const FAILURE_MS = 2_000
+/** {@link Later.waitMs} */
+const SOON_MS = 1_000
 const COVERED_MAX = 2 ** 31 - 1
 
+type Search = {
+  readonly time: number | 'latest'
+  readonly end: number
+  /** Searches the disk. */
+  readonly local: () => Promise<TimeResult>
+  readonly searcher: Searcher
+}
+
+export type RemoteLogParts = RemoteParts & {
+  /** Called when readers begin to find the bucket unavailable. */
+  readonly unavailable: (reason: string) => void
+}
+
 type Load = {
+  readonly since: number
   readonly done: Promise<void>
   failure: { readonly result: ReadResult; readonly at: number } | null
 }
@@ -29,15 +47,16 @@ type Load = {
 /** The records of a replica that lie before its local start. */
 export class RemoteLog {
   readonly #held: HeldPartition
-  readonly #parts: RemoteParts
+  readonly #parts: RemoteLogParts
   #chunks: RemoteChunks
   #row: TierRow | null = null
   /** By the offsets that were asked for. */
   readonly #loads = new Map<number, Load>()
   /** The chunk that was last read from its beginning. Only such a reader goes on to the next ones. */
   #begun = -1
+  #outage: (TierFault & { readonly at: number }) | null = null
 
-  constructor(held: HeldPartition, parts: RemoteParts) {
+  constructor(held: HeldPartition, parts: RemoteLogParts) {
     this.#held = held
     this.#parts = parts
     this.#chunks = new RemoteChunks(parts)
@@ -57,15 +76,50 @@ export class RemoteLog {
     this.#chunks = new RemoteChunks(this.#parts)
   }
 
+  /** Why readers cannot get evicted records; null: they can, or none has tried of late. */
+  get fault(): TierFault | null {
+    const { clock, limits } = this.#parts
+    return clock.monotonic() - (this.#outage?.at ?? 0) < 2 * limits.readMs ? this.#outage : null
+  }
+
+  get isLoading(): boolean {
+    return this.#oldestLoad !== undefined
+  }
+
+  get #oldestLoad(): Load | undefined {
+    return this.#loads.values().find(({ failure }) => failure === null)
+  }
+
+  /** {@link RemoteChunks.patiently}, which also notes an outage. */
+  #patiently<T>(work: () => Promise<T>, isWanted?: () => boolean): Promise<T> {
+    const { clock, unavailable } = this.#parts
+    const attempt = async (): Promise<T> => {
+      try {
+        const result = await work()
+        this.#outage = null
+        return result
+      } catch (error) {
+        if (!(error instanceof UnavailableRecords)) throw error
+        const { fault } = this
+        if (fault === null) unavailable(error.message)
+        this.#outage = { reason: error.message, since: fault?.since ?? clock.epoch(), at: clock.monotonic() }
+        throw error
+      }
+    }
+    return this.#chunks.patiently(attempt, isWanted)
+  }
+
   close(): void {
     this.#chunks.close()
   }
 
-  /** Asks the bucket for an offset once more. Throws if it is unavailable. */
-  async probe(offset: number): Promise<void> {
+  /** Asks the bucket for an offset once more, and returns whether it has given it. Throws if it is unavailable. */
+  async probe(offset: number): Promise<boolean> {
     const row = this.#row
-    if (row === null || offset < row.start || offset >= row.end) return
-    await this.#chunks.load(row, offset).catch(nullIfDamaged)
+    if (row === null || offset < row.start || offset >= row.end) return false
+    const chunk = await this.#chunks.load(row, offset).catch(nullIfDamaged)
+    this.#chunks.known(offset)
+    return chunk !== null
   }
 
   /** Never waits for the bucket. A miss begins the load. */
@@ -77,7 +131,8 @@ export class RemoteLog {
     for (const [one, { failure }] of this.#loads)
       if (failure !== null && now - failure.at > FAILURE_MS) this.#loads.delete(one)
     const load = this.#loads.get(offset) ?? this.#beginLoad(offset)
-    return load.failure?.result ?? { kind: 'later', loaded: load.done }
+    if (load.failure !== null) return load.failure.result
+    return { kind: 'later', loaded: load.done, waitMs: Math.max(0, this.#oldestLoad!.since + SOON_MS - now) }
   }
 
   async read(request: ReadRequest): Promise<ReadResult> {
@@ -100,24 +155,23 @@ export class RemoteLog {
   }
 
   #beginLoad(offset: number): Load {
-    const chunks = this.#chunks
     const attempt = async (): Promise<unknown> => {
       const row = this.#row
-      return row !== null && offset >= row.start && offset < row.end && chunks.load(row, offset)
+      return row !== null && offset >= row.start && offset < row.end && this.#chunks.load(row, offset)
     }
-    const done = chunks.patiently(attempt).then(
+    const done = this.#patiently(attempt).then(
       () => void this.#loads.delete(offset),
       error => {
         load.failure = { result: asUnreadable(error), at: this.#parts.clock.monotonic() }
       },
     )
-    const load: Load = { done, failure: null }
+    const load: Load = { since: this.#parts.clock.monotonic(), done, failure: null }
     this.#loads.set(offset, load)
     return load
   }
 
   #recordsIn(chunk: LoadedChunk, { offset, bytesMax, upTo, lending }: ReadRequest, row: TierRow): ReadResult {
-    const end = this.#held.offsetOf(upTo)
+    const end = Math.min(this.#held.offsetOf(upTo), chunk.to)
     const wanted = batchesIn(chunk).filter(
       batch => lastOffsetOf(batch) >= offset && lastOffsetOf(batch) < end,
     )
@@ -150,30 +204,30 @@ export class RemoteLog {
     return { kind: 'records', batches: [batch], aborted: [] }
   }
 
-  /** Searches the bucket, and then the disk by `local`. It begins again if the local start has moved meanwhile. */
-  async search(time: number | 'latest', end: number, local: () => Promise<TimeResult>): Promise<TimeResult> {
+  /** Searches the bucket, and then the disk. It begins again if the local start has moved meanwhile. */
+  async search(search: Search): Promise<TimeResult> {
     for (;;) {
       const { start, localStart } = this.#held
-      const found = await this.#search(time, end, local).catch(asUnreadable)
+      const found = await this.#search(search).catch(asUnreadable)
       if (this.#held.localStart === localStart && (!isUnreadable(found) || this.#held.start === start))
         return found
     }
   }
 
-  async #search(time: number | 'latest', end: number, local: () => Promise<TimeResult>): Promise<TimeResult> {
+  async #search({ time, end, local, searcher }: Search): Promise<TimeResult> {
     const { start, localStart } = this.#held
     if (start >= localStart) return local()
-    const remote = <T>(search: (searched: Searched) => Promise<T>): Promise<T> =>
-      this.#chunks.patiently(() => {
+    const remote = <T>(search: (searched: Searched) => Promise<T>): Promise<T> => {
+      if (!searcher.isWaiting()) throw new UnavailableRecords('the search was given up')
+      const attempt = (): Promise<T> => {
         const row = this.#row
         if (row === null || row.end < localStart) throw unlisted()
-        return search({
-          store: this.#parts.store,
-          chunks: this.#chunks,
-          row,
-          start: Math.max(start, row.start),
-        })
-      })
+        const { store } = this.#parts
+        const { withMemory } = searcher
+        return search({ store, chunks: this.#chunks, row, start: Math.max(start, row.start), withMemory })
+      }
+      return this.#patiently(attempt, searcher.isWaiting)
+    }
 
     const newest = time === 'latest' ? await local() : null
     const since = time === 'latest' ? await remote(largestTimestamp) : time
@@ -186,6 +240,6 @@ export class RemoteLog {
 
 function unlisted(): UnavailableRecords {
   return new UnavailableRecords(
-    `these records were evicted, and the metadata does not list them in the bucket. After dmq recover, the topic needs ${TIERED}=true and a leader`,
+    `these records were evicted, and the metadata does not list them in the bucket yet. After dmq recover or dmq clone, the topic needs ${TIERED}=true and a leader`,
   )
 }

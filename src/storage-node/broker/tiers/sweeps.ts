@@ -1,68 +1,120 @@
 // Deletes objects. Nothing here runs before a recovered cluster has claimed the bucket.
 
-import {
-  type DeletedTier,
-  type OffsetRange,
-  ownsBucket,
-  type TierRow,
-} from '../../../shared/metadata/tier.ts'
+import { type DeletedTier, ownsBucket, type TierRow } from '../../../shared/metadata/tier.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
-import { CHECKS_FOLDER } from '../../tiers/keys.ts'
+import { CHECKS_FOLDER, clusterFolderIn, folderOf, type ListedSegment } from '../../tiers/keys.ts'
 import { SegmentTree } from '../../tiers/segment-tree.ts'
-import { foldersOf, type TierParts } from './tier-parts.ts'
+import { BucketRefusal } from '../../tiers/tier-store.ts'
+import type { Place } from '../place.ts'
+import { differences } from './differences.ts'
+import { UndeletableObjects } from './duties.ts'
+import { clusterFoldersOf, type NewerObjects, ownFolderOf, type TierParts } from './tier-parts.ts'
 
-async function remove(key: string, { store, place, isStopped }: TierParts): Promise<void> {
-  if (ownsBucket(place.image.cluster) && !isStopped()) await store.remove(key)
+/** A sweep ends after so many refusals: the bucket locks all its objects. */
+const REFUSALS_MAX = 100
+
+export type Remove = (key: string) => Promise<void>
+
+/** Runs a sweep. An object that the bucket refuses to delete stops no other: that is thrown at the end. */
+export async function sweeping(parts: TierParts, sweep: (remove: Remove) => Promise<void>): Promise<void> {
+  const { store, place, tie, isStopped } = parts
+  await tie.require()
+  const refusals: string[] = []
+  await sweep(async key => {
+    if (!ownsBucket(place.image.cluster) || isStopped()) return
+    await store.remove(key).catch(error => {
+      if (!(error instanceof BucketRefusal)) throw error
+      if (refusals.push(error.message) >= REFUSALS_MAX) throw new UndeletableObjects(refusals[0]!)
+    })
+  })
+  if (refusals.length > 0) throw new UndeletableObjects(refusals[0]!)
+}
+
+/** True if this is the folder of a clone's original, in which objects from after the snapshot must stay. */
+function keepsNewerIn(folder: string, place: Place): boolean {
+  return place.image.cluster.tiers?.clone?.keepsNewer === true && folder !== ownFolderOf(place)
+}
+
+/** Returns the lowest number in a folder that must stay because it is from after the snapshot. */
+function firstNewerIn(folder: string, { inherited }: TierRow, place: Place): number {
+  return keepsNewerIn(folder, place) ? (inherited?.[folder] ?? 0) + 1 : Number.POSITIVE_INFINITY
 }
 
 /** Deletes the objects that lie wholly before the committed start, except the last one. */
-export async function deleteExpired(owner: LogOwner, row: TierRow, parts: TierParts): Promise<void> {
-  const first = await new SegmentTree(parts.store, row).first(() => true)
-  const firstKept = first?.standsFor ?? (first?.ref ?? row.last)?.number ?? row.number + 1
-  for (const folder of foldersOf(parts.place, owner))
-    for await (const { key } of parts.store.list(folder, 0, firstKept)) await remove(key, parts)
-}
-
-/** Compares the bucket with the list. Deletes other objects with the number of a listed one, and tells of listed ones that are missing. */
-export async function sweepOrphans(
+export async function deleteExpired(
   owner: LogOwner,
   row: TierRow,
   parts: TierParts,
-  missing: (range: OffsetRange, key: string) => void,
+  remove: Remove,
 ): Promise<void> {
-  for (const folder of foldersOf(parts.place, owner)) {
-    const objects = parts.store.list(folder, 0, row.number + 1)
-    let next = await objects.next()
-    for await (const { ref, from, to } of new SegmentTree(parts.store, row).segments(() => true)) {
-      let isThere = !ref.key.startsWith(`${folder}/`)
-      for (; !next.done && next.value.number <= ref.number; next = await objects.next())
-        if (next.value.key === ref.key) isThere = true
-        else if (next.value.number === ref.number) await remove(next.value.key, parts)
-      if (!isThere && from < to) missing({ from, to }, ref.key)
-    }
-    for (; !next.done; next = await objects.next())
-      if (next.value.number === row.last?.number && next.value.key !== row.last.key)
-        await remove(next.value.key, parts)
+  const { store, place } = parts
+  const first = await new SegmentTree(store, row).first(() => true)
+  const firstKept = first?.standsFor ?? (first?.ref ?? row.last)?.number ?? row.number + 1
+  for (const folder of clusterFoldersOf(place)) {
+    const end = Math.min(firstKept, firstNewerIn(folder, row, place))
+    for await (const { key } of store.list(folderOf(folder, owner), 0, end)) await remove(key)
   }
 }
 
-export async function deleteTopicObjects(
-  { topicId, partitions, leaderEpoch }: DeletedTier,
+/** Deletes orphans, expired replacements, and what the original of a clone has uploaded after the snapshot, if that may go. */
+export async function deleteUnlisted(
+  owner: LogOwner,
+  row: TierRow,
   parts: TierParts,
+  remove: Remove,
 ): Promise<void> {
+  const { store, place } = parts
+  const mayGo = ({ key, number }: ListedSegment): boolean =>
+    number < firstNewerIn(clusterFolderIn(key), row, place)
+  for await (const one of differences(owner, row, parts))
+    if ('orphan' in one && mayGo(one.orphan)) await remove(one.orphan.key)
+
+  const start = row.last === null ? Math.max(row.start, row.droppedEnd) : row.start
+  for (const folder of clusterFoldersOf(place).filter(one => !keepsNewerIn(one, place))) {
+    for await (const { key, to } of store.listReplacements(folderOf(folder, owner)))
+      if (to <= start) await remove(key)
+    const inherited = row.inherited?.[folder]
+    if (inherited !== undefined)
+      for await (const { key } of store.list(folderOf(folder, owner), inherited + 1)) await remove(key)
+  }
+}
+
+/** Counts what the original of a clone has uploaded after the snapshot. */
+export async function newerObjects(
+  owner: LogOwner,
+  row: TierRow,
+  { store, place }: TierParts,
+): Promise<NewerObjects> {
+  const newer = { objects: 0, bytes: 0 }
+  for (const folder of clusterFoldersOf(place).filter(one => keepsNewerIn(one, place)))
+    for await (const { bytes } of store.list(folderOf(folder, owner), firstNewerIn(folder, row, place))) {
+      newer.objects += 1
+      newer.bytes += bytes
+    }
+  return newer
+}
+
+/** Objects of later epochs belong to a cluster that has gone on with the topic, such as the one whose metadata was put back here. */
+export async function deleteTopicObjects(
+  { topicId, partitions, leaderEpoch, deletedAt }: DeletedTier,
+  { store, place }: TierParts,
+  remove: Remove,
+): Promise<void> {
+  const wasInSnapshot = deletedAt >= (place.image.cluster.tiers?.clone?.clonedAt ?? 0)
+  const folders = clusterFoldersOf(place).filter(folder => !(wasInSnapshot && keepsNewerIn(folder, place)))
   for (let partition = 0; partition < partitions; partition++)
-    for (const folder of foldersOf(parts.place, { topicId, partition }))
-      for await (const segment of parts.store.list(folder))
-        if (segment.leaderEpoch <= leaderEpoch) await remove(segment.key, parts)
+    for (const folder of folders.map(one => folderOf(one, { topicId, partition })))
+      for (const objects of [store.list(folder), store.listReplacements(folder)])
+        for await (const object of objects) if (object.leaderEpoch <= leaderEpoch) await remove(object.key)
 }
 
 /** Recovered metadata may have forgotten a topic, or its deletion. Only a person can tell whether its objects are needed. */
 export async function reportUnknownTopics({ store, place, events }: TierParts): Promise<void> {
-  const folder = place.clusterId!
-  for (const name of await store.namesIn(folder)) {
-    const { image } = place
-    const isDeleted = image.cluster.tiers?.deleted.some(({ topicId }) => topicId === name)
-    if (name !== CHECKS_FOLDER && image.topicById(name) === undefined && !isDeleted)
-      events.unknown({ location: `${store.location}/${folder}/${name}` })
-  }
+  for (const folder of clusterFoldersOf(place))
+    for (const name of await store.namesIn(folder)) {
+      const { image } = place
+      const isDeleted = image.cluster.tiers?.deleted.some(({ topicId }) => topicId === name)
+      if (name !== CHECKS_FOLDER && image.topicById(name) === undefined && !isDeleted)
+        events.unknown({ location: `${store.location}/${folder}/${name}` })
+    }
 }

@@ -1,33 +1,37 @@
+import { assert } from '../../../shared/base/assert.ts'
+import type { TierCommit } from '../../../shared/metadata/commands/commit-tier.ts'
 import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
-import { lastOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
-import { packProducers } from '../../records/producers/packed-producers.ts'
-import { Producers } from '../../records/producers/producers.ts'
-import { UnavailableRecords } from '../../records/unreadable-records.ts'
 import type { Footer } from '../../tiers/footer.ts'
-import { keyOf } from '../../tiers/keys.ts'
-import { type Listing, SegmentTree } from '../../tiers/segment-tree.ts'
-import { SegmentUpload, type StableReader } from '../../tiers/segment-upload.ts'
+import { clusterFolderIn, folderOf, keyOf } from '../../tiers/keys.ts'
+import { mergedRanges } from '../../tiers/offset-ranges.ts'
+import { nullIfDamaged, SegmentTree } from '../../tiers/segment-tree.ts'
+import type { SegmentUpload } from '../../tiers/segment-upload.ts'
+import { DamagedObject } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { isUnreadable } from '../partition-reads.ts'
-import { epochAt, newestSegment } from './adoption.ts'
-import { foldersOf, type TierParts } from './tier-parts.ts'
+import {
+  agrees,
+  epochAt,
+  type FoundSegment,
+  newestSegment,
+  restoredRow,
+  segmentAtLocalStart,
+} from './adoption.ts'
+import { type LogState, stateBefore, stateOfLog, withUpload } from './log-upload.ts'
+import { ownerOf, type TierParts } from './tier-parts.ts'
 
-/** A footer has the producers that wrote last, up to this number. */
-const PRODUCERS_MAX = 20_000
 const COMMIT_AGAIN_MS = 1_000
+const NO_STATE: LogState = { epochs: [], producers: Buffer.alloc(0) }
 
-/** The segment that an upload follows, and the state of the log at the upload's end. */
-type Sealing = Pick<Footer, 'epochs'> & {
-  readonly after: Listing
-  readonly number: number
-  readonly producers: Buffer
-}
-
-/** Changes the tier of a partition in one leader epoch: first the bucket, then the row. One call at a time. Methods throw {@link UnreadableRecords}. */
+/**
+ * Changes the tier of a partition in one leader epoch: first the bucket, then the row. Each method is a step of `tier-steps.ts`.
+ * One call at a time. Methods throw {@link UnreadableRecords}.
+ */
 export class TierLeader {
   readonly epoch: number
   readonly #held: HeldPartition
   readonly #parts: TierParts
+  /** Objects in which {@link extend} has not found what it looks for. */
+  readonly #passed = new Set<string>()
   #attempts = 0
 
   constructor(held: HeldPartition, parts: TierParts) {
@@ -54,101 +58,172 @@ export class TierLeader {
 
   /** Uploads the next segment, up to `end` at most, and commits it with the log start offset. It may be empty. */
   upload(row: TierRow, end: number): Promise<void> {
+    const { limits, ages } = this.#parts
+    return this.#append(row, upload => upload.fill(end, limits, ages.epoch()))
+  }
+
+  /** Lets the list go on behind records that have no segment: replacements have them, or they are given up. */
+  bridge(row: TierRow, end: number): Promise<void> {
+    return this.#append(row, async upload => upload.bridge(end, this.#parts.ages.epoch()))
+  }
+
+  async #append(row: TierRow, fill: (upload: SegmentUpload) => Promise<void>): Promise<void> {
+    const { store, tie } = this.#parts
+    await tie.require()
     const start = Math.max(row.start, this.#held.start)
-    return this.#withUpload(Math.max(row.end, start), upload => this.#upload(row, { start, end }, upload))
+    await this.#withUpload(Math.max(row.end, start), async upload => {
+      await fill(upload)
+      if (!this.#isCurrent) return
+      const state = stateOfLog(this.#held, upload.span.to)
+      const { bytes, records } =
+        start === row.start ? row : await new SegmentTree(store, { ...row, start }).totals()
+      await this.#add(row, { ...row, start, bytes, records }, upload, state)
+    })
   }
 
   #withUpload(from: number, work: (upload: SegmentUpload) => Promise<void>): Promise<void> {
-    const sums = this.#parts.store.beginSums()
-    return work(new SegmentUpload(from, this.#read, sums)).finally(() => sums.close())
-  }
-
-  async #upload(
-    row: TierRow,
-    { start, end }: Pick<TierRow, 'start' | 'end'>,
-    upload: SegmentUpload,
-  ): Promise<void> {
-    const { log } = this.#held
-    const { ages, limits, store } = this.#parts
-    await upload.fill(end, limits, ages.epoch())
-    const { to } = upload.span
-    const epochs = log.epochs.filter(one => one.start < to)
-    const producers = new Producers(packProducers(log.producers.all))
-    producers.truncate(to)
-    const newest = [...producers.all].sort((a, b) => a.time - b.time).slice(-PRODUCERS_MAX)
-    if (!this.#isCurrent) return
-
-    const after = { ...row, start }
-    const totals = start === row.start ? row : await new SegmentTree(store, after).totals()
-    const sealing = { after, number: row.number + 1, epochs, producers: Buffer.concat(packProducers(newest)) }
-    await this.#add(row, { ...after, bytes: totals.bytes, records: totals.records }, upload, sealing)
-  }
-
-  readonly #read: StableReader = async (offset, to, bytesMax, loan) => {
-    const found = await this.#held.readLocal({
-      offset,
-      bytesMax,
-      upTo: 'lastStableOffset',
-      lending: { loan },
-    })
-    if (isUnreadable(found)) throw found.error
-    const batches = found.kind === 'records' ? found.batches.filter(batch => lastOffsetOf(batch) < to) : []
-    if (found.kind !== 'records' || batches.length === 0 || !this.#isCurrent)
-      throw new UnavailableRecords(`the log has changed at offset ${offset} during the upload`)
-    return { batches, aborted: found.aborted }
+    return withUpload(
+      { held: this.#held, store: this.#parts.store, isCurrent: () => this.#isCurrent },
+      from,
+      work,
+    )
   }
 
   /** Commits a log start offset that lies inside the tier. Only then may objects before it be deleted. */
   async raiseStart(row: TierRow, start: number): Promise<void> {
+    assert(row.start < start && start < row.end, 'the new start lies inside the tier')
     const totals = await new SegmentTree(this.#parts.store, { ...row, start }).totals()
     await this.#commit(row, { ...row, start, ...totals })
   }
 
   giveUp(row: TierRow, lost: readonly OffsetRange[]): Promise<void> {
-    return this.#commit(row, { ...row, givenUp: [...row.givenUp, ...lost] })
+    return this.#commit(row, { ...row, givenUp: mergedRanges([...row.givenUp, ...lost]) })
+  }
+
+  restore(row: TierRow): Promise<void> {
+    return this.#commit(row, restoredRow(this.#held, row, this.#parts.place.image.cluster.tiers!.formerIds))
+  }
+
+  /** Makes the list reach to the local start, by a segment that the row does not know. False: the bucket has none. */
+  async extend(row: TierRow): Promise<boolean> {
+    await this.#parts.tie.refuseIfWrong()
+    const end = this.#held.localStart
+    const found = await segmentAtLocalStart(this.#held, row, this.#parts, this.#passed)
+    if (found === null) return false
+    if (end !== this.#held.localStart) return true
+
+    const { ref } = found
+    const folder = clusterFolderIn(ref.key)
+    const isInherited = row.inherited?.[folder] !== undefined
+    const extended = {
+      ...(await this.#rowEndingWith(row, found, end, row.start)),
+      number: Math.max(row.number, ref.number),
+      ...(isInherited && { inherited: { ...row.inherited, [folder]: ref.number } }),
+    }
+    await this.#commit(row, extended, { isExtension: true })
+    return true
   }
 
   /**
    * Finds where the bucket ends, after a recovery of the metadata. An empty successor in this epoch seals the choice: else the late
    * upload of a deposed leader could outrank the adopted segment in a second recovery.
    */
-  async adopt(row: TierRow): Promise<void> {
-    const { store, place } = this.#parts
-    const found = await newestSegment(this.#held, row, this.#parts)
-    const end = found?.footer.span.to ?? 0
-    const start = Math.min(end, Math.max(row.start, found?.footer.logStart ?? 0))
-    const latest = Math.max(
-      ...[found?.footer.span, ...(found?.footer.earlier ?? [])].map(span => span?.latest ?? -1),
+  async adopt(row: TierRow, where: 'original' | 'own', givesUpLast: boolean): Promise<void> {
+    const { store, place, tie } = this.#parts
+    const own = await tie.require()
+    const folder = where === 'own' ? own : place.image.cluster.tiers!.formerIds[0]!
+    const found = await newestSegment(this.#held, row, folderOf(folder, ownerOf(this.#held)), store)
+    if (found === null) {
+      // The bucket may be a replica that lags. What follows the named object would arrive after it.
+      const footer = await this.#lastFooter(row, givesUpLast)
+      return this.#addEmpty(row, row, await this.#stateAtEnd(row, footer))
+    }
+
+    const { span, logStart } = found.footer
+    const adopted = await this.#rowEndingWith(
+      row,
+      found,
+      span.to,
+      Math.min(span.to, Math.max(row.start, logStart)),
     )
-    const after = { start, end, latest, last: found?.ref ?? null, bytes: 0, records: 0 }
-    const totals = await new SegmentTree(store, after).totals()
-    const adopted = {
-      ...row,
-      ...after,
-      ...totals,
-      recordsEnd: end,
-      recoveredAt: place.image.cluster.recoveredAt ?? 0,
-    }
-    const sealing = {
-      after,
-      number: (found?.ref ?? row).number + 1,
-      epochs: found?.footer.epochs ?? [],
-      producers: found === null ? Buffer.alloc(0) : await store.part(found.ref.key, found.footer.producers),
-    }
-    await this.#withUpload(end, empty => this.#add(row, adopted, empty, sealing))
+    await this.#addEmpty(
+      row,
+      { ...adopted, number: found.ref.number },
+      await this.#stateAtEnd(adopted, found.footer),
+    )
   }
 
-  /** `next`: the new row without the segment. */
+  /** Makes sure that the last footer has the state at the row's end. It may be lost, or go on with records of a clone's original. */
+  async seal(row: TierRow, givesUpLast: boolean): Promise<void> {
+    const footer = await this.#lastFooter(row, givesUpLast || agrees(this.#held, row))
+    const isUsable =
+      footer?.span.to === row.end &&
+      (await this.#parts.store.part(footer.key, footer.producers).catch(nullIfDamaged))
+    if (!isUsable) await this.#addEmpty(row, row, await this.#stateAtEnd(row, footer))
+  }
+
+  /** Null: the row names no object, or it is lost and `mayBeLost`. */
+  async #lastFooter({ last }: TierRow, mayBeLost: boolean): Promise<Footer | null> {
+    if (last === null) return null
+    return this.#parts.store.readFooter(last).catch(error => {
+      if (mayBeLost || !(error instanceof DamagedObject)) return nullIfDamaged(error)
+      throw new DamagedObject(
+        `the partition waits for its last object: ${error.message}. Put it back, or go on without it: dmq topic damage --give-up`,
+      )
+    })
+  }
+
+  /** Takes it from the best source that there is. Without any, producers are forgotten, as they are after their expiry. */
+  async #stateAtEnd(row: TierRow, footer: Footer | null): Promise<LogState> {
+    const { end, lastEpoch } = row
+    const producers =
+      footer && (await this.#parts.store.part(footer.key, footer.producers).catch(nullIfDamaged))
+    if (producers && footer.span.to === end) return { epochs: footer.epochs, producers }
+    if (end === 0) return NO_STATE
+    if (agrees(this.#held, row)) return stateOfLog(this.#held, end)
+    return stateBefore(
+      end,
+      footer?.epochs ?? [{ epoch: lastEpoch, start: end - 1 }],
+      producers ? [producers] : [],
+    )
+  }
+
+  async #rowEndingWith(
+    row: TierRow,
+    { ref, footer }: FoundSegment,
+    end: number,
+    start: number,
+  ): Promise<TierRow> {
+    const latest = Math.max(...[footer.span, ...footer.earlier].map(span => span.latest))
+    const lastEpoch = epochAt(footer.epochs, end - 1) ?? -1
+    const listing = { start, end, latest, last: ref, bytes: 0, records: 0 }
+    return {
+      ...row,
+      ...listing,
+      ...(await new SegmentTree(this.#parts.store, listing).totals()),
+      lastEpoch,
+      recordsEnd: end,
+    }
+  }
+
+  #addEmpty(row: TierRow, next: TierRow, state: LogState): Promise<void> {
+    return this.#withUpload(next.end, empty => this.#add(row, next, empty, state))
+  }
+
+  /** `next`: the new row without the segment. `state`: that of the log at the segment's end. */
   async #add(
     row: TierRow,
     next: TierRow,
     upload: SegmentUpload,
-    { after, number, epochs, producers }: Sealing,
+    { epochs, producers }: LogState,
   ): Promise<void> {
-    const { store, place, limits, ages, uuid } = this.#parts
-    const [folder] = foldersOf(place, { topicId: this.#held.topicId, partition: this.#held.id })
-    const key = keyOf(folder!, { number, leaderEpoch: this.epoch, attempt: ++this.#attempts }, uuid())
-    const earlier = await new SegmentTree(store, after).listBefore(number, limits.groupSize)
+    const { store, tie, limits, ages, uuid } = this.#parts
+    const { from, to, bytes, records, latest } = upload.span
+    assert(from === Math.max(next.start, next.end), 'a segment begins where the list ends')
+    const number = next.number + 1
+    const name = { number, leaderEpoch: this.epoch, attempt: ++this.#attempts }
+    const key = keyOf(await tie.folderOf(ownerOf(this.#held)), name, uuid())
+    const earlier = await new SegmentTree(store, next).listBefore(number, limits.groupSize)
     const { ref, body } = await upload.seal(
       { key, number },
       { logStart: next.start, epochs, earlier },
@@ -156,7 +231,6 @@ export class TierLeader {
     )
     await store.write(key, body)
 
-    const { from, to, bytes, records, latest } = upload.span
     const tier = {
       ...next,
       end: to,
@@ -169,24 +243,21 @@ export class TierLeader {
       last: ref,
       number,
     }
-    await this.#commit(row, tier, from)
+    await this.#commit(row, tier, { from })
   }
 
   /** Resolves when the outcome is known, whatever it is. A failure deletes nothing: the commit may have taken effect all the same. */
-  async #commit({ version }: TierRow, next: TierRow, from?: number): Promise<void> {
+  async #commit(
+    { version }: TierRow,
+    next: TierRow,
+    how: Pick<TierCommit, 'from' | 'isExtension'> = {},
+  ): Promise<void> {
     const { controller, place, waitForMetadata } = this.#parts
-    const { topicId, id: partition } = this.#held
     const givenUp = next.givenUp.filter(({ to }) => to > next.start)
     const tier = { ...next, givenUp, version: version + 1, recoveredAt: place.image.cluster.recoveredAt ?? 0 }
     const isKnown = (): boolean => !this.#isCurrent || this.#row.version !== version
     while (!isKnown()) {
-      await controller.commitTier({
-        topicId,
-        partition,
-        leaderEpoch: this.epoch,
-        tier,
-        ...(from !== undefined && { from }),
-      })
+      await controller.commitTier({ ...ownerOf(this.#held), leaderEpoch: this.epoch, tier, ...how })
       await waitForMetadata(isKnown, COMMIT_AGAIN_MS)
     }
   }

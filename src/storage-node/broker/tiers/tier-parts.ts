@@ -1,10 +1,16 @@
 import type { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
+import type { OffsetRange } from '../../../shared/metadata/tier.ts'
 import type { ControllerRequests } from '../../node/controller-requests.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
 import { folderOf } from '../../tiers/keys.ts'
 import type { RemoteParts } from '../../tiers/remote-chunks.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import type { Peers } from '../peers.ts'
 import type { Place } from '../place.ts'
+import type { BucketTie } from './bucket-tie.ts'
+
+export type NewerObjects = { readonly objects: number; readonly bytes: number }
 
 export type TierEvents = {
   /** Called when work on a partition fails for a new reason. It is tried again. */
@@ -14,16 +20,22 @@ export type TierEvents = {
   resumed(event: LogOwner & { readonly end: number }): void
   /** After a recovery of the metadata, the leader has found where the bucket ends. */
   adopted(event: LogOwner & { readonly end: number }): void
+  /** A replica has uploaded again what the bucket had lost. */
+  replaced(event: LogOwner & OffsetRange): void
+  /** The original of this clone has uploaded objects after the snapshot. They stay. */
+  newer(event: LogOwner & NewerObjects): void
   /** The bucket has objects of a topic that the metadata does not know. They stay. */
   unknown(event: { readonly location: string }): void
 }
 
 /** What the tiered partitions of a node share. */
-export type TierParts = Omit<RemoteParts, 'damaged' | 'sound'> & {
+export type TierParts = Omit<RemoteParts, 'damaged' | 'sound' | 'replacements'> & {
   readonly place: Place
   /** Clock by which records grow old. */
   readonly ages: Clock
-  readonly controller: Pick<ControllerRequests, 'commitTier' | 'noteTierSwept'>
+  readonly controller: Pick<ControllerRequests, 'commitTier' | 'noteTierSwept' | 'tieBucket'>
+  readonly tie: BucketTie
+  readonly peers: Pick<Peers, 'ask'>
   readonly events: TierEvents
   /** Bound the partitions that do each of these at once. */
   readonly uploads: Semaphore
@@ -36,7 +48,23 @@ export type TierParts = Omit<RemoteParts, 'damaged' | 'sound'> & {
   readonly waitForMetadata: (isMet: () => boolean, ms: number) => Promise<void>
 }
 
-/** Returns the folders with objects of a partition, the one for new objects first. */
-export function foldersOf({ clusterId, image }: Place, owner: LogOwner): string[] {
-  return [clusterId!, ...(image.cluster.tiers?.formerIds ?? [])].map(id => folderOf(id, owner))
+/** Returns the folder for the new objects of a cluster. Null: it is a clone, and has yet to choose one. */
+export function ownFolderOf({ clusterId, image }: Place): string | null {
+  const folder = image.cluster.tiers?.folder
+  return folder === undefined ? clusterId! : folder
+}
+
+/** Returns the folders of a cluster that may have objects, its own first. */
+export function clusterFoldersOf(place: Place): string[] {
+  const own = ownFolderOf(place)
+  return [...(own === null ? [] : [own]), ...(place.image.cluster.tiers?.formerIds ?? [])]
+}
+
+/** Returns the folders that may have objects of a partition. */
+export function foldersOf(place: Place, owner: LogOwner): string[] {
+  return clusterFoldersOf(place).map(folder => folderOf(folder, owner))
+}
+
+export function ownerOf({ topicId, id }: Pick<HeldPartition, 'topicId' | 'id'>): LogOwner {
+  return { topicId, partition: id }
 }

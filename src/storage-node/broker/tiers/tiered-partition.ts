@@ -1,58 +1,82 @@
-import {
-  isAdopted,
-  isGivenUp,
-  type OffsetRange,
-  ownsBucket,
-  type TierRow,
-} from '../../../shared/metadata/tier.ts'
+import { adoptionOf, isAdopted, type OffsetRange, type TierRow } from '../../../shared/metadata/tier.ts'
 import { isTiered, localRetention, takesUploads } from '../../../shared/metadata/tier-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { configNumber } from '../../../shared/metadata/topic-config.ts'
-import type { LogOwner } from '../../records/records-parts.ts'
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
+import { mergedRanges, rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
+import { Replacements } from '../../tiers/replacements.ts'
+import { DamagedObject } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { agrees } from './adoption.ts'
+import { agrees, contradicts } from './adoption.ts'
+import { Duties, type TierFault } from './duties.ts'
 import { Expiry, type Kept } from './expiry.ts'
+import { LostObjects } from './lost-objects.ts'
+import { PartitionSweeps } from './partition-sweeps.ts'
 import { RemoteLog } from './remote-log.ts'
-import { deleteExpired, sweepOrphans } from './sweeps.ts'
+import { Reuploads } from './reuploads.ts'
 import { TierLeader } from './tier-leader.ts'
-import type { TierParts } from './tier-parts.ts'
+import { foldersOf, type NewerObjects, ownerOf, type TierParts } from './tier-parts.ts'
+import {
+  type EvictionBasis,
+  isUploadDue,
+  mayEvict,
+  nextTierStep,
+  type ReplicaView,
+  type TierStep,
+  type UploadLag,
+} from './tier-steps.ts'
 
-/** Each runs beside the others: an upload that hangs holds up no eviction. */
-type Duty = 'commit' | 'evict' | 'sweep'
+/** An upload that hangs holds up no eviction. */
+type Duty = 'commit' | 'evict' | 'sweep' | 'repair'
 
-/** `since`: epoch milliseconds. */
-export type TierFault = { readonly reason: string; readonly since: number }
+/** Why the row is looked at: for the time that has passed, or for an operator who gives records up. */
+type Occasion = {
+  readonly isTime?: boolean
+  readonly givesUpLast?: boolean
+  readonly toGiveUp?: readonly OffsetRange[]
+}
 
-/** What one replica does for the tier of its partition. */
+/** What one replica does for the tier of its partition. `tier-steps.ts` decides, and this carries it out. */
 export class TieredPartition {
   readonly held: HeldPartition
   readonly remote: RemoteLog
+  readonly reuploads: Reuploads
   readonly #parts: TierParts
-  readonly #owner: LogOwner
   readonly #expiry: Expiry
-  readonly #running = new Map<Duty, Promise<void>>()
-  readonly #faults = new Map<Duty, TierFault & { readonly againAt: number }>()
+  readonly #replacements: Replacements
+  readonly #lost: LostObjects
+  readonly #sweeps: PartitionSweeps
+  readonly #duties: Duties<Duty>
   #config: Topic['config'] = {}
   #leader: TierLeader | null = null
-  /** The row whose expired objects are gone, and the time of the last search for orphans. */
-  #swept: { readonly start: number; readonly hadLast: boolean; readonly at: number }
-  #lost: OffsetRange[] = []
-  #isGivingUp = false
+  #needsSeal = false
   #isClosed = false
 
   constructor(held: HeldPartition, parts: TierParts) {
+    const { store, place, ages, limits, events } = parts
+    const owner = ownerOf(held)
     this.held = held
     this.#parts = parts
-    this.#owner = { topicId: held.topicId, partition: held.id }
-    // The first search is at a random time of the day, so that a start does not list all partitions.
-    const share = Number.parseInt(parts.uuid().slice(0, 4) || '0', 16) / 0x10000
-    this.#swept = { start: -1, hadLast: false, at: parts.ages.monotonic() - share * parts.limits.sweepMs }
-    this.#expiry = new Expiry(held, parts.store)
+    this.#expiry = new Expiry(held, store)
+    this.#sweeps = new PartitionSweeps(owner, parts)
+    this.#duties = new Duties({
+      ages,
+      retryMs: limits.retryMs,
+      failed: reason => events.failed({ ...owner, reason }),
+    })
+    const replacements = new Replacements({
+      store,
+      folders: () => foldersOf(place, owner),
+      fits: footer => !contradicts(held, footer),
+    })
+    this.#replacements = replacements
+    this.reuploads = new Reuploads(held, parts)
+    this.#lost = new LostObjects(held, { ...parts, replacements, probe: offset => this.remote.probe(offset) })
     this.remote = new RemoteLog(held, {
       ...parts,
-      damaged: (range, reason) => this.#noteLost(range, reason),
-      sound: range => this.#noteSound(range),
+      replacements,
+      unavailable: reason => events.failed({ ...owner, reason }),
+      damaged: (range, reason) => this.#lost.met(range, reason),
+      sound: range => this.#lost.sound(range),
     })
   }
 
@@ -62,37 +86,30 @@ export class TieredPartition {
   }
 
   get fault(): TierFault | null {
-    return this.#faults.values().next().value ?? null
+    return this.#duties.fault ?? this.remote.fault
   }
 
-  /** The offsets that the bucket has lost, as far as this node has met them. */
+  /** The offsets that the bucket has lost, as far as this node knows. */
   get lost(): readonly OffsetRange[] {
-    const { row } = this.remote
-    return this.#lost.filter(range => range.to > this.held.start && !(row !== null && isGivenUp(row, range)))
+    return this.#lost.ranges
   }
 
-  /** Returns those that are still lost. Throws if the bucket is unavailable. */
-  async confirmLost(): Promise<readonly OffsetRange[]> {
-    for (const { from } of this.lost) await this.remote.probe(Math.max(from, this.held.start))
-    return this.lost
+  /** In a clone, what its original has uploaded after the snapshot. Only the leader knows. */
+  get newer(): NewerObjects | null {
+    return this.held.isLeader && this.#sweeps.newer.objects > 0 ? this.#sweeps.newer : null
   }
 
-  #noteSound({ from, to }: OffsetRange): void {
-    if (this.#lost.length > 0) this.#lost = this.#lost.filter(one => one.to <= from || to <= one.from)
-  }
-
-  #noteLost({ from, to }: OffsetRange, reason: string): void {
-    if (to <= this.held.start || this.#lost.some(one => one.from <= from && to <= one.to)) return
-    this.#lost = [...this.lost, { from, to }]
-    this.#parts.events.lost({ ...this.#owner, from, to, reason })
-  }
-
-  /** The committed records that a leader has not uploaded: their bytes, and how long the first has waited. */
-  get lag(): { readonly bytes: number; readonly ms: number } {
+  get lag(): UploadLag {
     const { held } = this
-    const [from, to] = [Math.max(this.remote.row?.end ?? 0, held.start), held.lastStableOffset]
+    const from = Math.max(this.remote.row?.end ?? 0, held.start)
+    const to = held.lastStableOffset
     if (!held.isLeader || !takesUploads(this.#config) || from >= to) return { bytes: 0, ms: 0 }
     return { bytes: Math.max(1, held.bytesFrom(from) - held.bytesFrom(to)), ms: held.heldForMs(from) }
+  }
+
+  get #role(): ReplicaView['role'] {
+    if (!this.isOn || this.held.replica.partition.leader !== this.#parts.place.brokerId) return 'follower'
+    return this.held.isLeader ? 'leader' : 'elected'
   }
 
   /** Takes new metadata. Returns whether the replica may begin to lead. */
@@ -106,11 +123,11 @@ export class TieredPartition {
 
   /** Deletes what is in neither tier: it has expired in the bucket, or was deleted there when tiered storage was switched off. */
   #raiseStart(localStart = this.held.localStart): void {
-    const [{ row }, { start }] = [this.remote, this.held]
+    const { row } = this.remote
     if (row === null || !this.#parts.place.serves) return
     const isDropped = row.end < localStart && localStart <= row.droppedEnd
     const from = isDropped ? localStart : Math.min(row.start, localStart)
-    if (from > start) void this.held.deleteBefore(from)
+    if (from > this.held.start) void this.held.deleteBefore(from)
   }
 
   close(): void {
@@ -118,110 +135,115 @@ export class TieredPartition {
     this.remote.close()
   }
 
+  get #mayWork(): boolean {
+    const { place, isStopped } = this.#parts
+    return !this.#isClosed && !isStopped() && place.serves && !this.held.isTruncating
+  }
+
   /** Does what is due. Resolves when that is done, or has failed. Without `isTime`, only a full segment is uploaded. */
   async look(isTime: boolean): Promise<void> {
+    const run = (duty: Duty, work: () => Promise<void>): Promise<void> | false =>
+      this.#mayWork && this.#duties.run(duty, work)
+    const evict = (): Promise<void> => this.#evict()
+    await Promise.all([run('evict', evict), run('commit', () => this.#changeRow({ isTime }))])
     await Promise.all([
-      this.#run('evict', () => this.#evict()),
-      this.#run('commit', () => this.#commit(isTime)),
+      run('evict', evict),
+      run('sweep', () => this.#sweep()),
+      run('repair', () => this.#repair()),
     ])
-    await Promise.all([this.#run('evict', () => this.#evict()), this.#run('sweep', () => this.#sweep())])
   }
 
-  #run(duty: Duty, work: () => Promise<void>): Promise<void> {
-    const { ages, limits, place, events, isStopped } = this.#parts
-    const before = this.#faults.get(duty)
-    if (
-      this.#isClosed ||
-      isStopped() ||
-      !place.serves ||
-      this.held.isTruncating ||
-      ages.monotonic() < (before?.againAt ?? 0)
-    )
-      return Promise.resolve()
-    const failed = (error: unknown): void => {
-      if (!(error instanceof UnreadableRecords)) throw error
-      const { message: reason } = error
-      if (before === undefined) events.failed({ ...this.#owner, reason })
-      this.#faults.set(duty, {
-        reason,
-        since: before?.since ?? ages.epoch(),
-        againAt: ages.monotonic() + limits.retryMs,
-      })
-    }
-    const running =
-      this.#running.get(duty) ??
-      work()
-        .then(() => void this.#faults.delete(duty), failed)
-        .finally(() => this.#running.delete(duty))
-    this.#running.set(duty, running)
-    return running
+  // The row.
+
+  /** Called when a follower is told to begin at the row's end. */
+  followerResumes(): void {
+    this.#needsSeal = true
   }
 
-  async #commit(isTime: boolean): Promise<void> {
+  /** Takes steps until the row stays as it is. */
+  async #changeRow(occasion: Occasion): Promise<void> {
     const { held } = this
-    const { place, events, uploads } = this.#parts
-    if (!isTiered(this.#config) || held.replica.partition.leader !== place.brokerId) return
-    if (this.#leader?.epoch !== held.leaderEpoch) this.#leader = new TierLeader(held, this.#parts)
-    const [leader, { row }] = [this.#leader, this.remote]
-    if (row === null) {
-      await leader.adopt(place.image.tierOf(held.topicId, held.id))
-      if (this.remote.row === null) return
-      events.adopted({ ...this.#owner, end: (this.remote.row as TierRow).end })
-    } else if (!held.isLeader) {
-      if (agrees(held, row)) return
-      await this.resume(row.start, () => held.leaderEpoch === leader.epoch && !held.isLeader)
-      return
-    } else if (this.#isGivingUp) {
-      this.#isGivingUp = false
-      await leader.giveUp(row, this.lost)
-    } else if (this.#isUploadDue(row, isTime))
-      await uploads.run(() => leader.upload(row, held.lastStableOffset))
-    else if (held.start <= row.start || row.start === row.end) return
-    else if (held.start < row.end) await leader.raiseStart(row, held.start)
-    else await leader.upload(row, held.start)
-    if (this.remote.row !== row && !this.#isClosed) return this.#commit(false)
+    const rowNow = (): TierRow => this.remote.row ?? this.#parts.place.image.tierOf(held.topicId, held.id)
+    for (let next = occasion; this.#mayWork; next = { givesUpLast: occasion.givesUpLast ?? false }) {
+      const row = rowNow()
+      const step = nextTierStep(this.#view(row, next), row)
+      if (step.kind === 'idle') return
+      if (this.#leader?.epoch !== held.leaderEpoch) this.#leader = new TierLeader(held, this.#parts)
+      await this.#take(step, row, this.#leader, next.givesUpLast ?? false)
+      if (rowNow().version === row.version) return
+    }
   }
 
-  #isUploadDue(row: TierRow, isTime: boolean): boolean {
-    const [{ bytes, ms }, config, { limits, isDiskLow }] = [this.lag, this.#config, this.#parts]
-    if (bytes === 0) return false
-    const [from, { localStart, log }] = [Math.max(row.end, this.held.start), this.held]
-    if (from < localStart)
-      throw new UnavailableRecords(
-        `offsets ${from} to ${localStart - 1} are neither here nor in the bucket. Uploads go on after: dmq topic delete-records`,
-      )
-    // Each replica has compacted by itself, so their batches differ.
-    if (from < log.compaction.end)
-      throw new UnavailableRecords(
-        `it was compacted up to offset ${log.compaction.end}. Uploads begin when those records are deleted`,
-      )
-    if (bytes >= limits.segmentBytes || !isTime) return bytes >= limits.segmentBytes
-    const bytesMax = Math.min(configNumber(config, 'segment.bytes'), localRetention(config, 'bytes'))
-    const msMax = Math.min(
-      limits.uploadWaitMs,
-      configNumber(config, 'segment.ms'),
-      localRetention(config, 'ms'),
+  #view(row: TierRow, { isTime = false, toGiveUp = [] }: Occasion): ReplicaView {
+    const { held } = this
+    const { place, limits, isDiskLow } = this.#parts
+    return {
+      role: this.#role,
+      adoption: this.remote.row === null ? adoptionOf(place.image.cluster) : null,
+      agrees: agrees(held, row),
+      start: held.start,
+      localStart: held.localStart,
+      compactedEnd: held.hasLog ? held.log.compaction.end : 0,
+      stableEnd: held.lastStableOffset,
+      isUploadDue: isUploadDue(this.lag, this.#config, limits, { isTime, isDiskLow: isDiskLow() }),
+      needsSeal: this.#needsSeal,
+      toGiveUp,
+    }
+  }
+
+  async #take(step: TierStep, row: TierRow, leader: TierLeader, givesUpLast: boolean): Promise<void> {
+    const { held } = this
+    const { events, uploads } = this.#parts
+    switch (step.kind) {
+      case 'restore':
+        return leader.restore(row)
+      case 'adopt':
+        await leader.adopt(row, step.folder, givesUpLast)
+        if (this.remote.row !== null) events.adopted({ ...ownerOf(held), end: this.remote.row.end })
+        return
+      case 'resume':
+        return this.resume(row.start, () => held.leaderEpoch === leader.epoch && !held.isLeader)
+      case 'seal':
+        await leader.seal(row, givesUpLast)
+        this.#needsSeal = false
+        return
+      case 'giveUp':
+        return leader.giveUp(row, step.ranges)
+      case 'extend':
+        if (!(await leader.extend(row))) await this.#bridge(row, step.unlisted, leader)
+        return
+      case 'upload':
+        return uploads.run(() => leader.upload(row, step.end))
+      case 'raiseStart':
+        return leader.raiseStart(row, step.start)
+      case 'blocked':
+        throw new UnavailableRecords(step.reason)
+    }
+  }
+
+  /** Uploads wait until the records are found, uploaded again or given up: behind a bridge, their objects could not be put back. */
+  async #bridge(row: TierRow, unlisted: OffsetRange, leader: TierLeader): Promise<void> {
+    const [lacking] = await this.#replacements.lacking(rangesWithout([unlisted], row.givenUp))
+    if (lacking === undefined) return leader.bridge(row, unlisted.to)
+    this.#lost.met(lacking, 'no object has them')
+    throw new UnavailableRecords(
+      `offsets ${lacking.from} to ${lacking.to - 1} are neither here nor in the bucket. Put their objects back, or see: dmq topic damage`,
     )
-    return bytes >= bytesMax || ms >= msMax || isDiskLow()
-  }
-
-  /** Asks for the commit of {@link lost} as given up. Resolves when that is done, or has failed. */
-  async giveUp(): Promise<void> {
-    await this.#running.get('commit')
-    this.#isGivingUp = true
-    this.#faults.delete('commit')
-    await this.look(false)
-    this.#isGivingUp = false
   }
 
   /** Empties the log, and lets it go on at the end of the tier, unless `isWanted` says otherwise once the footer is here. */
   async resume(logStart: number, isWanted: () => boolean): Promise<void> {
-    const [{ row }, { store, events }] = [this.remote, this.#parts]
+    const { row } = this.remote
+    const { store, events, isStopped } = this.#parts
     if (row?.last == null) throw new UnavailableRecords('the metadata does not say yet what the bucket has')
-    const { key } = row.last
+    // If this fails on the elected leader, its next step is a seal.
+    this.#needsSeal = true
     const footer = await store.footer(row.last)
-    const producers = await store.part(key, footer.producers)
-    if (this.#isClosed || this.#parts.isStopped() || this.held.isTruncating || !isWanted()) return
+    if (footer.span.to !== row.end)
+      throw new UnavailableRecords(`the leader has yet to upload the state of the log at offset ${row.end}`)
+    const producers = await store.part(row.last.key, footer.producers)
+    this.#needsSeal = false
+    if (this.#isClosed || isStopped() || this.held.isTruncating || !isWanted()) return
     await this.held.resume({
       logStart: Math.min(logStart, row.end),
       end: row.end,
@@ -229,35 +251,87 @@ export class TieredPartition {
       producers,
     })
     if (!this.#isClosed) this.#raiseStart()
-    events.resumed({ ...this.#owner, end: row.end })
+    events.resumed({ ...ownerOf(this.held), end: row.end })
   }
 
+  // Lost objects.
+
+  async #repair(): Promise<void> {
+    if (this.#lost.isRepairDue) await this.#parts.sweeps.run(() => this.#lost.repair())
+  }
+
+  /** Returns all that the bucket has lost and no replica has. Only the leader looks. Throws {@link UnreadableRecords} if that cannot be told. */
+  async findLost(): Promise<OffsetRange[]> {
+    if (this.#role === 'follower') return []
+    let doubt: string | null = null
+    const fault = await this.#duties.runNow('repair', async () => {
+      doubt = await this.#lost.repair()
+    })
+    if ((fault ?? doubt) !== null) throw new UnavailableRecords((fault ?? doubt)!)
+    return this.#lost.ranges
+  }
+
+  /** Gives up what {@link findLost} returns, and the last object if the partition waits for it. */
+  async giveUp(): Promise<OffsetRange[]> {
+    const lost = await this.findLost()
+    const commit = (occasion: Occasion): Promise<string | null> =>
+      this.#duties.runNow('commit', () => this.#changeRow(occasion))
+    if (this.#role === 'elected') await commit({ givesUpLast: true })
+    if (lost.length === 0) return lost
+    const fault = await commit({ givesUpLast: true, toGiveUp: lost })
+    if (lost.some(range => rangesWithin(this.lost, range).length > 0))
+      throw new UnavailableRecords(fault ?? 'the controller has not confirmed it. Try again')
+    return lost
+  }
+
+  // The disk, and deletions.
+
   async #evict(): Promise<void> {
-    const [{ held }, { row }, { ages, place, isDiskLow }] = [this, this.remote, this.#parts]
+    const { held } = this
+    const { row } = this.remote
+    const { ages, place, isDiskLow } = this.#parts
     if (row === null || !held.hasLog || !takesUploads(this.#config) || row.end <= held.localStart) return
     const now = ages.epoch() - place.clockAheadMs
     const kept = isDiskLow()
       ? { since: Number.POSITIVE_INFINITY, bytesMax: 0 }
       : { since: now - localRetention(this.#config, 'ms'), bytesMax: localRetention(this.#config, 'bytes') }
-    const [end, { number }] = [this.#expiry.localStartFor(row, kept, now), held.log]
+    const end = this.#expiry.localStartFor(row, kept, now)
     if (end <= held.localStart) return
-    await this.#parts.evictions.run(() =>
-      this.#expiry.verify(row, end, (range, reason) => this.#noteLost(range, reason)),
-    )
-    const isSame =
-      held.log.number === number &&
-      this.remote.row?.droppedEnd === row.droppedEnd &&
-      takesUploads(this.#config)
-    if (this.#isClosed || held.isTruncating || !isSame) return
+
+    const checked = this.#evictionBasis
+    await this.#verify(row, end)
+    if (this.#isClosed || held.isTruncating || !mayEvict(end, checked, this.#evictionBasis)) return
     // Else the log start would lie in neither tier for as long as the disk takes.
     this.#raiseStart(end)
     await held.evictBefore(end)
     if (!this.#isClosed) this.#raiseStart()
   }
 
+  get #evictionBasis(): EvictionBasis {
+    return { row: this.remote.row, logNumber: this.held.log.number, takesUploads: takesUploads(this.#config) }
+  }
+
+  /** Throws unless this very node finds the records before `end` in the bucket. It uploads again what the bucket has lost. */
+  async #verify(row: TierRow, end: number): Promise<void> {
+    const reasons: string[] = []
+    const lacking = await this.#parts.evictions.run(async () => {
+      const unlisted = await this.#expiry.unlisted(row, end, reason => reasons.push(reason))
+      // What readers have found damaged has a sound footer.
+      const damaged = rangesWithin(this.lost, { from: this.held.localStart, to: end })
+      return [...(await this.#replacements.lacking(unlisted)), ...damaged]
+    })
+    if (lacking.length === 0) return
+    for (const range of lacking) this.#lost.met(range, reasons[0] ?? 'no object of the list has them')
+    await this.reuploads.upload(lacking)
+    const [left] = await this.#replacements.lacking(mergedRanges(lacking))
+    if (left !== undefined) throw new DamagedObject(`no object in the bucket has offset ${left.from}`)
+    for (const range of lacking) this.#lost.sound(range)
+  }
+
   /** Returns where the log should begin by a retention over both tiers. While that cannot be told, it stays. */
   async logStartFor(kept: Kept): Promise<number> {
-    const [{ held }, { row }] = [this, this.remote]
+    const { held } = this
+    const { row } = this.remote
     if (row === null || (row.end < held.localStart && held.start < held.localStart)) return held.start
     return this.#expiry
       .logStartFor(row, kept)
@@ -265,23 +339,12 @@ export class TieredPartition {
   }
 
   async #sweep(): Promise<void> {
-    const [{ row }, { ages, limits, place, store }] = [this.remote, this.#parts]
-    if (
-      row === null ||
-      row.number === 0 ||
-      !this.held.isLeader ||
-      store.location === null ||
-      !ownsBucket(place.image.cluster)
-    )
-      return
-    const [at, hadLast] = [ages.monotonic(), row.last !== null]
-    const isDue = at - this.#swept.at >= limits.sweepMs
-    if (!isDue && this.#swept.start === row.start && this.#swept.hadLast === hadLast) return
-    const missing = (range: OffsetRange, key: string): void => this.#noteLost(range, `${key} is missing`)
-    await this.#parts.sweeps.run(async () => {
-      await deleteExpired(this.#owner, row, this.#parts)
-      if (isDue) await sweepOrphans(this.#owner, row, this.#parts, missing)
-    })
-    this.#swept = { start: row.start, hadLast, at: isDue ? at : this.#swept.at }
+    const { held } = this
+    const { row } = this.remote
+    if (row === null || !held.isLeader || this.#parts.store.location === null) return
+    if (row.number === 0 && row.inherited === undefined) return
+    // An object that looks like an orphan may be the one that the list lacks.
+    if (Math.max(row.end, row.droppedEnd, held.start) < held.localStart) return
+    await this.#sweeps.run(row, () => this.#lost.search())
   }
 }

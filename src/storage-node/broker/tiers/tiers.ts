@@ -1,16 +1,19 @@
+import { messageOf } from '../../../shared/base/errors.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { ObjectStore } from '../../../shared/io/bucket.ts'
 import type { Timer } from '../../../shared/io/clock.ts'
 import type { Partition } from '../../../shared/metadata/table/partition-table.ts'
-import { NO_TIER, ownsBucket } from '../../../shared/metadata/tier.ts'
+import { NO_TIER } from '../../../shared/metadata/tier.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
-import { UnreadableRecords } from '../../records/unreadable-records.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { ChunkCache } from '../../tiers/chunk-cache.ts'
 import { CHECKS_FOLDER } from '../../tiers/keys.ts'
 import { TIER_LIMITS, type TierLimits } from '../../tiers/limits.ts'
 import { FOOTERS_SHARE, TierStore } from '../../tiers/tier-store.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import { deleteTopicObjects, reportUnknownTopics } from './sweeps.ts'
+import type { Peers } from '../peers.ts'
+import { BucketTie } from './bucket-tie.ts'
+import { DeletedTopics } from './deleted-topics.ts'
 import type { TierParts } from './tier-parts.ts'
 import { TieredPartition } from './tiered-partition.ts'
 
@@ -20,14 +23,28 @@ export type TierOptions = Pick<TierParts, 'controller' | 'events' | 'uuid' | 'is
   readonly limits?: Partial<TierLimits>
 }
 
+export type TiersParts = Pick<TierParts, 'place' | 'clock' | 'ages' | 'waitForMetadata'> & {
+  readonly peers: Peers
+  /** Returns the replica of a partition; undefined: there is none here. */
+  readonly held: (topicId: string, partition: number) => HeldPartition | undefined
+}
+
 const EVICTIONS_AT_ONCE = 8
 const SWEEPS_AT_ONCE = 4
 
 const nothing = (): void => {}
 export const WITHOUT_BUCKET: TierOptions = {
   bucket: null,
-  controller: { commitTier: async () => {}, noteTierSwept: async () => {} },
-  events: { failed: nothing, lost: nothing, resumed: nothing, adopted: nothing, unknown: nothing },
+  controller: { commitTier: async () => {}, noteTierSwept: async () => {}, tieBucket: async () => {} },
+  events: {
+    failed: nothing,
+    lost: nothing,
+    resumed: nothing,
+    adopted: nothing,
+    replaced: nothing,
+    newer: nothing,
+    unknown: nothing,
+  },
   uuid: () => '',
   isDiskLow: () => false,
 }
@@ -36,35 +53,44 @@ export const WITHOUT_BUCKET: TierOptions = {
 export class Tiers {
   readonly store: TierStore
   readonly cache: ChunkCache
+  readonly deletedTopics: DeletedTopics
   readonly #parts: TierParts
   readonly #all = new Set<TieredPartition>()
-  /** When the objects of each deleted topic were first swept by this process. */
-  readonly #sweptAt = new Map<string, number>()
-  #isSweeping = false
-  #failedAt = Number.NEGATIVE_INFINITY
-  #searchedAt = Number.NEGATIVE_INFINITY
   #timer: Timer | null = null
   #isStopped = false
 
-  constructor(
-    { bucket, ...options }: TierOptions,
-    parts: Pick<TierParts, 'place' | 'clock' | 'ages' | 'waitForMetadata'>,
-  ) {
-    const [{ clock }, limits] = [parts, { ...TIER_LIMITS, ...options.limits }]
-    this.store = new TierStore({ bucket, clock, limits })
+  constructor({ bucket, ...options }: TierOptions, { peers, held, ...parts }: TiersParts) {
+    const { clock } = parts
+    const limits = { ...TIER_LIMITS, ...options.limits }
+    const store = new TierStore({ bucket, clock, limits, whyWrongBucket: () => tie.whyWrong() })
+    const tie: BucketTie = new BucketTie({ ...options, ...parts, store, limits })
+    this.store = store
     this.cache = new ChunkCache(clock, (1 - FOOTERS_SHARE) * limits.cacheBytes)
-    const { store, cache } = this
     this.#parts = {
       ...options,
       ...parts,
       limits,
       store,
-      cache,
+      tie,
+      peers,
+      cache: this.cache,
       uploads: new Semaphore(limits.uploadsMax),
       evictions: new Semaphore(EVICTIONS_AT_ONCE),
       sweeps: new Semaphore(SWEEPS_AT_ONCE),
       isStopped: () => this.#isStopped,
     }
+    this.deletedTopics = new DeletedTopics(this.#parts)
+    peers.serve(messages.bucketTrouble, async ({ topicId, partition }) => {
+      const tier = held(topicId, partition)?.tier
+      const cause = tier?.remote.fault?.reason ?? null
+      return { isLoading: tier?.remote.isLoading ?? false, isLost: (tier?.lost.length ?? 0) > 0, cause }
+    })
+    peers.serve(messages.reupload, async ({ topicId, partition, ranges }) => {
+      const reuploads = held(topicId, partition)?.tier?.reuploads
+      return (
+        reuploads?.respond(ranges) ?? { isDone: true, fault: `broker ${parts.place.brokerId} is not ready` }
+      )
+    })
   }
 
   get all(): Iterable<TieredPartition> {
@@ -85,12 +111,15 @@ export class Tiers {
     return tier.follow(topic, row) || (held.isLeader && held.leaderEpoch === leaderEpoch)
   }
 
-  async checkBucket(): Promise<{ location: string | null; fault: string | null }> {
-    const { place, uuid } = this.#parts
-    return {
-      location: this.store.location,
-      fault: await this.store.check(`${place.clusterId}/${CHECKS_FOLDER}`, uuid()),
-    }
+  async checkBucket(): Promise<{ location: string | null; fault: string | null; absentObject?: string }> {
+    const { place, tie, uuid } = this.#parts
+    const { location } = this.store
+    const fault = await this.store.check(`${place.clusterId}/${CHECKS_FOLDER}`, uuid())
+    if (fault !== null) return { location, fault }
+    return tie.absentObject().then(
+      absentObject => ({ location, fault, ...(absentObject !== null && { absentObject }) }),
+      error => ({ location, fault: messageOf(error) }),
+    )
   }
 
   release({ tier }: HeldPartition): void {
@@ -113,36 +142,7 @@ export class Tiers {
 
   /** Resolves when all that is due is done, or has failed. */
   async look(): Promise<void> {
-    await Promise.all([this.#sweepDeleted(), ...Array.from(this.#all, one => one.look(true))])
-  }
-
-  /** The active broker with the lowest id does it. Two at once would do no harm. */
-  async #sweepDeleted(): Promise<void> {
-    const { place, ages, limits, controller } = this.#parts
-    const { image } = place
-    const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
-    if (this.#isSweeping || !place.serves || first?.brokerId !== place.brokerId) return
-    if (ages.monotonic() - this.#failedAt < limits.retryMs) return
-    this.#isSweeping = true
-    const marked = new Set(image.cluster.tiers?.deleted.map(({ topicId }) => topicId))
-    for (const topicId of this.#sweptAt.keys()) if (!marked.has(topicId)) this.#sweptAt.delete(topicId)
-    try {
-      for (const deleted of ownsBucket(image.cluster) ? (image.cluster.tiers?.deleted ?? []) : []) {
-        const sweptAt = this.#sweptAt.get(deleted.topicId)
-        if (sweptAt !== undefined && ages.monotonic() - sweptAt < limits.sweepAgainMs) continue
-        await deleteTopicObjects(deleted, this.#parts)
-        this.#sweptAt.set(deleted.topicId, sweptAt ?? ages.monotonic())
-        if (sweptAt !== undefined && !this.#isStopped) await controller.noteTierSwept(deleted.topicId)
-      }
-      if (ages.monotonic() - this.#searchedAt < limits.sweepMs) return
-      this.#searchedAt = ages.monotonic()
-      await reportUnknownTopics(this.#parts)
-    } catch (error) {
-      if (!(error instanceof UnreadableRecords)) throw error
-      this.#failedAt = ages.monotonic()
-    } finally {
-      this.#isSweeping = false
-    }
+    await Promise.all([this.deletedTopics.sweep(), ...Array.from(this.#all, one => one.look(true))])
   }
 
   stop(): void {

@@ -1,7 +1,7 @@
 /** What the coordinator of a share group tells operators, and does for them. The node that asks has checked the rights. */
 
 import { DmqError } from '../../../shared/base/errors.ts'
-import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { rulesOfPartition } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -14,8 +14,10 @@ import type {
   JobView,
   QueuePartition,
   QueueView,
+  ShownRecord,
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { bucketTroubleOf } from '../../broker/tiers/bucket-trouble.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { ShareGroups } from '../../coordinators/groups/share/share-groups.ts'
 import { Census, type Moment } from '../../queues/census.ts'
@@ -27,6 +29,9 @@ import { unknownQueue } from '../workers/receiver.ts'
 
 /** A leader that takes longer is left out. */
 const LEADER_TIMEOUT_MS = 3_000
+/** How long a list waits for records that are being loaded from the bucket. The node that has asked waits for 9 s. */
+const BUCKET_TIMEOUT_MS = 5_000
+const BUCKET_RETRY_MS = 200
 const WORKERS_MAX = 1_000
 const NO_JOBS = new ShareState({ progress: NO_PROGRESS, ranges: [] })
 
@@ -210,14 +215,27 @@ export class CoordinatorSide {
       unmet: (wanted ?? 'available') === 'available' ? max - jobs.size : 0,
       removed: [...state.progress.removed],
     }
-    const [peeked] = await this.#askLeaders(messages.peekRecords, [peek])
-    for (const [offset, record] of peeked ?? [])
+    for (const [offset, record] of await this.#peek(peek))
       jobs.set(offset, {
         ...(jobs.get(offset) ?? viewOf(offset, 'available')),
         sentAt: record.timestamp,
         record: mayRead ? record : null,
       })
     return [...jobs.values()]
+  }
+
+  /** Throws if the bucket hides jobs that the list should have. Those that the coordinator knows are shown without their records. */
+  async #peek(asked: RequestIn<typeof messages.peekRecords>[number]): Promise<[number, ShownRecord][]> {
+    const { clock } = this.#broker
+    for (const end = clock.monotonic() + BUCKET_TIMEOUT_MS; ; await sleep(clock, BUCKET_RETRY_MS)) {
+      const [peeked] = await this.#askLeaders(messages.peekRecords, [asked])
+      if (peeked != null) return peeked
+      const trouble = await within(bucketTroubleOf(this.#broker, asked), LEADER_TIMEOUT_MS, clock, null)
+      if (trouble?.isLoading && clock.monotonic() < end) continue
+      if (trouble !== null && asked.unmet > 0) throw trouble.error
+      // The records may have been loaded between the two requests.
+      return (trouble === null && (await this.#askLeaders(messages.peekRecords, [asked]))[0]) || []
+    }
   }
 
   async #unfinished(subject: Subject): Promise<ResponseIn<typeof messages.listUnfinished>> {

@@ -1,5 +1,6 @@
 /** What the leaders of a queue's partitions add to the state at its coordinator: the records that the group has not met. */
 
+import { DmqError } from '../../../shared/base/errors.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -75,14 +76,17 @@ async function factsOf(
 
 async function peek(
   { offsets, from, unmet, removed = [] }: RequestIn<typeof messages.peekRecords>[number],
-  { source, next }: GroupLog,
+  { held, source, next }: GroupLog,
 ): Promise<[offset: number, record: ShownRecord][]> {
   const found: [number, ShownRecord][] = []
   let reads = 0
   /** Resolves with the offset at which the next record may be. */
   async function add(offset: number): Promise<number> {
-    const piece =
-      source.known(offset) ?? (reads++ < READS_MAX ? await source.read(offset, 'scattered') : null)
+    const known = source.known(offset)
+    if (known === undefined && reads++ >= READS_MAX) return source.end
+    const piece = known ?? (await source.read(offset, 'scattered'))
+    if (piece === null && offset < held.localStart)
+      throw new DmqError('RECORDS_UNREADABLE', `offset ${offset} is in the bucket`)
     if (piece === null) return source.end
     const opened = piece.batch === null ? null : await source.open(piece)
     if (opened?.fault !== null) return piece.end

@@ -9,6 +9,7 @@ import type { AcquiredJob } from '../../queues/job.ts'
 import { handOutMs, type LockOwner } from '../../queues/job.ts'
 import { availableIn } from '../../queues/share-partition.ts'
 import { acquire, recordOf } from '../acquisition.ts'
+import { bucketWait } from '../bucket-wait.ts'
 import type { Delivery } from '../delivery.ts'
 import { inShares } from '../in-shares.ts'
 import type { SharePartitionLeader } from '../share-partition-leader.ts'
@@ -101,6 +102,7 @@ export class LeaderSide {
     const began = this.#delivery.broker.clock.monotonic() - (asked.ageMs ?? 0)
     let { max, suspects } = asked
     let bytesMax = RESPONSE_BYTES
+    const waitForBucket = bucketWait(this.#delivery.broker.clock)
     for (const partition of asked.partitions) {
       const share = this.#delivery.loaded({ group, topicId, partition })
       if (share === undefined) continue
@@ -120,6 +122,7 @@ export class LeaderSide {
           max,
           bytesMax,
           form: 'records',
+          waitForBucket: max === asked.max ? waitForBucket : undefined,
         })
         suspects &&= got.suspects
         max -= jobs.length

@@ -18,7 +18,7 @@ export type Wanted = {
 }
 export type Asker = Reader & { readonly isolationLevel: number; readonly version: number }
 export type Fetched = typeof fetched
-/** `isUrgent`: the answer says something beside records, and does not wait for more. */
+/** `isUrgent`: the answer does not wait for more records. */
 export type Found = {
   readonly answer: Fetched
   readonly bytes: number
@@ -125,7 +125,8 @@ async function read(led: Led, wanted: Wanted, isolationLevel: number, allowance:
       found.inFile === undefined ? found.batches : [...found.batches, found.inFile as unknown as Buffer],
     abortedTransactions: isStable ? abortedList(found.aborted) : null,
   }
-  return { answer, bytes, isUrgent: false, led }
+  // The bucket gives one chunk at a time, so a wait for `fetch.min.bytes` would bring no more.
+  return { answer, bytes, isUrgent: bytes > 0 && offset < held.localStart, led }
 }
 
 export function failed({ partition }: Wanted, errorCode: number, state: Partial<Fetched> = {}): Found {

@@ -1,3 +1,5 @@
+import { inParallel } from '../../../shared/base/in-parallel.ts'
+import { Semaphore } from '../../../shared/base/semaphore.ts'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
@@ -10,7 +12,8 @@ import {
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Broker, Led } from '../../broker/broker.ts'
-import { isUnreadable, type ReadLimit } from '../../broker/partition-reads.ts'
+import { isUnreadable, type Searcher } from '../../broker/partition-reads.ts'
+import { BucketUnavailable } from '../../tiers/tier-store.ts'
 import { handler } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
@@ -29,33 +32,52 @@ const NOTHING: Found = { offset: -1, timestamp: -1 }
 /** Memory for the records that a search reads. */
 const SEARCH_BYTES = 4 * 1024 * 1024
 
-/** Searches one partition after the other: a search by time reads a piece of each log. */
+/** Partitions of one request that may wait for the bucket at once. */
+const PARTITIONS_AT_ONCE = 16
+
 export const handleListOffsets = handler(
   listOffsets,
   { each: 'topics', need: ({ name }) => onTopic('DESCRIBE', name), answeredIn: 'topics' },
-  async ({ broker, memory }, request, { version }) => {
+  async ({ broker, memory }, request, { version, client }) => {
     const { topics, isolationLevel } = request
     refuseRepeatedPartitions(topics, ({ partitions }) => partitions.map(each => each.partitionIndex))
 
-    const giveBack = await memory.reserve(SEARCH_BYTES)
-    try {
-      const found = []
-      for (const { name, partitions } of topics) {
-        const answers = []
-        for (const wanted of partitions)
-          answers.push(await offsetOf(broker, name, wanted, { isolationLevel, version }))
-        found.push({ name, partitions: answers })
-      }
-      return { throttleTimeMs: 0, topics: found }
-    } finally {
-      giveBack()
+    // A search by time reads a piece of each log. One after the other does that, so a request needs the memory of one.
+    const turn = new Semaphore(1)
+    let isBucketDown = false
+    const searcher: Searcher = {
+      withMemory: work =>
+        turn.run(async () => {
+          const giveBack = await memory.reserve(SEARCH_BYTES)
+          return work().finally(() => giveBack())
+        }),
+      isWaiting: () => client.isOpen && !isBucketDown,
     }
+    const asked = { isolationLevel, version, searcher, unavailable: () => (isBucketDown = true) }
+    const found = topics.map(({ name }) => ({
+      name,
+      partitions: [] as Awaited<ReturnType<typeof offsetOf>>[],
+    }))
+    const all = topics.flatMap(({ partitions }, i) =>
+      partitions.map((wanted, at) => ({ topic: found[i]!, wanted, at })),
+    )
+    await inParallel(all, PARTITIONS_AT_ONCE, async ({ topic, wanted, at }) => {
+      topic.partitions[at] = await offsetOf(broker, topic.name, wanted, asked)
+    })
+    return { throttleTimeMs: 0, topics: found }
   },
 )
 
-type Asked = { readonly isolationLevel: number; readonly version: number }
+type Asked = {
+  readonly isolationLevel: number
+  readonly version: number
+  readonly searcher: Searcher
+  /** Called when a search has given up waiting for the bucket. The others need not wait as long again. */
+  readonly unavailable: () => void
+}
 
-async function offsetOf(broker: Broker, name: string, wanted: Wanted, { isolationLevel, version }: Asked) {
+async function offsetOf(broker: Broker, name: string, wanted: Wanted, asked: Asked) {
+  const { version } = asked
   const { partitionIndex, currentLeaderEpoch, timestamp } = wanted
   const led = broker.led(broker.place.image.topic(name), partitionIndex, currentLeaderEpoch)
   const failed = (errorCode: number) => ({ partitionIndex, errorCode, leaderEpoch: -1, ...NOTHING })
@@ -64,7 +86,7 @@ async function offsetOf(broker: Broker, name: string, wanted: Wanted, { isolatio
   if ('refused' in led) return failed(codeOf(led))
 
   const { knowsCommitted } = led.held
-  const answer = await find(led, timestamp, readLimitOf(isolationLevel))
+  const answer = await find(led, timestamp, asked)
   if (answer === null) return failed(KAFKA_ERRORS.KAFKA_STORAGE_ERROR)
 
   const { offset, timestamp: at } = answer
@@ -79,8 +101,13 @@ function notAvailable(version: number): number {
   return version < 5 ? KAFKA_ERRORS.LEADER_NOT_AVAILABLE : KAFKA_ERRORS.OFFSET_NOT_AVAILABLE
 }
 
-/** Null: the records are damaged. */
-async function find({ held }: Led, timestamp: number, upTo: ReadLimit): Promise<Found | null> {
+/** Null: the records cannot be read. */
+async function find(
+  { held }: Led,
+  timestamp: number,
+  { isolationLevel, searcher, unavailable }: Asked,
+): Promise<Found | null> {
+  const upTo = readLimitOf(isolationLevel)
   if (timestamp === LATEST) return { ...NOTHING, offset: held.offsetOf(upTo) }
   if (timestamp === EARLIEST) return { ...NOTHING, offset: held.start }
   if (timestamp === EARLIEST_LOCAL) return { ...NOTHING, offset: held.localStart }
@@ -91,7 +118,8 @@ async function find({ held }: Led, timestamp: number, upTo: ReadLimit): Promise<
     return held.uploadLagBytes === null || offset >= held.offsetOf(upTo) ? NOTHING : { ...NOTHING, offset }
   }
 
-  const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo)
+  const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo, searcher)
+  if (found.kind === 'unavailable' && found.error instanceof BucketUnavailable) unavailable()
   if (isUnreadable(found)) return null
   return found.kind === 'found' ? found : NOTHING
 }

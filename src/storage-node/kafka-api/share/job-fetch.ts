@@ -4,6 +4,7 @@ import type { ApiError } from '../../../shared/protocol/kafka/apis/api.ts'
 import type { sharedPartition } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { baseOffsetOf } from '../../../shared/protocol/kafka/record-batch.ts'
 import { acquire, type Demand, type LockedRecord } from '../../delivery/acquisition.ts'
+import { bucketWait } from '../../delivery/bucket-wait.ts'
 import { SharePartitionLeader } from '../../delivery/share-partition-leader.ts'
 import { handOutMs } from '../../queues/job.ts'
 import { availableIn } from '../../queues/share-partition.ts'
@@ -16,7 +17,10 @@ import type { ShareSession } from './share-sessions.ts'
 
 /** Time between two looks at a share partition that is not loaded yet. */
 const LOAD_RETRY_MS = 100
-const DAMAGED = refusal('KAFKA_STORAGE_ERROR', 'the next records are damaged, and wait for their repair')
+const DAMAGED = refusal(
+  'KAFKA_STORAGE_ERROR',
+  'the next records cannot be read now: they are damaged, or the bucket does not give them',
+)
 
 type Acquired = {
   readonly place: TopicIdPartition
@@ -92,8 +96,14 @@ export class JobFetch {
 
   async #acquire(): Promise<void> {
     const demand = this.#demand
-    this.#giveBackMemory = await this.#context.memory.reserve(demand.bytesMax)
-    const began = this.#context.broker.ages.monotonic()
+    const { memory, broker } = this.#context
+    this.#giveBackMemory = await memory.reserve(demand.bytesMax)
+    const waitForBucket = bucketWait(broker.clock, async waiting => {
+      this.#giveBackMemory!()
+      await waiting
+      this.#giveBackMemory = await memory.reserve(demand.bytesMax)
+    })
+    const began = broker.ages.monotonic()
     let count = 0
     let bytes = 0
     let suspects = this.#heldSuspects
@@ -107,6 +117,7 @@ export class JobFetch {
         suspects,
         max: demand.max - count,
         bytesMax: demand.bytesMax - bytes,
+        waitForBucket: count === 0 ? waitForBucket : undefined,
       })
       suspects = got.suspects
       if (got.isDamaged && got.jobs.length === 0) this.#errors.push({ ...DAMAGED, place })

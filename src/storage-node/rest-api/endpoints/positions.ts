@@ -1,3 +1,4 @@
+import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Place } from '../../../shared/protocol/rest/group-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { lagFrom, nextRecord, offsetAt } from '../../broker/positions.ts'
@@ -10,11 +11,15 @@ type Wanted = {
   readonly to?: Place
 }
 
-/** Looks at one partition after the other: each may read a piece of a log. */
+/** Each may read a piece of a log, or wait for the bucket. */
+const PARTITIONS_AT_ONCE = 16
+
 export const handlePositions = storageEndpoint(routes.positions, async (context, { body }) => {
-  const found = []
-  for (const wanted of body.partitions) found.push(...(await positionOf(context, wanted)))
-  return { positions: found }
+  const found: Awaited<ReturnType<typeof positionOf>>[] = []
+  await inParallel([...body.partitions.entries()], PARTITIONS_AT_ONCE, async ([i, wanted]) => {
+    found[i] = await positionOf(context, wanted)
+  })
+  return { positions: found.flat() }
 })
 
 /** Returns an empty list when this node cannot tell. */

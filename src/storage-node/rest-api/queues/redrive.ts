@@ -80,21 +80,17 @@ export class Redrive {
 
   /** Resolves with whether the partition may have more letters before `end`. */
   async #redriveSome({ id: topicId, name, rows }: Topic, partition: number, end: number): Promise<boolean> {
-    const { receiver, leaders, client } = this.#records
-    const all = await receiver.receive({
-      group: this.#group,
-      topicId,
-      partitions: [partition],
-      worker: WORKER,
-      max: JOBS_MAX,
-      waitMs: 0,
-      lockMs: LOCK_MS_MAX,
-      request: '',
-      isRepeat: true,
-      left: new AbortController().signal,
-      checkRights: () => {},
-    })
-    if (all.length === 0) return this.#checkEnd(name, partition, end)
+    const { leaders, client } = this.#records
+    let all = await this.#receive(topicId, partition)
+    if (all.length === 0) {
+      if (!(await this.#hasMore(name, partition, end))) return false
+      // Letters in the bucket are loaded by now.
+      all = await this.#receive(topicId, partition)
+    }
+    if (all.length === 0) {
+      this.#done.stalled = `the other dead letters in ${name}-${partition} cannot be taken now: their partition has no leader, the bucket does not give them, or ${UNFINISHED_MAX} older ones stay dead, which is the limit`
+      return false
+    }
     const inTime = all.filter(({ offset }) => offset < end)
     const letters = inTime.map(job => letterIn(this.#queue, headersOf(job)))
     const own = inTime
@@ -115,16 +111,30 @@ export class Redrive {
     ]
     const accepted = finished.map(job => ({ ...job, topicId, type: 'accept' as const }))
     if ((await leaders.acknowledge(this.#group, accepted)).includes(UNKNOWN)) throw notServed(name)
-    return inTime.length === all.length
+    return inTime.length === all.length || this.#hasMore(name, partition, end)
   }
 
-  /** A partition hands out nothing too if it has no leader, is damaged, or has too many letters that stay dead. */
-  async #checkEnd(topic: string, partition: number, end: number): Promise<false> {
+  #receive(topicId: string, partition: number): Promise<DeliveredJob[]> {
+    return this.#records.receiver.receive({
+      group: this.#group,
+      topicId,
+      partitions: [partition],
+      worker: WORKER,
+      max: JOBS_MAX,
+      waitMs: 0,
+      lockMs: LOCK_MS_MAX,
+      request: '',
+      isRepeat: true,
+      left: new AbortController().signal,
+      checkRights: () => {},
+    })
+  }
+
+  /** A partition also hands out nothing if it has no leader or is damaged, and it passes over letters that the bucket does not give. */
+  async #hasMore(topic: string, partition: number, end: number): Promise<boolean> {
     const asked = { group: this.#group, topic, topics: [topic], readable: [], partition }
     const { jobs } = await this.#records.queues.jobs({ ...asked, state: 'available', from: 0, limit: 1 })
-    if ((jobs[0]?.offset ?? end) < end || this.#records.client.leaderOf(topic, partition) === null)
-      this.#done.stalled = `the other dead letters in ${topic}-${partition} cannot be taken now: their partition has no leader, or ${UNFINISHED_MAX} older ones stay dead, which is the limit`
-    return false
+    return (jobs[0]?.offset ?? end) < end || this.#records.client.leaderOf(topic, partition) === null
   }
 
   /** Resolves with the letters whose jobs are in the queue again. */
@@ -144,7 +154,7 @@ export class Redrive {
     )
     if (results.includes(UNKNOWN))
       this.#done.stalled =
-        'the queue takes no more jobs now: a partition has no leader, or has as many unfinished jobs as it may'
+        'the queue takes no more jobs now: a partition has no leader, waits for the bucket, or has as many unfinished jobs as it may'
     const reopened = inPlace.filter((_, i) => results[i] === 'reopened')
     this.#done.reopened += reopened.length
 

@@ -3,6 +3,7 @@ import { sleep, timeoutOf } from '../../../shared/io/clock.ts'
 import { fetch, plainFetch, READ_COMMITTED } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { NO_UUID } from '../../../shared/protocol/kafka/fields.ts'
+import { bucketTroubleOf } from '../../broker/tiers/bucket-trouble.ts'
 import type { LeaderClient } from '../../kafka-api/leader-client.ts'
 import { PartitionCursor, sizeOf } from './partition-cursor.ts'
 import type { Decode } from './record-decoder.ts'
@@ -70,7 +71,7 @@ export class TopicReader {
       const left = this.#needy
       if (isHeld || left.length < needy.length) movedAt = clock.monotonic()
       needy = left
-      if (clock.monotonic() - movedAt > timeoutOf(clock, PATIENCE_MS)) throw this.#stuck()
+      if (clock.monotonic() - movedAt > timeoutOf(clock, PATIENCE_MS)) throw await this.#stuck()
       yield []
     }
   }
@@ -91,8 +92,11 @@ export class TopicReader {
     return new DmqError('UNKNOWN_TOPIC_ID', `topic ${this.#topic} was deleted while it was read`)
   }
 
-  #stuck(): DmqError {
+  async #stuck(): Promise<DmqError> {
     const unreadable = this.#needy.find(({ isUnreadable }) => isUnreadable)
+    const { partition } = unreadable ?? this.#needy[0]!
+    const trouble = await bucketTroubleOf(this.#client.broker, { topicId: this.topicId!, partition })
+    if (trouble !== null) return trouble.error
     if (unreadable !== undefined) return this.#unreadable(unreadable)
     const stuck = this.#needy.map(({ partition }) => partition)
     return new DmqError(

@@ -6,7 +6,10 @@ import type { AsyncDisk } from '../../../../src/shared/io/async-disk.ts'
 import { baseOffsetOf, stamp } from '../../../../src/shared/protocol/kafka/record-batch.ts'
 import type { SharedLogParts } from '../../../../src/storage-node/records/partition-log.ts'
 import { PartitionLog } from '../../../../src/storage-node/records/partition-log.ts'
-import { DamagedRecords } from '../../../../src/storage-node/records/unreadable-records.ts'
+import {
+  DamagedRecords,
+  UnavailableRecords,
+} from '../../../../src/storage-node/records/unreadable-records.ts'
 import { batchOf } from './batches.ts'
 import { contentOf, durable, openRecordsOn, SMALL } from './store.ts'
 
@@ -35,7 +38,7 @@ test('a file that cannot be opened just now is no damage', async () => {
   let fault: string | null = null
   const { log } = await flushed(() => fault)
   fault = 'EMFILE'
-  await assert.rejects(async () => log.read(0, 1), DamagedRecords)
+  await assert.rejects(async () => log.read(0, 1), UnavailableRecords)
   assert.equal(log.damage.isDamaged, false)
   fault = 'EIO'
   await assert.rejects(async () => log.read(0, 1), DamagedRecords)

@@ -71,7 +71,12 @@ test('partitions whose records were written at the same time are merged, though 
 test('a reader is told when the leader cannot read its records', async () => {
   const clock = new FakeClock()
   const client = {
-    broker: { clock, place: { image: { topic: () => ({ id: 'x' }) } } },
+    broker: {
+      clock,
+      place: { image: { topic: () => ({ id: 'x' }) } },
+      peerClient: { leaderOf: () => 101 },
+      peers: { ask: async () => null },
+    },
     leaderOf: () => 101,
     heldMs: () => 0,
     ask: async () => ({

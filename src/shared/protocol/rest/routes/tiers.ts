@@ -1,11 +1,12 @@
 import { Type } from 'typebox'
-import { Id, Nullable, open, Text, Version } from '../fields.ts'
+import { closed, Id, Nullable, open, Text, Version } from '../fields.ts'
 import { clusterRight, evenIfOpen, METADATA_NODES, STORAGE_NODES } from '../needs.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
 import { ReadQuery, WriteQuery } from '../schemas.ts'
 
 const Sender = { brokerId: Id, brokerEpoch: Version }
 const Signed = Type.Integer({ minimum: -1, maximum: Number.MAX_SAFE_INTEGER })
+const LOCATION_LENGTH_MAX = 4_096
 const DONE = { 204: { type: 'null', description: 'done' } } as const
 
 const TierRow = Type.Object(
@@ -26,6 +27,7 @@ const TierRow = Type.Object(
     recoveredAt: Version,
     givenUp: Type.Array(Type.Object({ from: Version, to: Version }, open), { maxItems: 10_000 }),
     droppedEnd: Version,
+    inherited: Type.Optional(Type.Record(Type.String(), Version, { maxProperties: 1_000 })),
   },
   open,
 )
@@ -45,6 +47,7 @@ export const commitTier = metadataRoute({
         partition: Id,
         leaderEpoch: Id,
         from: Type.Optional(Version),
+        isExtension: Type.Optional(Type.Literal(true)),
         tier: TierRow,
       },
       open,
@@ -68,6 +71,21 @@ export const noteTierSwept = metadataRoute({
   },
 })
 
+export const tieBucket = metadataRoute({
+  name: 'tieBucket',
+  method: 'POST',
+  path: '/tiers/ties',
+  needs: STORAGE_NODES,
+  audit: 'none',
+  schema: {
+    summary:
+      'A storage node has found the objects of the cluster in its bucket, and asks to tie the cluster to it.',
+    body: Type.Object({ ...Sender, location: Text(LOCATION_LENGTH_MAX) }, open),
+    querystring: WriteQuery,
+    response: DONE,
+  },
+})
+
 export const describeTiers = metadataRoute({
   name: 'describeTiers',
   method: 'GET',
@@ -80,6 +98,10 @@ export const describeTiers = metadataRoute({
       200: Type.Object({
         isClaimed: Type.Boolean({
           description: 'false: the metadata was recovered, and no object is deleted',
+        }),
+        location: Nullable(Type.String({ description: 'the bucket and prefix that the cluster is tied to' })),
+        keepsNewer: Type.Boolean({
+          description: 'true: it is a clone, and keeps what its original has uploaded after the snapshot',
         }),
         deletedTopics: Type.Integer({ description: 'those whose objects are still to be deleted' }),
         topics: Type.Array(
@@ -98,8 +120,35 @@ export const claimTiers = metadataRoute({
   isIdempotent: true,
   schema: {
     summary: 'Lets a recovered or cloned cluster delete objects again. No other cluster may need them.',
-    querystring: WriteQuery,
+    querystring: Type.Object(
+      {
+        ...WriteQuery.properties,
+        deleteNewer: Type.Optional(
+          Type.Boolean({
+            description: 'also delete what the original of a clone has uploaded after the snapshot',
+          }),
+        ),
+      },
+      closed,
+    ),
     response: DONE,
+  },
+})
+
+export const moveTiers = metadataRoute({
+  name: 'moveTiers',
+  method: 'POST',
+  path: '/tiers/move',
+  needs: clusterRight('ALTER'),
+  schema: {
+    summary: 'Ties the cluster to the bucket that all running brokers have now. It copies nothing.',
+    body: Type.Object({
+      withoutObjects: Type.Optional(
+        Type.Boolean({ description: 'take the bucket although it lacks the objects of the cluster' }),
+      ),
+    }),
+    querystring: WriteQuery,
+    response: { 200: Type.Object({ location: Type.String() }) },
   },
 })
 
@@ -112,6 +161,16 @@ export const checkBucket = storageRoute({
   audit: 'none',
   schema: {
     summary: 'Writes, lists, reads and deletes an object in the bucket of this node.',
-    response: { 200: Type.Object({ location: Nullable(Type.String()), fault: Nullable(Type.String()) }) },
+    response: {
+      200: Type.Object({
+        location: Nullable(Type.String()),
+        fault: Nullable(Type.String()),
+        absentObject: Type.Optional(
+          Type.String({
+            description: 'set if the bucket lacks the objects that the metadata names: one of them',
+          }),
+        ),
+      }),
+    },
   },
 })

@@ -1,0 +1,64 @@
+import { type DeletedTier, ownsBucket } from '../../../shared/metadata/tier.ts'
+import { Duties, type TierFault } from './duties.ts'
+import { deleteTopicObjects, reportUnknownTopics, sweeping } from './sweeps.ts'
+import type { TierParts } from './tier-parts.ts'
+
+/** Deletes the objects of deleted topics. The active broker with the lowest id does it; two at once would do no harm. */
+export class DeletedTopics {
+  readonly #parts: TierParts
+  /** Each topic is a duty of its own, so that one whose objects cannot be deleted holds up no other. */
+  readonly #topics = new Map<string, { readonly duty: Duties<'sweep'>; firstSweptAt: number | null }>()
+  readonly #search: Duties<'search'>
+  #searchedAt = Number.NEGATIVE_INFINITY
+  #isSweeping = false
+
+  constructor(parts: TierParts) {
+    this.#parts = parts
+    this.#search = this.#newDuties()
+  }
+
+  #newDuties<Duty extends string>(): Duties<Duty> {
+    return new Duties({ ages: this.#parts.ages, retryMs: this.#parts.limits.retryMs, failed: () => {} })
+  }
+
+  /** Why the objects of one of them stay; null: nothing fails. */
+  get fault(): TierFault | null {
+    return this.#topics.values().find(({ duty }) => duty.fault !== null)?.duty.fault ?? null
+  }
+
+  async sweep(): Promise<void> {
+    const { place, ages, limits } = this.#parts
+    const { image } = place
+    const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
+    const isMine = place.serves && first?.brokerId === place.brokerId
+    const deleted = isMine && ownsBucket(image.cluster) ? (image.cluster.tiers?.deleted ?? []) : []
+    const marked = new Set(deleted.map(({ topicId }) => topicId))
+    for (const topicId of this.#topics.keys()) if (!marked.has(topicId)) this.#topics.delete(topicId)
+    if (!isMine || this.#isSweeping) return
+
+    this.#isSweeping = true
+    try {
+      for (const topic of deleted) await this.#sweepOne(topic)
+      if (ages.monotonic() - this.#searchedAt < limits.sweepMs) return
+      await this.#search.run('search', async () => {
+        await reportUnknownTopics(this.#parts)
+        this.#searchedAt = ages.monotonic()
+      })
+    } finally {
+      this.#isSweeping = false
+    }
+  }
+
+  #sweepOne(deleted: DeletedTier): Promise<void> {
+    const { ages, limits, controller, isStopped } = this.#parts
+    const topic = this.#topics.get(deleted.topicId) ?? { duty: this.#newDuties(), firstSweptAt: null }
+    this.#topics.set(deleted.topicId, topic)
+    return topic.duty.run('sweep', async () => {
+      const { firstSweptAt } = topic
+      if (firstSweptAt !== null && ages.monotonic() - firstSweptAt < limits.sweepAgainMs) return
+      await sweeping(this.#parts, remove => deleteTopicObjects(deleted, this.#parts, remove))
+      topic.firstSweptAt ??= ages.monotonic()
+      if (firstSweptAt !== null && !isStopped()) await controller.noteTierSwept(deleted.topicId)
+    })
+  }
+}

@@ -1,0 +1,105 @@
+import { within } from '../../../shared/io/clock.ts'
+import { OBJECTS_ARE_REPLACED } from '../../../shared/metadata/features.ts'
+import type { OffsetRange } from '../../../shared/metadata/tier.ts'
+import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
+import { replacementKeyOf } from '../../tiers/keys.ts'
+import { rangesWithin, rangesWithout } from '../../tiers/offset-ranges.ts'
+import type { HeldPartition } from '../held-partition.ts'
+import { agrees } from './adoption.ts'
+import { withUpload } from './log-upload.ts'
+import { ownerOf, type TierParts } from './tier-parts.ts'
+
+/** A peer gets a response after this time, and asks again. */
+const RESPONSE_MS = 3_000
+
+/** `fault`: why it has failed. Without `isDone`, the replica is still uploading. */
+export type ReuploadState = { readonly isDone: boolean; readonly fault: string | null }
+
+/** Uploads records of one replica again, which the bucket has lost. It changes no row, so a follower can do it. */
+export class Reuploads {
+  readonly #held: HeldPartition
+  readonly #parts: TierParts
+  /** What a peer has asked for, until one has been told the outcome. */
+  #asked: { readonly name: string; readonly fault: Promise<string | null> } | null = null
+
+  constructor(held: HeldPartition, parts: TierParts) {
+    this.#held = held
+    this.#parts = parts
+  }
+
+  /** Begins an {@link upload}, or joins the one that is under way. */
+  async respond(lost: readonly OffsetRange[]): Promise<ReuploadState> {
+    const name = JSON.stringify(lost)
+    const reasonOf = (error: unknown): string | Promise<never> =>
+      error instanceof UnreadableRecords ? error.message : Promise.reject(error)
+    this.#asked ??= { name, fault: this.upload(lost).then(() => null, reasonOf) }
+    const asked = this.#asked
+    const fault = await within<string | null | undefined>(
+      asked.fault,
+      RESPONSE_MS,
+      this.#parts.clock,
+      undefined,
+    )
+    if (fault !== undefined && this.#asked === asked) this.#asked = null
+    return fault === undefined || asked.name !== name
+      ? { isDone: false, fault: null }
+      : { isDone: true, fault }
+  }
+
+  /** Uploads what the disk has of these offsets. Throws {@link UnreadableRecords}. */
+  async upload(lost: readonly OffsetRange[]): Promise<void> {
+    const { place, uploads } = this.#parts
+    const ranges = this.#stableOf(lost)
+    if (ranges.length > 0 && place.image.cluster.features['metadata.version']! < OBJECTS_ARE_REPLACED)
+      throw new UnavailableRecords(
+        `the bucket has lost offset ${ranges[0]!.from}, and broker ${place.brokerId} has it. ` +
+          `It is uploaded again from metadata.version ${OBJECTS_ARE_REPLACED} on: dmq features upgrade`,
+      )
+    for (const { from, to } of ranges)
+      for (let next = from; next < to; ) next = await uploads.run(() => this.#uploadOne({ from: next, to }))
+  }
+
+  #stableOf(lost: readonly OffsetRange[]): OffsetRange[] {
+    const held = this.#held
+    if (!held.hasLog) return []
+    const onDisk = rangesWithout(
+      rangesWithin(lost, { from: held.localStart, to: held.end }),
+      held.log.damage.ranges,
+    )
+    const row = held.tierRow
+    if (
+      row !== null &&
+      agrees(held, row) &&
+      onDisk.some(({ to }) => Math.min(to, row.end) > held.lastStableOffset)
+    )
+      throw new UnavailableRecords(
+        `broker ${held.brokerId} has the records, and has not heard yet that they are committed`,
+      )
+    // Each replica has compacted by itself, so their batches differ.
+    return rangesWithin(onDisk, { from: held.log.compaction.end, to: held.lastStableOffset })
+  }
+
+  /** Returns the offset at which the object ends. */
+  async #uploadOne({ from, to }: OffsetRange): Promise<number> {
+    const { store, tie, limits, ages, uuid, events, isStopped } = this.#parts
+    const held = this.#held
+    const { log, leaderEpoch } = held
+    const { number } = log
+    const folder = await tie.folderOf(ownerOf(held))
+    const isCurrent = (): boolean => log.number === number && !held.isTruncating && !isStopped()
+    return withUpload({ held, store, isCurrent }, from, async upload => {
+      await upload.fill(to, limits, ages.epoch())
+      const range = { from, to: upload.span.to }
+      const key = replacementKeyOf(folder, { ...range, leaderEpoch }, uuid())
+      const epochs = log.epochs.filter(({ start }) => start < range.to)
+      const { body } = await upload.seal(
+        { key, number: 0 },
+        { logStart: held.start, epochs, earlier: [] },
+        Buffer.alloc(0),
+      )
+      await store.write(key, body)
+      events.replaced({ ...ownerOf(held), ...range })
+      return range.to
+    })
+  }
+}
