@@ -22,6 +22,7 @@ export class OddServer {
   readonly seen: Asked[] = []
   /** May reply in the place of the server. */
   habit: (asked: Asked) => Reply | false | undefined = () => false
+  beforeReply: () => unknown = () => {}
   conditions: 'quoted' | 'unquoted' | 'ignored' | 'refused' = 'quoted'
   readonly #server
 
@@ -38,6 +39,7 @@ export class OddServer {
       const url = new URL(request.url!, 'http://any')
       const asked = { method: request.method!, key: url.pathname.replace(/^\/(backups\/?)?/, ''), request }
       this.seen.push(asked)
+      await this.beforeReply()
       const {
         status,
         body = '',
