@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict'
+import { cpSync, readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { runCommand } from '../../harness/cli.ts'
+import { createTopic, startKafkaCluster } from '../../harness/kafka-cluster.ts'
+import type { NodeProcess } from '../../harness/node-process.ts'
+import { EVICTING } from '../../harness/tiers.ts'
+import { until } from '../../harness/until.ts'
+import { isUploaded, write } from './scene.ts'
+
+/** Records of such a topic are uploaded within seconds, and stay on the disks. */
+export const ON_DISKS = { ...EVICTING, 'local.retention.ms': '-2', 'segment.ms': '500' }
+
+/** Starts processes whose bucket is a folder, with the tiered topic x on all brokers. */
+export async function startInFolder(config: Record<string, string>, brokers = 1, args: string[] = []) {
+  const cluster = await startKafkaCluster(brokers, args, 1, undefined, async ({ home, storage }) => {
+    for (const node of storage) node.env = { TIER_DIR: join(home, 'tier') }
+  })
+  const assignments = [cluster.storage.map(({ entry }) => entry.id)]
+  await createTopic(cluster, 'x', { assignments, config })
+  const tier = join(cluster.home, 'tier')
+  const stop = (nodes = cluster.all) => Promise.all(nodes.map(node => node.end('SIGKILL')))
+
+  /** Copies the data directories of stopped nodes. Returns a function that puts them back. */
+  function saved(name: string, nodes: readonly NodeProcess[]): () => void {
+    for (const { folder } of nodes) cpSync(folder, `${folder}.${name}`, { recursive: true })
+    return () => {
+      for (const { folder } of nodes) {
+        rmSync(folder, { recursive: true })
+        cpSync(`${folder}.${name}`, folder, { recursive: true })
+      }
+    }
+  }
+
+  return Object.assign(cluster, {
+    tier,
+    stop,
+    /** Gives each number an object. */
+    async upload(...values: number[]): Promise<void> {
+      for (const value of values) {
+        await write(cluster, [value])
+        await until(`${value} is uploaded`, () => isUploaded(cluster))
+      }
+    },
+    /** The paths of the objects in a bucket. */
+    objects: (bucket = tier) =>
+      readdirSync(bucket, { recursive: true, encoding: 'utf8' })
+        .filter(path => /\/(r-)?\d{12}[^/]*$/.test(path))
+        .sort((a, b) => a.split('/').at(-1)!.localeCompare(b.split('/').at(-1)!))
+        .map(path => join(bucket, path)),
+    async snapshot(name = 'snapshot', nodes = cluster.all): Promise<() => void> {
+      await stop()
+      const putBack = saved(name, nodes)
+      await cluster.startAll()
+      return putBack
+    },
+    /** Replaces the cluster by a clone of its snapshots. Returns what the command has printed. */
+    async restore(snapshots: (() => void)[], ...flags: string[]): Promise<string> {
+      await stop()
+      for (const putBack of snapshots) putBack()
+      // A copy of the metadata on a broker would be taken if it is newer.
+      for (const { folder } of cluster.storage) rmSync(join(folder, 'metadata-copy'), { force: true })
+      const folders = cluster.all.map(({ folder }) => folder)
+      const { code, out, err } = await runCommand(['clone', ...folders, '--name', 'drill', '--yes', ...flags])
+      assert.equal(code, 0, err)
+      await cluster.startAll()
+      return out
+    },
+  })
+}
