@@ -15,6 +15,7 @@ import type { Lending } from '../records/segments/segment-file.ts'
 import { INTERVAL_BYTES } from '../records/segments/segment-index.ts'
 import type { TrustedRange } from '../records/segments/segment-search.ts'
 import { DamagedRecords, UnreadableRecords } from '../records/unreadable-records.ts'
+import { BucketUnavailable } from '../tiers/tier-store.ts'
 
 /** The end up to which a reader may go. Only readers up to the last stable offset are told of aborted transactions. */
 export type ReadLimit = 'logEnd' | 'durableEnd' | 'highWatermark' | 'lastStableOffset'
@@ -60,6 +61,10 @@ export type Searcher = {
 }
 
 export const ANY_SEARCHER: Searcher = { withMemory: work => work(), isWaiting: () => true }
+
+export function isBucketOutage(found: { readonly kind: string; readonly error?: Error }): boolean {
+  return found.error instanceof BucketUnavailable
+}
 
 /** Resolves with whether the records were loaded within {@link Later.waitMs}. */
 export async function isLoadedSoon({ loaded, waitMs }: Later, clock: Clock): Promise<boolean> {

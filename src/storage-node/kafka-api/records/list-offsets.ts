@@ -12,8 +12,7 @@ import {
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import type { Broker, Led } from '../../broker/broker.ts'
-import { isUnreadable, type Searcher } from '../../broker/partition-reads.ts'
-import { BucketUnavailable } from '../../tiers/tier-store.ts'
+import { isBucketOutage, isUnreadable, type Searcher } from '../../broker/partition-reads.ts'
 import { handler } from '../handler.ts'
 import { codeOf } from '../refusal.ts'
 import { refuseRepeatedPartitions } from '../repeats.ts'
@@ -119,7 +118,7 @@ async function find(
   }
 
   const found = await held.offsetForTime(timestamp === MAX_TIMESTAMP ? 'latest' : timestamp, upTo, searcher)
-  if (found.kind === 'unavailable' && found.error instanceof BucketUnavailable) unavailable()
+  if (isBucketOutage(found)) unavailable()
   if (isUnreadable(found)) return null
   return found.kind === 'found' ? found : NOTHING
 }
