@@ -1,15 +1,18 @@
 // What does tiered storage cost? npm run bench -- tiers [--only PART,...] ... Needs SeaweedFS, which .ci/clients installs.
+
 import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { BUCKET, startBucketServer } from '../harness/bucket-server.ts'
-import type { Cluster } from '../harness/cluster.ts'
+import { Cluster } from '../harness/cluster.ts'
 import { readLightly } from '../harness/kafka/light-consumer.ts'
 import { fillEvenly, writeLightly } from '../harness/kafka/light-producer.ts'
 import { RawClient } from '../harness/kafka/raw-client.ts'
 import { batchesAt } from '../harness/kafka/read-all.ts'
 import { createTopic, kafkaPort, startKafkaCluster } from '../harness/kafka-cluster.ts'
+import { freePorts } from '../harness/ports.ts'
 import { numberIn } from '../harness/proc.ts'
+import { root } from '../harness/program.ts'
 import { TcpProxy } from '../harness/tcp-proxy.ts'
 import { allEvicted, bucketRequests, EVICTING } from '../harness/tiers.ts'
 import { until } from '../harness/until.ts'
@@ -17,15 +20,17 @@ import { ThreadedBucket } from '../src/server/storage/threaded-bucket.ts'
 import { inParallel } from '../src/shared/base/in-parallel.ts'
 import { contentMd5 } from '../src/shared/io/fingerprint.ts'
 import { writeLongTier } from './lib/long-tier.ts'
-import { machineLine } from './lib/machine.ts'
+import { cpuSeconds, machineLine } from './lib/machine.ts'
 import { isWritten } from './lib/one-by-one.ts'
 import { benchOptions } from './lib/options.ts'
+import { built, checkoutOf } from './lib/releases.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
 import { LAST_SIGNAL, PROFILE_FLAGS } from './lib/servers.ts'
 import { percentile } from './lib/stats.ts'
 
 const values = benchOptions('tiers', 'What does tiered storage cost?', {
-  only: ['producers,replay,readers,replace,segments', 'these parts'],
+  only: ['producers,replay,cpu,readers,replace,segments', 'these parts'],
+  beside: ['', 'for the part cpu: a commit of DMQ, or a folder with one'],
   rounds: [3, 'measurements of each; the median counts'],
   seconds: [10, 'of each measurement of producers, and of the random readers'],
   megabytes: [600, 'in a topic that is replayed'],
@@ -176,6 +181,35 @@ async function replay(): Promise<void> {
   }
 }
 
+/** Both releases run as they are published, and have replayed once before they are measured. */
+async function cpu(): Promise<void> {
+  await using clusters = new AsyncDisposableStack()
+  const checkouts = [
+    ['DMQ', root],
+    ...(values.beside === '' ? [] : [[values.beside, checkoutOf(values.beside)]]),
+  ]
+  const rows: Row[] = []
+  for (const [name, checkout] of checkouts as [string, string][]) {
+    const cluster = clusters.use(await Cluster.prepare({ metadata: 1, storage: 1 }))
+    const node = cluster.storage[0]!
+    const [port] = await freePorts(1)
+    node.ownArgs = ['--kafka-port', `${port}`, '--memory', `${MEMORY_MIB}MiB`, ...server.tierArgs('cpu')]
+    node.runtime = [...node.runtime, ...PROFILE_FLAGS]
+    await cluster.startAll(join(built(checkout), 'bin', 'dmq.mjs'))
+    const topic = await tiered(cluster, 'old', 1, values.megabytes * 1e6)
+    await readLightly(topic)
+
+    async function measure(): Promise<Figures> {
+      const before = cpuSeconds(node.pid)
+      const ms = await timed(() => readLightly(topic))
+      const cpuMs = 1_000 * (cpuSeconds(node.pid) - before)
+      return { 'CPU ms for a MB': cpuMs / values.megabytes, 'MB/s': (1_000 * values.megabytes) / ms }
+    }
+    rows.push([name, measure])
+  }
+  await compare('the broker in a replay', rows)
+}
+
 async function readers(): Promise<void> {
   await using cluster = await startCluster(1, () => server.tierArgs('readers'))
   const { port, topic, records } = await tiered(cluster, 'old', 10, values.megabytes * 1e6)
@@ -268,5 +302,5 @@ async function segments(): Promise<void> {
 
 console.log(machineLine())
 await using server = await startBucketServer()
-for (const [name, part] of Object.entries({ producers, replay, readers, replace, segments }))
+for (const [name, part] of Object.entries({ producers, replay, cpu, readers, replace, segments }))
   if (values.only.split(',').includes(name)) await part()

@@ -1,4 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
 import { Readable } from 'node:stream'
 import {
   CopyObjectCommand,
@@ -11,6 +12,7 @@ import {
 import type { Bucket, Guard, Listed, ListRange, ObjectStore, Precondition, Upload } from './bucket.ts'
 import { sleep } from './clock.ts'
 import { nodeClock } from './node-clock.ts'
+import { readInto } from './response-body.ts'
 import { S3Clients } from './s3-clients.ts'
 import {
   bucketErrorOf,
@@ -114,11 +116,7 @@ export class S3Bucket implements Bucket, ObjectStore {
     // A server or a cache may ignore the range, and send the whole object.
     const [, from = 0, size = response.ContentLength] =
       /^bytes (\d+)-\d+\/(\d+)$/.exec(response.ContentRange ?? '') ?? []
-    let [at, filled] = [Number(from), 0]
-    for await (const chunk of response.Body as AsyncIterable<Buffer>) {
-      if (at <= position + filled) filled += chunk.subarray(position + filled - at).copy(target, filled)
-      at += chunk.length
-    }
+    const filled = await readInto(target, response.Body as IncomingMessage, position - Number(from))
     const etag = requireEtag(response.ETag)
     if (filled < target.length && !(position + filled >= Number(size)))
       throw new ForeignResponse(
