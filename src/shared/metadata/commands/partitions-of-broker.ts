@@ -1,7 +1,12 @@
 import { type Broker, isActiveStatus } from '../broker.ts'
 import type { Change } from '../change.ts'
 import type { Moment } from '../decision.ts'
-import { ALL_MOVES_KEEP_COPIES, LOST_LEADERS_ARE_FORGOTTEN, MISSING_DISKS_ARE_KEPT } from '../features.ts'
+import {
+  ALL_MOVES_KEEP_COPIES,
+  LOST_LEADERS_ARE_FORGOTTEN,
+  MISSING_DISKS_ARE_KEPT,
+  RECOVERIES_OUTLAST_MOVES,
+} from '../features.ts'
 import type { Image } from '../image.ts'
 import { bitOf } from '../leadership.ts'
 import { type ClusterSettings, minIsrSetting } from '../min-isr.ts'
@@ -230,6 +235,8 @@ export function revised(before: Partition, after: Replication, { time, level }: 
   const fences = after.leader !== null || level < MISSING_DISKS_ARE_KEPT
   const newLeaderEpoch =
     after.leader !== before.leader || (fences && before.replicas.some(id => !after.replicas.includes(id)))
+  // The time of a recovery marks the partitions that wait for their longest log (`recovery.ts`). A move must not end that wait.
+  const keepsWaiting = level >= RECOVERIES_OUTLAST_MOVES && hasNoCandidate(before) && hasNoCandidate(after)
   return {
     ...before,
     replicas: after.replicas,
@@ -240,6 +247,10 @@ export function revised(before: Partition, after: Replication, { time, level }: 
     lastKnownLeader: after.lastKnownLeader,
     leaderEpoch: before.leaderEpoch + (newLeaderEpoch ? 1 : 0),
     partitionEpoch: before.partitionEpoch + 1,
-    modifiedAt: time,
+    modifiedAt: keepsWaiting ? before.modifiedAt : time,
   }
+}
+
+function hasNoCandidate({ leader, lastKnownLeader, isr, elr }: Replication): boolean {
+  return leader === null && lastKnownLeader === null && isr === 0 && elr === 0
 }

@@ -63,6 +63,18 @@ test('recovered ISRs are not trusted: nobody leads, unless the topic allows that
   assert.equal(awaitsReplicas(machine.image, machine.image.partition(0)), false)
 })
 
+test('from level 19 on, a partition still waits for its longest log when a move has begun', () => {
+  const waits = [18, 19].map(level => {
+    const machine = new Machine().withBrokers(1, 2, 3).withTopic('t', [[1, 2]])
+    machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': level } })
+    machine.accept({ type: 'RaiseLeaderEpochsCommand', firstEpoch: 5_000 })
+    machine.accept(moved('t', [2, 3]))
+    assert.deepEqual(machine.partition('t').replicas.toSorted(), [1, 2, 3])
+    return awaitsReplicas(machine.image, machine.image.partition(0))
+  })
+  assert.deepEqual(waits, [false, true])
+})
+
 test('whoever recovers the same backup again gets later epochs', () => {
   const machine = new Machine().withBrokers(1).withTopic('t', [[1]])
   machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': 14 } })
