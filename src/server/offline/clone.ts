@@ -13,17 +13,15 @@ import { nodeClock } from '../../shared/io/node-clock.ts'
 import { nodeDisk } from '../../shared/io/node-disk.ts'
 import { nodeRandom } from '../../shared/io/node-random.ts'
 import { CLONES_KEEP_THEIR_TIERS } from '../../shared/metadata/features.ts'
-import { apply } from '../../shared/metadata/metadata.ts'
-import { CopyFile } from '../../storage-node/node/copy/copy-file.ts'
 import { LEARNED_URLS_FILE } from '../../storage-node/node/learned-urls.ts'
 import { ADDRESS_FILE } from '../former-address.ts'
 import { clusterOfStorageNode } from '../machine/held-records.ts'
 import { MODE_FILE } from '../security/kept-mode.ts'
 import { CLONE_FILE, type CloneNote, type CopiedNode, copiedNodesIn } from './cloned-nodes.ts'
 import { giveToOwner } from './folder-owner.ts'
-import { forgetBrokers } from './forget-brokers.ts'
 import { recover } from './recover.ts'
 import { NOTHING_IS_DELETED } from './recovery-text.ts'
+import { renameCluster } from './rename-cluster.ts'
 import { withStoppedNode } from './stopped-node.ts'
 
 export type CloneOptions = {
@@ -100,7 +98,9 @@ export async function clone(folders: readonly string[], options: CloneOptions): 
 
   await change('keepsMetadata', folder => recoverAsClone(folder, options.logStore, recovery))
   await change('startsEmpty', folder => whileLocked(folder, async () => setContentsAside(folder)))
-  await change('keepsRecords', folder => whileLocked(folder, () => renameCluster(folder, clusterId)))
+  await change('keepsRecords', folder =>
+    whileLocked(folder, () => renameCluster({ disk: nodeDisk, folder, time: nodeClock.epoch() }, clusterId)),
+  )
   // A server would take the names in this file for a sign that it is a copy.
   for (const folder of folders) {
     const services = join(folder, 'services.json')
@@ -206,16 +206,6 @@ function setContentsAside(folder: string): void {
     renameSync(join(folder, name), join(aside, name))
   }
   nodeDisk.syncFolder(aside)
-}
-
-/** The storage node replaces this metadata when it finds its controller, whose recovery epoch is later. */
-async function renameCluster(folder: string, clusterId: string): Promise<void> {
-  const file = new CopyFile(nodeDisk, folder, async () => {})
-  const found = await file.load()
-  if (found === null) return
-  const { head, image } = found
-  for (const command of forgetBrokers(image, nodeClock.epoch())) apply(image, command, image.version + 1)
-  await file.save({ ...head, clusterId, version: image.version, stateHash: image.stateHash }, image)
 }
 
 const STEP_TEXTS: Readonly<Record<Step, string>> = {

@@ -62,14 +62,26 @@ export async function recover(
     openIdentity(disk, random, place.folder, 'metadata', nodeId)
   }
 
-  return withStoppedNode(disk, place, async node => {
-    const store = new SnapshotStore(disk, join(place.folder, 'snapshots'))
-    try {
-      return await recoverNode(node, store, copy, options, modeKeptIn(disk, place.folder))
-    } finally {
-      store.close()
-    }
-  })
+  const site = { disk, folder: place.folder, time: nodeClock.epoch() }
+  return withStoppedNode(disk, place, node => recoverOpened(node, site, copy, options))
+}
+
+/** A data directory, and the time of what is done to it, in epoch milliseconds. */
+export type OfflineSite = { readonly disk: Disk; readonly folder: string; readonly time: number }
+
+/** Does {@link recover} for a node whose log the caller has opened. */
+export async function recoverOpened(
+  node: StoppedNode,
+  { disk, folder, time }: OfflineSite,
+  copy: StorageCopy | null,
+  options: RecoveryOptions,
+): Promise<Recovery> {
+  const store = new SnapshotStore(disk, join(folder, 'snapshots'))
+  try {
+    return await recoverNode(node, store, copy, { ...options, time }, modeKeptIn(disk, folder))
+  } finally {
+    store.close()
+  }
 }
 
 /** A log that has no entry yet. */
@@ -79,7 +91,7 @@ async function recoverNode(
   node: StoppedNode,
   store: SnapshotStore,
   given: StorageCopy | null,
-  { copies, withoutCopies, dryRun, clone }: RecoveryOptions,
+  { copies, withoutCopies, dryRun, clone, time }: RecoveryOptions & { readonly time: number },
   kept: Mode | null,
 ): Promise<Recovery> {
   const { nodeId: id, directoryUuid: uuid } = node.identity
@@ -110,7 +122,7 @@ async function recoverNode(
   if (needsCopies) throw new FatalError(`nothing has been changed: ${COPIES_NEEDED}`)
   if (diverged !== null) throw new FatalError(divergedText(diverged, id))
 
-  const recoveryEpoch = await begin({ node, store, restored, before, known, metadata, copy, clone })
+  const recoveryEpoch = await begin({ node, store, restored, before, known, metadata, copy, clone, time })
   return { ...told, recoveryEpoch, done: true }
 }
 
@@ -171,8 +183,8 @@ function lastTerm({ runs, base }: Pick<Restored, 'runs' | 'base'>): number {
  * nodes ignore a controller of an earlier term than one they have followed. And if the same backup is put back twice, the second
  * cluster must not be taken for the first.
  */
-function later(than: number): number {
-  return Math.max(than + 1, Math.floor(nodeClock.epoch() / 1_000))
+function later(than: number, time: number): number {
+  return Math.max(than + 1, Math.floor(time / 1_000))
 }
 
 /**
@@ -224,6 +236,7 @@ type Beginning = {
   /** Takes the place of the log. */
   readonly copy: StorageCopy | null
   readonly clone: Cloning | undefined
+  readonly time: number
 }
 
 /**
@@ -242,14 +255,15 @@ async function begin({
   metadata,
   copy,
   clone,
+  time,
 }: Beginning): Promise<number> {
   const { hardState, last } = restored
-  const term = later(Math.max(hardState.term, lastTerm(restored)))
-  const recoveryEpoch = later(Math.max(before.recoveryEpoch, copy?.head.recoveryEpoch ?? 0))
+  const term = later(Math.max(hardState.term, lastTerm(restored)), time)
+  const recoveryEpoch = later(Math.max(before.recoveryEpoch, copy?.head.recoveryEpoch ?? 0), time)
   if (copy !== null) takeOver(metadata, copy.image)
   const first = Math.max(last, metadata.image.version) + 1
   const at = { index: first - 1, term }
-  for (const command of recoveryCommands(metadata.image, before.clusterId, clone, nodeClock.epoch()))
+  for (const command of recoveryCommands(metadata.image, before.clusterId, clone, time))
     metadata.apply(++at.index, command.type, Buffer.from(encodeCommand(command)))
   // Below the level of leaping epochs there is no command, and the snapshot needs an index all the same.
   at.index = Math.max(at.index, first)
