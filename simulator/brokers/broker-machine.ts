@@ -8,6 +8,8 @@ import type { Request } from './wire.ts'
 export const DATA_FOLDER = '/data'
 export const RECORDS_FOLDER = '/data/records'
 
+export type DiskSnapshot = Pick<BrokerMachine, 'disk' | 'hasServed' | 'isJournalDamaged'>
+
 /** A machine of a storage node, with all that outlives its processes. */
 export class BrokerMachine {
   readonly id: number
@@ -104,10 +106,14 @@ export class BrokerMachine {
     this.#unanswered = null
   }
 
-  /** Takes a snapshot of another machine's disk as its own. No process may run here. */
-  copyFrom(original: BrokerMachine): void {
-    this.#use(original.disk.killed())
-    this.hasServed = original.hasServed
+  snapshot(): DiskSnapshot {
+    return { disk: this.#disk.killed(), hasServed: this.hasServed, isJournalDamaged: this.isJournalDamaged }
+  }
+
+  /** Takes a copy of a snapshot as its own disk. No process may run here. */
+  copyFrom({ disk, ...state }: DiskSnapshot): void {
+    this.#use(disk.killed())
+    Object.assign(this, state)
   }
 
   get lacksVolume(): boolean {

@@ -220,7 +220,7 @@ export class BrokerProcess implements Site {
       keptLogs: () => broker.keptLogs,
       tiers: () => broker.tiers,
       compactor: () => broker.compactor,
-      logOf: () => null,
+      logOf: (topicId, partition) => broker.held(topicId, partition) ?? null,
       writes: () => broker,
       groups: () => coordinators.groups,
       transactions: () => coordinators.transactions,

@@ -1,5 +1,6 @@
 import type { Leadership } from '../../src/metadata-node/consensus/consensus.ts'
 import { BrokerLinks } from '../../src/metadata-node/controller/brokers/broker-links.ts'
+import { RecoveredPartitions } from '../../src/metadata-node/controller/brokers/recovered-partitions.ts'
 import { Controller } from '../../src/metadata-node/controller/controller.ts'
 import type { ControllerEvents } from '../../src/metadata-node/controller/events.ts'
 import { checkStorageSender } from '../../src/metadata-node/rest-api/check-sender.ts'
@@ -106,6 +107,8 @@ export class ControllerDesk implements Site {
       oldestProtocol: () => null,
     }
 
+    // Only runs with tiers have recoveries. Its timer ends with the process.
+    if (plan.tier !== undefined) new RecoveredPartitions(context)
     this.#endpoints = new EndpointTable(METADATA, context, onBug)
     const api = metadataSessionApi(context, onBug)
     this.#sessions = new BrokerSessions({ ...parts, api, log: () => {}, network: offerNetwork })

@@ -103,7 +103,8 @@ export class BrokerWorld {
   #site(nodeId: number): Site | null {
     const machine = this.machines.find(({ id }) => id === nodeId)
     if (machine !== undefined) return machine.process
-    const process = this.cluster.machine(nodeId).process
+    // In a clone, brokers have names that do not resolve until they register.
+    const process = this.cluster.machines[nodeId - 1]?.process ?? null
     return process === null ? null : (this.#desks.get(process) ?? null)
   }
 

@@ -6,6 +6,7 @@ import { Cluster, type ClusterObserver } from '../cluster/cluster.ts'
 import type { Machine } from '../cluster/machine.ts'
 import type { MetadataProcess } from '../cluster/metadata-process.ts'
 import { ProcessLife } from '../world/process-life.ts'
+import { hearing } from './hearing.ts'
 
 type Parts = {
   readonly original: BrokerWorld
@@ -19,11 +20,6 @@ const DOWN_MS = 1_000
 const CHANGE_EVERY_MS = 700
 const REQUEST_MS = 2_000
 const TOPICS = '/api/v1/metadata/topics'
-
-/** Returns an observer that hears only what it names. No rule is checked in a clone: its disks are not those that the rules know. */
-function hearing<T extends object>(some: Partial<T>): T {
-  return new Proxy(some, { get: (known, name) => Reflect.get(known, name) ?? (() => []) }) as T
-}
 
 /**
  * A snapshot of all volumes of a running cluster, started at other addresses with the same key. Some storage nodes are left
@@ -59,7 +55,7 @@ export class Clone {
     })
     this.#world = new BrokerWorld(this.#cluster, original.plan, chance.fork(), worldObserver, original)
     this.#brokers = chance.shuffled(this.#world.machines).slice(chance.between(0, 2))
-    for (const machine of this.#brokers) machine.copyFrom(original.machine(machine.id))
+    for (const machine of this.#brokers) machine.copyFrom(original.machine(machine.id).snapshot())
   }
 
   start(): void {

@@ -262,11 +262,13 @@ export class Cluster {
 
   /** Gives each machine a snapshot of the drive in the machine of another cluster. No process may run here. */
   copyFrom(original: Cluster): void {
-    for (const { id, drive } of original.machines) {
-      const copy = this.#newDrive(id, drive.uuid)
-      copy.copyFrom(drive)
-      this.machine(id).insert(copy)
-    }
+    for (const { id, drive } of original.machines) this.insertCopy(id, drive)
+  }
+
+  insertCopy(id: number, { uuid, device }: Pick<Drive, 'uuid' | 'device'>): void {
+    const copy = this.#newDrive(id, uuid)
+    copy.copyFrom(device)
+    this.machine(id).insert(copy)
   }
 
   /** Puts an empty drive in the place of the one in use. The process must be down. */

@@ -148,6 +148,20 @@ export const TIERS_BUGS: readonly Mutation[] = [
     ),
   ),
   mutation(
+    'a clone adopts what its original has uploaded after the snapshot',
+    'TIER',
+    'src/shared/metadata/tier.ts',
+    "tiers.clone.goesForward ? 'original' : 'snapshot'",
+    "'original'",
+  ),
+  mutation(
+    'a move ends the wait of a recovered partition for its longest log',
+    'TIER',
+    'src/shared/metadata/commands/partitions-of-broker.ts',
+    'keepsWaiting ? before.modifiedAt : time',
+    'time',
+  ),
+  mutation(
     'an evicted record is out of range',
     'TIER',
     'src/storage-node/broker/held-partition.ts',

@@ -11,4 +11,5 @@ export const TIER_COUNTERS = {
   tiersSwitchedOff: 'must',
   abortsTiered: 'must',
   tiersSettled: 'must',
+  snapshotsRestored: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

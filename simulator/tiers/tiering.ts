@@ -11,7 +11,9 @@ import type { BrokerRun, Layer } from '../brokers/run.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { TierInvariants } from '../invariants/tiers.ts'
 import { violated } from '../invariants/violation.ts'
+import { Restores } from '../restores/restores.ts'
 import { Recoveries } from './recoveries.ts'
+import { tierSiteOf } from './tier-site.ts'
 import { LATE_MS_MAX, VirtualBucket } from './virtual-bucket.ts'
 
 const KIB = 1024
@@ -32,6 +34,7 @@ export class Tiering implements Layer {
   #bucket!: VirtualBucket
   #invariants!: TierInvariants
   #recoveries: Recoveries | null = null
+  #restores: Restores | null = null
   #isCalm = false
 
   /** Clients must get all that they have written, and so meet no trouble that may lose records. */
@@ -72,7 +75,7 @@ export class Tiering implements Layer {
   }
 
   attach(run: BrokerRun): void {
-    const { timeline, coverage, trace, world, brokerPlan } = run
+    const { timeline, coverage, trace, world } = run
     this.#run = run
     trace.note(0, 'plan', () => `the bucket's trouble: ${this.#trouble}`)
     this.#bucket = new VirtualBucket(timeline, this.#chance.fork(), counter => coverage.add(counter))
@@ -81,29 +84,13 @@ export class Tiering implements Layer {
     )
     if (this.#trouble === 'recoveries') this.#recoveries = new Recoveries(this.#chance.fork())
 
+    if (this.#hasClients) this.#restores = new Restores(run, this.#chance.fork(), this.#bucket)
+
+    const { optionsOf } = tierSiteOf(run, this.#bucket)
     world.tiers = {
       deletes: (key, before) => this.#invariants.mayDelete(key, before),
-      optionsOf: (brokerId, clock, controller) => {
-        const note = (what: string, counter?: 'logsResumed' | 'tiersAdopted') => (event: object) => {
-          if (counter !== undefined) coverage.add(counter)
-          trace.note(brokerId, what, () => JSON.stringify(event))
-        }
-        const events = {
-          failed: note('tier fails'),
-          unknown: note('tier unknown'),
-          lost: note('tier lost'),
-          newer: note('tier newer'),
-          replaced: note('replaces'),
-          adopted: note('adopts', 'tiersAdopted'),
-          resumed: note('resumes', 'logsResumed'),
-        }
-        return {
-          bucket: this.#bucket.clientOf(clock),
-          controller: this.#delaying(controller, clock),
-          limits: brokerPlan.tier!.limits,
-          events,
-        }
-      },
+      optionsOf: (brokerId, clock, controller) =>
+        optionsOf(brokerId, clock, this.#delaying(controller, clock)),
     }
   }
 
@@ -121,7 +108,7 @@ export class Tiering implements Layer {
 
   /** Later on, the check of the bucket refuses most topics. */
   async prepare(): Promise<void> {
-    if (this.#hasClients) return
+    if (this.#restores !== null) return this.#restores.prepare()
     const isUnclean = this.#run.brokerPlan.allowsLoss && this.#chance.happens(0.5)
     await this.#run.createTopic('kept', 2, { 'unclean.leader.election.enable': `${isUnclean}` })
     await this.#run.createTopic('expiring', 1, { 'retention.bytes': '2000' })
@@ -140,6 +127,7 @@ export class Tiering implements Layer {
   }
 
   startFaults(): void {
+    this.#restores?.start()
     this.#troubleLater()
     this.#lookLater()
   }
@@ -195,6 +183,7 @@ export class Tiering implements Layer {
 
   stopFaults(): void {
     this.#isCalm = true
+    this.#restores?.stop()
     this.#bucket.mend()
   }
 
@@ -217,6 +206,7 @@ export class Tiering implements Layer {
       )
     await run.until(() => left === 0, 10 * SETTLE_MS, 'all records are read')
     run.coverage.add('tiersSettled')
+    await this.#restores?.restoreTwice()
   }
 
   #unsettled(): string | null {

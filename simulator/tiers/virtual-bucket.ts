@@ -24,6 +24,13 @@ export class VirtualBucket {
     this.#count = count
   }
 
+  /** Returns a bucket on another timeline, which keeps its objects in this map. */
+  another(timeline: Timeline, objects: Map<string, Buffer>): VirtualBucket {
+    const bucket = new VirtualBucket(timeline, this.#chance.fork(), this.#count)
+    Object.assign(bucket.memory, { objects })
+    return bucket
+  }
+
   /** Returns the client of the process with this clock. */
   clientOf(clock: Clock): ObjectStore {
     const { memory } = this

@@ -78,9 +78,9 @@ export class Drive {
     return this.#device
   }
 
-  /** Takes a snapshot of another drive as its contents. No process may use it yet. */
-  copyFrom(original: Drive): void {
-    this.#device = original.device.killed()
+  /** Takes a copy of another device as its contents. No process may use it yet. */
+  copyFrom(device: MemoryDisk): void {
+    this.#device = device.killed()
     this.log.stale()
   }
 

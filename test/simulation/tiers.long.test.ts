@@ -9,4 +9,5 @@ for (const seed of [1, 2, 3, 6013, 6038])
     const replay = `npm run simulate -- --seed ${seed} --brokers 4 --tiers --trace`
     assert.equal(failure, null, `${failure?.text}\nreplay: ${replay}`)
     assert.ok(counts.remoteRecordsRead! > 0)
+    assert.equal(counts.snapshotsRestored ?? 0, seed % 2 === 0 ? 2 : 0)
   })

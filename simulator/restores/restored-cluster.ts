@@ -1,0 +1,135 @@
+import type { Chance } from '../../harness/chance.ts'
+import { SegmentedLog } from '../../src/metadata-node/raft-log/segmented-log.ts'
+import { recoverOpened } from '../../src/server/offline/recover.ts'
+import { renameCluster } from '../../src/server/offline/rename-cluster.ts'
+import { cloneIdFrom } from '../../src/shared/base/clone-id.ts'
+import type { Image } from '../../src/shared/metadata/image.ts'
+import { type BrokerMachine, DATA_FOLDER } from '../brokers/broker-machine.ts'
+import type { BrokerRun } from '../brokers/run.ts'
+import type { ActingReplica, ReplicaObserver } from '../brokers/watched-replicas.ts'
+import { BrokerWorld, type WorldObserver } from '../brokers/world.ts'
+import { CLIENT, KafkaClient } from '../clients/kafka-client.ts'
+import { hearing } from '../clones/hearing.ts'
+import { Cluster, type ClusterObserver } from '../cluster/cluster.ts'
+import { violated } from '../invariants/violation.ts'
+import { ProcessLife } from '../world/process-life.ts'
+import { settled, Timeline } from '../world/timeline.ts'
+import type { BrokersSnapshot, VoterSnapshot } from './snapshot.ts'
+
+/** Every restore has the same name, and so the same id. */
+const CLUSTER_ID = cloneIdFrom('d'.repeat(32))
+const WAIT_MS = 120_000
+const REQUEST_MS = 2_000
+
+/** A cluster that `dmq clone` has made of snapshots. It has a timeline of its own, on which its original stands still. */
+export class RestoredCluster {
+  readonly timeline = new Timeline()
+  readonly world: BrokerWorld
+  readonly #run: BrokerRun
+  readonly #chance: Chance
+  readonly #operator = { nodeId: CLIENT, life: new ProcessLife() }
+
+  constructor(run: BrokerRun, chance: Chance, startsAt: number, leads: (replica: ActingReplica) => void) {
+    this.#run = run
+    this.#chance = chance
+    this.timeline.now = startsAt
+    const failed = (error: unknown): void => run.witness.fail(error as Error)
+    const observer = hearing<ClusterObserver>({
+      opened: process => this.world.opened(process),
+      changed: (process, leadership) => this.world.desk(process)?.changed(leadership),
+      gaveUp: (_, error) => failed(error),
+    })
+    const cluster = new Cluster(run.plan, this.timeline, chance.fork(), observer)
+    const worldObserver = hearing<WorldObserver>({
+      replicas: hearing<ReplicaObserver>({ leads }),
+      controller: hearing({}),
+      replication: () => hearing({}),
+      brokers: () => hearing({}),
+      diskFailed: (_, error) => failed(error),
+      bug: failed,
+    })
+    this.world = new BrokerWorld(cluster, run.brokerPlan, chance.fork(), worldObserver)
+  }
+
+  /** Does to copies of the volumes what `dmq clone` does, and starts their nodes. */
+  async start({ id, uuid, device }: VoterSnapshot, { disks }: BrokersSnapshot): Promise<void> {
+    const { cluster, machines } = this.world
+    const voter = cluster.machine(id)
+    const time = voter.clock.epoch()
+    const disk = device.killed()
+    const log = await SegmentedLog.open({ disk, folder: voter.drive.folder, owner: `metadata-${id} ${uuid}` })
+    const clone = { clusterId: CLUSTER_ID, goesForward: false }
+    await recoverOpened(
+      { identity: { kind: 'metadata', nodeId: id, directoryUuid: uuid }, log },
+      { disk, folder: DATA_FOLDER, time },
+      null,
+      { copies: [], withoutCopies: true, nodeId: null, dryRun: false, clone },
+    )
+    await log.close()
+    cluster.insertCopy(id, { uuid, device: disk })
+    voter.voters = [id]
+
+    for (const machine of machines) {
+      machine.copyFrom(disks.get(machine.id)!)
+      await renameCluster({ disk: machine.disk, folder: DATA_FOLDER, time }, CLUSTER_ID)
+    }
+    cluster.start(voter)
+    for (const machine of machines) this.world.start(machine)
+  }
+
+  get image(): Image | null {
+    return this.world.controller?.process.node?.metadata.image ?? null
+  }
+
+  newClient(): KafkaClient {
+    return new KafkaClient({ id: 0, world: this.world, chance: this.#chance.fork(), trace: this.#run.trace })
+  }
+
+  restart(machine: BrokerMachine, { losesDisk }: { readonly losesDisk: boolean }): void {
+    this.world.kill(machine)
+    if (losesDisk) machine.loseDisk()
+    this.world.start(machine)
+  }
+
+  /** Sends a request to the controller until it succeeds. */
+  async post(path: string): Promise<void> {
+    const request = { method: 'POST', path: `/api/v1/metadata${path}` }
+    for (let status = 500; status >= 300; ) {
+      await this.until(() => this.world.controller !== null, 'there is a controller')
+      const asked = this.world.wire.call(this.#operator, this.world.controller!.nodeId, request, REQUEST_MS)
+      status =
+        (
+          await this.finish(
+            asked.catch(() => null),
+            `${path} is answered`,
+          )
+        )?.status ?? 500
+    }
+  }
+
+  /** Lets time pass until the work is done. */
+  async finish<T>(work: Promise<T>, what: string): Promise<T> {
+    let isOver = false
+    const ended = (): void => {
+      isOver = true
+    }
+    work.then(ended, ended)
+    await this.until(() => isOver, what)
+    return work
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.finish(new Promise(resolve => this.timeline.after(ms, resolve)), 'time passes')
+  }
+
+  async until(isSo: () => boolean, what: string): Promise<void> {
+    const { witness } = this.#run
+    for (const end = this.timeline.now + WAIT_MS; !isSo(); ) {
+      const planned = this.timeline.next(end)
+      if (planned === null) violated('R6', `not within ${WAIT_MS} ms in a restored cluster: ${what}`)
+      planned.run()
+      await settled()
+      if (witness.failure !== null) throw witness.failure
+    }
+  }
+}

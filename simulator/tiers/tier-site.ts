@@ -1,0 +1,26 @@
+import type { TierSite } from '../brokers/broker-process.ts'
+import type { BrokerRun } from '../brokers/run.ts'
+import type { VirtualBucket } from './virtual-bucket.ts'
+
+/** Gives storage nodes this bucket, and traces their events. */
+export function tierSiteOf({ coverage, trace, brokerPlan }: BrokerRun, bucket: VirtualBucket): TierSite {
+  return {
+    deletes: () => {},
+    optionsOf: (brokerId, clock, controller) => {
+      const note = (what: string, counter?: 'logsResumed' | 'tiersAdopted') => (event: object) => {
+        if (counter !== undefined) coverage.add(counter)
+        trace.note(brokerId, what, () => JSON.stringify(event))
+      }
+      const events = {
+        failed: note('tier fails'),
+        unknown: note('tier unknown'),
+        lost: note('tier lost'),
+        newer: note('tier newer'),
+        replaced: note('replaces'),
+        adopted: note('adopts', 'tiersAdopted'),
+        resumed: note('resumes', 'logsResumed'),
+      }
+      return { bucket: bucket.clientOf(clock), controller, limits: brokerPlan.tier!.limits, events }
+    },
+  }
+}
