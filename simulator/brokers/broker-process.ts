@@ -177,7 +177,7 @@ export class BrokerProcess implements Site {
           isDiskLow: () => broker.writeFault !== null,
         },
       }),
-      place: node,
+      clusterView: node,
       records,
       clock,
       ages: hasty(clock, this.machine.haste, plan.hastyFromMs),

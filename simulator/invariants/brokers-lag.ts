@@ -57,14 +57,14 @@ export class LagInvariants {
 
   #watchProposals(held: HeldPartition): void {
     const { isrToPropose, replica } = held
-    held.isrToPropose = (place, lagMs, now) => {
+    held.isrToPropose = (clusterView, lagMs, now) => {
       const before = replica.proposal
-      const proposal = isrToPropose.call(held, place, lagMs, now)
+      const proposal = isrToPropose.call(held, clusterView, lagMs, now)
       if (proposal === null || proposal === before) return proposal
 
       const stays = (id: number): boolean => proposal.members.some(({ brokerId }) => brokerId === id)
       for (const id of membersOf(replica.partition.replicas, replica.partition.isr))
-        if (!stays(id) && place.image.broker(id)?.fault?.copies !== false)
+        if (!stays(id) && clusterView.image.broker(id)?.fault?.copies !== false)
           this.#parts.guarded(() => this.#checkRemoval(held, id))
       return proposal
     }

@@ -69,7 +69,7 @@ export const TIERS_BUGS: readonly Mutation[] = [
     'TIER',
     `${FOLDER}/sweeps.ts`,
     '  const first = await new SegmentTree',
-    `for await (const { key } of store.list(folderOf(ownFolderOf(place)!, owner), row.number + 1)) await remove(key)
+    `for await (const { key } of store.list(folderOf(ownFolderOf(clusterView)!, owner), row.number + 1)) await remove(key)
   const first = await new SegmentTree`,
   ),
   mutation(

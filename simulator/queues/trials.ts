@@ -223,7 +223,7 @@ export class Trials {
     const config = { 'share.auto.offset.reset': 'earliest', ...own }
     await this.#change('PATCH', '/configs', { group: name, config }, () =>
       this.#run.world.machines.every(({ process }) => {
-        const cluster = process?.kafka?.delivery.broker.place.image.cluster ?? operator.image!.cluster
+        const cluster = process?.kafka?.delivery.broker.clusterView.image.cluster ?? operator.image!.cluster
         return ownConfigOf(cluster, { kind: 'group', name }) !== undefined
       }),
     )

@@ -192,7 +192,7 @@ export class Nodes {
     this.#ports.set(id, node.server!.kafka.listeners[0]!.port)
 
     await until(
-      () => (node.server!.broker.place.serves ? true : null),
+      () => (node.server!.broker.clusterView.serves ? true : null),
       PATIENCE_MS,
       () => `broker ${id} does not serve yet. ${this.lastLogLines}`,
     )
@@ -240,7 +240,7 @@ export class Nodes {
   /** Resolves when every broker that runs has this version of the metadata. */
   async reached(version: number): Promise<void> {
     await until(
-      () => this.running.every(({ broker }) => broker.place.image.version >= version) || null,
+      () => this.running.every(({ broker }) => broker.clusterView.image.version >= version) || null,
       PATIENCE_MS,
       () => `a broker lacks new metadata. ${this.lastLogLines}`,
     )
@@ -263,7 +263,7 @@ export class Nodes {
 
   /** The newest metadata that a broker has, or had when it was killed. */
   get image(): Image {
-    const images = this.#storage.flatMap(({ server }) => server?.broker.place.image ?? [])
+    const images = this.#storage.flatMap(({ server }) => server?.broker.clusterView.image ?? [])
     if (this.#known !== null) images.push(this.#known)
     return images.reduce((newest, image) => (image.version > newest.version ? image : newest))
   }
@@ -278,8 +278,8 @@ export class Nodes {
     const newest = row === undefined ? null : image.partition(row).leader
     for (const { broker } of this.running) {
       // A former leader may not have heard of its successor yet.
-      if (newest !== null && newest !== broker.place.brokerId) continue
-      const led = broker.led(broker.place.image.topic(topic), partition)
+      if (newest !== null && newest !== broker.clusterView.brokerId) continue
+      const led = broker.led(broker.clusterView.image.topic(topic), partition)
       if (!('refused' in led) && led.held.knowsCommitted) return led.held
     }
     return null

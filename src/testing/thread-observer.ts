@@ -56,7 +56,7 @@ export class ThreadObserver implements Observer {
 
   async unsettledPartitions(): Promise<string[]> {
     const { image, running } = this.#nodes
-    const alive = running.map(({ broker }) => broker.place.brokerId)
+    const alive = running.map(({ broker }) => broker.clusterView.brokerId)
     return image.topicNames.flatMap(name =>
       image.partitionsOf(image.topic(name)!).flatMap(({ id, leader, replicas, isr }) => {
         const inSync = membersOf(replicas, isr)

@@ -186,7 +186,7 @@ describe('share groups at two brokers', () => {
     })
     const key = { group: 'slow', ...place }
     const { delivery } = cluster.nodes.running.find(
-      ({ kafka }) => kafka.delivery.broker.place.brokerId === 1,
+      ({ kafka }) => kafka.delivery.broker.clusterView.brokerId === 1,
     )!.kafka
     const share = await until('the share is loaded', async () => {
       await delivery.share(key, true)

@@ -134,7 +134,7 @@ function measure(folder: string, { broker }: StorageServer): Record<string, numb
   const bytesOf = (some: readonly string[]) =>
     some.reduce((sum, path) => sum + (statSync(path, { throwIfNoEntry: false })?.size ?? 0), 0)
   const internal = [...broker.replicas].filter(({ topicId }) =>
-    INTERNAL_TOPICS.has(broker.place.image.topicById(topicId)?.name ?? ''),
+    INTERNAL_TOPICS.has(broker.clusterView.image.topicById(topicId)?.name ?? ''),
   )
   collectGarbage()
   return {

@@ -253,7 +253,7 @@ describe('scheduled records', () => {
     const move = { topicId: nodes.image.topic(name)!.id, id: Buffer.from('id'), dueAt: earliest + DAY_MS }
     await until('it is moved', async () => {
       return (
-        (await broker.peers.ask(broker.place.brokerId, messages.moveScheduledJob, move))?.result ===
+        (await broker.peers.ask(broker.clusterView.brokerId, messages.moveScheduledJob, move))?.result ===
         MOVE_RESULTS.indexOf('moved')
       )
     })

@@ -80,7 +80,7 @@ test('a replica that has missed a deletion begins where the bucket does, when it
 
 test('an object stays when the response to its commit is lost, and the commit arrives late and twice', async () => {
   await using cluster = await startTiered()
-  const { controller } = cluster.nodes.running[0]!.broker.place as StorageNode
+  const { controller } = cluster.nodes.running[0]!.broker.clusterView as StorageNode
   const [commit, held] = [controller.commitTier.bind(controller), [] as TierCommit[]]
   controller.commitTier = async one => {
     if (held.push(one) > 1) for (const each of held) await commit(each)

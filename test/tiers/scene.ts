@@ -37,9 +37,9 @@ export async function startTiered(replicas = [1], config = {}, flags = {}) {
     keys: () => [...bucket.objects.keys()],
     /** The replica of x on a broker. */
     replicaOn: (id: number) =>
-      [...cluster.nodes.running.find(({ broker }) => broker.place.brokerId === id)!.broker.tiers.all].find(
-        ({ held }) => held.topicId === topicId,
-      )!.held,
+      [
+        ...cluster.nodes.running.find(({ broker }) => broker.clusterView.brokerId === id)!.broker.tiers.all,
+      ].find(({ held }) => held.topicId === topicId)!.held,
   })
 }
 

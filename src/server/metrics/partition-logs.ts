@@ -2,7 +2,7 @@ import type { Broker } from '../../storage-node/broker/broker.ts'
 import type { LocalPartition } from '../../storage-node/broker/local-partition.ts'
 import type { Exposition, Labels } from './exposition.ts'
 
-type Watched = Pick<Broker, 'replicas' | 'place' | 'keptLogs' | 'writeFault'>
+type Watched = Pick<Broker, 'replicas' | 'clusterView' | 'keptLogs' | 'writeFault'>
 
 /** `read` returns null if the partition has no such value. */
 type OfPartition = {
@@ -51,7 +51,10 @@ export function partitionLogMetrics(exposition: Exposition, broker: Watched): vo
   troubleMetrics(exposition, broker)
 }
 
-function ledPartitions({ place: { image }, replicas }: Watched): { labels: Labels; held: LocalPartition }[] {
+function ledPartitions({
+  clusterView: { image },
+  replicas,
+}: Watched): { labels: Labels; held: LocalPartition }[] {
   return [...replicas].flatMap(held => {
     const topic = held.isLeader ? image.topicById(held.topicId)?.name : undefined
     return topic === undefined ? [] : [{ labels: { topic, partition: held.id }, held }]

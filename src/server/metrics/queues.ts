@@ -68,7 +68,7 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
   const ofEach = (name: string, help: string, figureOf: (scheduler: Scheduler) => number): void =>
     exposition[name.endsWith('_total') ? 'counters' : 'gauges']({ name, help, labels: ['topic'] }, tell => {
       for (const scheduler of schedules.all) {
-        const topic = delivery.broker.place.image.topicById(scheduler.schedule.held.topicId)?.name
+        const topic = delivery.broker.clusterView.image.topicById(scheduler.schedule.held.topicId)?.name
         if (topic !== undefined && scheduler.schedule.isLoaded) tell(figureOf(scheduler), { topic })
       }
     })

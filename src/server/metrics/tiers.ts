@@ -20,11 +20,14 @@ const OF_PARTITIONS: readonly { name: string; help: string; read: (tier: TieredP
   },
 ]
 
-export function tierMetrics(exposition: Exposition, { tiers, place }: Pick<Broker, 'tiers' | 'place'>): void {
+export function tierMetrics(
+  exposition: Exposition,
+  { tiers, clusterView }: Pick<Broker, 'tiers' | 'clusterView'>,
+): void {
   for (const { name, help, read } of OF_PARTITIONS)
     exposition.gauges({ name, help, labels: ['topic', 'partition'] }, tell => {
       for (const tier of tiers.all) {
-        const topic = tier.held.isLeader ? place.image.topicById(tier.held.topicId)?.name : undefined
+        const topic = tier.held.isLeader ? clusterView.image.topicById(tier.held.topicId)?.name : undefined
         if (topic !== undefined) tell(read(tier), { topic, partition: tier.held.id })
       }
     })

@@ -58,7 +58,7 @@ export class RecordsHealth {
       [...broker.tiers.all].filter(({ lost }) => lost.length > 0).map(({ held }) => held),
     )
     for (const held of broker.replicas) {
-      const topic = broker.place.image.topicById(held.topicId)?.name
+      const topic = broker.clusterView.image.topicById(held.topicId)?.name
       if (topic === undefined) continue
       bytes.set(topic, (bytes.get(topic) ?? 0) + held.bytes)
       if (held.isDamaged || lostInBucket.has(held)) damaged.push(`${topic}-${held.id}`)
@@ -69,7 +69,7 @@ export class RecordsHealth {
     }
     // Replicas appear when the node begins to serve. That is no growth.
     const filling =
-      broker.place.serves && !broker.isCatchingUp
+      broker.clusterView.serves && !broker.isCatchingUp
         ? this.#forecast.look(at, bytes, space.roomForClients)
         : null
     const partitions = damaged.slice(0, NAMED_IN_HEALTH)
@@ -99,13 +99,13 @@ export class RecordsHealth {
   }
 
   #tierHealth(): Pick<StorageHealth, 'tier'> {
-    const { tiers, place } = this.#parts.broker
+    const { tiers, clusterView } = this.#parts.broker
     const failing = [...tiers.all].filter(({ fault }) => fault !== null)
     if (failing.length === 0) return {}
     const { reason, since } = failing[0]!.fault!
     const partitions = failing
       .slice(0, NAMED_IN_HEALTH)
-      .map(({ held }) => `${place.image.topicById(held.topicId)?.name}-${held.id}`)
+      .map(({ held }) => `${clusterView.image.topicById(held.topicId)?.name}-${held.id}`)
     const sum = (figure: (tier: TieredPartition) => number): number =>
       failing.reduce((all, tier) => all + figure(tier), 0)
     const bytes = {

@@ -24,7 +24,7 @@ export class RecordsSpace {
     broker.hasReserveFor = bytes => freeBytesIn(parts.disk, folder) - 2 * bytes >= 1.25 * freeBytesMin
     this.#forClients = new FreeSpaceWatch({ folder, freeBytesMin: 2 * freeBytesMin }, parts, {
       lowDisk(free, least) {
-        broker.writeFault = `the disk of broker ${broker.place.brokerId} has ${free} bytes left, of which ${least} are its reserve`
+        broker.writeFault = `the disk of broker ${broker.clusterView.brokerId} has ${free} bytes left, of which ${least} are its reserve`
         const what = `the disk is nearly full: ${free} bytes are left, of which ${least} are the reserve. No client writes records until there is room`
         log('error', 'disk.low', what, { free, least })
       },

@@ -166,7 +166,7 @@ export async function startStorageServer(
 
   const replication = sockets.sessions(key, REPLICATION_SESSION, dial)
   const broker: Broker = new Broker({
-    place: node,
+    clusterView: node,
     records,
     clock,
     ages,

@@ -12,6 +12,7 @@ import { CompactedEnds } from './cleanup/compacted-ends.ts'
 import { Compactor } from './cleanup/compactor.ts'
 import type { KeptLogs } from './cleanup/kept-logs.ts'
 import { Retention } from './cleanup/retention.ts'
+import type { ClusterView } from './cluster-view.ts'
 import type { RecordEvents, ReplicationEvents } from './events.ts'
 import type { HeldPartition } from './held-partition.ts'
 import type { BrokerLimits } from './limits.ts'
@@ -20,7 +21,6 @@ import type { LocalPartition } from './local-partition.ts'
 import { type Peer, peerFault } from './peer-check.ts'
 import { PeerClient } from './peer-client.ts'
 import { Peers } from './peers.ts'
-import type { Place } from './place.ts'
 import { Doubts } from './repair/doubts.ts'
 import { LostRecords } from './repair/lost-records.ts'
 import { PeerRecords } from './repair/peer-records.ts'
@@ -37,7 +37,7 @@ import { type TierOptions, Tiers, WITHOUT_BUCKET } from './tiers/tiers.ts'
 const UPKEEP_MS = 5_000
 
 export type BrokerParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly records: Records
   readonly keptLogs: KeptLogs
   readonly clock: Clock
@@ -103,7 +103,7 @@ export class Broker {
   #copying: Deferred<void> | null = null
 
   constructor(parts: BrokerParts) {
-    const { place, clock, ages = clock } = parts
+    const { clusterView, clock, ages = clock } = parts
     const limits = { ...BROKER_LIMITS, ...parts.limits }
     this.#parts = { ...parts, limits }
     this.#moveLimits = { given: new CopyLimit(clock), taken: new CopyLimit(clock) }
@@ -127,7 +127,7 @@ export class Broker {
       url: brokerId => this.#urlOf(brokerId),
     })
     const tiers = new Tiers(parts.tier ?? WITHOUT_BUCKET, {
-      place,
+      clusterView,
       clock,
       ages,
       waitForMetadata,
@@ -137,10 +137,15 @@ export class Broker {
     this.tiers = tiers
     this.#replicas = new Replicas({ ...parts, ages, tiers, fetcherOf, changed, followed, damaged })
 
-    this.#isrs = new IsrKeeper({ place, clock, limits, led: () => this.#replicas.all })
+    this.#isrs = new IsrKeeper({ clusterView, clock, limits, led: () => this.#replicas.all })
     this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
 
-    this.peerClient = new PeerClient({ clock, place, peers: this.peers, requestsMax: limits.peerRequestsMax })
+    this.peerClient = new PeerClient({
+      clock,
+      clusterView,
+      peers: this.peers,
+      requestsMax: limits.peerRequestsMax,
+    })
     const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes, clock)
     const { rewrites } = parts.records
     this.#repairer = new Repairer({ ...parts, rewrites, hasSpace, peerRecords, held: this.#replicas.of })
@@ -148,11 +153,11 @@ export class Broker {
     const all = () => this.#replicas.all
     this.doubts = new Doubts({ ...parts, rewrites, hasSpace, peerRecords, held: all })
 
-    const compactedEnds = new CompactedEnds({ place, peers: this.peers, held: this.#replicas.of })
+    const compactedEnds = new CompactedEnds({ clusterView, peers: this.peers, held: this.#replicas.of })
     const { room = () => Number.POSITIVE_INFINITY } = parts
     this.compactor = new Compactor({ ...parts, limits, room, compactedEnds, clock: ages, held: all })
     this.retention = new Retention({
-      place,
+      clusterView,
       clock: ages,
       held: all,
       everyMs: limits.retentionCheckMs,
@@ -173,8 +178,8 @@ export class Broker {
     })
   }
 
-  get place(): Place {
-    return this.#parts.place
+  get clusterView(): ClusterView {
+    return this.#parts.clusterView
   }
 
   get keptLogs(): KeptLogs {
@@ -205,7 +210,7 @@ export class Broker {
 
   /** The partition, if this node leads it. `epoch`: the leader epoch that the client knows; -1: none. */
   led(topic: Topic | undefined, index: number, epoch = -1): Led | Refusal {
-    const { image, brokerId, serves } = this.#parts.place
+    const { image, brokerId, serves } = this.#parts.clusterView
     const row = topic?.rows[index]
     if (topic === undefined || row === undefined) return { refused: 'unknownTopic' }
     const partition = image.partition(row)
@@ -220,7 +225,7 @@ export class Broker {
   readable(topic: Topic | undefined, index: number, epoch = -1): Led | Refusal {
     const led = this.led(topic, index, epoch)
     if (!('refused' in led) || led.refused !== 'notLeader') return led
-    const { image, brokerId, serves } = this.#parts.place
+    const { image, brokerId, serves } = this.#parts.clusterView
     const partition = image.partition(topic!.rows[index]!)
     const held = this.#replicas.of(partition.topicId, index)
     const isInSync =
@@ -234,13 +239,13 @@ export class Broker {
   /** Called when the copy of the metadata, or the registration of this process, has changed. */
   metadataChanged(): void {
     if (this.#isStopping) return
-    const { moveBytesPerSecond = null } = this.place.image.cluster
+    const { moveBytesPerSecond = null } = this.clusterView.image.cluster
     for (const limit of Object.values(this.#moveLimits)) limit.set(moveBytesPerSecond)
     this.#replicas.metadataChanged()
     this.retention.metadataChanged()
     this.tiers.metadataChanged()
     this.#isrs.metadataChanged()
-    if (this.place.serves) {
+    if (this.clusterView.serves) {
       this.#served?.resolve()
       this.#served = null
     }
@@ -257,8 +262,8 @@ export class Broker {
 
   /** Resolves when the metadata of this node meets the condition, or after `ms`. */
   async waitForMetadata(isMet: (image: Image) => boolean, ms: number): Promise<void> {
-    const { clock, place } = this.#parts
-    for (const end = clock.monotonic() + ms; !isMet(place.image) && clock.monotonic() < end; )
+    const { clock, clusterView } = this.#parts
+    for (const end = clock.monotonic() + ms; !isMet(clusterView.image) && clock.monotonic() < end; )
       await new Promise<void>(resolve => {
         const stop = this.whenMetadata(() => {
           timer.cancel()
@@ -273,7 +278,7 @@ export class Broker {
 
   /** Resolves when this node serves clients: a process that has just started does not know the cluster yet. Null: it serves now. */
   served(): Promise<void> | null {
-    if (this.place.serves) return null
+    if (this.clusterView.serves) return null
     this.#served ??= deferred()
     return this.#served.promise
   }
@@ -292,7 +297,7 @@ export class Broker {
   /** Resolves with why the requests of another storage node are refused. Null: it is the process that the metadata names. */
   peerFault(peer: Peer): Promise<string | null> {
     return peerFault(
-      { place: this.place, waitForMetadata: (isMet, ms) => this.waitForMetadata(isMet, ms) },
+      { clusterView: this.clusterView, waitForMetadata: (isMet, ms) => this.waitForMetadata(isMet, ms) },
       peer,
     )
   }
@@ -366,12 +371,12 @@ export class Broker {
 
   /** Null: no such node is registered. */
   #urlOf(brokerId: number): string | null {
-    const node = this.place.image.broker(brokerId)
+    const node = this.clusterView.image.broker(brokerId)
     return node === undefined ? null : httpUrl(node.host, node.port)
   }
 
   #hello(toBrokerId: number): Hello {
-    const { brokerId, brokerEpoch, incarnationId, url, image } = this.place
+    const { brokerId, brokerEpoch, incarnationId, url, image } = this.clusterView
     const to = image.broker(toBrokerId)?.incarnationId ?? undefined
     return { brokerId, brokerEpoch: brokerEpoch ?? 0, incarnationId, url, to }
   }

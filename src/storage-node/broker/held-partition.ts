@@ -25,6 +25,7 @@ import type { SegmentState } from '../records/segments/segment.ts'
 import type { TieredEnd } from '../records/tiered-end.ts'
 import { UnreadableRecords } from '../records/unreadable-records.ts'
 import { Arrivals } from './arrivals.ts'
+import type { ClusterView } from './cluster-view.ts'
 import type { AppendOptions, AppendResult, LocalPartition, Reached } from './local-partition.ts'
 import {
   ANY_SEARCHER,
@@ -37,7 +38,6 @@ import {
   searchLog,
   type TimeResult,
 } from './partition-reads.ts'
-import type { Place } from './place.ts'
 import type {
   ActiveProducer,
   OpenTransaction,
@@ -486,8 +486,8 @@ export class HeldPartition implements LocalPartition, LogEnds {
   }
 
   /** {@link Replica.isrToPropose}. */
-  isrToPropose(place: Place, lagMs: number, now: number): IsrProposal | null {
-    const proposal = this.replica.isrToPropose(place.image, place.brokerEpoch ?? -1, lagMs, now)
+  isrToPropose(clusterView: ClusterView, lagMs: number, now: number): IsrProposal | null {
+    const proposal = this.replica.isrToPropose(clusterView.image, clusterView.brokerEpoch ?? -1, lagMs, now)
     // A proposal that was given up may have held up commits or deletions.
     this.#advance()
     this.#deletedEverywhere()

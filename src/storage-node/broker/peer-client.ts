@@ -4,8 +4,8 @@ import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
 import { type Clock, sleep, timeoutOf, within } from '../../shared/io/clock.ts'
 import { GROUPS_TOPIC, partitionOfId } from '../../shared/metadata/internal-topics.ts'
 import type { PeerMessage } from '../../shared/protocol/peers/message.ts'
+import type { ClusterView } from './cluster-view.ts'
 import type { Peers } from './peers.ts'
-import type { Place } from './place.ts'
 
 /** No node has given a result in time. The request may have taken effect, may still do so, or may never. */
 export const UNKNOWN = 'unknown'
@@ -24,7 +24,7 @@ const METADATA_LAG_MS = 1_000
 
 export type PeerClientParts = {
   readonly clock: Clock
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly peers: Peers
   readonly requestsMax: number
 }
@@ -59,14 +59,14 @@ export class PeerClient {
   }
 
   leaderOf({ topicId, partition }: TopicIdPartition): number | 'noLeader' | 'noPartition' {
-    const { image } = this.#parts.place
+    const { image } = this.#parts.clusterView
     const row = image.topicById(topicId)?.rows[partition]
     return row === undefined ? 'noPartition' : (image.partition(row).leader ?? 'noLeader')
   }
 
   /** Returns the partition of `__consumer_offsets` that stores a group. Null: there is no such topic, and so no group. */
   partitionOfGroup(group: string): TopicIdPartition | null {
-    const topic = this.#parts.place.image.topic(GROUPS_TOPIC)
+    const topic = this.#parts.clusterView.image.topic(GROUPS_TOPIC)
     return topic === undefined
       ? null
       : { topicId: topic.id, partition: partitionOfId(group, topic.rows.length) }
@@ -124,7 +124,7 @@ export class PeerClient {
     }: LeaderCall<Item, Request, Response, Result>,
   ): Promise<(Result | Unknown)[]> {
     assert(message.isIdempotent, `${message.name} must not be repeated`)
-    const { clock, place } = this.#parts
+    const { clock, clusterView } = this.#parts
     const began = clock.monotonic()
     const resultsAt = async (
       leader: ReturnType<PeerClient['leaderOf']>,
@@ -136,7 +136,7 @@ export class PeerClient {
       }
       // A node that has just started knows no topic yet.
       const isDeleted =
-        leader === 'noPartition' && place.serves && clock.monotonic() - began >= METADATA_LAG_MS
+        leader === 'noPartition' && clusterView.serves && clock.monotonic() - began >= METADATA_LAG_MS
       return isDeleted ? own.map(() => ifDeleted) : []
     }
 

@@ -5,9 +5,9 @@ import type { PartitionLog } from '../records/partition-log.ts'
 import type { Records } from '../records/records.ts'
 import { ByPartition } from './by-partition.ts'
 import type { KeptLogs } from './cleanup/kept-logs.ts'
+import type { ClusterView } from './cluster-view.ts'
 import type { RecordEvents } from './events.ts'
 import { HeldPartition, type HeldPartitionParts } from './held-partition.ts'
-import type { Place } from './place.ts'
 import type { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import type { Tiers } from './tiers/tiers.ts'
 
@@ -15,7 +15,7 @@ import type { Tiers } from './tiers/tiers.ts'
 const SLICE = 500
 
 export type ReplicasParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly records: Records
   readonly keptLogs: KeptLogs
   readonly clock: Clock
@@ -80,7 +80,7 @@ export class Replicas {
 
   /** Called when the copy of the metadata has changed, or this process may serve now. */
   metadataChanged(): void {
-    const { serves, changedPartitions } = this.#parts.place
+    const { serves, changedPartitions } = this.#parts.clusterView
     const changed = changedPartitions.take()
     const hasStrays = this.#keepStrayLogs()
     if (changedPartitions.takeGoneBack()) this.#parts.keptLogs.wentBack()
@@ -104,17 +104,18 @@ export class Replicas {
   }
 
   *#lookAtAll(): Generator<void> {
-    const { image, brokerId } = this.#parts.place
+    const { image, brokerId } = this.#parts.clusterView
     for (const topicId of new Set([...this.#held.topicIds, ...this.#found.topicIds]))
       yield* this.#lookAtTopic(topicId)
     for (const row of image.rowsWithReplicaOn(brokerId)) yield this.#lookAtRow(row)
-    if (this.#isCheckDue && this.#parts.place.serves) this.#checked()
+    if (this.#isCheckDue && this.#parts.clusterView.serves) this.#checked()
   }
 
   *#lookAt({ rows, topicIds }: Changed): Generator<void> {
     for (const topicId of topicIds) {
       yield* this.#lookAtTopic(topicId)
-      for (const row of this.#parts.place.image.topicById(topicId)?.rows ?? []) yield this.#lookAtRow(row)
+      for (const row of this.#parts.clusterView.image.topicById(topicId)?.rows ?? [])
+        yield this.#lookAtRow(row)
     }
     for (const some of rows) for (const row of some) yield this.#lookAtRow(row)
   }
@@ -126,7 +127,7 @@ export class Replicas {
   }
 
   #lookAtRow(row: number): void {
-    const { image, brokerId } = this.#parts.place
+    const { image, brokerId } = this.#parts.clusterView
     if (!image.hasRow(row)) return
     const partition = image.partition(row)
     if (partition.replicas.includes(brokerId)) this.#follow(partition)
@@ -134,12 +135,12 @@ export class Replicas {
   }
 
   #follow(partition: Partition): HeldPartition {
-    const { place, clock } = this.#parts
+    const { clusterView, clock } = this.#parts
     const held = this.of(partition.topicId, partition.id) ?? this.#hold(partition)
     // The replica is looked at again when its log has been cut.
     if (held.isTruncating) return held
     const mayLead = this.#parts.tiers.follow(held, partition)
-    held.follow(partition, place.image, place.serves && mayLead, clock.monotonic())
+    held.follow(partition, clusterView.image, clusterView.serves && mayLead, clock.monotonic())
     this.#fetch(held, partition.leader)
     this.#parts.followed(held)
     return held
@@ -147,13 +148,13 @@ export class Replicas {
 
   #hold(partition: Partition): HeldPartition {
     const { topicId, id } = partition
-    const { records, place, clock, ages, damaged, observer } = this.#parts
+    const { records, clusterView, clock, ages, damaged, observer } = this.#parts
     const log = this.#found.get(topicId, id) ?? null
     this.#found.delete(topicId, id)
 
     const truncated = (): void => this.#lookAgain(topicId, id)
     const held = new HeldPartition(
-      { records, brokerId: place.brokerId, clock, ages, truncated, damaged, observer },
+      { records, brokerId: clusterView.brokerId, clock, ages, truncated, damaged, observer },
       partition,
       log,
     )
@@ -164,14 +165,14 @@ export class Replicas {
   }
 
   #lookAgain(topicId: string, id: number): void {
-    const row = this.#parts.place.image.topicById(topicId)?.rows[id]
+    const row = this.#parts.clusterView.image.topicById(topicId)?.rows[id]
     if (row !== undefined && this.#held.get(topicId, id) !== undefined) this.#lookAtRow(row)
   }
 
   /** Sets where the records come from: followers copy them from the leader, the leader gets them from producers. */
   #fetch(held: HeldPartition, leader: number | null): void {
-    const { place, fetcherOf } = this.#parts
-    const follows = place.serves && leader !== null && leader !== place.brokerId
+    const { clusterView, fetcherOf } = this.#parts
+    const follows = clusterView.serves && leader !== null && leader !== clusterView.brokerId
     const fetcher = follows ? fetcherOf(leader) : null
     if (held.fetcher !== fetcher) held.fetcher?.forget(held)
     held.fetcher = fetcher
@@ -179,8 +180,8 @@ export class Replicas {
   }
 
   #deleteIfGone(topicId: string, id: number): void {
-    const { place, records, keptLogs, events } = this.#parts
-    const { image, brokerId, serves } = place
+    const { clusterView, records, keptLogs, events } = this.#parts
+    const { image, brokerId, serves } = clusterView
     const row = image.topicById(topicId)?.rows[id]
     if (!serves || (row !== undefined && image.partition(row).replicas.includes(brokerId))) return
 
@@ -215,9 +216,9 @@ export class Replicas {
    * and they may be the only copies of their records. Returns whether there are any.
    */
   #keepStrayLogs(): boolean {
-    const { place, keptLogs, events } = this.#parts
-    const broker = place.image.broker(place.brokerId)
-    if (this.#hasSeenRegistration || broker?.incarnationId !== place.incarnationId) return false
+    const { clusterView, keptLogs, events } = this.#parts
+    const broker = clusterView.image.broker(clusterView.brokerId)
+    if (this.#hasSeenRegistration || broker?.incarnationId !== clusterView.incarnationId) return false
     this.#hasSeenRegistration = true
 
     const strays = Object.entries(broker.strayLogs ?? {})
@@ -231,7 +232,7 @@ export class Replicas {
   // After the metadata has gone back in time.
 
   get #isCheckDue(): boolean {
-    return this.#parts.keptLogs.isCheckDue(this.#parts.place.recoveryEpoch)
+    return this.#parts.keptLogs.isCheckDue(this.#parts.clusterView.recoveryEpoch)
   }
 
   /** Takes kept logs back, to check them against the new metadata. A log stays kept if its partition already has another log. */
@@ -248,8 +249,8 @@ export class Replicas {
   }
 
   #checked(): void {
-    const { place, keptLogs, events } = this.#parts
-    keptLogs.checked(place.recoveryEpoch)
+    const { clusterView, keptLogs, events } = this.#parts
+    keptLogs.checked(clusterView.recoveryEpoch)
     if (keptLogs.all.size > 0) events.kept({ partitions: keptLogs.all.size, cause: 'wentBack' })
   }
 }

@@ -70,12 +70,15 @@ export class DeadLetters {
   }
 
   async #writeSome(share: SharePartitionLeader, name: string): Promise<string | null> {
-    const { place, ages } = this.#broker
-    if (isLetterTopicDue(place.image, name)) await this.#createTopic(name)
-    const fault = letterTopicFault(place.image, name)
+    const { clusterView, ages } = this.#broker
+    if (isLetterTopicDue(clusterView.image, name)) await this.#createTopic(name)
+    const fault = letterTopicFault(clusterView.image, name)
     if (fault !== null) return fault
-    const topic = place.image.topic(name)!
-    const bytesMax = configNumber(place.image.configOf(topic, place.brokerId), 'max.message.bytes')
+    const topic = clusterView.image.topic(name)!
+    const bytesMax = configNumber(
+      clusterView.image.configOf(topic, clusterView.brokerId),
+      'max.message.bytes',
+    )
 
     const dead = [...share.partition.dead.values().take(LETTERS_AT_ONCE)].sort((a, b) => a - b)
     if (!(await share.commit())) return 'the coordinator of the group does not answer'

@@ -81,7 +81,7 @@ export class Delivery {
     key: SharePartitionKey,
     begins: boolean,
   ): SharePartitionLeader | NoShare | Promise<SharePartitionLeader | NoShare> {
-    const led = this.broker.led(this.broker.place.image.topicById(key.topicId), key.partition)
+    const led = this.broker.led(this.broker.clusterView.image.topicById(key.topicId), key.partition)
     if ('refused' in led) return led
     const [name, known] = [nameOf(key), this.loaded(key)]
     if (known !== undefined) return known
@@ -126,7 +126,7 @@ export class Delivery {
 
   /** Returns where the group would begin; null: that is not known now. */
   async #firstOffset(held: LocalPartition, group: string): Promise<number | null> {
-    const { startsAt, readsCommitted } = shareRulesOf(this.broker.place.image.cluster, group)
+    const { startsAt, readsCommitted } = shareRulesOf(this.broker.clusterView.image.cluster, group)
     if (startsAt === 'earliest') return held.start
     if (!held.knowsCommitted) return null
     const upTo = readsCommitted ? 'lastStableOffset' : 'highWatermark'
@@ -185,7 +185,7 @@ export class Delivery {
   /** {@link Retention.waitsFor} */
   async #startOf(held: LocalPartition, group: string): Promise<() => number> {
     // A copy gets its groups after its records.
-    if (this.broker.place.image.topicById(held.topicId)?.config[COPY_OF]) return () => 0
+    if (this.broker.clusterView.image.topicById(held.topicId)?.config[COPY_OF]) return () => 0
     const share = await this.share({ group, topicId: held.topicId, partition: held.id }, false)
     if ('refused' in share) return () => (share.refused === 'unknownGroup' ? Number.POSITIVE_INFINITY : 0)
     const { state } = share.partition

@@ -90,7 +90,7 @@ export class SharePartitionLeader implements Writable {
     this.#version = version
     this.#coordinatorJobsMax = state.jobs.size + NEW_JOBS_PER_WRITE
     this.#groupRules = this.#rulesOfGroup()
-    this.#isCopy = Boolean(parts.broker.place.image.topicById(key.topicId)?.config[COPY_OF])
+    this.#isCopy = Boolean(parts.broker.clusterView.image.topicById(key.topicId)?.config[COPY_OF])
     this.partition = new SharePartition(state, this.#rulesHere(), this.now, parts.counters)
     this.source = new JobSource(log, parts.cache, this.#groupRules.readsCommitted)
 
@@ -105,11 +105,11 @@ export class SharePartitionLeader implements Writable {
   }
 
   get topicName(): string {
-    return this.#parts.broker.place.image.topicById(this.key.topicId)?.name ?? ''
+    return this.#parts.broker.clusterView.image.topicById(this.key.topicId)?.name ?? ''
   }
 
   #rulesOfGroup(): ShareRules {
-    const { image } = this.#parts.broker.place
+    const { image } = this.#parts.broker.clusterView
     const partitions = image.topicById(this.key.topicId)?.rows.length ?? 1
     return rulesOfPartition(shareRulesOf(image.cluster, this.key.group), partitions)
   }
@@ -185,7 +185,7 @@ export class SharePartitionLeader implements Writable {
 
   metadataChanged(): void {
     const { broker, cache } = this.#parts
-    const { image } = broker.place
+    const { image } = broker.clusterView
     const topic = image.topicById(this.key.topicId)
     if (topic === undefined || !this.isOurs) return this.end()
 

@@ -114,7 +114,7 @@ export function handler<A extends AnyApi>(
       access,
       version,
       client,
-      image: context.broker.place.image,
+      image: context.broker.clusterView.image,
       handle: allowed,
     })
   }

@@ -215,8 +215,8 @@ export class KafkaApi {
 
   /** Counts against quotas. Returns for how many milliseconds the client is to be held; 0: it is within them. */
   countUsage(usage: Usage, caller: Caller, clientId: string | null): number {
-    const { place, clock } = this.#context.broker
-    const { quotas } = place.image.cluster
+    const { clusterView, clock } = this.#context.broker
+    const { quotas } = clusterView.image.cluster
     if (quotas === undefined) return 0
     return this.#throttle.count(
       usage,

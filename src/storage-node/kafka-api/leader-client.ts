@@ -54,19 +54,19 @@ export class LeaderClient {
 
   /** Null: the partition has no leader now. */
   leaderOf(topic: string, partition: number): number | null {
-    const { image } = this.broker.place
+    const { image } = this.broker.clusterView
     const row = image.topic(topic)?.rows[partition]
     return row === undefined ? null : image.partition(row).leader
   }
 
   leadsSome(brokerId: number, topic: string): boolean {
-    const { image } = this.broker.place
+    const { image } = this.broker.clusterView
     return image.topic(topic)?.rows.some(row => image.partition(row).leader === brokerId) === true
   }
 
   /** Returns how long the caller has to wait before its next request, because it has used up its quota at that broker. */
   heldMs(brokerId: number, { key: apiKey }: AnyApi): number {
-    if (this.broker.place.image.cluster.quotas === undefined) return 0
+    if (this.broker.clusterView.image.cluster.quotas === undefined) return 0
     return this.#holds.heldMs({ caller: this.#caller, brokerId, apiKey })
   }
 
@@ -81,7 +81,7 @@ export class LeaderClient {
   }
 
   #count({ key: apiKey }: AnyApi, usage: Parameters<KafkaApi['countUsage']>[0]): void {
-    const channel = { caller: this.#caller, brokerId: this.broker.place.brokerId, apiKey }
+    const channel = { caller: this.#caller, brokerId: this.broker.clusterView.brokerId, apiKey }
     this.#holds.hold(channel, this.#api.countUsage(usage, this.#caller, null))
   }
 
@@ -92,9 +92,9 @@ export class LeaderClient {
     version: number,
     request: RequestOf<A>,
   ): Promise<ResponseOf<A> | null> {
-    const { place } = this.broker
-    const knowsCallers = place.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
-    const response = (await (api.key === produce.key && brokerId === place.brokerId && knowsCallers
+    const { clusterView } = this.broker
+    const knowsCallers = clusterView.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
+    const response = (await (api.key === produce.key && brokerId === clusterView.brokerId && knowsCallers
       ? this.#api.produceHere(request as never, version, this.#clientOf(this.#caller))
       : this.#forward(brokerId, api, version, request, knowsCallers))) as ResponseOf<A> | null
     if (response === null) return null

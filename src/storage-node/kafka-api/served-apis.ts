@@ -70,17 +70,18 @@ import { handleTxnOffsetCommit } from './transactions/txn-offset-commit.ts'
 const handleApiVersions = handler(
   apiVersions,
   NO_RIGHT,
-  ({ broker: { place } }, { clusterId = null, nodeId = -1 }) => {
+  ({ broker: { clusterView } }, { clusterId = null, nodeId = -1 }) => {
     const answer = {
       apiKeys: LISTED.map(({ api }) => rowOf(api)),
       throttleTimeMs: 0,
-      ...featuresOf(place.image),
+      ...featuresOf(clusterView.image),
     }
     if ((clusterId === null) !== (nodeId === -1))
       return { ...answer, errorCode: KAFKA_ERRORS.INVALID_REQUEST }
     // The client has an address that now belongs to another broker (KIP-1242).
     const isLost =
-      clusterId !== null && (nodeId !== place.brokerId || clusterId !== (place.clusterId ?? clusterId))
+      clusterId !== null &&
+      (nodeId !== clusterView.brokerId || clusterId !== (clusterView.clusterId ?? clusterId))
     return { ...answer, errorCode: isLost ? KAFKA_ERRORS.REBOOTSTRAP_REQUIRED : KAFKA_ERRORS.NONE }
   },
 )

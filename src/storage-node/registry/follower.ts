@@ -55,7 +55,7 @@ export class Follower {
   }
 
   metadataChanged(): void {
-    const topicId = this.#broker.place.image.topic(SCHEMAS_TOPIC)?.id ?? null
+    const topicId = this.#broker.clusterView.image.topic(SCHEMAS_TOPIC)?.id ?? null
     if (topicId !== this.#copy.topicId) this.#copy = this.#empty(topicId)
     if (topicId !== null && !this.#isFollowing) this.#follow().catch(this.#parts.onBug)
   }
@@ -81,7 +81,7 @@ export class Follower {
   }
 
   async #readToEnd(): Promise<Copy> {
-    if (!this.#broker.place.serves) throw unavailable('this node has not joined its cluster')
+    if (!this.#broker.clusterView.serves) throw unavailable('this node has not joined its cluster')
     this.metadataChanged()
     for (;;) {
       const copy = this.#copy

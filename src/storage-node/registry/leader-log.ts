@@ -31,7 +31,7 @@ export class LeaderLog {
   }
 
   led(): Led {
-    const led = this.#broker.led(this.#broker.place.image.topic(SCHEMAS_TOPIC), 0)
+    const led = this.#broker.led(this.#broker.clusterView.image.topic(SCHEMAS_TOPIC), 0)
     if ('refused' in led || !led.held.knowsCommitted)
       throw unavailable(`${SCHEMAS_TOPIC} is changing its leader`)
     return led
@@ -84,19 +84,19 @@ export class LeaderLog {
   }
 
   #epochsAt(brokerIds: readonly number[], topicId: string): Promise<(number | null)[]> {
-    const { place, clock, peers } = this.#broker
-    const others = brokerIds.filter(id => id !== place.brokerId && place.image.isActive(id))
+    const { clusterView, clock, peers } = this.#broker
+    const others = brokerIds.filter(id => id !== clusterView.brokerId && clusterView.image.isActive(id))
     return Promise.all(
       others.map(id => within(peers.ask(id, messages.schemasEpoch, { topicId }), WITNESS_MS, clock, null)),
     )
   }
 
   async #epoch(topicId: string): Promise<number | null> {
-    const { place } = this.#broker
+    const { clusterView } = this.#broker
     const rowIn = (image: Image): number | undefined => image.topicById(topicId)?.rows[0]
     await this.#broker.waitForMetadata(image => rowIn(image) !== undefined, WITNESS_MS)
-    const row = rowIn(place.image)
-    return row === undefined || !place.serves ? null : place.image.partition(row).leaderEpoch
+    const row = rowIn(clusterView.image)
+    return row === undefined || !clusterView.serves ? null : clusterView.image.partition(row).leaderEpoch
   }
 
   /** Appends the records if the log ends at `offset`, and resolves when they are committed. Throws COMMIT_TIMEOUT if that is unknown. */
@@ -122,7 +122,7 @@ export class LeaderLog {
   }
 
   async #announce(): Promise<void> {
-    const all = this.#broker.place.image.brokers().map(({ brokerId }) => brokerId)
+    const all = this.#broker.clusterView.image.brokers().map(({ brokerId }) => brokerId)
     const epochs = await this.#epochsAt(all, this.led().topic.id)
     if (epochs.some(epoch => epoch === null))
       throw unavailable(`not all storage nodes know ${SCHEMAS_TOPIC} yet`)

@@ -58,7 +58,7 @@ export class Registry {
 
   /** Why nothing can be changed; null: it can. */
   get readOnlyReason(): string | null {
-    const { image } = this.#parts.broker.place
+    const { image } = this.#parts.broker.clusterView
     const [topic, level] = [image.topic(SCHEMAS_TOPIC), image.cluster.features['metadata.version']!]
     if (topic !== undefined) return readOnlyReason(topic)
     // A cluster that has just been founded is on its way to the newest level.
@@ -94,7 +94,7 @@ export class Registry {
     let isInDoubt = false
     const attempt = async (): Promise<ResultOf<Name>> => {
       if (this.readOnlyReason !== null) throw notPermitted(this.readOnlyReason)
-      if (broker.place.image.topic(SCHEMAS_TOPIC) === undefined) {
+      if (broker.clusterView.image.topic(SCHEMAS_TOPIC) === undefined) {
         await createTopic()
         await broker.waitForMetadata(image => image.topic(SCHEMAS_TOPIC) !== undefined, NEW_TOPIC_MS)
       }

@@ -3,7 +3,7 @@ import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import type { Broker } from '../broker/broker.ts'
 
 /** Null: the topic has no leader, or is not there. */
-export function leaderOf({ place: { image } }: Broker): number | null {
+export function leaderOf({ clusterView: { image } }: Broker): number | null {
   const row = image.topic(SCHEMAS_TOPIC)?.rows[0]
   return row === undefined ? null : image.partition(row).leader
 }

@@ -77,7 +77,7 @@ export class Writer {
     if (decision.records.length === 0) return decision
 
     await this.#log.append(decision.records, offset, () => {
-      const topic = this.#broker.place.image.topic(SCHEMAS_TOPIC)
+      const topic = this.#broker.clusterView.image.topic(SCHEMAS_TOPIC)
       if (progress.isLate || topic === undefined || topic.id !== copy.topicId)
         throw unavailable('the change was given up')
       const reason = readOnlyReason(topic)

@@ -141,7 +141,7 @@ test('footers that were damaged during an upload serve again when they are put b
 test('no object is deleted that a damaged footer may list', async () => {
   const tier = await new Tier().add(6)
   for (const number of [5, 6]) tier.flip(number, -20)
-  const parts = { store: tier.newStore(), place: { clusterId: 'c', image: { cluster: {} } } }
+  const parts = { store: tier.newStore(), clusterView: { clusterId: 'c', image: { cluster: {} } } }
   await deleteExpired({ topicId: 't', partition: 0 }, { ...tier.row, start: 8 }, parts as never, key =>
     tier.bucket.remove(key),
   )

@@ -1,10 +1,10 @@
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Peers } from '../peers.ts'
-import type { Place } from '../place.ts'
 
 export type CompactedEndsParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly peers: Peers
   /** Returns the replica of a partition; undefined: there is none here. */
   readonly held: (topicId: string, partition: number) => HeldPartition | undefined
@@ -27,10 +27,10 @@ export class CompactedEnds {
 
   /** Resolves with the offset up to which all other replicas are compacted. One that does not answer counts with 0. */
   async ofOthers(held: HeldPartition): Promise<number> {
-    const { place, peers } = this.#parts
+    const { clusterView, peers } = this.#parts
     const { replicas, partitionEpoch } = held.replica.partition
-    const others = replicas.filter(brokerId => brokerId !== place.brokerId)
-    if (!others.every(brokerId => place.image.isActive(brokerId))) return 0
+    const others = replicas.filter(brokerId => brokerId !== clusterView.brokerId)
+    if (!others.every(brokerId => clusterView.image.isActive(brokerId))) return 0
 
     const request = { topicId: held.topicId, partition: held.id, partitionEpoch }
     const answers = await Promise.all(

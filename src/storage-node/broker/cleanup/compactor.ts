@@ -9,11 +9,11 @@ import type { CompactionRules } from '../../records/compaction/compaction-rules.
 import type { Rewriter } from '../../records/compaction/rewriter.ts'
 import type { Records } from '../../records/records.ts'
 import { UnreadableRecords } from '../../records/unreadable-records.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
 import { type HeldPartition, heldOf } from '../held-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
 import type { LocalPartition } from '../local-partition.ts'
-import type { Place } from '../place.ts'
 import { isCompacted, isDeleting } from './cleanup-policy.ts'
 import type { CompactedEnds } from './compacted-ends.ts'
 
@@ -25,7 +25,7 @@ const REST_MS_MAX = 200
 const AGAIN_MS = 60_000
 
 export type CompactorParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly clock: Clock
   readonly limits: Pick<BrokerLimits, 'compactEveryMs' | 'repeatedMs' | 'compactionBytes' | 'keyBytes'>
   readonly records: Records
@@ -91,7 +91,7 @@ export class Compactor {
   }
 
   #nameOf({ topicId, id }: HeldPartition): string {
-    return `${this.#parts.place.image.topicById(topicId)?.name ?? topicId}-${id}`
+    return `${this.#parts.clusterView.image.topicById(topicId)?.name ?? topicId}-${id}`
   }
 
   #lookLater(): Timer {
@@ -113,7 +113,7 @@ export class Compactor {
 
   /** Null: the replica is not compacted. Coordinators rewrite the logs of internal topics by themselves. */
   #configOf(held: HeldPartition): Topic['config'] | null {
-    const { image, brokerId } = this.#parts.place
+    const { image, brokerId } = this.#parts.clusterView
     const topic = image.topicById(held.topicId)
     if (topic === undefined || INTERNAL_TOPICS.has(topic.name) || !held.hasLog) return null
     const config = image.configOf(topic, brokerId)
@@ -217,13 +217,14 @@ export class Compactor {
 
   /** The earlier of this node's time and the controller's. */
   get #now(): number {
-    return this.#parts.clock.epoch() - this.#parts.place.clockAheadMs
+    return this.#parts.clock.epoch() - this.#parts.clusterView.clockAheadMs
   }
 
   #rulesFor({ lastStableOffset, log }: HeldPartition, config: Topic['config']): CompactionRules {
-    const { place, limits, rewriter, room } = this.#parts
+    const { clusterView, limits, rewriter, room } = this.#parts
     const now = this.#now
-    const keepsProducers = place.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS
+    const keepsProducers =
+      clusterView.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS
     const lagMs = Math.max(
       keepsProducers ? 0 : limits.repeatedMs,
       configNumber(config, 'min.compaction.lag.ms'),

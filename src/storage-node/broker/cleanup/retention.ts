@@ -2,9 +2,9 @@ import { inParallel } from '../../../shared/base/in-parallel.ts'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber, RETENTION_WAITS_FOR } from '../../../shared/metadata/topic-config.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
-import type { Place } from '../place.ts'
 import type { Kept } from '../tiers/expiry.ts'
 import type { TieredPartition } from '../tiers/tiered-partition.ts'
 import { isDeleting } from './cleanup-policy.ts'
@@ -15,7 +15,7 @@ const ASKED_AT_ONCE = 16
 const RULES = ['retention.ms', 'retention.bytes', 'cleanup.policy', RETENTION_WAITS_FOR]
 
 export type RetentionParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly clock: Clock
   readonly held: () => Iterable<HeldPartition>
   /** Time between two looks. */
@@ -52,7 +52,11 @@ export class Retention {
 
   /** A topic may keep less now. */
   metadataChanged(): void {
-    if (this.#soon !== null || this.#isStopped || this.#parts.place.image.layoutVersion === this.#version)
+    if (
+      this.#soon !== null ||
+      this.#isStopped ||
+      this.#parts.clusterView.image.layoutVersion === this.#version
+    )
       return
     this.#soon = this.#parts.clock.timer(SOON_MS, () => {
       this.#soon = null
@@ -70,7 +74,7 @@ export class Retention {
   /** Resolves when everything that is too old is gone: in all topics, or in those whose retention has changed. */
   async look(topics: 'all' | 'changed' = 'all'): Promise<void> {
     const deleting: Promise<void>[] = []
-    const { image } = this.#parts.place
+    const { image } = this.#parts.clusterView
     const before = this.#rules
     this.#version = image.layoutVersion
     this.#rules = new Map()
@@ -146,10 +150,10 @@ export class Retention {
   }
 
   #keptBy(config: Topic['config']): Kept {
-    const { clock, place } = this.#parts
+    const { clock, clusterView } = this.#parts
     const retentionMs = configNumber(config, 'retention.ms')
     const retentionBytes = configNumber(config, 'retention.bytes')
-    const now = clock.epoch() - place.clockAheadMs
+    const now = clock.epoch() - clusterView.clockAheadMs
     const since = retentionMs < 0 ? Number.NEGATIVE_INFINITY : now - retentionMs
     const bytesMax = retentionBytes < 0 ? Number.POSITIVE_INFINITY : retentionBytes
     return { since, bytesMax }

@@ -4,10 +4,10 @@ import { thinnedBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
 import type { LogRewrites } from '../../records/log-rewrites.ts'
 import type { TransactionInDoubt } from '../../records/producers/transactions.ts'
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
 import { type HeldPartition, heldOf } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
-import type { Place } from '../place.ts'
 import { ownBatches } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
 import { recordsOf } from './peer-records.ts'
@@ -15,7 +15,7 @@ import { recordsOf } from './peer-records.ts'
 const LOOK_MS = 2_000
 
 export type DoubtsParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly clock: Clock
   readonly rewrites: LogRewrites
   readonly peerRecords: PeerRecords
@@ -99,9 +99,9 @@ export class Doubts {
    * newer one of its key.
    */
   async #asOthersShow(held: HeldPartition, batch: Buffer): Promise<Buffer> {
-    const { place, peerRecords } = this.#parts
+    const { clusterView, peerRecords } = this.#parts
     const others = held.replica.partition.replicas.filter(
-      id => id !== place.brokerId && place.image.isActive(id),
+      id => id !== clusterView.brokerId && clusterView.image.isActive(id),
     )
     const asked = others.map(id => peerRecords.visibleOffsets(id, held, batch).catch(unlessDamaged))
     const answers = (await Promise.all(asked)).filter(offsets => offsets !== null)

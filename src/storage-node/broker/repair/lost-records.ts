@@ -7,10 +7,10 @@ import type { LogRewrites } from '../../records/log-rewrites.ts'
 import type { Aborted } from '../../records/producers/transactions.ts'
 import { DamagedRange } from '../../records/segments/segment-file.ts'
 import { UnavailableRecords, UnreadableRecords } from '../../records/unreadable-records.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
 import { type HeldPartition, heldOf } from '../held-partition.ts'
 import type { LocalPartition } from '../local-partition.ts'
-import type { Place } from '../place.ts'
 import { awayText } from './away-text.ts'
 import { damagedRanges, isAlike, mended, rangesToMend } from './mended.ts'
 import { NotAtPeer, type PeerRecords } from './peer-records.ts'
@@ -19,7 +19,7 @@ import { NotAtPeer, type PeerRecords } from './peer-records.ts'
 const COVERED_MAX = 2 ** 31 - 1
 
 export type LostRecordsParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly rewrites: LogRewrites
   readonly peerRecords: PeerRecords
   readonly events: Pick<RecordEvents, 'givenUp'>
@@ -77,9 +77,9 @@ export class LostRecords {
 
   /** True if the topic is compacted, and another replica has all that a repair needs. */
   async #canBeCopiedWhole(held: HeldPartition): Promise<boolean> {
-    const { place, peerRecords } = this.#parts
-    const [range] = rangesToMend(place.image, held)
-    if (range === undefined || isAlike(place.image, held)) return false
+    const { clusterView, peerRecords } = this.#parts
+    const [range] = rangesToMend(clusterView.image, held)
+    if (range === undefined || isAlike(clusterView.image, held)) return false
     return 'found' in (await this.#fromAnyPeer(held, id => drain(peerRecords.all(id, held, range))))
   }
 
@@ -112,7 +112,7 @@ export class LostRecords {
     held: HeldPartition,
     ask: (brokerId: number) => Promise<T>,
   ): Promise<{ found: T } | { lackedTo: number }> {
-    const { brokerId, image } = this.#parts.place
+    const { brokerId, image } = this.#parts.clusterView
     let lackedTo = Number.POSITIVE_INFINITY
     for (const other of held.replica.partition.replicas) {
       if (other === brokerId || image.broker(other) === undefined) continue

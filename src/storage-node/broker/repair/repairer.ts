@@ -2,9 +2,9 @@ import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { membersOf } from '../../../shared/metadata/replication.ts'
 import type { Gap } from '../../records/gaps.ts'
 import type { LogRewrites } from '../../records/log-rewrites.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { RecordEvents } from '../events.ts'
 import type { HeldPartition } from '../held-partition.ts'
-import type { Place } from '../place.ts'
 import { hasFilledGap, isAlike, mended, ownBatches, rangesToMend } from './mended.ts'
 import type { PeerRecords } from './peer-records.ts'
 
@@ -14,7 +14,7 @@ const AGAIN_MS_MIN = 5_000
 const AGAIN_MS_MAX = 60_000
 
 export type RepairerParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly clock: Clock
   readonly rewrites: LogRewrites
   readonly peerRecords: PeerRecords
@@ -70,7 +70,7 @@ export class Repairer {
     // The replica may have moved away meanwhile.
     if (this.#isStopped || this.#parts.held(held.topicId, held.id) !== held) return
     this.#parts.rewrites.closeGaps(held.log)
-    for (const range of rangesToMend(this.#parts.place.image, held)) await this.#repair(held, range)
+    for (const range of rangesToMend(this.#parts.clusterView.image, held)) await this.#repair(held, range)
     if (held.log.damage.isDamaged && (await this.#deleteAsOthers(held))) this.#due.add(held)
     if (held.log.damage.isDamaged) this.#unrepaired.add(held)
   }
@@ -80,10 +80,10 @@ export class Repairer {
    * needs them: so it deletes as far as an in-sync replica has. Resolves with whether it did.
    */
   async #deleteAsOthers(held: HeldPartition): Promise<boolean> {
-    const { place, peerRecords } = this.#parts
+    const { clusterView, peerRecords } = this.#parts
     const { isLeader, epoch, partition } = held.replica
     if (!isLeader) return false
-    const others = membersOf(partition.replicas, partition.isr).filter(id => id !== place.brokerId)
+    const others = membersOf(partition.replicas, partition.isr).filter(id => id !== clusterView.brokerId)
     const starts = await Promise.all(others.map(id => peerRecords.startOf(id, held)))
 
     const start = Math.min(held.highWatermark, Math.max(0, ...starts.filter(one => one !== null)))
@@ -104,8 +104,8 @@ export class Repairer {
   }
 
   async #repair(held: HeldPartition, range: Gap): Promise<void> {
-    const { place, rewrites, peerRecords, events, hasSpace } = this.#parts
-    const hasSameBatches = isAlike(place.image, held)
+    const { clusterView, rewrites, peerRecords, events, hasSpace } = this.#parts
+    const hasSameBatches = isAlike(clusterView.image, held)
     if (!hasSpace() || (!hasSameBatches && range.to > held.highWatermark)) return
 
     const isSame = { isSame: true }
@@ -116,7 +116,7 @@ export class Repairer {
       return
 
     for (const brokerId of held.replica.partition.replicas) {
-      if (brokerId === place.brokerId || !place.image.isActive(brokerId)) continue
+      if (brokerId === clusterView.brokerId || !clusterView.image.isActive(brokerId)) continue
       const batches = hasSameBatches
         ? mended(held, range, lacking => peerRecords.same(brokerId, held, lacking))
         : peerRecords.all(brokerId, held, range)

@@ -1,16 +1,16 @@
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import type { IsrChange } from '../../../shared/metadata/commands/update-isr.ts'
 import type { IsrProposal } from '../../partition/replica.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { BrokerLimits } from '../limits.ts'
-import type { Place } from '../place.ts'
 
 /** Proposals within this time go with one request. Refused ones are made again after `AGAIN_MS`. */
 const PAUSE_MS = 50
 const AGAIN_MS = 250
 
 export type IsrKeeperParts = {
-  readonly place: Place
+  readonly clusterView: ClusterView
   readonly clock: Clock
   readonly limits: Pick<BrokerLimits, 'lagMs' | 'isrChangesMax'>
   /** Returns the partitions whose ISR may have to lose a member. */
@@ -59,7 +59,8 @@ export class IsrKeeper {
 
   /** Called with each heartbeat at least. Followers that copy nothing leave without the usual wait. */
   metadataChanged(): void {
-    if (this.#parts.place.image.brokers().some(({ fault }) => fault?.copies === false)) this.#lookAtLag()
+    if (this.#parts.clusterView.image.brokers().some(({ fault }) => fault?.copies === false))
+      this.#lookAtLag()
   }
 
   #lookIn(ms: number): void {
@@ -74,18 +75,18 @@ export class IsrKeeper {
   async #propose(): Promise<void> {
     const changes = this.#changes()
     this.#isProposing = true
-    if (changes.length > 0) await this.#parts.place.controller.alterPartitions(changes)
+    if (changes.length > 0) await this.#parts.clusterView.controller.alterPartitions(changes)
     this.#isProposing = false
     if (this.#due.size > 0) this.#lookIn(AGAIN_MS)
   }
 
   #changes(): IsrChange[] {
-    const { place, clock, limits } = this.#parts
+    const { clusterView, clock, limits } = this.#parts
     const changes: IsrChange[] = []
     for (const held of this.#due) {
       if (changes.length === this.#parts.limits.isrChangesMax) break
-      const proposal = held.isrToPropose(place, limits.lagMs, clock.monotonic())
-      const topic = place.image.topicById(held.topicId)?.name
+      const proposal = held.isrToPropose(clusterView, limits.lagMs, clock.monotonic())
+      const topic = clusterView.image.topicById(held.topicId)?.name
       if (proposal !== null && topic !== undefined) changes.push(changeOf(topic, held, proposal))
       else if (!held.replica.mayChangeIsr) this.#due.delete(held)
     }

@@ -111,11 +111,11 @@ async function successors(
 export async function segmentAtLocalStart(
   held: HeldPartition,
   row: TierRow,
-  { store, place }: TierParts,
+  { store, clusterView }: TierParts,
   passed: Set<string>,
 ): Promise<FoundSegment | null> {
   const offset = held.localStart - 1
-  for (const folder of clusterFoldersOf(place)) {
+  for (const folder of clusterFoldersOf(clusterView)) {
     const from = row.inherited?.[folder] ?? Math.max(0, row.number - SEALS_MAX)
     const fitting: (FoundSegment & { readonly name: ListedSegment })[] = []
     for await (const name of store.list(folderOf(folder, ownerOf(held)), from)) {

@@ -13,7 +13,7 @@ const REMEDY = 'Correct its option. If the objects were moved there, run: dmq ti
 
 export type BucketTieParts = Pick<
   TierParts,
-  'place' | 'store' | 'clock' | 'limits' | 'controller' | 'waitForMetadata'
+  'clusterView' | 'store' | 'clock' | 'limits' | 'controller' | 'waitForMetadata'
 >
 
 /**
@@ -37,9 +37,9 @@ export class BucketTie {
 
   /** Called before each change of the bucket. Returns the cluster's own folder. Throws {@link BucketUnavailable}. */
   async require(): Promise<string> {
-    const { place, store, controller, waitForMetadata } = this.#parts
+    const { clusterView, store, controller, waitForMetadata } = this.#parts
     const isSettled = (): boolean => {
-      const { features, tiers } = place.image.cluster
+      const { features, tiers } = clusterView.image.cluster
       return (
         features['metadata.version']! < BUCKETS_ARE_TIED ||
         (tiers?.location !== undefined && tiers.folder !== null)
@@ -52,7 +52,7 @@ export class BucketTie {
       if (!isSettled()) throw new BucketUnavailable('the controller has not confirmed the bucket yet')
       await this.refuseIfWrong()
     }
-    return ownFolderOf(place)!
+    return ownFolderOf(clusterView)!
   }
 
   /** Called before a search whose result would mean nothing in another bucket. */
@@ -63,10 +63,10 @@ export class BucketTie {
 
   /** Null: nothing says that it is another bucket. Throws if it is unavailable. */
   async whyWrong(): Promise<string | null> {
-    const { place, store } = this.#parts
+    const { clusterView, store } = this.#parts
     const { location } = store
     if (location === null) return NO_BUCKET
-    const tied = place.image.cluster.tiers?.location
+    const tied = clusterView.image.cluster.tiers?.location
     if (tied !== undefined && tied !== location)
       return `this broker has the bucket ${location}, and its cluster keeps its objects in ${tied}. ${REMEDY}`
     const absent = await this.#searched()
@@ -77,8 +77,8 @@ export class BucketTie {
   }
 
   #searched(): Promise<string | null> {
-    const { place, clock, limits } = this.#parts
-    const { location, folder } = place.image.cluster.tiers ?? {}
+    const { clusterView, clock, limits } = this.#parts
+    const { location, folder } = clusterView.image.cluster.tiers ?? {}
     const name = `${location} ${folder}`
     if (this.#search?.place === name && clock.monotonic() < this.#search.validUntil)
       return this.#search.absent
@@ -103,14 +103,14 @@ export class BucketTie {
   }
 
   get #isTiedHere(): boolean {
-    return this.#parts.place.image.cluster.tiers?.location === this.#parts.store.location
+    return this.#parts.clusterView.image.cluster.tiers?.location === this.#parts.store.location
   }
 
   /** The original of a clone may have deleted its objects. Where the names agree, that is no sign of another bucket. */
   #samples(): SegmentRef[] {
-    const { place } = this.#parts
-    const own = this.#isTiedHere ? ownFolderOf(place) : undefined
-    const named = place.image.tiers
+    const { clusterView } = this.#parts
+    const own = this.#isTiedHere ? ownFolderOf(clusterView) : undefined
+    const named = clusterView.image.tiers
       .all()
       .flatMap(({ tier: { last } }) => last ?? [])
       .filter(({ key }) => own === undefined || clusterFolderIn(key) === own)

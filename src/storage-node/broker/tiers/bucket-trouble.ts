@@ -8,7 +8,7 @@ export type BucketTrouble = { readonly error: DmqError; readonly isLoading: bool
 
 /** Asks the leader of a partition whether the bucket keeps its readers waiting. Null: it does not, or the leader does not say. */
 export async function bucketTroubleOf(
-  { peers, peerClient, place }: Pick<Broker, 'peers' | 'peerClient' | 'place'>,
+  { peers, peerClient, clusterView }: Pick<Broker, 'peers' | 'peerClient' | 'clusterView'>,
   { topicId, partition }: TopicIdPartition,
 ): Promise<BucketTrouble | null> {
   const leader = peerClient.leaderOf({ topicId, partition })
@@ -18,7 +18,7 @@ export async function bucketTroubleOf(
       : null
   if (told === null) return null
 
-  const name = `${place.image.topicById(topicId)?.name}-${partition}`
+  const name = `${clusterView.image.topicById(topicId)?.name}-${partition}`
   const what = `the old records of ${name} are in the bucket, and broker ${leader}`
   const failed = (why: string): BucketTrouble => ({
     error: new DmqError('RECORDS_UNREADABLE', why),

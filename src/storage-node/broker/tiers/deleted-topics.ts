@@ -27,10 +27,10 @@ export class DeletedTopics {
   }
 
   async sweep(): Promise<void> {
-    const { place, ages, limits } = this.#parts
-    const { image } = place
+    const { clusterView, ages, limits } = this.#parts
+    const { image } = clusterView
     const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
-    const isMine = place.serves && first?.brokerId === place.brokerId
+    const isMine = clusterView.serves && first?.brokerId === clusterView.brokerId
     const deleted = isMine && ownsBucket(image.cluster) ? (image.cluster.tiers?.deleted ?? []) : []
     const marked = new Set(deleted.map(({ topicId }) => topicId))
     for (const topicId of this.#topics.keys()) if (!marked.has(topicId)) this.#topics.delete(topicId)

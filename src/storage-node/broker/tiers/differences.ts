@@ -14,9 +14,9 @@ export type Difference =
 export async function* differences(
   owner: LogOwner,
   row: TierRow,
-  { store, place }: Pick<TierParts, 'store' | 'place'>,
+  { store, clusterView }: Pick<TierParts, 'store' | 'clusterView'>,
 ): AsyncGenerator<Difference> {
-  for (const folder of foldersOf(place, owner)) {
+  for (const folder of foldersOf(clusterView, owner)) {
     const objects = store.list(folder, 0, row.number + 1)
     let next = await objects.next()
     for await (const { ref, from, to, bytes } of new SegmentTree(store, row).segments(() => true)) {

@@ -29,7 +29,7 @@ export class LostObjects {
   }
 
   get #row(): TierRow {
-    return this.#parts.place.image.tierOf(this.#held.topicId, this.#held.id)
+    return this.#parts.clusterView.image.tierOf(this.#held.topicId, this.#held.id)
   }
 
   /** Ascending, and without what has expired or was given up. */
@@ -93,12 +93,12 @@ export class LostObjects {
    * null: none has.
    */
   async repair(): Promise<string | null> {
-    const { place, ages, limits } = this.#parts
+    const { clusterView, ages, limits } = this.#parts
     await this.search()
     await this.#lookAgain()
-    const others = this.#held.replica.partition.replicas.filter(id => id !== place.brokerId)
+    const others = this.#held.replica.partition.replicas.filter(id => id !== clusterView.brokerId)
     let doubt: string | null = null
-    for (const brokerId of [place.brokerId, ...others]) {
+    for (const brokerId of [clusterView.brokerId, ...others]) {
       if (this.ranges.length === 0) break
       const fault = await this.#ask(brokerId, this.ranges)
       doubt ??= fault
@@ -111,9 +111,9 @@ export class LostObjects {
 
   /** Returns why the replica has not uploaded all that it has; null: it has. */
   async #ask(brokerId: number, ranges: readonly OffsetRange[]): Promise<string | null> {
-    const { place, peers, isStopped } = this.#parts
-    if (place.image.broker(brokerId) === undefined) return null
-    if (!place.image.isActive(brokerId)) return awayText(brokerId)
+    const { clusterView, peers, isStopped } = this.#parts
+    if (clusterView.image.broker(brokerId) === undefined) return null
+    if (!clusterView.image.isActive(brokerId)) return awayText(brokerId)
     while (!isStopped()) {
       const state = await peers.ask(brokerId, messages.reupload, {
         ...ownerOf(this.#held),

@@ -24,7 +24,7 @@ export class PartitionSweeps {
 
   /** Null: the usual ones. A recovered or cloned cluster looks at once, and again when an operator allows it more. */
   get #rights(): string | null {
-    const { cluster } = this.#parts.place.image
+    const { cluster } = this.#parts.clusterView.image
     const keepsNewer = cluster.tiers?.clone?.keepsNewer === true
     return ownsBucket(cluster) && !keepsNewer
       ? null
@@ -33,12 +33,12 @@ export class PartitionSweeps {
 
   /** Does what is due. `findMissing` is called with each look at all objects. */
   async run(row: TierRow, findMissing: () => Promise<void>): Promise<void> {
-    const { ages, limits, place, sweeps } = this.#parts
+    const { ages, limits, clusterView, sweeps } = this.#parts
     const now = { at: ages.monotonic(), rights: this.#rights }
     const isDue = now.at - this.#searched.at >= limits.sweepMs || now.rights !== this.#searched.rights
     const isSwitchedOff = row.last === null && this.#swept?.last !== null
     const hasExpired = this.#swept?.start !== row.start || isSwitchedOff
-    const deletes = ownsBucket(place.image.cluster) && (isDue || hasExpired)
+    const deletes = ownsBucket(clusterView.image.cluster) && (isDue || hasExpired)
     if (!isDue && !deletes) return
 
     await sweeps.run(async () => {

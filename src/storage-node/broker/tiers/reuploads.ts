@@ -48,11 +48,11 @@ export class Reuploads {
 
   /** Uploads what the disk has of these offsets. Throws {@link UnreadableRecords}. */
   async upload(lost: readonly OffsetRange[]): Promise<void> {
-    const { place, uploads } = this.#parts
+    const { clusterView, uploads } = this.#parts
     const ranges = this.#stableOf(lost)
-    if (ranges.length > 0 && place.image.cluster.features['metadata.version']! < OBJECTS_ARE_REPLACED)
+    if (ranges.length > 0 && clusterView.image.cluster.features['metadata.version']! < OBJECTS_ARE_REPLACED)
       throw new UnavailableRecords(
-        `the bucket has lost offset ${ranges[0]!.from}, and broker ${place.brokerId} has it. ` +
+        `the bucket has lost offset ${ranges[0]!.from}, and broker ${clusterView.brokerId} has it. ` +
           `It is uploaded again from metadata.version ${OBJECTS_ARE_REPLACED} on: dmq features upgrade`,
       )
     for (const { from, to } of ranges)

@@ -5,7 +5,7 @@ import type { LogOwner } from '../../records/records-parts.ts'
 import { CHECKS_FOLDER, clusterFolderIn, folderOf, type ListedSegment } from '../../tiers/keys.ts'
 import { SegmentTree } from '../../tiers/segment-tree.ts'
 import { BucketRefusal } from '../../tiers/tier-store.ts'
-import type { Place } from '../place.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import { differences } from './differences.ts'
 import { UndeletableObjects } from './duties.ts'
 import { clusterFoldersOf, type NewerObjects, ownFolderOf, type TierParts } from './tier-parts.ts'
@@ -17,11 +17,11 @@ export type Remove = (key: string) => Promise<void>
 
 /** Runs a sweep. An object that the bucket refuses to delete stops no other: that is thrown at the end. */
 export async function sweeping(parts: TierParts, sweep: (remove: Remove) => Promise<void>): Promise<void> {
-  const { store, place, tie, isStopped } = parts
+  const { store, clusterView, tie, isStopped } = parts
   await tie.require()
   const refusals: string[] = []
   await sweep(async key => {
-    if (!ownsBucket(place.image.cluster) || isStopped()) return
+    if (!ownsBucket(clusterView.image.cluster) || isStopped()) return
     await store.remove(key).catch(error => {
       if (!(error instanceof BucketRefusal)) throw error
       if (refusals.push(error.message) >= REFUSALS_MAX) throw new UndeletableObjects(refusals[0]!)
@@ -31,13 +31,13 @@ export async function sweeping(parts: TierParts, sweep: (remove: Remove) => Prom
 }
 
 /** True if this is the folder of a clone's original, in which objects from after the snapshot must stay. */
-function keepsNewerIn(folder: string, place: Place): boolean {
-  return place.image.cluster.tiers?.clone?.keepsNewer === true && folder !== ownFolderOf(place)
+function keepsNewerIn(folder: string, clusterView: ClusterView): boolean {
+  return clusterView.image.cluster.tiers?.clone?.keepsNewer === true && folder !== ownFolderOf(clusterView)
 }
 
 /** Returns the lowest number in a folder that must stay because it is from after the snapshot. */
-function firstNewerIn(folder: string, { inherited }: TierRow, place: Place): number {
-  return keepsNewerIn(folder, place) ? (inherited?.[folder] ?? 0) + 1 : Number.POSITIVE_INFINITY
+function firstNewerIn(folder: string, { inherited }: TierRow, clusterView: ClusterView): number {
+  return keepsNewerIn(folder, clusterView) ? (inherited?.[folder] ?? 0) + 1 : Number.POSITIVE_INFINITY
 }
 
 /** Deletes the objects that lie wholly before the committed start, except the last one. */
@@ -47,11 +47,11 @@ export async function deleteExpired(
   parts: TierParts,
   remove: Remove,
 ): Promise<void> {
-  const { store, place } = parts
+  const { store, clusterView } = parts
   const first = await new SegmentTree(store, row).first(() => true)
   const firstKept = first?.standsFor ?? (first?.ref ?? row.last)?.number ?? row.number + 1
-  for (const folder of clusterFoldersOf(place)) {
-    const end = Math.min(firstKept, firstNewerIn(folder, row, place))
+  for (const folder of clusterFoldersOf(clusterView)) {
+    const end = Math.min(firstKept, firstNewerIn(folder, row, clusterView))
     for await (const { key } of store.list(folderOf(folder, owner), 0, end)) await remove(key)
   }
 }
@@ -63,14 +63,14 @@ export async function deleteUnlisted(
   parts: TierParts,
   remove: Remove,
 ): Promise<void> {
-  const { store, place } = parts
+  const { store, clusterView } = parts
   const mayGo = ({ key, number }: ListedSegment): boolean =>
-    number < firstNewerIn(clusterFolderIn(key), row, place)
+    number < firstNewerIn(clusterFolderIn(key), row, clusterView)
   for await (const one of differences(owner, row, parts))
     if ('orphan' in one && mayGo(one.orphan)) await remove(one.orphan.key)
 
   const start = row.last === null ? Math.max(row.start, row.droppedEnd) : row.start
-  for (const folder of clusterFoldersOf(place).filter(one => !keepsNewerIn(one, place))) {
+  for (const folder of clusterFoldersOf(clusterView).filter(one => !keepsNewerIn(one, clusterView))) {
     for await (const { key, to } of store.listReplacements(folderOf(folder, owner)))
       if (to <= start) await remove(key)
     const inherited = row.inherited?.[folder]
@@ -83,11 +83,14 @@ export async function deleteUnlisted(
 export async function newerObjects(
   owner: LogOwner,
   row: TierRow,
-  { store, place }: TierParts,
+  { store, clusterView }: TierParts,
 ): Promise<NewerObjects> {
   const newer = { objects: 0, bytes: 0 }
-  for (const folder of clusterFoldersOf(place).filter(one => keepsNewerIn(one, place)))
-    for await (const { bytes } of store.list(folderOf(folder, owner), firstNewerIn(folder, row, place))) {
+  for (const folder of clusterFoldersOf(clusterView).filter(one => keepsNewerIn(one, clusterView)))
+    for await (const { bytes } of store.list(
+      folderOf(folder, owner),
+      firstNewerIn(folder, row, clusterView),
+    )) {
       newer.objects += 1
       newer.bytes += bytes
     }
@@ -97,11 +100,13 @@ export async function newerObjects(
 /** Objects of later epochs belong to a cluster that has gone on with the topic, such as the one whose metadata was put back here. */
 export async function deleteTopicObjects(
   { topicId, partitions, leaderEpoch, deletedAt }: DeletedTier,
-  { store, place }: TierParts,
+  { store, clusterView }: TierParts,
   remove: Remove,
 ): Promise<void> {
-  const wasInSnapshot = deletedAt >= (place.image.cluster.tiers?.clone?.clonedAt ?? 0)
-  const folders = clusterFoldersOf(place).filter(folder => !(wasInSnapshot && keepsNewerIn(folder, place)))
+  const wasInSnapshot = deletedAt >= (clusterView.image.cluster.tiers?.clone?.clonedAt ?? 0)
+  const folders = clusterFoldersOf(clusterView).filter(
+    folder => !(wasInSnapshot && keepsNewerIn(folder, clusterView)),
+  )
   for (let partition = 0; partition < partitions; partition++)
     for (const folder of folders.map(one => folderOf(one, { topicId, partition })))
       for (const objects of [store.list(folder), store.listReplacements(folder)])
@@ -109,10 +114,10 @@ export async function deleteTopicObjects(
 }
 
 /** Recovered metadata may have forgotten a topic, or its deletion. Only a person can tell whether its objects are needed. */
-export async function reportUnknownTopics({ store, place, events }: TierParts): Promise<void> {
-  for (const folder of clusterFoldersOf(place))
+export async function reportUnknownTopics({ store, clusterView, events }: TierParts): Promise<void> {
+  for (const folder of clusterFoldersOf(clusterView))
     for (const name of await store.namesIn(folder)) {
-      const { image } = place
+      const { image } = clusterView
       const isDeleted = image.cluster.tiers?.deleted.some(({ topicId }) => topicId === name)
       if (name !== CHECKS_FOLDER && image.topicById(name) === undefined && !isDeleted)
         events.unknown({ location: `${store.location}/${folder}/${name}` })

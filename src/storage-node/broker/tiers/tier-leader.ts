@@ -41,17 +41,17 @@ export class TierLeader {
   }
 
   get #row(): TierRow {
-    return this.#parts.place.image.tierOf(this.#held.topicId, this.#held.id)
+    return this.#parts.clusterView.image.tierOf(this.#held.topicId, this.#held.id)
   }
 
   get #isCurrent(): boolean {
-    const { place, isStopped } = this.#parts
-    const row = place.image.topicById(this.#held.topicId)?.rows[this.#held.id]
-    const partition = row === undefined ? null : place.image.partition(row)
+    const { clusterView, isStopped } = this.#parts
+    const row = clusterView.image.topicById(this.#held.topicId)?.rows[this.#held.id]
+    const partition = row === undefined ? null : clusterView.image.partition(row)
     return (
-      place.serves &&
+      clusterView.serves &&
       !isStopped() &&
-      partition?.leader === place.brokerId &&
+      partition?.leader === clusterView.brokerId &&
       partition.leaderEpoch === this.epoch
     )
   }
@@ -101,7 +101,10 @@ export class TierLeader {
   }
 
   restore(row: TierRow): Promise<void> {
-    return this.#commit(row, restoredRow(this.#held, row, this.#parts.place.image.cluster.tiers!.formerIds))
+    return this.#commit(
+      row,
+      restoredRow(this.#held, row, this.#parts.clusterView.image.cluster.tiers!.formerIds),
+    )
   }
 
   /** Makes the list reach to the local start, by a segment that the row does not know. False: the bucket has none. */
@@ -129,9 +132,9 @@ export class TierLeader {
    * upload of a deposed leader could outrank the adopted segment in a second recovery.
    */
   async adopt(row: TierRow, where: 'original' | 'own', givesUpLast: boolean): Promise<void> {
-    const { store, place, tie } = this.#parts
+    const { store, clusterView, tie } = this.#parts
     const own = await tie.require()
-    const folder = where === 'own' ? own : place.image.cluster.tiers!.formerIds[0]!
+    const folder = where === 'own' ? own : clusterView.image.cluster.tiers!.formerIds[0]!
     const found = await newestSegment(this.#held, row, folderOf(folder, ownerOf(this.#held)), store)
     if (found === null) {
       // The bucket may be a replica that lags. What follows the named object would arrive after it.
@@ -252,9 +255,14 @@ export class TierLeader {
     next: TierRow,
     how: Pick<TierCommit, 'from' | 'isExtension'> = {},
   ): Promise<void> {
-    const { controller, place, waitForMetadata } = this.#parts
+    const { controller, clusterView, waitForMetadata } = this.#parts
     const givenUp = next.givenUp.filter(({ to }) => to > next.start)
-    const tier = { ...next, givenUp, version: version + 1, recoveredAt: place.image.cluster.recoveredAt ?? 0 }
+    const tier = {
+      ...next,
+      givenUp,
+      version: version + 1,
+      recoveredAt: clusterView.image.cluster.recoveredAt ?? 0,
+    }
     const isKnown = (): boolean => !this.#isCurrent || this.#row.version !== version
     while (!isKnown()) {
       await controller.commitTier({ ...ownerOf(this.#held), leaderEpoch: this.epoch, tier, ...how })

@@ -5,9 +5,9 @@ import type { ControllerRequests } from '../../node/controller-requests.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
 import { folderOf } from '../../tiers/keys.ts'
 import type { RemoteParts } from '../../tiers/remote-chunks.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import type { Peers } from '../peers.ts'
-import type { Place } from '../place.ts'
 import type { BucketTie } from './bucket-tie.ts'
 
 export type NewerObjects = { readonly objects: number; readonly bytes: number }
@@ -30,7 +30,7 @@ export type TierEvents = {
 
 /** What the tiered partitions of a node share. */
 export type TierParts = Omit<RemoteParts, 'damaged' | 'sound' | 'replacements'> & {
-  readonly place: Place
+  readonly clusterView: ClusterView
   /** Clock by which records grow old. */
   readonly ages: Clock
   readonly controller: Pick<ControllerRequests, 'commitTier' | 'noteTierSwept' | 'tieBucket'>
@@ -49,20 +49,20 @@ export type TierParts = Omit<RemoteParts, 'damaged' | 'sound' | 'replacements'> 
 }
 
 /** Returns the folder for the new objects of a cluster. Null: it is a clone, and has yet to choose one. */
-export function ownFolderOf({ clusterId, image }: Place): string | null {
+export function ownFolderOf({ clusterId, image }: ClusterView): string | null {
   const folder = image.cluster.tiers?.folder
   return folder === undefined ? clusterId! : folder
 }
 
 /** Returns the folders of a cluster that may have objects, its own first. */
-export function clusterFoldersOf(place: Place): string[] {
-  const own = ownFolderOf(place)
-  return [...(own === null ? [] : [own]), ...(place.image.cluster.tiers?.formerIds ?? [])]
+export function clusterFoldersOf(clusterView: ClusterView): string[] {
+  const own = ownFolderOf(clusterView)
+  return [...(own === null ? [] : [own]), ...(clusterView.image.cluster.tiers?.formerIds ?? [])]
 }
 
 /** Returns the folders that may have objects of a partition. */
-export function foldersOf(place: Place, owner: LogOwner): string[] {
-  return clusterFoldersOf(place).map(folder => folderOf(folder, owner))
+export function foldersOf(clusterView: ClusterView, owner: LogOwner): string[] {
+  return clusterFoldersOf(clusterView).map(folder => folderOf(folder, owner))
 }
 
 export function ownerOf({ topicId, id }: Pick<HeldPartition, 'topicId' | 'id'>): LogOwner {

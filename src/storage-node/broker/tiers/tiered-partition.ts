@@ -52,7 +52,7 @@ export class TieredPartition {
   #isClosed = false
 
   constructor(held: HeldPartition, parts: TierParts) {
-    const { store, place, ages, limits, events } = parts
+    const { store, clusterView, ages, limits, events } = parts
     const owner = ownerOf(held)
     this.held = held
     this.#parts = parts
@@ -65,7 +65,7 @@ export class TieredPartition {
     })
     const replacements = new Replacements({
       store,
-      folders: () => foldersOf(place, owner),
+      folders: () => foldersOf(clusterView, owner),
       fits: footer => !contradicts(held, footer),
     })
     this.#replacements = replacements
@@ -108,13 +108,14 @@ export class TieredPartition {
   }
 
   get #role(): ReplicaView['role'] {
-    if (!this.isOn || this.held.replica.partition.leader !== this.#parts.place.brokerId) return 'follower'
+    if (!this.isOn || this.held.replica.partition.leader !== this.#parts.clusterView.brokerId)
+      return 'follower'
     return this.held.isLeader ? 'leader' : 'elected'
   }
 
   /** Takes new metadata. Returns whether the replica may begin to lead. */
   follow(topic: Topic, row: TierRow): boolean {
-    const { image, brokerId } = this.#parts.place
+    const { image, brokerId } = this.#parts.clusterView
     this.#config = image.configOf(topic, brokerId)
     this.remote.row = isAdopted(image.cluster, topic, row) || !isTiered(topic.config) ? row : null
     this.#raiseStart()
@@ -124,7 +125,7 @@ export class TieredPartition {
   /** Deletes what is in neither tier: it has expired in the bucket, or was deleted there when tiered storage was switched off. */
   #raiseStart(localStart = this.held.localStart): void {
     const { row } = this.remote
-    if (row === null || !this.#parts.place.serves) return
+    if (row === null || !this.#parts.clusterView.serves) return
     const isDropped = row.end < localStart && localStart <= row.droppedEnd
     const from = isDropped ? localStart : Math.min(row.start, localStart)
     if (from > this.held.start) void this.held.deleteBefore(from)
@@ -136,8 +137,8 @@ export class TieredPartition {
   }
 
   get #mayWork(): boolean {
-    const { place, isStopped } = this.#parts
-    return !this.#isClosed && !isStopped() && place.serves && !this.held.isTruncating
+    const { clusterView, isStopped } = this.#parts
+    return !this.#isClosed && !isStopped() && clusterView.serves && !this.held.isTruncating
   }
 
   /** Does what is due. Resolves when that is done, or has failed. Without `isTime`, only a full segment is uploaded. */
@@ -163,7 +164,8 @@ export class TieredPartition {
   /** Takes steps until the row stays as it is. */
   async #changeRow(occasion: Occasion): Promise<void> {
     const { held } = this
-    const rowNow = (): TierRow => this.remote.row ?? this.#parts.place.image.tierOf(held.topicId, held.id)
+    const rowNow = (): TierRow =>
+      this.remote.row ?? this.#parts.clusterView.image.tierOf(held.topicId, held.id)
     for (let next = occasion; this.#mayWork; next = { givesUpLast: occasion.givesUpLast ?? false }) {
       const row = rowNow()
       const step = nextTierStep(this.#view(row, next), row)
@@ -176,10 +178,10 @@ export class TieredPartition {
 
   #view(row: TierRow, { isTime = false, toGiveUp = [] }: Occasion): ReplicaView {
     const { held } = this
-    const { place, limits, isDiskLow } = this.#parts
+    const { clusterView, limits, isDiskLow } = this.#parts
     return {
       role: this.#role,
-      adoption: this.remote.row === null ? adoptionOf(place.image.cluster) : null,
+      adoption: this.remote.row === null ? adoptionOf(clusterView.image.cluster) : null,
       agrees: agrees(held, row),
       start: held.start,
       localStart: held.localStart,
@@ -289,9 +291,9 @@ export class TieredPartition {
   async #evict(): Promise<void> {
     const { held } = this
     const { row } = this.remote
-    const { ages, place, isDiskLow } = this.#parts
+    const { ages, clusterView, isDiskLow } = this.#parts
     if (row === null || !held.hasLog || !takesUploads(this.#config) || row.end <= held.localStart) return
-    const now = ages.epoch() - place.clockAheadMs
+    const now = ages.epoch() - clusterView.clockAheadMs
     const kept = isDiskLow()
       ? { since: Number.POSITIVE_INFINITY, bytesMax: 0 }
       : { since: now - localRetention(this.#config, 'ms'), bytesMax: localRetention(this.#config, 'bytes') }

@@ -23,7 +23,7 @@ export type TierOptions = Pick<TierParts, 'controller' | 'events' | 'uuid' | 'is
   readonly limits?: Partial<TierLimits>
 }
 
-export type TiersParts = Pick<TierParts, 'place' | 'clock' | 'ages' | 'waitForMetadata'> & {
+export type TiersParts = Pick<TierParts, 'clusterView' | 'clock' | 'ages' | 'waitForMetadata'> & {
   readonly peers: Peers
   /** Returns the replica of a partition; undefined: there is none here. */
   readonly held: (topicId: string, partition: number) => HeldPartition | undefined
@@ -88,7 +88,10 @@ export class Tiers {
     peers.serve(messages.reupload, async ({ topicId, partition, ranges }) => {
       const reuploads = held(topicId, partition)?.tier?.reuploads
       return (
-        reuploads?.respond(ranges) ?? { isDone: true, fault: `broker ${parts.place.brokerId} is not ready` }
+        reuploads?.respond(ranges) ?? {
+          isDone: true,
+          fault: `broker ${parts.clusterView.brokerId} is not ready`,
+        }
       )
     })
   }
@@ -99,8 +102,8 @@ export class Tiers {
 
   /** Called before a replica takes new metadata. Returns whether it may lead: a log that lacks tiered records must first catch up with the bucket. */
   follow(held: HeldPartition, { topicId, id, leaderEpoch }: Partition): boolean {
-    const { place, clock } = this.#parts
-    const [topic, row] = [place.image.topicById(topicId)!, place.image.tierOf(topicId, id)]
+    const { clusterView, clock } = this.#parts
+    const [topic, row] = [clusterView.image.topicById(topicId)!, clusterView.image.tierOf(topicId, id)]
     if (held.tier === null && row === NO_TIER && !isTiered(topic.config) && held.start === held.localStart)
       return true
     held.tier ??= new TieredPartition(held, this.#parts)
@@ -112,9 +115,9 @@ export class Tiers {
   }
 
   async checkBucket(): Promise<{ location: string | null; fault: string | null; absentObject?: string }> {
-    const { place, tie, uuid } = this.#parts
+    const { clusterView, tie, uuid } = this.#parts
     const { location } = this.store
-    const fault = await this.store.check(`${place.clusterId}/${CHECKS_FOLDER}`, uuid())
+    const fault = await this.store.check(`${clusterView.clusterId}/${CHECKS_FOLDER}`, uuid())
     if (fault !== null) return { location, fault }
     return tie.absentObject().then(
       absentObject => ({ location, fault, ...(absentObject !== null && { absentObject }) }),
@@ -127,7 +130,7 @@ export class Tiers {
   }
 
   metadataChanged(): void {
-    if (this.#parts.place.image.cluster.tiers?.deleted.length) this.#lookLater()
+    if (this.#parts.clusterView.image.cluster.tiers?.deleted.length) this.#lookLater()
   }
 
   #lookLater(): void {

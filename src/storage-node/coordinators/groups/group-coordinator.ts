@@ -67,7 +67,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
     limit,
     jobBytesMax,
   }: GroupCoordinatorParts) {
-    const topics = new ClusterTopics(() => broker.place.image, clock)
+    const topics = new ClusterTopics(() => broker.clusterView.image, clock)
     const shareStore = new ShareStore(broker, () => this, jobBytesMax)
     const make = (held: LocalPartition, mayAdd: (id: string) => boolean): GroupShard =>
       new GroupShard({
@@ -77,10 +77,11 @@ export class GroupCoordinator extends Shards<GroupShard> {
         initialDelayMs,
         topics,
         shareEvents: shareStore,
-        hasShareGroups: () => broker.place.image.cluster.features['metadata.version']! >= TOPICS_ARE_QUEUES,
-        isCurrent: offset => isCurrent(broker.place.image, offset),
+        hasShareGroups: () =>
+          broker.clusterView.image.cluster.features['metadata.version']! >= TOPICS_ARE_QUEUES,
+        isCurrent: offset => isCurrent(broker.clusterView.image, offset),
         retentionMs: () =>
-          MINUTE_MS * clusterNumber(broker.place.image.cluster.config, 'offsets.retention.minutes'),
+          MINUTE_MS * clusterNumber(broker.clusterView.image.cluster.config, 'offsets.retention.minutes'),
       })
     super({ broker, clock, topic: GROUPS_TOPIC, make, createTopic, limit })
 
@@ -102,7 +103,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
 
   /** Returns what the group has committed, except for topics that were deleted since. */
   committedBy({ committed }: Pick<KeptGroup, 'committed'>): (TopicPartition & CommittedOffset)[] {
-    return [...committed.offsets].filter(each => isCurrent(this.#broker.place.image, each))
+    return [...committed.offsets].filter(each => isCurrent(this.#broker.clusterView.image, each))
   }
 
   /** The same without negative offsets. They are no positions: clients mean "none", "earliest" or "latest" by them. */

@@ -59,7 +59,7 @@ export class Shards<S extends Shard> {
 
   get #partitionCount(): number {
     const { broker, topic } = this.#parts
-    return broker.place.image.topic(topic)?.rows.length ?? 0
+    return broker.clusterView.image.topic(topic)?.rows.length ?? 0
   }
 
   /** Creates the topic, and waits a moment until this node knows of it. */
@@ -141,7 +141,7 @@ export class Shards<S extends Shard> {
   #led(partition: number): LocalPartition | null {
     const { broker, topic } = this.#parts
     if (this.#isStopped) return null
-    const led = broker.led(broker.place.image.topic(topic), partition)
+    const led = broker.led(broker.clusterView.image.topic(topic), partition)
     return 'refused' in led ? null : led.held
   }
 
@@ -159,7 +159,7 @@ export class Shards<S extends Shard> {
   #sweepLater(): Timer {
     return this.#parts.clock.timer(SWEEP_MS, () => {
       const { clock, broker } = this.#parts
-      const now = clock.epoch() - broker.place.clockAheadMs
+      const now = clock.epoch() - broker.clusterView.clockAheadMs
       for (const shard of this.#shards.values()) if (shard.log.isLoaded) shard.sweep(now)
       this.#sweep = this.#sweepLater()
     })

@@ -67,7 +67,7 @@ export class CoordinatorRequests {
   }
 
   #coordinatorOf(transactionalId: string): number | null {
-    const { image } = this.#broker.place
+    const { image } = this.#broker.clusterView
     const rows = image.topic(TRANSACTIONS_TOPIC)?.rows ?? []
     const row = rows[partitionOfId(transactionalId, Math.max(1, rows.length))]
     return row === undefined ? null : image.partition(row).leader

@@ -105,7 +105,7 @@ export class LostTransactions {
   }
 
   #unended(held: LocalPartition): LostTransaction[] {
-    const topic = this.#parts.broker.place.image.topicById(held.topicId)?.name
+    const topic = this.#parts.broker.clusterView.image.topicById(held.topicId)?.name
     if (topic === undefined || !held.isLeader) return []
     return held.unendedTransactions().map(({ producerId, epoch, first }) => ({
       topic,
@@ -118,7 +118,7 @@ export class LostTransactions {
 
   #heldOf({ topic, partition }: LostTransaction): LocalPartition | undefined {
     const { broker } = this.#parts
-    const topicId = broker.place.image.topic(topic)?.id
+    const topicId = broker.clusterView.image.topic(topic)?.id
     return topicId === undefined ? undefined : broker.held(topicId, partition)
   }
 
@@ -151,7 +151,7 @@ export class LostTransactions {
 
   /** Null stands for partitions of `__transaction_state` without a leader. */
   get #coordinators(): (number | null)[] {
-    const { image } = this.#parts.broker.place
+    const { image } = this.#parts.broker.clusterView
     return [...new Set((image.topic(TRANSACTIONS_TOPIC)?.rows ?? []).map(row => image.partition(row).leader))]
   }
 }

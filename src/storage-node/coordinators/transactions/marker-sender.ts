@@ -33,7 +33,7 @@ export class MarkerSender {
 
   /** Resolves with the partitions that do not have the marker yet. */
   async #tellLeaders(marker: EndMarker, targets: readonly TopicPartition[]): Promise<TopicPartition[]> {
-    const { image } = this.#broker.place
+    const { image } = this.#broker.clusterView
     const rowOf = ({ topic, partition }: TopicPartition) => image.topic(topic)?.rows[partition]
     const existing = targets.filter(target => rowOf(target) !== undefined)
     const byLeader = Map.groupBy(existing, target => image.partition(rowOf(target)!).leader)

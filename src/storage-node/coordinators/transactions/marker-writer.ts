@@ -48,8 +48,8 @@ export class MarkerWriter {
 
   /** Resolves when the marker is committed, or with an error code. */
   async write(topic: string, partition: number, marker: EndMarker): Promise<number> {
-    const { place } = this.#broker
-    const led = this.#broker.led(place.image.topic(topic), partition)
+    const { clusterView } = this.#broker
+    const led = this.#broker.led(clusterView.image.topic(topic), partition)
     if ('refused' in led) return KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER
 
     const { held } = led

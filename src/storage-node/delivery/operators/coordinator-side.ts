@@ -79,7 +79,7 @@ export class CoordinatorSide {
 
   /** Returns every partition of the group's topics, in their order. */
   #sharesOf(groups: ShareGroups, { group, topic }: Subject): Share[] {
-    const { image } = this.#broker.place
+    const { image } = this.#broker.clusterView
     const kept = groups.group(group)
     if (kept === undefined && topic === undefined) throw unknownQueue(group)
     const ids = new Set(kept?.shares.values().map(({ key }) => key.topicId))
@@ -97,8 +97,8 @@ export class CoordinatorSide {
   }
 
   #moment(group: string, logStart = 0, partitions = 1): Moment {
-    const { place, ages } = this.#broker
-    const rules = rulesOfPartition(shareRulesOf(place.image.cluster, group), partitions)
+    const { clusterView, ages } = this.#broker
+    const rules = rulesOfPartition(shareRulesOf(clusterView.image.cluster, group), partitions)
     return { rules, now: ages.epoch(), logStart }
   }
 
@@ -156,7 +156,7 @@ export class CoordinatorSide {
     })
     check(group, await groups.committed())
     return {
-      coordinator: this.#broker.place.brokerId,
+      coordinator: this.#broker.clusterView.brokerId,
       isCoordinatorFull,
       workers,
       partitions,

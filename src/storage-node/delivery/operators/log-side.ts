@@ -28,10 +28,10 @@ export function serveLogSide(delivery: Delivery): void {
   ): Promise<(Result | null)[]> {
     const results: (Result | null)[] = []
     for (const item of items) {
-      const led = broker.led(broker.place.image.topicById(item.topicId), item.partition)
+      const led = broker.led(broker.clusterView.image.topicById(item.topicId), item.partition)
       if ('refused' in led || !led.held.knowsCommitted) results.push(null)
       else {
-        const { readsCommitted, startsAt } = shareRulesOf(broker.place.image.cluster, item.group)
+        const { readsCommitted, startsAt } = shareRulesOf(broker.clusterView.image.cluster, item.group)
         const source = new JobSource(led.held, cache, readsCommitted)
         const next = Math.max(led.held.start, item.next ?? (startsAt === 'latest' ? source.end : 0))
         results.push(await look(item, { held: led.held, source, next }).catch(() => null))

@@ -43,11 +43,11 @@ export class Queues {
     request: NoInfer<Request>,
     timeoutMs = RETRY_TIMEOUT_MS / 2,
   ): Promise<Response> {
-    const { peerClient, place } = this.#broker
+    const { peerClient, clusterView } = this.#broker
     let failure = noCoordinator(request.group)
     const response = await peerClient.retry<Response>(async () => {
       const coordinator = peerClient.coordinatorOf(request.group)
-      if (coordinator === 'noPartition' && place.serves) throw unknownQueue(request.group)
+      if (coordinator === 'noPartition' && clusterView.serves) throw unknownQueue(request.group)
       if (typeof coordinator !== 'number') return UNKNOWN
       return peerClient.askOnce(coordinator, message, request).catch(error => {
         if (!(error instanceof DmqError && /_NOT_AVAILABLE$/.test(error.code))) throw error
@@ -72,7 +72,7 @@ export class Queues {
     // Schedule, queue, letters: in the order in which jobs move, so one that moves meanwhile is counted twice, and not never.
     const schedule = await scheduleOf(this.#broker, await this.topicsOf(group))
     const facts = await this.#ask(messages.describeQueue, { group })
-    const rules = shareRulesOf(this.#broker.place.image.cluster, group)
+    const rules = shareRulesOf(this.#broker.clusterView.image.cluster, group)
     return {
       name: group,
       ...facts,
@@ -158,12 +158,12 @@ export class Queues {
     const broker = this.#broker
     await broker.waitForMetadata(image => image.version >= version, timeoutOf(broker.clock, RETRY_TIMEOUT_MS))
     if (broker.peerClient.partitionOfGroup(group) === null) await this.#groups.createTopic()
-    if (broker.place.image.version < version || broker.peerClient.partitionOfGroup(group) === null)
+    if (broker.clusterView.image.version < version || broker.peerClient.partitionOfGroup(group) === null)
       throw noCoordinator(group)
     const checked = await this.#ask(messages.checkQueue, { group }, RETRY_TIMEOUT_MS)
     if (topic === undefined) return checked
 
-    const known = broker.place.image.topic(topic)
+    const known = broker.clusterView.image.topic(topic)
     if (known === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} does not exist`)
     await this.#ask(
       messages.startQueue,

@@ -12,7 +12,7 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 const LEADER_MS_MAX = 2_000
 
 export async function clearSchedule(broker: Broker, name: string): Promise<void> {
-  const topic = broker.place.image.topic(name)
+  const topic = broker.clusterView.image.topic(name)
   if (topic === undefined || scheduleTargetOf(topic) === null) return
   if (topic.config[COPY_OF])
     throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
@@ -26,7 +26,7 @@ export async function clearSchedule(broker: Broker, name: string): Promise<void>
 
 /** Resolves with the state of the schedule that feeds one of these topics. */
 export async function scheduleOf(broker: Broker, topics: readonly string[]): Promise<QueueRow['schedule']> {
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const target = topics.find(
     one => scheduleTargetOf(image.topic(scheduleNameOf(one)) ?? { config: {} }) === one,
   )

@@ -6,13 +6,13 @@ import type { Delivered } from './own-records.ts'
 
 /** Asks the leaders of a schedule's target whether delivered jobs are finished. It is asked only when that matters, so acknowledgements cost nothing more. */
 export async function checkFinished<Job extends Delivered & { readonly queue?: string | undefined }>(
-  { place, peerClient }: Broker,
+  { clusterView, peerClient }: Broker,
   scheduleId: string,
   jobs: readonly Job[],
 ): Promise<Map<Job, FinishedResult>> {
   const results = new Map<Job, FinishedResult>(jobs.map(job => [job, UNKNOWN]))
-  const target = place.image.topic(
-    scheduleTargetOf(place.image.topicById(scheduleId) ?? { config: {} }) ?? '',
+  const target = clusterView.image.topic(
+    scheduleTargetOf(clusterView.image.topicById(scheduleId) ?? { config: {} }) ?? '',
   )
   if (target === undefined) return results
   // The target may have been created again, with fewer partitions.

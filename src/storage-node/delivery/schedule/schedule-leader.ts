@@ -98,7 +98,7 @@ export class ScheduleLeader {
 
   /** The earlier of this node's time and the controller's: one wrong clock must not deliver everything, or free every id. */
   get now(): number {
-    return Math.floor(this.#broker.ages.epoch() - this.#broker.place.clockAheadMs)
+    return Math.floor(this.#broker.ages.epoch() - this.#broker.clusterView.clockAheadMs)
   }
 
   /** Returns the last record of an id, with its table. */
@@ -194,12 +194,12 @@ export class ScheduleLeader {
 
   /** False below the level at which all nodes know the leader's own records, and the headers of a run. */
   get keepsState(): boolean {
-    return this.#broker.place.image.cluster.features['metadata.version']! >= SCHEDULES_KEEP_STATE
+    return this.#broker.clusterView.image.cluster.features['metadata.version']! >= SCHEDULES_KEEP_STATE
   }
 
   /** A copy of the schedule must take its batches. */
   get batchBytesMax(): number {
-    const { image, brokerId } = this.#broker.place
+    const { image, brokerId } = this.#broker.clusterView
     const topic = image.topicById(this.held.topicId)
     return configNumber(topic === undefined ? {} : image.configOf(topic, brokerId), 'max.message.bytes')
   }

@@ -26,7 +26,7 @@ const RUNS_SHOWN = 3
 
 export function serveSchedules(broker: Broker, schedules: Schedules): void {
   const schedulerOf = async (topicId: string): Promise<Scheduler | null> => {
-    const led = broker.led(broker.place.image.topicById(topicId), 0)
+    const led = broker.led(broker.clusterView.image.topicById(topicId), 0)
     return 'refused' in led ? null : schedules.loaded(led.held)
   }
   broker.peers.serve(messages.showSchedule, async request => {

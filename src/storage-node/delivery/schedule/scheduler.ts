@@ -235,12 +235,12 @@ export class Scheduler {
   }
 
   get #topic(): Topic | undefined {
-    return this.#broker.place.image.topicById(this.schedule.held.topicId)
+    return this.#broker.clusterView.image.topicById(this.schedule.held.topicId)
   }
 
   #target(): Topic | string {
     const name = scheduleTargetOf(this.#topic ?? { config: {} }) ?? ''
-    const target = this.#broker.place.image.topic(name)
+    const target = this.#broker.clusterView.image.topic(name)
     if (target === undefined) return `its target, the topic ${name}, does not exist`
     return target.config[COPY_OF]
       ? `its target, ${name}, is being copied. Run: dmq topic promote ${name}`
@@ -250,7 +250,7 @@ export class Scheduler {
   /** Reads as many of these jobs as a round takes, in the order of the log, and returns them in their own. */
   async #read(due: readonly Due[], target: Topic): Promise<{ jobs: Read[]; isDamaged: boolean }> {
     const jobs: Read[] = []
-    const { image, brokerId } = this.#broker.place
+    const { image, brokerId } = this.#broker.clusterView
     const bytesMax =
       configNumber(image.configOf(target, brokerId), 'max.message.bytes') -
       BATCH_HEADER_BYTES -

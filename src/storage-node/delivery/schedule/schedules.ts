@@ -74,7 +74,7 @@ export class Schedules {
 
   /** A schedule that is being copied delivers nothing: its source still does. */
   #isWanted({ topicId, isLeader }: LocalPartition): boolean {
-    const topic = isLeader && !this.#isStopped ? this.#broker.place.image.topicById(topicId) : undefined
+    const topic = isLeader && !this.#isStopped ? this.#broker.clusterView.image.topicById(topicId) : undefined
     return topic !== undefined && scheduleTargetOf(topic) !== null && !topic.config[COPY_OF]
   }
 

@@ -39,7 +39,7 @@ export class TargetWriter {
     target: Topic,
     records: readonly KeyAndValue[],
   ): Promise<Map<KeyAndValue, Delivered | Failure>> {
-    const { image, brokerId } = this.#broker.place
+    const { image, brokerId } = this.#broker.clusterView
     const bytesMax = Math.min(
       BATCH_BYTES,
       configNumber(image.configOf(target, brokerId), 'max.message.bytes'),

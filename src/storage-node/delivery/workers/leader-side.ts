@@ -52,7 +52,7 @@ export class LeaderSide {
   }: RequestIn<typeof messages.pollJobs>): Promise<ResponseIn<typeof messages.pollJobs>> {
     if (this.#departures.hasLeftSince(group, worker, this.#delivery.broker.clock.monotonic() - ageMs))
       return { partitions: [], isUnknownGroup: false, hasLeft: true }
-    const rows = this.#delivery.broker.place.image.topicById(topicId)?.rows ?? []
+    const rows = this.#delivery.broker.clusterView.image.topicById(topicId)?.rows ?? []
     const all = await Promise.all(
       Array.from(rows, (_, partition) => this.#delivery.share({ group, topicId, partition }, true)),
     )

@@ -190,13 +190,13 @@ export class Receiver {
 
   /** Asks all leaders what they have. `isWhole`: every partition has answered. */
   async #poll({ group, topicId, worker, request, waitMs, began, checkRights }: Running) {
-    const { place, clock } = this.#broker
+    const { clusterView, clock } = this.#broker
     checkRights()
-    const topic = place.image.topicById(topicId)
+    const topic = clusterView.image.topicById(topicId)
     if (topic === undefined)
       throw new DmqError('UNKNOWN_TOPIC', `the topic of the queue ${group} was deleted`)
-    const leaders = new Set(topic.rows.map(row => place.image.partition(row).leader))
-    const wakes = waitMs > 0 ? place.brokerId : -1
+    const leaders = new Set(topic.rows.map(row => clusterView.image.partition(row).leader))
+    const wakes = waitMs > 0 ? clusterView.brokerId : -1
     const ageMs = Math.floor(clock.monotonic() - began)
     let hasLeft = false
     const looking = Array.from(leaders, async brokerId => {
@@ -209,7 +209,7 @@ export class Receiver {
         wakes,
         ageMs,
       })
-      const answer = await (brokerId === place.brokerId
+      const answer = await (brokerId === clusterView.brokerId
         ? asking
         : within(asking, POLL_TIMEOUT_MS, clock, null))
       if (answer?.isUnknownGroup === true) throw unknownQueue(group)
@@ -250,7 +250,7 @@ export class Receiver {
     { group, topicId, worker, request, lockMs, began }: Running,
     { brokerId, ...take }: LeaderPlan,
   ): Promise<Taken> {
-    const call = `${this.#broker.place.incarnationId.slice(0, 8)}${(this.#calls++).toString(36)}`
+    const call = `${this.#broker.clusterView.incarnationId.slice(0, 8)}${(this.#calls++).toString(36)}`
     const giveBack = (): void =>
       void this.#leaders.giveBack({ group, topicId, worker, call }, take.partitions)
     const askedAt = this.#broker.clock.monotonic()

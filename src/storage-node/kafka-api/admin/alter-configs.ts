@@ -38,7 +38,7 @@ export const handleAlterConfigs = handler(
       resources,
       validateOnly,
       ({ configs }, { config, replicationFactor }) => {
-        const usual = newTopicConfig(replicationFactor, context.broker.place.image.cluster)
+        const usual = newTopicConfig(replicationFactor, context.broker.clusterView.image.cluster)
         const gone = Object.keys(config).map(name => [name, usual[name] ?? null])
         return Object.fromEntries([...gone, ...configs.map(({ name, value }) => [name, value])])
       },
@@ -54,7 +54,7 @@ export const handleIncrementalAlterConfigs = handler(
     responses: await altered(context, resources, validateOnly, ({ configs: named }, { config, inForce }) => {
       // Kafka's tool for moves sets these at any level. They have no effect, so older levels may leave them out.
       const takesAll =
-        context.broker.place.image.cluster.features['metadata.version']! >= TOPICS_TAKE_KAFKAS_VALUES
+        context.broker.clusterView.image.cluster.features['metadata.version']! >= TOPICS_TAKE_KAFKAS_VALUES
       const configs = named.filter(each => takesAll || !namesMovedReplicas(each))
 
       // Tools delete every config that they may have set: deleting one that is not set is no error.

@@ -21,7 +21,7 @@ const KAFKA_RELEASE = '4.4'
 
 /** Returns the configs of this broker, by Kafka's names. Those that the options of the process set are read-only. */
 export function brokerConfigs(context: KafkaContext): DescribedConfig[] {
-  const { image, brokerId } = context.broker.place
+  const { image, brokerId } = context.broker.clusterView
   const ofTopics = DECIDED_BY_TOPICS.map(name => [name, TOPIC_CONFIG[name]!] as const)
   const { replicationFactor } = topicDefaults(image)
   const shared = [...ofTopics, ...Object.entries(CLUSTER_CONFIG)].map(([name, rule]) => {
@@ -45,12 +45,12 @@ function cappedAt(replicas: number, values: DescribedConfig['synonyms']): Descri
 }
 
 function ownConfigs({
-  broker: { place, limits },
+  broker: { clusterView, limits },
   disk,
   createsTopics,
   reauthMs = 0,
 }: KafkaContext): DescribedConfig[] {
-  const { image, brokerId } = place
+  const { image, brokerId } = clusterView
   const { listeners, rack } = image.broker(brokerId) ?? { listeners: [], rack: null }
   const addresses = listeners.map(({ name, host, port }) => `${name}://${host}:${port}`).join(',')
 

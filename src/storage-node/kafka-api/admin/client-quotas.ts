@@ -26,7 +26,7 @@ export const handleDescribeClientQuotas = handler(
     const fault = filterFault(components)
     if (fault !== null) return { throttleTimeMs: 0, ...fault, entries: null }
 
-    const quotas = broker.place.image.cluster.quotas ?? []
+    const quotas = broker.clusterView.image.cluster.quotas ?? []
     const found = quotas.filter(
       quota =>
         components.every(component => matches(quota, component)) &&

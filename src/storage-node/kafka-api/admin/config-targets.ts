@@ -24,7 +24,7 @@ export function targetOf(
   { broker }: KafkaContext,
   { resourceType, resourceName: name }: { readonly resourceType: number; readonly resourceName: string },
 ): ConfigTarget | Outcome {
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const ownOf = (kind: 'broker' | 'group') => configured(ownConfigOf(image.cluster, { kind, name }))
   if (resourceType === RESOURCE.broker) {
     if (name === '')

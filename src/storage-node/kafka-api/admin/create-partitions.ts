@@ -17,7 +17,7 @@ export const handleCreatePartitions = handler(
       const { name, count: numPartitions, assignments } = topic
       if (isTwice(topic)) return { name, ...REPEATED }
       // The controller would find fault with the number first.
-      if (numPartitions < 1 && context.broker.place.image.topic(name) === undefined)
+      if (numPartitions < 1 && context.broker.clusterView.image.topic(name) === undefined)
         return { name, ...refusal('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`) }
       const fault = assignments && replicasFault(assignments.map(({ brokerIds }) => brokerIds))
       if (fault !== null) return { name, ...fault }

@@ -73,14 +73,14 @@ export const handleCreateTopics = handler(createTopics, guard, async (context, r
 
 /** That the topic exists comes before what else is wrong: clients that create it "if it is not there" then go on. */
 function firstOf({ broker }: KafkaContext, { name }: NewTopic, outcome: Outcome): Outcome {
-  return OF_WISHES.includes(outcome.errorCode) && broker.place.image.topic(name) !== undefined
+  return OF_WISHES.includes(outcome.errorCode) && broker.clusterView.image.topic(name) !== undefined
     ? refusal('TOPIC_ALREADY_EXISTS', `topic ${name} already exists`)
     : outcome
 }
 
 /** Describes the topic as it was made, or as it would be. */
 function described(context: KafkaContext, wanted: NewTopic, { validateOnly }: Asked) {
-  const { image, brokerId } = context.broker.place
+  const { image, brokerId } = context.broker.clusterView
   const topic = validateOnly ? undefined : image.topic(wanted.name)
   if (topic !== undefined) {
     const { id: topicId, rows, replicationFactor, config } = topic
@@ -157,7 +157,7 @@ function configOf({ configs }: NewTopic): Record<string, string> {
 function sizeOf({ broker }: KafkaContext, { numPartitions, replicationFactor, assignments }: NewTopic) {
   if (assignments.length > 0)
     return { numPartitions: assignments.length, replicationFactor: assignments[0]!.brokerIds.length }
-  const usual = topicDefaults(broker.place.image)
+  const usual = topicDefaults(broker.clusterView.image)
   return {
     numPartitions: numPartitions === USUAL ? usual.numPartitions : numPartitions,
     replicationFactor: replicationFactor === USUAL ? usual.replicationFactor : replicationFactor,

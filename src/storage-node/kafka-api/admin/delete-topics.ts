@@ -45,7 +45,7 @@ const guard: Guard<typeof deleteTopics> = async (request, { access, image, handl
 }
 
 export const handleDeleteTopics = handler(deleteTopics, guard, async (context, request, { version }) => {
-  const { image } = context.broker.place
+  const { image } = context.broker.clusterView
   const given =
     version < DELETES_BY_ID_FROM
       ? request.topicNames.map(name => ({ name, topicId: NO_UUID }))

@@ -11,14 +11,18 @@ const CONTROLLERS = 2
 export const handleDescribeCluster = handler(
   describeCluster,
   NO_RIGHT,
-  ({ broker: { place } }, { endpointType, includeClusterAuthorizedOperations }, { client, access }) => ({
+  (
+    { broker: { clusterView } },
+    { endpointType, includeClusterAuthorizedOperations },
+    { client, access },
+  ) => ({
     throttleTimeMs: 0,
     ...outcomeFor(endpointType),
     endpointType: BROKERS,
-    clusterId: place.clusterId ?? '',
+    clusterId: clusterView.clusterId ?? '',
     // Any broker takes administrative requests, as in Metadata.
-    controllerId: place.brokerId,
-    brokers: brokersOf(place.image, client.listener).map(({ nodeId, ...rest }) => ({
+    controllerId: clusterView.brokerId,
+    brokers: brokersOf(clusterView.image, client.listener).map(({ nodeId, ...rest }) => ({
       brokerId: nodeId,
       ...rest,
       isFenced: false,

@@ -58,7 +58,7 @@ export const handleDescribeConfigs = handler(
 )
 
 function found(context: KafkaContext, { resourceType, resourceName }: Wanted): Found {
-  const { image, brokerId } = context.broker.place
+  const { image, brokerId } = context.broker.clusterView
   switch (resourceType) {
     case RESOURCE.topic: {
       const topic = image.topic(resourceName)
@@ -91,8 +91,8 @@ function found(context: KafkaContext, { resourceType, resourceName }: Wanted): F
 const WITHOUT_DEFAULT_AT_BROKERS = /^(dmq\.|errors\.|share\.(auto\.offset\.reset|isolation\.level|renew\.))/
 
 function groupConfigs({ broker, groups }: KafkaContext, groupId: string): DescribedConfig[] {
-  const own = ownConfigOf(broker.place.image.cluster, { kind: 'group', name: groupId }) ?? {}
-  const ofCluster = shareDefaultsOf(broker.place.image.cluster)
+  const own = ownConfigOf(broker.clusterView.image.cluster, { kind: 'group', name: groupId }) ?? {}
+  const ofCluster = shareDefaultsOf(broker.clusterView.image.cluster)
   return Object.entries(GROUP_CONFIG).map(([name, rule]) => {
     const usual = {
       name: WITHOUT_DEFAULT_AT_BROKERS.test(name) ? name : `group.${name}`,

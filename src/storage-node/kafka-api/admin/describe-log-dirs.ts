@@ -8,7 +8,7 @@ export const handleDescribeLogDirs = handler(
   describeLogDirs,
   onCluster('DESCRIBE'),
   ({ broker, disk }, request) => {
-    const { image } = broker.place
+    const { image } = broker.clusterView
     const wanted = request.topics && new Map(request.topics.map(each => [each.topic, each.partitions]))
     const named = [...broker.replicas].flatMap(held => {
       const name = image.topicById(held.topicId)?.name

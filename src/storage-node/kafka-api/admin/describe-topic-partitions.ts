@@ -22,7 +22,7 @@ export const handleDescribeTopicPartitions = handler(
   // DESCRIBE on each topic. A list of all leaves the others out.
   IN_HANDLER,
   ({ broker }, request, { client, access }) => {
-    const { image } = broker.place
+    const { image } = broker.clusterView
     const reachable = new Set(brokersOf(image, client.listener).map(({ nodeId }) => nodeId))
     const view = { image, reachable, version: LATEST, creates: false }
 

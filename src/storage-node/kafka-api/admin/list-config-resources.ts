@@ -8,7 +8,7 @@ export const handleListConfigResources = handler(
   listConfigResources,
   onCluster('DESCRIBE_CONFIGS'),
   ({ broker }, { resourceTypes }) => {
-    const { image } = broker.place
+    const { image } = broker.clusterView
     const names = new Map<number, readonly string[]>([
       [RESOURCE.topic, image.topicNames],
       [RESOURCE.broker, image.brokers().map(({ brokerId }) => `${brokerId}`)],

@@ -36,7 +36,7 @@ export const handleMetadata = handler(
   IN_HANDLER,
   async (context, request, { version, client, access }) => {
     const { topics } = request
-    const { place } = context.broker
+    const { clusterView } = context.broker
     // The oldest version has no other way to ask for everything.
     const isAll = topics === null || (version === 0 && topics.length === 0)
     const named = isAll ? [] : distinct(topics)
@@ -44,12 +44,12 @@ export const handleMetadata = handler(
     const isAllowed = version < CREATES_BY_REQUEST_FROM || request.allowAutoTopicCreation
     const creates = isAllowed && context.createsTopics
     const denied = new Set(
-      access.isJudged ? named.filter(each => !mayKnow(access, place.image, each, creates)) : [],
+      access.isJudged ? named.filter(each => !mayKnow(access, clusterView.image, each, creates)) : [],
     )
     const wanted = named.filter(each => !denied.has(each))
     if (creates) await createMissing(context, wanted)
 
-    const { image } = place
+    const { image } = clusterView
     const brokers = brokersOf(image, client.listener)
     const view = { image, reachable: new Set(brokers.map(({ nodeId }) => nodeId)), version, creates }
 
@@ -58,9 +58,9 @@ export const handleMetadata = handler(
     return {
       throttleTimeMs: 0,
       brokers,
-      clusterId: place.clusterId,
+      clusterId: clusterView.clusterId,
       // The node that is named here gets administrative requests; this one is as good as any.
-      controllerId: place.brokerId,
+      controllerId: clusterView.brokerId,
       topics: isAll
         ? knownTopics(access, image).map(name => described(view, image.topic(name)!, topicOperations))
         : named.map(each =>
@@ -91,7 +91,7 @@ export function clusterOperations(access: Access): number {
 
 /** Creates the topics that a client names and that are not there. */
 async function createMissing(context: KafkaContext, wanted: readonly Wanted[]): Promise<void> {
-  const { image } = context.broker.place
+  const { image } = context.broker.clusterView
   const names = wanted.flatMap(({ name }) =>
     name === null || image.topic(name) !== undefined || topicNameFault(name) !== null ? [] : name,
   )

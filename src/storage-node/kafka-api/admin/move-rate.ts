@@ -63,7 +63,7 @@ export async function changeMoveRate(
     const errorMessage = `${wrong.name}=${wrong.value} is not possible: bytes per second are expected, 1 at least`
     return { errorCode: KAFKA_ERRORS.INVALID_CONFIG, errorMessage }
   }
-  const isLimited = context.broker.place.image.cluster.moveBytesPerSecond !== undefined
+  const isLimited = context.broker.clusterView.image.cluster.moveBytesPerSecond !== undefined
   // Tools remove the limit from each broker, whether there is one or not.
   if (changes.length === 0 || (rates.length === 0 && !isLimited)) return DONE
   const moveBytesPerSecond = rates.length === 0 ? null : Math.min(...rates.map(({ value }) => Number(value)))

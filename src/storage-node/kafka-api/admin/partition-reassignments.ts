@@ -77,7 +77,7 @@ export const handleAlterPartitionReassignments = handler(
 
 /** True if the partition has as many replicas after the move as before. If there is no such partition, the controller says so. */
 function keepsFactor({ broker }: KafkaContext, { topic, partition, replicas }: Move): boolean {
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const row = image.topic(topic)?.rows[partition]
   return row === undefined || replicas?.length === originalReplicas(image.partition(row)).length
 }
@@ -108,7 +108,7 @@ export const handleListPartitionReassignments = handler(
   onCluster('DESCRIBE'),
   ({ broker }, { topics }) => {
     const wanted = topics && new Map(topics.map(each => [each.name, each.partitionIndexes]))
-    const moves = broker.place.image
+    const moves = broker.clusterView.image
       .reassignments()
       .filter(({ topic, partition }) => wanted === null || wanted.get(topic.name)?.includes(partition.id))
 

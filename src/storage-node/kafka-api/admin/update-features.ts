@@ -52,7 +52,7 @@ export const handleUpdateFeatures = handler(
     const ours = featureUpdates.filter(({ feature }) => feature.startsWith(PREFIX))
     const request = requestOf(routes.updateFeatures, { body: { features: levelsOf(ours), validateOnly } })
     const outcome =
-      faultOf(context.broker.place.image, featureUpdates) ??
+      faultOf(context.broker.clusterView.image, featureUpdates) ??
       (ours.length === 0 ? DONE : await change(context, request, timeoutMs))
     return {
       throttleTimeMs: 0,

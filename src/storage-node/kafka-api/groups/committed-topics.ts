@@ -52,7 +52,7 @@ export function checkOffsets(
 
   const faults = topics.map(named => named.partitions.map(each => faultOf(broker, named, each)))
 
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const time = broker.ages.epoch()
   const expiry = retentionMs < 0 ? {} : { expiresAt: time + retentionMs }
   const offsets = topics.flatMap((named, i) =>
@@ -82,7 +82,7 @@ export function checkOffsets(
 }
 
 function faultOf(broker: Broker, named: NamedTopic, { partitionIndex, committedMetadata }: Wanted): number {
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const topic = topicIn(image, named)
   if (topic === undefined) return unknownTopicCode(named)
   if (topic.rows[partitionIndex] === undefined) return KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION

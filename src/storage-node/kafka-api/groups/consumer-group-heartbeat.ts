@@ -35,7 +35,9 @@ export const handleConsumerGroupHeartbeat = handler(
     if (typeof shard === 'string') return refused(groupCodeOf(shard))
 
     const memberId = request.memberId || groups.newMemberId(call.clientId ?? '')
-    const config = { ...ownConfigOf(broker.place.image.cluster, { kind: 'group', name: request.groupId }) }
+    const config = {
+      ...ownConfigOf(broker.clusterView.image.cluster, { kind: 'group', name: request.groupId }),
+    }
     const sessionMs = Number(config[GROUP_SESSION] ?? GROUP_CONFIG[GROUP_SESSION]!.default)
     const answer = await shard.consumerHeartbeat(request.groupId, {
       ...heartbeatOf({ ...request, memberId }, call),

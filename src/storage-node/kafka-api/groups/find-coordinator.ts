@@ -60,7 +60,7 @@ export const handleFindCoordinator = handler(
 function coordinatorOf(key: string, broker: Broker, listener: string, { topic, shards }: Coordinators) {
   const failed = (errorCode: number, errorMessage: string) => ({ key, errorCode, errorMessage, ...NOWHERE })
 
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const partition = shards.partitionOf(key)
   const row = partition === undefined ? undefined : image.topic(topic)?.rows[partition]
   const leader = row === undefined ? null : image.partition(row).leader

@@ -27,7 +27,7 @@ export const handleJoinGroup = handler(
 async function join({ broker, groups }: KafkaContext, request: RequestOf<typeof joinGroup>, call: KafkaCall) {
   const { groupId, sessionTimeoutMs, memberId } = request
   if (groupId === '') return refused(memberId, KAFKA_ERRORS.INVALID_GROUP_ID)
-  const { config } = broker.place.image.cluster
+  const { config } = broker.clusterView.image.cluster
   if (!isSession(config, sessionTimeoutMs)) return refused(memberId, KAFKA_ERRORS.INVALID_SESSION_TIMEOUT)
   if (isTooMuch(request.protocols)) return refused(memberId, KAFKA_ERRORS.INVALID_REQUEST)
 

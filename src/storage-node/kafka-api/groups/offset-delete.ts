@@ -44,7 +44,7 @@ export const handleOffsetDelete = handler(
 
     const read = new Set(members.flatMap(member => member.topics))
     const codeOf = (name: string, partition: number, outcome: number): number => {
-      if (broker.place.image.topic(name)?.rows[partition] === undefined)
+      if (broker.clusterView.image.topic(name)?.rows[partition] === undefined)
         return KAFKA_ERRORS.UNKNOWN_TOPIC_OR_PARTITION
       return read.has(name) ? KAFKA_ERRORS.GROUP_SUBSCRIBED_TO_TOPIC : outcome
     }

@@ -99,7 +99,7 @@ async function offsetsOf(
 
   const kept = shard.group(groupId)
   const offsets = new Offsets(kept && groups.committedBy(kept))
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const wanted: readonly WantedTopic[] =
     topics ??
     offsets.topics.map(name => ({

@@ -30,11 +30,11 @@ export const handleDeleteRecords = handler(
 
 async function deleted(broker: Broker, name: string, { partitionIndex, offset }: Wanted, timeoutMs: number) {
   const failed = (errorCode: number) => ({ partitionIndex, lowWatermark: -1, errorCode })
-  const led = broker.led(broker.place.image.topic(name), partitionIndex)
+  const led = broker.led(broker.clusterView.image.topic(name), partitionIndex)
   if ('refused' in led) return failed(codeOf(led))
   const { topic, held } = led
   if (INTERNAL_TOPICS.has(name)) return failed(KAFKA_ERRORS.INVALID_TOPIC_EXCEPTION)
-  if (!isDeleting(broker.place.image.configOf(topic))) return failed(KAFKA_ERRORS.POLICY_VIOLATION)
+  if (!isDeleting(broker.clusterView.image.configOf(topic))) return failed(KAFKA_ERRORS.POLICY_VIOLATION)
 
   const from = offset === ALL_COMMITTED ? held.highWatermark : offset
   if (from < 0 || from > held.highWatermark) return failed(KAFKA_ERRORS.OFFSET_OUT_OF_RANGE)

@@ -29,7 +29,7 @@ export const handleDescribeProducers = handler(
 
 /** Returns the producers of a partition. Any replica knows them, not only the leader. */
 function producersOf(broker: Broker, topic: string, partitionIndex: number) {
-  const known = broker.place.image.topic(topic)
+  const known = broker.clusterView.image.topic(topic)
   const held = known && broker.held(known.id, partitionIndex)
   const missing =
     known?.rows[partitionIndex] === undefined ? missingTopicCode(topic) : KAFKA_ERRORS.NOT_LEADER_OR_FOLLOWER

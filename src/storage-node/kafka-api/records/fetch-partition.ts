@@ -44,7 +44,7 @@ export async function fetchOne(
   asked: Asker,
   allowance: Allowance,
 ): Promise<Found> {
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const { partition, currentLeaderEpoch, fetchOffset } = wanted
   // A consumer without a rack was never sent to a follower. It has old metadata, and is told so.
   const led =

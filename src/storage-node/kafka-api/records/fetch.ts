@@ -57,13 +57,13 @@ async function answer(
   { session, id, isCurrent }: Joined,
 ) {
   const { broker } = context
-  const { clock, place } = broker
+  const { clock, clusterView } = broker
   const bytesMax = answerBytesMax(context, request.maxBytes)
   const began = clock.monotonic()
   const waitMs = Math.min(request.maxWaitMs, WAIT_MS_MAX)
   for (;;) {
-    const hints = new LeaderHints(place.image, call.client.listener)
-    const due = session.due(place.image.layoutVersion, clock.monotonic())
+    const hints = new LeaderHints(clusterView.image, call.client.listener)
+    const due = session.due(clusterView.image.layoutVersion, clock.monotonic())
     const looked = await withMemory(context, call, bytesMax, terms =>
       readAll(broker, due, { request, call, hints }, terms),
     )
@@ -75,7 +75,7 @@ async function answer(
       (bytes >= Math.min(request.minBytes, bytesMax) && !isLoading) ||
       looked.some(({ found }) => found.isUrgent)
     const isDone = isEnough || leftMs <= 0 || session.size === 0 || !isCurrent()
-    if (!isDone || id !== 0) session.watch(looked, place.brokerId)
+    if (!isDone || id !== 0) session.watch(looked, clusterView.brokerId)
     if (isDone) {
       for (const { found } of looked)
         if (found.bytes > 0) context.figures?.countFetched(found.led!.topic.id, found.bytes)
@@ -132,7 +132,7 @@ async function readAll(
   const looked: Looked[] = []
   for (const followed of due) {
     const { wanted } = followed
-    const topic = topicIn(broker.place.image, followed.topic)
+    const topic = topicIn(broker.clusterView.image, followed.topic)
     const allowance = { bytesMax: left, isFirst: left === terms.bytesMax, lending, takesFiles }
     const one = !mayRead(topic?.name ?? (isById(followed.topic) ? null : followed.topic.name), request, call)
       ? failed(wanted, KAFKA_ERRORS.TOPIC_AUTHORIZATION_FAILED)

@@ -78,7 +78,7 @@ type Asked = {
 async function offsetOf(broker: Broker, name: string, wanted: Wanted, asked: Asked) {
   const { version } = asked
   const { partitionIndex, currentLeaderEpoch, timestamp } = wanted
-  const led = broker.led(broker.place.image.topic(name), partitionIndex, currentLeaderEpoch)
+  const led = broker.led(broker.clusterView.image.topic(name), partitionIndex, currentLeaderEpoch)
   const failed = (errorCode: number) => ({ partitionIndex, errorCode, leaderEpoch: -1, ...NOTHING })
   if (timestamp < (version < PENDING_UPLOADS_FROM ? LATEST_TIERED : EARLIEST_PENDING_UPLOAD))
     return failed(KAFKA_ERRORS.UNSUPPORTED_VERSION)

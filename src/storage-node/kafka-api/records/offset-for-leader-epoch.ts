@@ -19,7 +19,7 @@ export const handleOffsetForLeaderEpoch = handler(offsetForLeaderEpoch, guard, (
   topics: topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partition, currentLeaderEpoch, leaderEpoch }) => {
-      const led = broker.led(broker.place.image.topic(name), partition, currentLeaderEpoch)
+      const led = broker.led(broker.clusterView.image.topic(name), partition, currentLeaderEpoch)
       if ('refused' in led) return { partition, errorCode: codeOf(led), leaderEpoch: -1, endOffset: -1 }
       const isKnown = leaderEpoch >= 0 && leaderEpoch <= led.partition.leaderEpoch
       // In a log without records, every epoch ends where the log does.

@@ -95,7 +95,7 @@ export const handleProduce = handler(
     noteRefused(context, topics, taken)
     tookEffect()
     await outcomes.known(context.timeouts, timeoutMs)
-    return responseOf(topics, taken, broker.place.image, client.listener)
+    return responseOf(topics, taken, broker.clusterView.image, client.listener)
   },
 )
 
@@ -170,7 +170,7 @@ function judge(
   { index, records }: Wanted,
   request: Request,
 ) {
-  const { image, brokerId } = broker.place
+  const { image, brokerId } = broker.clusterView
   const { acks, version, transactionalId } = request
   const fault = (errorCode: number, message = ''): BatchFault => ({ errorCode, message })
   const topic = topicIn(image, named)
@@ -215,7 +215,7 @@ function append(
   const needsMinIsr = request.acks === ALL
   // The leader may change during the wait, so each attempt asks for it.
   const attempt = (needsVerification: boolean): Taken | Promise<Taken> => {
-    const led = broker.led(topicIn(broker.place.image, named), index)
+    const led = broker.led(topicIn(broker.clusterView.image, named), index)
     if ('refused' in led) return refused({ index }, { errorCode: codeOf(led) })
     const earlier = refusedBatches.faultBefore(named, index, header)
     const followsRefused = earlier !== null

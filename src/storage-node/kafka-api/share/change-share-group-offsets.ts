@@ -27,7 +27,7 @@ export const handleAlterShareGroupOffsets = shareHandler(
       ({ partitions }) => partitions.map(one => one.partitionIndex),
     )
 
-    const { image } = context.broker.place
+    const { image } = context.broker.clusterView
     const resets: ShareReset[] = []
     const responses = topics.map(({ topicName, partitions }) => {
       const topic = readableTopic(image, access, topicName)
@@ -56,7 +56,7 @@ export const handleDeleteShareGroupOffsets = shareHandler(
     const names = request.topics.map(({ topicName }) => topicName)
     refuseRepeats(names)
 
-    const topics = names.map(name => readableTopic(context.broker.place.image, access, name))
+    const topics = names.map(name => readableTopic(context.broker.clusterView.image, access, name))
     const read = new Set<string>()
     const error = await whileEmpty(context, groupId, async shares => {
       const group = shares.group(groupId)

@@ -65,7 +65,7 @@ async function described(
     topics ?? topicsOf(context, group).filter(({ topicName }) => access.sees(onTopic('DESCRIBE', topicName)))
   const answers = wanted.map(({ topicName, partitions }) => {
     const refused = lacking(access, [onTopic('DESCRIBE', topicName)])
-    const topicId = (refused === null && context.broker.place.image.topic(topicName)?.id) || NO_UUID
+    const topicId = (refused === null && context.broker.clusterView.image.topic(topicName)?.id) || NO_UUID
     // The reasons of failures may quote records.
     const showsJobs = wantsJobs && access.sees(onTopic('READ', topicName))
     return {
@@ -112,7 +112,7 @@ function topicsOf({ groups: { topics } }: KafkaContext, group: KeptShareGroup | 
 /** Asks the leaders how far the group can read, by {@link shareName}. Partitions without an answer are left out. */
 async function endsOf(context: KafkaContext, group: KeptShareGroup): Promise<Map<string, number>> {
   const { broker, leaders } = context
-  const { image } = broker.place
+  const { image } = broker.clusterView
   const isolationLevel = shareRulesOf(image.cluster, group.id).readsCommitted
     ? READ_COMMITTED
     : READ_UNCOMMITTED

@@ -35,7 +35,7 @@ export function partitionFault(
   { delivery, call }: SessionRequest,
   { topicId, partition }: TopicIdPartition,
 ): ApiError | null {
-  const topic = delivery.broker.place.image.topicById(topicId)
+  const topic = delivery.broker.clusterView.image.topicById(topicId)
   if (topic === undefined) return NO_TOPIC
   const refused = call.access.isJudged ? lacking(call.access, [onTopic('READ', topic.name)]) : null
   // The usual message would tell the name of the topic to one who has only its id.
@@ -83,7 +83,7 @@ export class PartitionAnswers<
 
   /** Returns them by topic, with the leaders of those that this broker does not lead (KIP-951). */
   withHints({ delivery, call }: SessionRequest) {
-    const { image } = delivery.broker.place
+    const { image } = delivery.broker.clusterView
     const hints = new LeaderHints(image, call.client.listener)
     const byTopic = Map.groupBy(this.#answers.values(), ({ place }) => place.topicId)
     const responses = Array.from(byTopic, ([topicId, own]) => ({

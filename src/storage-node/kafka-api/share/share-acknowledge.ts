@@ -34,7 +34,7 @@ export const handleShareAcknowledge = shareHandler(
     return {
       throttleTimeMs: 0,
       ...DONE,
-      acquisitionLockTimeoutMs: shareRulesOf(broker.place.image.cluster, session.group).lockMs,
+      acquisitionLockTimeoutMs: shareRulesOf(broker.clusterView.image.cluster, session.group).lockMs,
       ...answers.withHints(request),
     }
   },

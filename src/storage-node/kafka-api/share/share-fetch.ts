@@ -90,7 +90,7 @@ async function serve(
   const full = isLast ? null : updateSession(context, session, asked)
   if (full !== null) return full
 
-  const { lockMs } = shareRulesOf(broker.place.image.cluster, session.group)
+  const { lockMs } = shareRulesOf(broker.clusterView.image.cluster, session.group)
   const fetch = new JobFetch(context, request, {
     owner: { ...session.holder, lockMs, request: '', call: shareSessions.newCall() },
     max: isLast || asked.maxBytes === 0 ? 0 : asked.maxRecords,

@@ -27,7 +27,7 @@ export const handleShareGroupHeartbeat = shareHandler(
     const shard = await groups.shardOf(groupId)
     if (typeof shard === 'string') return refused(shareRefusal(shard))
 
-    const { cluster } = broker.place.image
+    const { cluster } = broker.clusterView.image
     const { sessionMs, heartbeatMs } = shareRulesOf(cluster, groupId)
     const answer = await shard.shareMembers.heartbeat(groupId, {
       memberId,

@@ -17,7 +17,7 @@ export function shareHandler<A extends AnyApi>(...parts: Parameters<typeof handl
   return {
     ...served,
     answer: (context, request, call) =>
-      context.broker.place.image.cluster.features['metadata.version']! >= TOPICS_ARE_QUEUES
+      context.broker.clusterView.image.cluster.features['metadata.version']! >= TOPICS_ARE_QUEUES
         ? served.answer(context, request, call)
         : (served.api.refuse(request, TOO_EARLY, call.version) as ResponseOf<A>),
   }

@@ -67,7 +67,7 @@ export class ShareSessions {
     // A late request of a connection that has ended must not replace the session of the next one.
     if (!client.isOpen) return NOT_FOUND
     const before = this.#sessions.get(keyOf(group, memberId))
-    const max = clusterNumber(this.#delivery.broker.place.image.cluster.config, SESSIONS_MAX)
+    const max = clusterNumber(this.#delivery.broker.clusterView.image.cluster.config, SESSIONS_MAX)
     if (before === undefined && this.#sessions.size >= max)
       return refusal(
         'SHARE_SESSION_LIMIT_REACHED',

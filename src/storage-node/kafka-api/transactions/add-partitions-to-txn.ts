@@ -63,7 +63,7 @@ export const handleAddPartitionsToTxn = handler(
 async function answerOf({ broker, transactions }: KafkaContext, asked: Asked, version: number) {
   const { transactionalId, topics, verifyOnly } = asked
   const isKnown = (name: string, partition: number) =>
-    broker.place.image.topic(name)?.rows[partition] !== undefined
+    broker.clusterView.image.topic(name)?.rows[partition] !== undefined
   const areKnown = topics.every(({ name, partitions }) => partitions.every(each => isKnown(name, each)))
   const shard = await transactions.shardFor(transactionalId)
   const error =

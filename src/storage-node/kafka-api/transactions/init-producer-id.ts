@@ -52,7 +52,7 @@ async function owner(
   knowsFencing: boolean,
 ) {
   if (transactionalId === '') return KAFKA_ERRORS.INVALID_REQUEST
-  const timeoutMsMax = clusterNumber(broker.place.image.cluster.config, 'transaction.max.timeout.ms')
+  const timeoutMsMax = clusterNumber(broker.clusterView.image.cluster.config, 'transaction.max.timeout.ms')
   if (timeoutMs <= 0 || timeoutMs > timeoutMsMax) return KAFKA_ERRORS.INVALID_TRANSACTION_TIMEOUT
   const claim = producerId === NO_PRODUCER ? null : { producerId, producerEpoch }
   const shard = await transactions.shardFor(transactionalId)

@@ -18,14 +18,14 @@ export async function awaitQuota(
   call: Pick<Call, 'caller' | 'setHeader'>,
   isAsked: (brokerId: number) => boolean,
 ): Promise<void> {
-  const { clock, place } = client.broker
+  const { clock, clusterView } = client.broker
   const deadline = clock.monotonic() + WAIT_MS_MAX
   const heldAt = (brokerId: number): number => {
     const heldMs = client.heldMs(brokerId, api)
     return heldMs > 0 && isAsked(brokerId) ? heldMs : 0
   }
-  while (place.image.cluster.quotas !== undefined) {
-    const heldMs = Math.max(0, ...place.image.brokers().map(({ brokerId }) => heldAt(brokerId)))
+  while (clusterView.image.cluster.quotas !== undefined) {
+    const heldMs = Math.max(0, ...clusterView.image.brokers().map(({ brokerId }) => heldAt(brokerId)))
     if (heldMs === 0) return
     if (clock.monotonic() + heldMs > deadline) {
       const seconds = Math.ceil(heldMs / 1_000)

@@ -25,8 +25,8 @@ export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async
   const schedule = scheduleOf(context, call.params.topic)
   requireLevel(context, SCHEDULES_KEEP_STATE, 'unique jobs need')
   const client = context.records().client.as(call.caller)
-  const { peerClient, place } = client.broker
-  await awaitQuota(client, produce, call, brokerId => brokerId === place.brokerId)
+  const { peerClient, clusterView } = client.broker
+  await awaitQuota(client, produce, call, brokerId => brokerId === clusterView.brokerId)
 
   const recordOf = ownJobsOf(context, schedule)
   let bytes = 0
@@ -38,7 +38,7 @@ export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async
     if ('code' in record) return record
     bytes += contentBytes(record)
     const headers = record.headers.map(({ name, value }) => ({ name: Buffer.from(name), value }))
-    const sendId = job.sendId?.toWellFormed() ?? `${place.incarnationId}.${++sends}`
+    const sendId = job.sendId?.toWellFormed() ?? `${clusterView.incarnationId}.${++sends}`
     return { topicId: schedule.id, partition: 0, id: record.key, value: record.value, headers, forMs, sendId }
   })
   client.countProduced(bytes)

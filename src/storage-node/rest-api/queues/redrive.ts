@@ -43,25 +43,25 @@ export class Redrive {
   }
 
   #topic(name: string): Topic | undefined {
-    return this.#records.client.broker.place.image.topic(name)
+    return this.#records.client.broker.clusterView.image.topic(name)
   }
 
   async step(): Promise<Redriven> {
-    const { place } = this.#records.client.broker
+    const { clusterView } = this.#records.client.broker
     const { letterTopic, next } = this.#asked
     const letters = this.#topic(letterTopic)
     if (letters === undefined || (next?.letterTopicId ?? letters.id) !== letters.id) return this.#done
     const ends =
       next?.ends.slice(0, letters.rows.length) ??
       (await this.#records.queues.beginRedrive(this.#queue, letterTopic))
-    if (next?.node !== place.incarnationId) await this.#giveBack(letters)
+    if (next?.node !== clusterView.incarnationId) await this.#giveBack(letters)
 
     try {
       for (const [partition, end] of ends.entries()) {
         const hasMore = end > 0 && (await this.#redriveSome(letters, partition, end))
         if (this.#done.stalled !== null) break
         if (hasMore)
-          return { ...this.#done, next: { node: place.incarnationId, letterTopicId: letters.id, ends } }
+          return { ...this.#done, next: { node: clusterView.incarnationId, letterTopicId: letters.id, ends } }
         ends[partition] = 0
       }
     } catch (error) {

@@ -27,7 +27,7 @@ export async function planDeletion(
   { client, topic, partitions }: Deletion,
   before: string,
 ): Promise<Planned[]> {
-  const { image } = client.broker.place
+  const { image } = client.broker.clusterView
   const refusal = (why: string): DmqError => new DmqError('INVALID_REQUEST', why)
   if (INTERNAL_TOPICS.has(topic))
     throw refusal(`storage nodes keep their own state in ${topic}, and delete there by themselves`)

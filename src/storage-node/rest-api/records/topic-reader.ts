@@ -44,7 +44,7 @@ export class TopicReader {
   }
 
   get #idNow(): string | undefined {
-    return this.#client.broker.place.image.topic(this.#topic)?.id
+    return this.#client.broker.clusterView.image.topic(this.#topic)?.id
   }
 
   /** The offset from which reading goes on, by partition. */
@@ -170,7 +170,7 @@ export class TopicReader {
   }
 
   #addNewPartitions(): void {
-    const count = this.#client.broker.place.image.topic(this.#topic)?.rows.length ?? 0
+    const count = this.#client.broker.clusterView.image.topic(this.#topic)?.rows.length ?? 0
     for (let partition = this.#cursors.length; partition < count; partition++)
       this.#cursors.push(new PartitionCursor({ partition, start: 0, end: Number.POSITIVE_INFINITY }))
   }

@@ -34,7 +34,7 @@ export class TopicWriter {
 
   /** Writes every good line. Resolves with one result for each line that is not blank, in their order. */
   write(topic: string, body: Buffer, caller: Caller): Promise<WrittenLine[]> {
-    const { id } = this.#client.broker.place.image.topic(topic)!
+    const { id } = this.#client.broker.clusterView.image.topic(topic)!
     const rules = this.#rulesOf(topic)
     const plan = planWrite(body, { ...rules, turn: this.#turn++, isRepeatable: false })
     this.#auditCancellations(topic, plan, rules, caller)
@@ -86,7 +86,7 @@ export class TopicWriter {
   }
 
   factsOf(topic: string): TopicFacts {
-    const { image } = this.#client.broker.place
+    const { image } = this.#client.broker.clusterView
     const { partitions, batchBytes } = this.#rulesOf(topic)
     const hasTags = image.cluster.features['metadata.version']! >= PRODUCER_IDS_ARE_UNIQUE
     return { partitions, batchBytes, topicTag: hasTags ? topicTagOf(image.topic(topic)!.id) : null }
@@ -110,12 +110,12 @@ export class TopicWriter {
   }
 
   #rulesOf(name: string): Omit<WriteRules, 'turn' | 'isRepeatable'> {
-    const { place, ages } = this.#client.broker
-    const topic = place.image.topic(name)!
-    const { limits } = rulesOf(place.image, topic, place.brokerId)
+    const { clusterView, ages } = this.#client.broker
+    const topic = clusterView.image.topic(name)!
+    const { limits } = rulesOf(clusterView.image, topic, clusterView.brokerId)
     return {
       partitions: topic.rows.length,
-      jobJudge: jobJudgeOf(place.image, topic, place.brokerId),
+      jobJudge: jobJudgeOf(clusterView.image, topic, clusterView.brokerId),
       batchBytes: Math.min(BATCH_BYTES, limits.bytesMax),
       limits: limitsAt(limits, produce.versions.max, ages.epoch(), false),
     }

@@ -9,10 +9,10 @@ import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import type { DialEvents, Hello, Session } from '../../../../src/shared/io/session.ts'
 import { Broker } from '../../../../src/storage-node/broker/broker.ts'
 import { KeptLogs } from '../../../../src/storage-node/broker/cleanup/kept-logs.ts'
+import type { ClusterView } from '../../../../src/storage-node/broker/cluster-view.ts'
 import { type HeldPartition, heldOf } from '../../../../src/storage-node/broker/held-partition.ts'
 import type { BrokerLimits } from '../../../../src/storage-node/broker/limits.ts'
 import type { LocalPartition } from '../../../../src/storage-node/broker/local-partition.ts'
-import type { Place } from '../../../../src/storage-node/broker/place.ts'
 import type { Records } from '../../../../src/storage-node/records/records.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 import { openRecordsOn, SMALL } from '../records/store.ts'
@@ -93,7 +93,7 @@ export class Brokers {
 
     const ignored = (): void => {}
     const broker = new Broker({
-      place: this.#placeOf(brokerId),
+      clusterView: this.#placeOf(brokerId),
       records,
       keptLogs: new KeptLogs({ disk: this.keptLists, folder, records }),
       clock: nodeClock,
@@ -130,7 +130,7 @@ export class Brokers {
     this.#brokers.delete(brokerId)
   }
 
-  #placeOf(brokerId: number): Place {
+  #placeOf(brokerId: number): ClusterView {
     const { machine } = this
     const changed = (): void => this.changed()
     const recoveryEpoch = (): number => this.recoveryEpoch
@@ -150,7 +150,7 @@ export class Brokers {
       changedPartitions: {
         take: () => null,
         takeGoneBack: () => this.goesBack,
-      } as unknown as Place['changedPartitions'],
+      } as unknown as ClusterView['changedPartitions'],
       clockAheadMs: this.clockAheadMs,
       get recoveryEpoch() {
         return recoveryEpoch()

@@ -41,7 +41,9 @@ test('compaction rests as long as it has worked, and not for every batch', async
     clock,
     records,
     compactedEnds: { ofOthers: async () => 0 },
-    place: { image: { topicById: () => topic, cluster: { features: {} }, configOf: () => topic.config } },
+    clusterView: {
+      image: { topicById: () => topic, cluster: { features: {} }, configOf: () => topic.config },
+    },
     held: () => [{ topicId: 'id', hasLog: true, lastStableOffset: 0, log }],
   } as unknown as CompactorParts)
   await compactor.look()

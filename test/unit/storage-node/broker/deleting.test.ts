@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asyncDisk } from '../../../../harness/disks/async-memory-disk.ts'
 import { MemoryDisk } from '../../../../harness/disks/memory-disk.ts'
+import type { ClusterView } from '../../../../src/storage-node/broker/cluster-view.ts'
 import { HeldPartition } from '../../../../src/storage-node/broker/held-partition.ts'
-import type { Place } from '../../../../src/storage-node/broker/place.ts'
 import { FakeClock } from '../../metadata-node/consensus/fake-clock.ts'
 import { Machine } from '../../shared/metadata/machine.ts'
 import { batchOf } from '../records/batches.ts'
@@ -76,8 +76,8 @@ test('who is proposed for the ISR may lead next: records are deleted when it has
   await new Promise(resolve => leader.whenCommitted(5, resolve))
 
   leader.heard({ brokerId: 2, brokerEpoch: image.broker(2)!.brokerEpoch }, 5, 0)
-  const place = { image, brokerEpoch: image.broker(1)!.brokerEpoch } as Place
-  assert.equal(leader.isrToPropose(place, 1_000, 0)!.members.length, 2)
+  const clusterView = { image, brokerEpoch: image.broker(1)!.brokerEpoch } as ClusterView
+  assert.equal(leader.isrToPropose(clusterView, 1_000, 0)!.members.length, 2)
   await leader.deleteBefore(3)
   let isGone = false
   leader.whenDeleted(3, () => {

@@ -22,12 +22,12 @@ test('records that followers lack are kept, however old or many they are', async
     )
     brokers.broker(2).mayCopy(false)
     for (let i = 0; i < 3; i++) write()
-    const { place } = brokers.broker(1)
+    const { clusterView } = brokers.broker(1)
     const retention = new Retention({
       everyMs: 30_000,
       isCopying: () => true,
       startOf: async () => null,
-      place,
+      clusterView,
       clock: nodeClock,
       held: () => [held],
     })
@@ -54,12 +54,12 @@ test('a clock that is ahead of the controller makes no record old', async () => 
       () => 'it is committed',
       () => held.highWatermark === 1,
     )
-    const { place } = brokers.broker(1)
+    const { clusterView } = brokers.broker(1)
     const retention = new Retention({
       everyMs: 30_000,
       isCopying: () => true,
       startOf: async () => null,
-      place,
+      clusterView,
       clock,
       held: () => [held],
     })
@@ -79,12 +79,12 @@ test('a change of the metadata has only those topics looked at whose retention h
     () => 'they are committed',
     () => all.every(held => held.highWatermark === 1),
   )
-  const { place } = brokers.broker(1)
+  const { clusterView } = brokers.broker(1)
   const retention = new Retention({
     everyMs: 30_000,
     isCopying: () => true,
     startOf: async () => null,
-    place,
+    clusterView,
     clock: nodeClock,
     held: () => all,
   })

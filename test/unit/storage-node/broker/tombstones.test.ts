@@ -50,14 +50,14 @@ async function write(brokers: Brokers, ids: readonly number[], record: Said = { 
 }
 
 function endsOf(brokers: Brokers, brokerId: number): CompactedEnds {
-  const { place, peers } = brokers.broker(brokerId)
-  return new CompactedEnds({ place, peers, held: () => brokers.held(brokerId) })
+  const { clusterView, peers } = brokers.broker(brokerId)
+  return new CompactedEnds({ clusterView, peers, held: () => brokers.held(brokerId) })
 }
 
 async function compact(brokers: Brokers, brokerId: number): Promise<void> {
   const compactor = new Compactor({
     limits: BROKER_LIMITS,
-    place: brokers.broker(brokerId).place,
+    clusterView: brokers.broker(brokerId).clusterView,
     records: brokers.records(brokerId),
     clock: nodeClock,
     held: () => [brokers.held(brokerId)],

@@ -15,7 +15,7 @@ function node(leader: number | null | undefined, ask?: () => Promise<object>) {
     clock,
     requestsMax: 8,
     peers: { ask },
-    place: { image, serves: true },
+    clusterView: { image, serves: true },
   } as any)
   return { clock, known, client, leaders: new Leaders(client) }
 }

@@ -13,7 +13,7 @@ test('a worker that loses its permission while its jobs are locked gets none, an
   }
   const broker = {
     clock: nodeClock,
-    place: { brokerId: 1, incarnationId: 'one', image },
+    clusterView: { brokerId: 1, incarnationId: 'one', image },
     peers: { serve() {}, ask: async () => ({ partitions: [offer] }) },
     peerClient: { askOnce },
   }

@@ -62,8 +62,12 @@ function send(brokers: Brokers, id: number, acks: number, timeoutMs = 60_000): P
 
 /** Returns the offset to which `--to latest` sets a group; nothing if the node does not know it yet. */
 async function latest(brokers: Brokers, id: number): Promise<unknown[]> {
-  const { place, clock, held } = brokers.broker(id)
-  const context = { logOf: held.bind(brokers.broker(id)), broker: place, clock } as unknown as StorageContext
+  const { clusterView, clock, held } = brokers.broker(id)
+  const context = {
+    logOf: held.bind(brokers.broker(id)),
+    broker: clusterView,
+    clock,
+  } as unknown as StorageContext
   const body = { partitions: [{ topic: 't', partition: 0, to: 'latest' as const }] }
   const answer = await handlePositions.handle(context, { body } as never)
   return (answer as PositionsAnswer).positions.map(({ to }) => to)

@@ -18,7 +18,7 @@ async function requestAtShard(fields: object): Promise<ConsumerHeartbeat> {
 
   const context = {
     groups: { shardOf: async () => shard, topics: { async resolvePattern() {} } },
-    broker: { place: { image: new Image() } },
+    broker: { clusterView: { image: new Image() } },
   } as unknown as KafkaContext
   const same = { instanceId: null, rackId: null, rebalanceTimeoutMs: -1, serverAssignor: null }
   const lists = { subscribedTopicNames: null, subscribedTopicRegex: null, topicPartitions: null }

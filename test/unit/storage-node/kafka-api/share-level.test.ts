@@ -10,7 +10,7 @@ import { Machine } from '../../shared/metadata/machine.ts'
 test('share groups: below their level all seven APIs are refused, and `share.version` is not in force', async () => {
   const machine = new Machine()
   machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': TOPICS_ARE_QUEUES - 1 } })
-  const context = { broker: { place: machine } } as unknown as KafkaContext
+  const context = { broker: { clusterView: machine } } as unknown as KafkaContext
   const handlers = SERVED.filter(({ api }) => api.name.includes('Share'))
   assert.equal(handlers.length, 7)
   for (const { api, answer } of handlers) {

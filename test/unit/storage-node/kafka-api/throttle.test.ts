@@ -57,7 +57,7 @@ test('a limit that was far too small holds nobody up once it is raised', () => {
 test('a client that is held up, and opens with a version that we lack, can read which ones there are', async () => {
   const answerWith = async (quotas: readonly Quota[]) => {
     let now = 0
-    const broker = { clock: { monotonic: () => now++ }, place: { image: { cluster: { quotas } } } }
+    const broker = { clock: { monotonic: () => now++ }, clusterView: { image: { cluster: { quotas } } } }
     const api = new KafkaApi({ broker, security: OPEN_SECURITY } as unknown as KafkaContext, assert.ifError)
     let heldMs = 0
     const hold = (ms: number): void => {

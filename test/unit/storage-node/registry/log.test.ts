@@ -8,7 +8,7 @@ import { recordOf } from '../../../../src/storage-node/registry/stored.ts'
 function brokerWith(more: object): any {
   const image = { topic: () => ({ id: 'topic', rows: [0] }), partition: () => ({ leader: 1 }) }
   const clock = { timer: () => ({ cancel() {} }) }
-  return { place: { image, serves: true }, clock, peers: { serve() {} }, ...more }
+  return { clusterView: { image, serves: true }, clock, peers: { serve() {} }, ...more }
 }
 
 function schema(subject: string, id: number) {

@@ -27,7 +27,7 @@ function endlessSearch(ms: number) {
     // Each look at this clock takes 10 ms.
     broker: {
       clock: { ...nodeClock, monotonic: () => (now += 10) },
-      place: { image: { topic: () => null } },
+      clusterView: { image: { topic: () => null } },
     },
     leaderOf: () => 1,
     heldMs: () => 0,

@@ -32,7 +32,7 @@ function clientOf(batches: readonly Buffer[]): LeaderClient {
     logStartOffset: 0,
   })
   const client = {
-    broker: { clock: nodeClock, place: { image: { topic: () => ({ id: 'x' }) } } },
+    broker: { clock: nodeClock, clusterView: { image: { topic: () => ({ id: 'x' }) } } },
     leaderOf: () => 1,
     heldMs: () => 0,
     ask: async (_id: number, _api: object, _version: number, { topics: [topic] }: any) => ({
@@ -73,7 +73,7 @@ test('a reader is told when the leader cannot read its records', async () => {
   const client = {
     broker: {
       clock,
-      place: { image: { topic: () => ({ id: 'x' }) } },
+      clusterView: { image: { topic: () => ({ id: 'x' }) } },
       peerClient: { leaderOf: () => 101 },
       peers: { ask: async () => null },
     },

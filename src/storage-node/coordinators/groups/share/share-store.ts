@@ -94,12 +94,12 @@ export class ShareStore {
    */
   #isOrphan({ key, state, leaderEpoch }: KeptShare): boolean {
     if (state.jobs.size === 0 && leaderEpoch !== NOT_LOADED) return false
-    const isCopy = this.#broker.place.image.topicById(key.topicId)?.config[COPY_OF]
+    const isCopy = this.#broker.clusterView.image.topicById(key.topicId)?.config[COPY_OF]
     return !isCopy && (this.#partitionOf(key)?.leaderEpoch ?? NOT_LOADED) > leaderEpoch
   }
 
   #partitionOf({ topicId, partition }: SharePartitionKey) {
-    const { image } = this.#broker.place
+    const { image } = this.#broker.clusterView
     const row = image.topicById(topicId)?.rows[partition]
     return row === undefined ? undefined : image.partition(row)
   }

@@ -29,7 +29,7 @@ async function start(brokers: Brokers, asked: (partitions: readonly number[]) =>
     return { throttleTimeMs: 0, errorCode: KAFKA_ERRORS.NONE, topics: [], transactions: [answer] }
   })
 
-  const led = (partition: number) => broker.led(broker.place.image.topic('t'), partition) as Led
+  const led = (partition: number) => broker.led(broker.clusterView.image.topic('t'), partition) as Led
   return { check: new WriteCheck(broker), led }
 }
 

@@ -7,7 +7,7 @@ import { callOf } from '../client.ts'
 
 test('a member of a share group may name 10,000 topics, and no more', async () => {
   const shard = { shareMembers: { heartbeat: async () => ({ epoch: 1, assigned: null }) } }
-  const context = { broker: { place: new Machine() }, groups: { shardOf: async () => shard } }
+  const context = { broker: { clusterView: new Machine() }, groups: { shardOf: async () => shard } }
   const join = async (length: number) => {
     const subscribedTopicNames = Array.from({ length }, (_, i) => `t${i}`)
     const request = { groupId: 'g', memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames }

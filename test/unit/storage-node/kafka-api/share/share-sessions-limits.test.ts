@@ -8,7 +8,7 @@ import {
 import { Machine } from '../../../shared/metadata/machine.ts'
 
 test('a share session that takes the partitions of all sessions beyond the limit is closed', () => {
-  const sessions = new ShareSessions({ broker: { place: new Machine() } } as never, 3)
+  const sessions = new ShareSessions({ broker: { clusterView: new Machine() } } as never, 3)
   const add = (member: string, ...partitions: number[]) => {
     const session = sessions.open('g', member, { isOpen: true } as never)
     assert(session instanceof ShareSession)

@@ -4,7 +4,7 @@ import type { ControllerRequests } from '../node/controller-requests.ts'
 import type { ChangedPartitions } from '../node/copy/changed-partitions.ts'
 
 /** The cluster, as this broker knows it. */
-export type Place = {
+export type ClusterView = {
   readonly brokerId: number
   /** Epoch of the registration of this process; null: it has none. */
   readonly brokerEpoch: number | null
