@@ -180,7 +180,7 @@ export class BrokerProcess implements Site {
       clusterView: node,
       records,
       clock,
-      ages: hasty(clock, this.machine.haste, plan.hastyFromMs),
+      expiryClock: hasty(clock, this.machine.haste, plan.hastyFromMs),
       limits: plan.limits.broker,
       rewriter: new RecordRewriter(plan.limits.rewrittenBytes),
       room: () => roomForCompaction(this.machine.disk.free, FREE_BYTES_MIN),
@@ -204,7 +204,7 @@ export class BrokerProcess implements Site {
     this.kafka = kafka
     const reserve = { folder: RECORDS_FOLDER, freeBytesMin: FREE_BYTES_MIN }
     const space = new RecordsSpace(reserve, { disk: this.machine.disk, clock, log: () => {} }, broker)
-    const health = new RecordsHealth({ broker, records, space, ages: clock })
+    const health = new RecordsHealth({ broker, records, space, expiryClock: clock })
 
     const context: StorageContext = {
       ...openSecurity(() => node.image, clock),

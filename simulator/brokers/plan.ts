@@ -39,7 +39,7 @@ export type BrokerPlan = {
   readonly careful: boolean
   /** Set when brokers register an address for Kafka's clients. Most clients of a run find brokers without one. */
   readonly hasListeners?: boolean
-  /** Shorter timers of the clock of ages keep their length, as those of locks must. Left out: all are hastened. */
+  /** Shorter timers of the expiry clock keep their length, as those of locks must. Left out: all are hastened. */
   readonly hastyFromMs?: number
   /** Set when topics are tiered: the limits for that, and the configs that they get. */
   readonly tier?: {

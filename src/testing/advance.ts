@@ -13,8 +13,8 @@ export async function advance(
     group: kept.group,
     view: coordinator.view(kept),
   }))
-  const { ages } = nodes
-  await ages.advance(ms, () => {
+  const { expiryClock } = nodes
+  await expiryClock.advance(ms, () => {
     if (!endLocks) nodes.atBrokers(({ kafka }) => kafka.delivery.extendLocks(ms))
     for (const { coordinators } of nodes.running)
       for (const group of coordinators.groups.loaded.flatMap(({ shares }) => [...shares.groups]))
@@ -22,7 +22,8 @@ export async function advance(
     // The group takes this call as a sign of life of the member. The call changes nothing else.
     for (const { group, view } of groups)
       for (const { id: memberId, instanceId, generation } of view.members)
-        if (isConnected(memberId)) group.commitFault({ memberId, instanceId, generation }, ages.monotonic())
+        if (isConnected(memberId))
+          group.commitFault({ memberId, instanceId, generation }, expiryClock.monotonic())
   })
   // Brokers do this every few seconds.
   for (const { broker } of nodes.running) broker.expireProducers()

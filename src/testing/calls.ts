@@ -74,7 +74,7 @@ export class Calls extends ClusterCalls {
     this.queues = new Queues({
       nodes,
       key: nodes.key,
-      now: nodes.ages.epoch,
+      now: nodes.expiryClock.epoch,
       records: (topic, query) => this.records(topic, query),
     })
   }
@@ -150,7 +150,7 @@ export class Calls extends ClusterCalls {
 
   #heal(): void {
     this.#gate.reset()
-    this.#nodes.ages.reset()
+    this.#nodes.expiryClock.reset()
     this.#nodes.resumeAll()
   }
 

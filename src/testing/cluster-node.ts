@@ -24,12 +24,12 @@ export type Common = {
   readonly key: ClusterKey
   readonly network: Network
   /** Clock by which records, members and transactions grow old. */
-  readonly ages: Clock
+  readonly expiryClock: Clock
   /** Tells what happens, and at which node. */
   readonly log: (node: string, text: string) => void
 }
 
-type Parts = World & { readonly ages: Clock; readonly fatal: (error: unknown) => void }
+type Parts = World & { readonly expiryClock: Clock; readonly fatal: (error: unknown) => void }
 type Start<S> = (options: Options, setup: NodeSetup, parts: Parts) => Promise<S>
 
 /** A node that runs in this process, on a disk in memory. It can be killed, and started again on what it had written. */
@@ -62,7 +62,7 @@ export class ClusterNode<S extends Server> {
   /** `flags`: options of its command, by their names. */
   async start(flags: Readonly<Record<string, string>>): Promise<void> {
     const { name } = this
-    const { log, network, ages } = this.#common
+    const { log, network, expiryClock } = this.#common
     const life = new Life(name, network)
     const { options } = readOptions({ flags, env: {}, file: null })
     const parts: Parts = {
@@ -71,7 +71,7 @@ export class ClusterNode<S extends Server> {
       random: nodeRandom,
       sockets: nodeSockets,
       clock: life.bound(nodeClock),
-      ages: life.bound(ages),
+      expiryClock: life.bound(expiryClock),
       fatal: error => {
         if (!life.isOver) log(name, `has ended: ${error}`)
       },

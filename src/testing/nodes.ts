@@ -8,8 +8,8 @@ import type { Service } from '../shared/io/services.ts'
 import type { Image } from '../shared/metadata/image.ts'
 import type { LocalPartition } from '../storage-node/broker/local-partition.ts'
 import type { Registry } from '../storage-node/registry/registry.ts'
-import { Ages } from './ages.ts'
 import { ClusterNode, type Common } from './cluster-node.ts'
+import { ExpiryClock } from './expiry-clock.ts'
 import { atFreePorts, HOST } from './free-ports.ts'
 import type { Gate } from './gate.ts'
 import { LogLines } from './log-lines.ts'
@@ -51,7 +51,7 @@ type Layout = Size & {
 
 /** All nodes of a cluster, in this process. */
 export class Nodes {
-  readonly ages = new Ages()
+  readonly expiryClock = new ExpiryClock()
   readonly logs = new LogLines()
   readonly bucket = new MemoryBucket()
   readonly key = new ClusterKey(nodeRandom.uuid())
@@ -99,7 +99,7 @@ export class Nodes {
       services: { metadata, storage, electionTimeoutMs: null },
       key: this.key,
       network: this.#network,
-      ages: this.ages,
+      expiryClock: this.expiryClock,
       log: (node, text) => this.logs.add(`${node}: ${text}`),
     }
 

@@ -163,8 +163,8 @@ export class Topics {
 
   /** Returns a batch that holds the record. Throws if brokers would refuse it. */
   #batchOf(topic: string, record: NewRecord): Buffer {
-    const { image, ages } = this.#nodes
-    const now = ages.epoch()
+    const { image, expiryClock } = this.#nodes
+    const now = expiryClock.epoch()
     const batch = batchWith([contentOf(record)], { timestamp: record.timestamp ?? now })
     const limits = limitsOf(image.configOf(image.topic(topic)!))
     const fault = ownBatchFault(batch, {

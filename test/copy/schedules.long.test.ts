@@ -28,7 +28,7 @@ describe('a backup of scheduled jobs', () => {
       await copy(`${restore} --rename bills.scheduled=alone`),
       /it is not a schedule at the target/,
     )
-    await cluster.nodes.ages.advance(25 * HOUR_MS, () => {})
+    await cluster.nodes.expiryClock.advance(25 * HOUR_MS, () => {})
     for (const name of ['bills', 'then'])
       await until(`no job waits for ${name}`, async () => (await queues.describe(name)).schedule?.count === 0)
     assert.deepEqual(await valuesIn('bills'), ['kept'])
@@ -50,7 +50,7 @@ describe('a backup of scheduled jobs', () => {
     await copy(backUp)
     await queues.send('nights.scheduled', [{ key: 'cancelled', value: null }])
     await until('the tombstone is gone', async () => {
-      await cluster.nodes.ages.advance(2 * HOUR_MS, () => {})
+      await cluster.nodes.expiryClock.advance(2 * HOUR_MS, () => {})
       await queues.schedule('nights', 'later', 8_000 * HOUR_MS)
       return !(await keysIn('nights.scheduled')).includes('cancelled')
     })

@@ -24,7 +24,7 @@ import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { TRANSACTIONAL } from '../../src/shared/protocol/kafka/record-batch.ts'
 import type { BatchOptions, NewRecord } from '../../src/shared/protocol/kafka/records.ts'
 import { batchWith } from '../../src/shared/protocol/kafka/records.ts'
-import { Ages } from '../../src/testing/ages.ts'
+import { ExpiryClock } from '../../src/testing/expiry-clock.ts'
 
 // A storage node runs in this process, on the real disk, with a clock that leaps by a day at a time.
 
@@ -166,10 +166,10 @@ test('after a year of topics, groups, producers and transactions that come and g
     'log-level': 'error',
   }
   const { options } = readOptions({ flags, env: {}, file: null })
-  const ages = new Ages()
+  const expiryClock = new ExpiryClock()
   const server = await startStorageServer(options, setUpNode('storage', options, nodeWorld), {
     ...nodeWorld,
-    ages,
+    expiryClock,
     fatal: assert.ifError,
   })
   const client = await RawClient.connect(await kafkaPort(cluster))
@@ -183,14 +183,14 @@ test('after a year of topics, groups, producers and transactions that come and g
   for (let day = 0; day < 12 * MONTH; day++) {
     await createTopic(cluster, `day-${day}`)
     if (day >= 3) await cluster.write('DELETE', `/topics/day-${day - 3}`)
-    const clients = new Day(client, day, ages.epoch())
+    const clients = new Day(client, day, expiryClock.epoch())
     await clients.plain(`day-${day}`)
     await clients.transactions()
     await clients.groups()
     await until('all transactions have ended', async () =>
       [...server.broker.replicas].every(held => held.lastStableOffset === held.end),
     )
-    await ages.advance(DAY_MS, () => {})
+    await expiryClock.advance(DAY_MS, () => {})
 
     const peak = peaks.get(1 + Math.floor(day / MONTH))
     if (peak !== undefined)

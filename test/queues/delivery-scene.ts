@@ -29,7 +29,7 @@ export class DeliveryScene extends QueueScene {
 
   /** Locks end on the way. */
   advance(ms: number): Promise<void> {
-    return this.cluster.nodes.ages.advance(ms, () => {})
+    return this.cluster.nodes.expiryClock.advance(ms, () => {})
   }
 
   async configure(group: string, config: Record<string, string>): Promise<void> {

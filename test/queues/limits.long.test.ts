@@ -100,7 +100,7 @@ describe('queues at their limits', () => {
     const { nodes } = scene.cluster
     for (const name of ['flood', 'calm']) await scene.create({ name, partitions: 1 })
     const headers = [
-      { name: 'dmq-deliver-at', value: Buffer.from(`${Math.floor(nodes.ages.epoch()) + HOUR_MS}`) },
+      { name: 'dmq-deliver-at', value: Buffer.from(`${Math.floor(nodes.expiryClock.epoch()) + HOUR_MS}`) },
     ]
     await fill('flood.scheduled', 1_000_000, i => ({
       key: Buffer.from(`${i}`),

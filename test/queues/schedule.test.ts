@@ -52,7 +52,7 @@ describe('scheduled records', () => {
   test('a record of any producer reaches a plain topic after 40 days and not before; one of the past at once', async () => {
     const { scene } = shared
     const schedule = await create('plain')
-    const now = Math.floor(scene.cluster.nodes.ages.epoch())
+    const now = Math.floor(scene.cluster.nodes.expiryClock.epoch())
     const jobs = [
       job('far', 'in 40 days', { ...after(40 * DAY_MS), 'dmq-key': 'ada', trace: 't' }),
       job('iso', 'in 41 days', { 'dmq-deliver-at': new Date(now + 41 * DAY_MS).toISOString() }),
@@ -229,10 +229,10 @@ describe('scheduled records', () => {
     await scene.send(name, [line('id', 'v', after('1h'))])
     const { broker, kafka } = nodes.running[0]!
     const { schedule } = kafka.schedules.of(nodes.leaderOf(name, 0)!)!
-    const [{ epoch }, { dueAt }] = [broker.ages, (await show(name, 'id=id')).jobs[0]]
+    const [{ epoch }, { dueAt }] = [broker.expiryClock, (await show(name, 'id=id')).jobs[0]]
     const proofs = t.mock.method(schedule, 'prove')
     let isSetBack = false
-    t.mock.method(broker.ages, 'epoch', () => epoch() - (isSetBack ? 2 * HOUR_MS : 0))
+    t.mock.method(broker.expiryClock, 'epoch', () => epoch() - (isSetBack ? 2 * HOUR_MS : 0))
     // The scheduler calls this between reading the time and its first round.
     t.mock.method(schedule, 'followStart', () => {
       isSetBack ||= epoch() >= dueAt
@@ -248,7 +248,7 @@ describe('scheduled records', () => {
     const { nodes } = scene.cluster
     const name = await create('latest')
     await scene.send(name, [line('id', 'v', after('1h'))])
-    const limit = () => Math.floor(nodes.ages.epoch()) + DELAY_MS_MAX
+    const limit = () => Math.floor(nodes.expiryClock.epoch()) + DELAY_MS_MAX
     const [{ broker }, earliest] = [nodes.running[0]!, limit()]
     const move = { topicId: nodes.image.topic(name)!.id, id: Buffer.from('id'), dueAt: earliest + DAY_MS }
     await until('it is moved', async () => {

@@ -87,7 +87,7 @@ test('an object stays when the response to its commit is lost, and the commit ar
   }
   await write(cluster, [0, 1])
   await cluster.evict()
-  await cluster.nodes.ages.advance(48 * HOUR_MS, () => {})
+  await cluster.nodes.expiryClock.advance(48 * HOUR_MS, () => {})
   assert.deepEqual([held.length, cluster.keys().length, await read(cluster)], [2, 1, [0, 1]])
 })
 
@@ -150,7 +150,7 @@ test('the objects of a deleted topic are not asked for each second in an outage'
   await cluster.write('DELETE', '/topics/x')
   await cluster.inTime('the sweep has failed', () => list.mock.callCount() > 0)
   const before = list.mock.callCount()
-  for (let second = 0; second < 20; second++) await cluster.nodes.ages.advance(1_000, () => {})
+  for (let second = 0; second < 20; second++) await cluster.nodes.expiryClock.advance(1_000, () => {})
   const tries = list.mock.callCount() - before
   assert.ok(tries <= 5, `${tries} requests in 20 s`)
 })

@@ -23,8 +23,8 @@ export async function startTiered(replicas = [1], config = {}, flags = {}) {
     assignments: [replicas],
     config: { ...TIERED, ...config },
   })
-  const { bucket, ages } = cluster.nodes
-  const anHour = () => ages.advance(HOUR_MS, () => {})
+  const { bucket, expiryClock } = cluster.nodes
+  const anHour = () => expiryClock.advance(HOUR_MS, () => {})
   /** Lets hours pass until that is so. */
   const inTime = (what: string, isSo: () => unknown) => until(what, () => anHour().then(isSo))
   return Object.assign(cluster, {

@@ -18,7 +18,7 @@ export type RecordsHealthParts = {
   readonly records: Pick<Records, 'awaitedError'>
   readonly space: RecordsSpace
   /** Clock by which records grow old. */
-  readonly ages: Clock
+  readonly expiryClock: Clock
 }
 
 /** Gathers what keeps a storage node from writing or reading, now or soon, for its heartbeats and its metrics. */
@@ -32,7 +32,7 @@ export class RecordsHealth {
   }
 
   get report(): StorageHealth {
-    const at = this.#parts.ages.monotonic()
+    const at = this.#parts.expiryClock.monotonic()
     if (this.#last === null || at - this.#last.at >= LOOK_MS) this.#last = { at, found: this.#look(at) }
     const { fault } = this
     return fault === null ? this.#last.found : { ...this.#last.found, fault }

@@ -21,7 +21,7 @@ export type RecoveryParts = {
   readonly disk: AsyncDisk
   readonly clock: Clock
   /** Clock by which records and producers grow old. */
-  readonly ages: Clock
+  readonly expiryClock: Clock
   readonly log: Log
   readonly limits?: Partial<RecordsLimits>
   readonly freeBytes?: () => number
@@ -34,7 +34,7 @@ export type RecoveryParts = {
 /** Recovers the records of this node. */
 export async function recoverRecords(
   folder: string,
-  { disk, clock, ages, log, ...parts }: RecoveryParts,
+  { disk, clock, expiryClock, log, ...parts }: RecoveryParts,
 ): Promise<Records> {
   const damaged = (text: string): void => log('error', 'records.damaged', `the disk may be failing: ${text}`)
   const waits = (error: unknown): void =>
@@ -70,7 +70,7 @@ export async function recoverRecords(
         freeBytes,
         events,
         salt: randomInt(2 ** 32),
-        clock: { monotonic, afterPending, timer, epoch: ages.epoch },
+        clock: { monotonic, afterPending, timer, epoch: expiryClock.epoch },
       },
     )
   } catch (error) {

@@ -76,8 +76,8 @@ import { logMissing, recordsFolder, recordsLogger, recoverRecords } from './stor
 import { bucketOf, tierLogger } from './tier-options.ts'
 
 export type StorageParts = World & {
-  /** {@link BrokerParts.ages} */
-  readonly ages?: Clock
+  /** {@link BrokerParts.expiryClock} */
+  readonly expiryClock?: Clock
   /** Called when the node cannot go on. */
   readonly fatal: (error: unknown) => void
   readonly gate?: KafkaGate
@@ -103,7 +103,7 @@ export async function startStorageServer(
 ): Promise<StorageServer> {
   const parts = withTimeoutFactor(given, options.timeoutFactor!)
   const { services, self, key, log, folder, lock, diskSpace } = setup
-  const { disk, asyncDisk, sockets, clock, ages = clock, fatal, gate, rewriter } = parts
+  const { disk, asyncDisk, sockets, clock, expiryClock = clock, fatal, gate, rewriter } = parts
   const bucket = parts.bucket ?? bucketOf(options, asyncDisk)
   const copy = new MetadataCopy()
   const nodeSecurity = new NodeSecurity(options, setup, parts, () => copy.image)
@@ -136,7 +136,7 @@ export async function startStorageServer(
   const records = await recoverRecords(recordsIn, {
     disk: asyncDisk,
     clock,
-    ages,
+    expiryClock,
     log,
     limits,
     freeBytes,
@@ -169,7 +169,7 @@ export async function startStorageServer(
     clusterView: node,
     records,
     clock,
-    ages,
+    expiryClock,
     dialer: replication,
     limits: { keyBytes: budgets.keyBytes, retentionCheckMs: options.retentionCheckMs! },
     room: () => roomForCompaction(freeBytes(), freeBytesMin),
@@ -191,7 +191,7 @@ export async function startStorageServer(
     broker,
   )
 
-  const health = new RecordsHealth({ broker, records, space, ages })
+  const health = new RecordsHealth({ broker, records, space, expiryClock })
   const requests = new RequestMeasures()
   const scrape = storageMetrics(self.id, node, requests)
   const onClosing = watchClosings(log, clock, scrape)
@@ -211,7 +211,7 @@ export async function startStorageServer(
     },
     {
       broker,
-      clock: ages,
+      clock: expiryClock,
       uuid: parts.random.uuid,
       allocateProducerIds: () => node.controller.allocateProducerIds(),
       createTopic: name => createInternalTopic(name, node, services.storage),

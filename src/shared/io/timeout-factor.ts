@@ -2,12 +2,12 @@ import type { Clock } from './clock.ts'
 import type { World } from './world.ts'
 
 /** Returns a world in which the limits of commits and of requests to other nodes are longer by a factor. */
-export function withTimeoutFactor<Parts extends World & { readonly ages?: Clock }>(
+export function withTimeoutFactor<Parts extends World & { readonly expiryClock?: Clock }>(
   parts: Parts,
   timeoutFactor: number,
 ): Parts {
   if (timeoutFactor === 1) return parts
-  const { clock, ages, sockets } = parts
+  const { clock, expiryClock, sockets } = parts
   const stretched = (clock: Clock): Clock => ({
     monotonic: () => clock.monotonic(),
     epoch: () => clock.epoch(),
@@ -18,7 +18,7 @@ export function withTimeoutFactor<Parts extends World & { readonly ages?: Clock 
   return {
     ...parts,
     clock: stretched(clock),
-    ...(ages && { ages: stretched(ages) }),
+    ...(expiryClock && { expiryClock: stretched(expiryClock) }),
     sockets: { ...sockets, http: options => sockets.http({ ...options, timeoutFactor }) },
   }
 }

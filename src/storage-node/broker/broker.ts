@@ -42,7 +42,7 @@ export type BrokerParts = {
   readonly keptLogs: KeptLogs
   readonly clock: Clock
   /** Clock for the ages of records, members and transactions; left out: the same as `clock`. Tests let it leap. */
-  readonly ages?: Clock
+  readonly expiryClock?: Clock
   /** Opens sessions with other storage nodes, to copy records. */
   readonly dialer: SessionDialer
   readonly events: RecordEvents & ReplicationEvents
@@ -103,7 +103,7 @@ export class Broker {
   #copying: Deferred<void> | null = null
 
   constructor(parts: BrokerParts) {
-    const { clusterView, clock, ages = clock } = parts
+    const { clusterView, clock, expiryClock = clock } = parts
     const limits = { ...BROKER_LIMITS, ...parts.limits }
     this.#parts = { ...parts, limits }
     this.#moveLimits = { given: new CopyLimit(clock), taken: new CopyLimit(clock) }
@@ -129,16 +129,21 @@ export class Broker {
     const tiers = new Tiers(parts.tier ?? WITHOUT_BUCKET, {
       clusterView,
       clock,
-      ages,
+      expiryClock,
       waitForMetadata,
       peers: this.peers,
       held: (topicId, id) => this.#replicas.of(topicId, id),
     })
     this.tiers = tiers
-    this.#replicas = new Replicas({ ...parts, ages, tiers, fetcherOf, changed, followed, damaged })
+    this.#replicas = new Replicas({ ...parts, expiryClock, tiers, fetcherOf, changed, followed, damaged })
 
     this.#isrs = new IsrKeeper({ clusterView, clock, limits, led: () => this.#replicas.all })
-    this.#scrubber = new Scrubber({ clock, limits, now: () => ages.epoch(), held: () => this.#replicas.all })
+    this.#scrubber = new Scrubber({
+      clock,
+      limits,
+      now: () => expiryClock.epoch(),
+      held: () => this.#replicas.all,
+    })
 
     this.peerClient = new PeerClient({
       clock,
@@ -155,10 +160,10 @@ export class Broker {
 
     const compactedEnds = new CompactedEnds({ clusterView, peers: this.peers, held: this.#replicas.of })
     const { room = () => Number.POSITIVE_INFINITY } = parts
-    this.compactor = new Compactor({ ...parts, limits, room, compactedEnds, clock: ages, held: all })
+    this.compactor = new Compactor({ ...parts, limits, room, compactedEnds, clock: expiryClock, held: all })
     this.retention = new Retention({
       clusterView,
-      clock: ages,
+      clock: expiryClock,
       held: all,
       everyMs: limits.retentionCheckMs,
       isCopying: () => this.#copying === null,
@@ -172,7 +177,7 @@ export class Broker {
   }
 
   #upkeepLater(): Timer {
-    return this.ages.timer(UPKEEP_MS, () => {
+    return this.expiryClock.timer(UPKEEP_MS, () => {
       this.#upkeep = this.#upkeepLater()
       return this.#parts.records.look()
     })
@@ -190,8 +195,8 @@ export class Broker {
     return this.#parts.clock
   }
 
-  get ages(): Clock {
-    return this.#parts.ages ?? this.clock
+  get expiryClock(): Clock {
+    return this.#parts.expiryClock ?? this.clock
   }
 
   get replicas(): Iterable<LocalPartition> {
@@ -409,7 +414,8 @@ export class Broker {
 
   /** Forgets the producers that have been idle for too long. The upkeep does that by itself every few seconds. */
   expireProducers(): void {
-    for (const held of this.#replicas.all) if (held.hasLog) held.log.producers.expire(this.ages.epoch())
+    for (const held of this.#replicas.all)
+      if (held.hasLog) held.log.producers.expire(this.expiryClock.epoch())
   }
 }
 

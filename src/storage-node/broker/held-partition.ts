@@ -69,7 +69,7 @@ export type HeldPartitionParts = {
   /** Clock by which followers lag. */
   readonly clock: Pick<Clock, 'monotonic'>
   /** Clock by which records grow old. */
-  readonly ages: Pick<Clock, 'monotonic'>
+  readonly expiryClock: Pick<Clock, 'monotonic'>
   /** Called when the log was truncated to where it is the same as its leader's. */
   readonly truncated: () => void
   /** Called when records on the disk are damaged. */
@@ -416,11 +416,11 @@ export class HeldPartition implements LocalPartition, LogEnds {
 
   #noteArrival(): void {
     this.#arrivals ??= new Arrivals()
-    this.#arrivals.note(this.end, this.#parts.ages.monotonic())
+    this.#arrivals.note(this.end, this.#parts.expiryClock.monotonic())
   }
 
   heldForMs(offset: number): number {
-    return Math.floor(this.#arrivals?.ageOf(offset, this.#parts.ages.monotonic()) ?? 0)
+    return Math.floor(this.#arrivals?.ageOf(offset, this.#parts.expiryClock.monotonic()) ?? 0)
   }
 
   whenSynced(offset: number, done: Reached): void {

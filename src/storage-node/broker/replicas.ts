@@ -19,7 +19,7 @@ export type ReplicasParts = {
   readonly records: Records
   readonly keptLogs: KeptLogs
   readonly clock: Clock
-  readonly ages: Clock
+  readonly expiryClock: Clock
   readonly events: RecordEvents
   readonly tiers: Pick<Tiers, 'follow' | 'release'>
   /** Returns the fetcher that copies records from this leader. */
@@ -148,13 +148,13 @@ export class Replicas {
 
   #hold(partition: Partition): HeldPartition {
     const { topicId, id } = partition
-    const { records, clusterView, clock, ages, damaged, observer } = this.#parts
+    const { records, clusterView, clock, expiryClock, damaged, observer } = this.#parts
     const log = this.#found.get(topicId, id) ?? null
     this.#found.delete(topicId, id)
 
     const truncated = (): void => this.#lookAgain(topicId, id)
     const held = new HeldPartition(
-      { records, brokerId: clusterView.brokerId, clock, ages, truncated, damaged, observer },
+      { records, brokerId: clusterView.brokerId, clock, expiryClock, truncated, damaged, observer },
       partition,
       log,
     )

@@ -70,7 +70,7 @@ export class DeadLetters {
   }
 
   async #writeSome(share: SharePartitionLeader, name: string): Promise<string | null> {
-    const { clusterView, ages } = this.#broker
+    const { clusterView, expiryClock } = this.#broker
     if (isLetterTopicDue(clusterView.image, name)) await this.#createTopic(name)
     const fault = letterTopicFault(clusterView.image, name)
     if (fault !== null) return fault
@@ -85,7 +85,7 @@ export class DeadLetters {
     const letters = await lettersOf(share, dead, bytesMax - BATCH_HEADER_BYTES)
     if (letters.size === 0) return 'the records cannot be read now'
 
-    const batch = batchWith([...letters.values()], { timestamp: Math.floor(ages.epoch()) })
+    const batch = batchWith([...letters.values()], { timestamp: Math.floor(expiryClock.epoch()) })
     const refusal = await this.#produce(name, this.#turn++ % topic.rows.length, batch)
     if (refusal !== null) return `${name} does not take them: ${refusal}`
     for (const offset of letters.keys()) share.partition.archive(offset)

@@ -132,7 +132,7 @@ export class Delivery {
     const upTo = readsCommitted ? 'lastStableOffset' : 'highWatermark'
     const end = held.offsetOf(upTo)
     if (startsAt === 'latest') return end
-    const found = await held.offsetForTime(Math.max(0, this.broker.ages.epoch() - startsAt), upTo)
+    const found = await held.offsetForTime(Math.max(0, this.broker.expiryClock.epoch() - startsAt), upTo)
     return isUnreadable(found) ? null : found.kind === 'found' ? found.offset : end
   }
 

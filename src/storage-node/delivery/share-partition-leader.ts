@@ -101,7 +101,7 @@ export class SharePartitionLeader implements Writable {
 
   /** Epoch milliseconds, by the clock of locks and backoffs. */
   get now(): number {
-    return Math.floor(this.#parts.broker.ages.epoch())
+    return Math.floor(this.#parts.broker.expiryClock.epoch())
   }
 
   get topicName(): string {
@@ -286,7 +286,7 @@ export class SharePartitionLeader implements Writable {
   #wakeAt(at: number): void {
     if (at >= (this.#timer?.at ?? Number.POSITIVE_INFINITY)) return
     this.#timer?.timer.cancel()
-    const timer = this.#parts.broker.ages.timer(Math.max(TIMER_MS_MIN, at - this.now), () => {
+    const timer = this.#parts.broker.expiryClock.timer(Math.max(TIMER_MS_MIN, at - this.now), () => {
       this.#timer = null
       if (this.#monotonic >= this.#restsUntil) this.#restsUntil = 0
       else this.#wakeAt(this.now + DAMAGE_REST_MS)

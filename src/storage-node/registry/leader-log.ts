@@ -114,7 +114,7 @@ export class LeaderLog {
       key: Buffer.from(key),
       value: value === null ? null : Buffer.from(value),
     }))
-    const result = held.appendAsLeader(batchWith(bytes, { timestamp: broker.ages.epoch() }))
+    const result = held.appendAsLeader(batchWith(bytes, { timestamp: broker.expiryClock.epoch() }))
     if (result.kind !== 'appended') throw unavailable(`${SCHEMAS_TOPIC} has too few in-sync replicas`)
     const committed = new Promise<boolean>(resolve => held.whenCommitted(result.endOffset, resolve))
     if (!(await within(committed, timeoutOf(broker.clock, COMMIT_MS), broker.clock, false)))

@@ -18,7 +18,7 @@ test('damage is told while the journal still shows it: the process may end befor
     recoverRecords(folder, {
       disk: nodeAsyncDisk,
       clock: nodeClock,
-      ages: nodeClock,
+      expiryClock: nodeClock,
       log: () => {},
       lost: logs => void seen.push([parts(), logs]),
       fatal: error => assert.fail(String(error)),

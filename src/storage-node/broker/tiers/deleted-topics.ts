@@ -18,7 +18,11 @@ export class DeletedTopics {
   }
 
   #newDuties<Duty extends string>(): Duties<Duty> {
-    return new Duties({ ages: this.#parts.ages, retryMs: this.#parts.limits.retryMs, failed: () => {} })
+    return new Duties({
+      expiryClock: this.#parts.expiryClock,
+      retryMs: this.#parts.limits.retryMs,
+      failed: () => {},
+    })
   }
 
   /** Why the objects of one of them stay; null: nothing fails. */
@@ -27,7 +31,7 @@ export class DeletedTopics {
   }
 
   async sweep(): Promise<void> {
-    const { clusterView, ages, limits } = this.#parts
+    const { clusterView, expiryClock, limits } = this.#parts
     const { image } = clusterView
     const first = image.brokers().find(({ brokerId }) => image.isActive(brokerId))
     const isMine = clusterView.serves && first?.brokerId === clusterView.brokerId
@@ -39,10 +43,10 @@ export class DeletedTopics {
     this.#isSweeping = true
     try {
       for (const topic of deleted) await this.#sweepOne(topic)
-      if (ages.monotonic() - this.#searchedAt < limits.sweepMs) return
+      if (expiryClock.monotonic() - this.#searchedAt < limits.sweepMs) return
       await this.#search.run('search', async () => {
         await reportUnknownTopics(this.#parts)
-        this.#searchedAt = ages.monotonic()
+        this.#searchedAt = expiryClock.monotonic()
       })
     } finally {
       this.#isSweeping = false
@@ -50,14 +54,14 @@ export class DeletedTopics {
   }
 
   #sweepOne(deleted: DeletedTier): Promise<void> {
-    const { ages, limits, controller, isStopped } = this.#parts
+    const { expiryClock, limits, controller, isStopped } = this.#parts
     const topic = this.#topics.get(deleted.topicId) ?? { duty: this.#newDuties(), firstSweptAt: null }
     this.#topics.set(deleted.topicId, topic)
     return topic.duty.run('sweep', async () => {
       const { firstSweptAt } = topic
-      if (firstSweptAt !== null && ages.monotonic() - firstSweptAt < limits.sweepAgainMs) return
+      if (firstSweptAt !== null && expiryClock.monotonic() - firstSweptAt < limits.sweepAgainMs) return
       await sweeping(this.#parts, remove => deleteTopicObjects(deleted, this.#parts, remove))
-      topic.firstSweptAt ??= ages.monotonic()
+      topic.firstSweptAt ??= expiryClock.monotonic()
       if (firstSweptAt !== null && !isStopped()) await controller.noteTierSwept(deleted.topicId)
     })
   }

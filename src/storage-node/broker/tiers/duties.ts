@@ -6,7 +6,7 @@ import { BucketRefusal } from '../../tiers/tier-store.ts'
 export type TierFault = { readonly reason: string; readonly since: number }
 
 export type DutiesParts = {
-  readonly ages: Clock
+  readonly expiryClock: Clock
   readonly retryMs: number
   /** Called when a duty begins to fail. */
   readonly failed: (reason: string) => void
@@ -34,7 +34,7 @@ export class Duties<Duty extends string> {
 
   /** Resolves when the work is done, or has failed with {@link UnreadableRecords}. It joins a run that is under way. */
   run(duty: Duty, work: () => Promise<void>): Promise<void> {
-    if (this.#parts.ages.monotonic() < (this.#faults.get(duty)?.againAt ?? 0)) return Promise.resolve()
+    if (this.#parts.expiryClock.monotonic() < (this.#faults.get(duty)?.againAt ?? 0)) return Promise.resolve()
     return this.#running.get(duty) ?? this.#begin(duty, work)
   }
 
@@ -58,15 +58,16 @@ export class Duties<Duty extends string> {
 
   #failed(duty: Duty, error: unknown): void {
     if (!(error instanceof UnreadableRecords)) throw error
-    const { ages, retryMs, failed } = this.#parts
+    const { expiryClock, retryMs, failed } = this.#parts
     const before = this.#faults.get(duty)
     if (before === undefined) failed(error.message)
-    const since = before?.since ?? ages.epoch()
-    const backoffMs = error instanceof UndeletableObjects ? Math.min(ages.epoch() - since, RETRY_MS_MAX) : 0
+    const since = before?.since ?? expiryClock.epoch()
+    const backoffMs =
+      error instanceof UndeletableObjects ? Math.min(expiryClock.epoch() - since, RETRY_MS_MAX) : 0
     this.#faults.set(duty, {
       reason: error.message,
       since,
-      againAt: ages.monotonic() + Math.max(retryMs, backoffMs),
+      againAt: expiryClock.monotonic() + Math.max(retryMs, backoffMs),
     })
   }
 }

@@ -44,7 +44,7 @@ export class LostObjects {
   }
 
   get isRepairDue(): boolean {
-    return this.#parts.ages.monotonic() >= this.#repairAt && this.ranges.length > 0
+    return this.#parts.expiryClock.monotonic() >= this.#repairAt && this.ranges.length > 0
   }
 
   /** Notes that a read has failed. */
@@ -93,7 +93,7 @@ export class LostObjects {
    * null: none has.
    */
   async repair(): Promise<string | null> {
-    const { clusterView, ages, limits } = this.#parts
+    const { clusterView, expiryClock, limits } = this.#parts
     await this.search()
     await this.#lookAgain()
     const others = this.#held.replica.partition.replicas.filter(id => id !== clusterView.brokerId)
@@ -105,7 +105,7 @@ export class LostObjects {
       await this.#lookAgain()
     }
     const isOpen = doubt !== null && this.ranges.length > 0
-    this.#repairAt = ages.monotonic() + (isOpen ? limits.repairMs / 10 : limits.repairMs)
+    this.#repairAt = expiryClock.monotonic() + (isOpen ? limits.repairMs / 10 : limits.repairMs)
     return isOpen ? doubt : null
   }
 

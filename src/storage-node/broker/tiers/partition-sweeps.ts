@@ -19,7 +19,7 @@ export class PartitionSweeps {
     this.#parts = parts
     // The first search is at a random time of the day, so that a start does not list all partitions.
     const share = Number.parseInt(parts.uuid().slice(0, 4) || '0', 16) / 0x10000
-    this.#searched = { at: parts.ages.monotonic() - share * parts.limits.sweepMs, rights: null }
+    this.#searched = { at: parts.expiryClock.monotonic() - share * parts.limits.sweepMs, rights: null }
   }
 
   /** Null: the usual ones. A recovered or cloned cluster looks at once, and again when an operator allows it more. */
@@ -33,8 +33,8 @@ export class PartitionSweeps {
 
   /** Does what is due. `findMissing` is called with each look at all objects. */
   async run(row: TierRow, findMissing: () => Promise<void>): Promise<void> {
-    const { ages, limits, clusterView, sweeps } = this.#parts
-    const now = { at: ages.monotonic(), rights: this.#rights }
+    const { expiryClock, limits, clusterView, sweeps } = this.#parts
+    const now = { at: expiryClock.monotonic(), rights: this.#rights }
     const isDue = now.at - this.#searched.at >= limits.sweepMs || now.rights !== this.#searched.rights
     const isSwitchedOff = row.last === null && this.#swept?.last !== null
     const hasExpired = this.#swept?.start !== row.start || isSwitchedOff

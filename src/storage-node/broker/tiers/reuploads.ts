@@ -81,14 +81,14 @@ export class Reuploads {
 
   /** Returns the offset at which the object ends. */
   async #uploadOne({ from, to }: OffsetRange): Promise<number> {
-    const { store, tie, limits, ages, uuid, events, isStopped } = this.#parts
+    const { store, tie, limits, expiryClock, uuid, events, isStopped } = this.#parts
     const held = this.#held
     const { log, leaderEpoch } = held
     const { number } = log
     const folder = await tie.folderOf(ownerOf(held))
     const isCurrent = (): boolean => log.number === number && !held.isTruncating && !isStopped()
     return withUpload({ held, store, isCurrent }, from, async upload => {
-      await upload.fill(to, limits, ages.epoch())
+      await upload.fill(to, limits, expiryClock.epoch())
       const range = { from, to: upload.span.to }
       const key = replacementKeyOf(folder, { ...range, leaderEpoch }, uuid())
       const epochs = log.epochs.filter(({ start }) => start < range.to)

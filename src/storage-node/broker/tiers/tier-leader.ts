@@ -58,13 +58,13 @@ export class TierLeader {
 
   /** Uploads the next segment, up to `end` at most, and commits it with the log start offset. It may be empty. */
   upload(row: TierRow, end: number): Promise<void> {
-    const { limits, ages } = this.#parts
-    return this.#append(row, upload => upload.fill(end, limits, ages.epoch()))
+    const { limits, expiryClock } = this.#parts
+    return this.#append(row, upload => upload.fill(end, limits, expiryClock.epoch()))
   }
 
   /** Lets the list go on behind records that have no segment: replacements have them, or they are given up. */
   bridge(row: TierRow, end: number): Promise<void> {
-    return this.#append(row, async upload => upload.bridge(end, this.#parts.ages.epoch()))
+    return this.#append(row, async upload => upload.bridge(end, this.#parts.expiryClock.epoch()))
   }
 
   async #append(row: TierRow, fill: (upload: SegmentUpload) => Promise<void>): Promise<void> {
@@ -220,7 +220,7 @@ export class TierLeader {
     upload: SegmentUpload,
     { epochs, producers }: LogState,
   ): Promise<void> {
-    const { store, tie, limits, ages, uuid } = this.#parts
+    const { store, tie, limits, expiryClock, uuid } = this.#parts
     const { from, to, bytes, records, latest } = upload.span
     assert(from === Math.max(next.start, next.end), 'a segment begins where the list ends')
     const number = next.number + 1
@@ -242,7 +242,7 @@ export class TierLeader {
       records: next.records + records,
       recordsEnd: Math.max(next.recordsEnd, upload.recordsEnd),
       latest: Math.max(next.start < from ? next.latest : -1, latest),
-      uploadedAt: Math.floor(ages.epoch()),
+      uploadedAt: Math.floor(expiryClock.epoch()),
       last: ref,
       number,
     }

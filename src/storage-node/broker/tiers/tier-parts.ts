@@ -32,7 +32,7 @@ export type TierEvents = {
 export type TierParts = Omit<RemoteParts, 'damaged' | 'sound' | 'replacements'> & {
   readonly clusterView: ClusterView
   /** Clock by which records grow old. */
-  readonly ages: Clock
+  readonly expiryClock: Clock
   readonly controller: Pick<ControllerRequests, 'commitTier' | 'noteTierSwept' | 'tieBucket'>
   readonly tie: BucketTie
   readonly peers: Pick<Peers, 'ask'>

@@ -52,14 +52,14 @@ export class TieredPartition {
   #isClosed = false
 
   constructor(held: HeldPartition, parts: TierParts) {
-    const { store, clusterView, ages, limits, events } = parts
+    const { store, clusterView, expiryClock, limits, events } = parts
     const owner = ownerOf(held)
     this.held = held
     this.#parts = parts
     this.#expiry = new Expiry(held, store)
     this.#sweeps = new PartitionSweeps(owner, parts)
     this.#duties = new Duties({
-      ages,
+      expiryClock,
       retryMs: limits.retryMs,
       failed: reason => events.failed({ ...owner, reason }),
     })
@@ -291,9 +291,9 @@ export class TieredPartition {
   async #evict(): Promise<void> {
     const { held } = this
     const { row } = this.remote
-    const { ages, clusterView, isDiskLow } = this.#parts
+    const { expiryClock, clusterView, isDiskLow } = this.#parts
     if (row === null || !held.hasLog || !takesUploads(this.#config) || row.end <= held.localStart) return
-    const now = ages.epoch() - clusterView.clockAheadMs
+    const now = expiryClock.epoch() - clusterView.clockAheadMs
     const kept = isDiskLow()
       ? { since: Number.POSITIVE_INFINITY, bytesMax: 0 }
       : { since: now - localRetention(this.#config, 'ms'), bytesMax: localRetention(this.#config, 'bytes') }

@@ -23,7 +23,7 @@ export type TierOptions = Pick<TierParts, 'controller' | 'events' | 'uuid' | 'is
   readonly limits?: Partial<TierLimits>
 }
 
-export type TiersParts = Pick<TierParts, 'clusterView' | 'clock' | 'ages' | 'waitForMetadata'> & {
+export type TiersParts = Pick<TierParts, 'clusterView' | 'clock' | 'expiryClock' | 'waitForMetadata'> & {
   readonly peers: Peers
   /** Returns the replica of a partition; undefined: there is none here. */
   readonly held: (topicId: string, partition: number) => HeldPartition | undefined
@@ -135,7 +135,7 @@ export class Tiers {
 
   #lookLater(): void {
     if (this.#timer !== null || this.#isStopped) return
-    this.#timer = this.#parts.ages.timer(this.#parts.limits.lookMs, () => {
+    this.#timer = this.#parts.expiryClock.timer(this.#parts.limits.lookMs, () => {
       this.#timer = null
       if (this.#all.size > 0) this.#lookLater()
       this.metadataChanged()

@@ -97,9 +97,9 @@ export class CoordinatorSide {
   }
 
   #moment(group: string, logStart = 0, partitions = 1): Moment {
-    const { clusterView, ages } = this.#broker
+    const { clusterView, expiryClock } = this.#broker
     const rules = rulesOfPartition(shareRulesOf(clusterView.image.cluster, group), partitions)
-    return { rules, now: ages.epoch(), logStart }
+    return { rules, now: expiryClock.epoch(), logStart }
   }
 
   #logsOf(shares: readonly Share[], censuses: readonly Census[] = []): Promise<(messages.LogFacts | null)[]> {

@@ -54,7 +54,7 @@ async function factsOf(
   { firstAvailable, ...key }: GroupPosition & { readonly firstAvailable: number | null },
   { held, source: { end }, next }: GroupLog,
 ): Promise<messages.LogFacts> {
-  const now = delivery.broker.ages.epoch()
+  const now = delivery.broker.expiryClock.epoch()
   const first = await nextRecord(held, next, now)
   const isMet = first === null || first.offset >= end
   const undecided = end < held.highWatermark ? await lagFrom(held, await nextRecord(held, end, now)) : 0

@@ -98,7 +98,7 @@ export class ScheduleLeader {
 
   /** The earlier of this node's time and the controller's: one wrong clock must not deliver everything, or free every id. */
   get now(): number {
-    return Math.floor(this.#broker.ages.epoch() - this.#broker.clusterView.clockAheadMs)
+    return Math.floor(this.#broker.expiryClock.epoch() - this.#broker.clusterView.clockAheadMs)
   }
 
   /** Returns the last record of an id, with its table. */
@@ -228,7 +228,7 @@ export class ScheduleLeader {
   /** Appends records of the leader's own. Returns false if this node leads no more. */
   append(records: readonly KeyAndValue[]): boolean {
     if (!this.isOurs) return false
-    const timestamp = Math.floor(this.#broker.ages.epoch())
+    const timestamp = Math.floor(this.#broker.expiryClock.epoch())
     const batch = batchWith(records, { timestamp, attributes: APPEND_TIME })
     const result = this.held.appendAsLeader(batch, { needsMinIsr: false })
     if (result.kind !== 'appended') return false

@@ -36,7 +36,7 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   broker.peers.serve(messages.moveScheduledJob, async request => {
     const scheduler = broker.writeFault === null ? await schedulerOf(request.topicId) : null
     // The clock of the node that asks may be ahead, and a record whose time is beyond the limit is no job.
-    const dueAt = Math.min(request.dueAt, Math.floor(broker.ages.epoch()) + DELAY_MS_MAX)
+    const dueAt = Math.min(request.dueAt, Math.floor(broker.expiryClock.epoch()) + DELAY_MS_MAX)
     const result = scheduler === null ? UNKNOWN : await move(scheduler, { ...request, dueAt })
     return { result: MOVE_RESULTS.indexOf(result), version: scheduler?.schedule.held.highWatermark ?? 0 }
   })

@@ -101,7 +101,7 @@ export class Scheduler {
 
   /** For so long the first job has been due, by this node's clock. */
   get lateMs(): number {
-    return Math.max(0, Math.floor(this.#broker.ages.epoch() - this.#firstDue))
+    return Math.max(0, Math.floor(this.#broker.expiryClock.epoch() - this.#firstDue))
   }
 
   get refused(): { readonly key: Buffer; readonly reason: string }[] {
@@ -115,16 +115,16 @@ export class Scheduler {
 
   /** The timer runs during rounds too: a clock that a test moves waits for the work that its timers begin. */
   #watch(): void {
-    const { ages } = this.#broker
+    const { expiryClock } = this.#broker
     if (!this.schedule.isOurs) return this.#renew()
     this.unique.watch()
     const due = this.#firstDue
     if (due === Number.POSITIVE_INFINITY || !this.schedule.isLoaded) return
     const ms = Math.min(LOOK_MS, Math.max(due - this.schedule.now, this.fault === null ? ROUND_MS : RETRY_MS))
-    const at = ages.monotonic() + ms
+    const at = expiryClock.monotonic() + ms
     if (this.#timer !== null && this.#timer.at <= at) return
     this.#timer?.timer.cancel()
-    const timer = ages.timer(ms, () => {
+    const timer = expiryClock.timer(ms, () => {
       this.#timer = null
       this.#watch()
       this.#queued ??= this.#running.then(() => {

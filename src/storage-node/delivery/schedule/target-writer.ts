@@ -65,7 +65,7 @@ export class TargetWriter {
     results: Map<KeyAndValue, Delivered | Failure>,
   ): Promise<void> {
     for (let records = batches.shift(); records !== undefined; records = batches.shift()) {
-      const batch = batchWith(records, { timestamp: Math.floor(this.#broker.ages.epoch()) })
+      const batch = batchWith(records, { timestamp: Math.floor(this.#broker.expiryClock.epoch()) })
       const result = await this.#send(topic, partition, batch)
       if ('baseOffset' in result) {
         for (const [i, record] of records.entries())

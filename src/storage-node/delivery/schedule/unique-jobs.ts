@@ -126,7 +126,7 @@ export class UniqueJobs {
   watch(): void {
     const schedule = this.#schedule
     if (this.#timer !== null || schedule.markers.size === 0 || !schedule.isLoaded || !schedule.isOurs) return
-    this.#timer = this.#broker.ages.timer(SWEEP.everyMs, () => {
+    this.#timer = this.#broker.expiryClock.timer(SWEEP.everyMs, () => {
       this.#timer = null
       this.watch()
       this.#sweeping ??= this.#sweep().finally(() => {

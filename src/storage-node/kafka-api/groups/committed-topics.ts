@@ -53,7 +53,7 @@ export function checkOffsets(
   const faults = topics.map(named => named.partitions.map(each => faultOf(broker, named, each)))
 
   const { image } = broker.clusterView
-  const time = broker.ages.epoch()
+  const time = broker.expiryClock.epoch()
   const expiry = retentionMs < 0 ? {} : { expiresAt: time + retentionMs }
   const offsets = topics.flatMap((named, i) =>
     named.partitions

@@ -196,7 +196,7 @@ function judge(
     return fault(KAFKA_ERRORS.KAFKA_STORAGE_ERROR, broker.writeFault)
 
   const { config, limits: topicLimits, validatesSchemas } = rulesOf(image, topic, brokerId)
-  const limits = limitsAt(topicLimits, version, broker.ages.epoch(), transactionalId !== null)
+  const limits = limitsAt(topicLimits, version, broker.expiryClock.epoch(), transactionalId !== null)
   const admitted = admitBatch(records, { limits, config, turn: request.turn, clock: broker.clock })
   const validated = validatesSchemas ? withKnownSchemas(admitted, topic, registry, broker.clock) : admitted
   const jobJudge = jobJudgeOf(image, topic, brokerId)

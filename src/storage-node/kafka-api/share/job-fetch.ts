@@ -46,7 +46,7 @@ export class JobFetch {
   #isLoading = false
   #isMisled = false
   #giveBackMemory: ((kept?: number) => void) | null = null
-  /** From this time on the locks are too near their end to be handed out. Monotonic milliseconds of `broker.ages`. */
+  /** From this time on the locks are too near their end to be handed out. Monotonic milliseconds of `broker.expiryClock`. */
   #staleAt = Number.POSITIVE_INFINITY
   #staleTimer: Timer | null = null
 
@@ -103,7 +103,7 @@ export class JobFetch {
       await waiting
       this.#giveBackMemory = await memory.reserve(demand.bytesMax)
     })
-    const began = broker.ages.monotonic()
+    const began = broker.expiryClock.monotonic()
     let count = 0
     let bytes = 0
     let suspects = this.#heldSuspects
@@ -140,9 +140,9 @@ export class JobFetch {
 
   /** A lock that ends during a slow commit would use an attempt of a job that nobody has got. */
   #giveBackAt(staleAt: number): void {
-    const { ages } = this.#context.broker
+    const { expiryClock } = this.#context.broker
     this.#staleAt = staleAt
-    this.#staleTimer = ages.timer(Math.max(0, staleAt - ages.monotonic()), () => {
+    this.#staleTimer = expiryClock.timer(Math.max(0, staleAt - expiryClock.monotonic()), () => {
       this.#staleAt = Number.NEGATIVE_INFINITY
       this.#giveBack()
     })
@@ -185,7 +185,7 @@ export class JobFetch {
   /** Returns the answers for the partitions that have records or an error. */
   handOut(): Fetched[] {
     const fetched: Fetched[] = [...this.#errors]
-    const isStale = this.#context.broker.ages.monotonic() >= this.#staleAt
+    const isStale = this.#context.broker.expiryClock.monotonic() >= this.#staleAt
     for (const one of this.#acquired.values()) {
       const { place, jobs, bytes } = one
       const fault = partitionFault(this.#request, place)

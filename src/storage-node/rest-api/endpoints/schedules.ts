@@ -59,7 +59,7 @@ export const handleMoveScheduledJob = storageEndpoint(
   async (context, { params, body, headers }) => {
     const topic = scheduleOf(context, params.topic)
     const { client } = context.records()
-    const dueAt = dueAtOf(body, Math.floor(client.broker.ages.epoch()))
+    const dueAt = dueAtOf(body, Math.floor(client.broker.expiryClock.epoch()))
     const request = {
       topicId: topic.id,
       id: Buffer.from(body.id),

@@ -97,14 +97,14 @@ export class JobActions {
   }
 
   async #moveToNow(found: Found): Promise<Acted> {
-    return (await this.#move(found, Math.floor(this.#records.client.broker.ages.epoch()))) === 'moved'
+    return (await this.#move(found, Math.floor(this.#records.client.broker.expiryClock.epoch()))) === 'moved'
       ? 'changed'
       : 'moved'
   }
 
   /** A cancel holds only if it comes before the job is due, and does not tell whether it has. A move does. */
   async #cancel(found: Found): Promise<Acted> {
-    const later = Math.floor(this.#records.client.broker.ages.epoch()) + CANCEL_MS
+    const later = Math.floor(this.#records.client.broker.expiryClock.epoch()) + CANCEL_MS
     if (found.job.dueAt! < later && (await this.#move(found, later)) !== 'moved') return 'moved'
     const line = Buffer.from(JSON.stringify({ key: found.job.id, value: null }))
     const [result] = await this.#records.writer.write(found.source.name, line, THE_CLUSTER)

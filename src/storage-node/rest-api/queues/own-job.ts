@@ -31,7 +31,7 @@ export function ownJobsOf(
   const bytesMax = Math.min(
     ...topics.map(one => configNumber(image.configOf(one, brokerId), 'max.message.bytes')),
   )
-  const now = context.records().client.broker.ages.epoch()
+  const now = context.records().client.broker.expiryClock.epoch()
   return ({ id, key = null, value, headers = [] }, time) => {
     const invalid = (message: string): JobFault => ({ code: 'INVALID_REQUEST', message })
     const own = headers.find(({ name }) => OWN_HEADERS.includes(name))

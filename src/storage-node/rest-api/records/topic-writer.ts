@@ -110,14 +110,14 @@ export class TopicWriter {
   }
 
   #rulesOf(name: string): Omit<WriteRules, 'turn' | 'isRepeatable'> {
-    const { clusterView, ages } = this.#client.broker
+    const { clusterView, expiryClock } = this.#client.broker
     const topic = clusterView.image.topic(name)!
     const { limits } = rulesOf(clusterView.image, topic, clusterView.brokerId)
     return {
       partitions: topic.rows.length,
       jobJudge: jobJudgeOf(clusterView.image, topic, clusterView.brokerId),
       batchBytes: Math.min(BATCH_BYTES, limits.bytesMax),
-      limits: limitsAt(limits, produce.versions.max, ages.epoch(), false),
+      limits: limitsAt(limits, produce.versions.max, expiryClock.epoch(), false),
     }
   }
 

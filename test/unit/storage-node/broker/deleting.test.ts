@@ -66,7 +66,7 @@ test('who is proposed for the ISR may lead next: records are deleted when it has
     records,
     brokerId: 1,
     clock: new FakeClock(),
-    ages: new FakeClock(),
+    expiryClock: new FakeClock(),
     truncated() {},
     damaged() {},
   }

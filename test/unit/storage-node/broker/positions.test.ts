@@ -20,7 +20,7 @@ async function leaderOf(...batches: readonly Buffer[]): Promise<HeldPartition> {
   const { image } = new Machine().withBrokers(1).withTopic('t', [[1]])
   const { records } = await openRecords(new MemoryDisk())
   const held = new HeldPartition(
-    { records, brokerId: 1, clock: clock, ages: clock, truncated() {}, damaged() {} },
+    { records, brokerId: 1, clock: clock, expiryClock: clock, truncated() {}, damaged() {} },
     image.partition(0),
     null,
   )
@@ -38,8 +38,8 @@ test('a consumer is behind since the first record that it has not read, not sinc
     { timestamp: 0 },
   )
   const held = await leaderOf(batch)
-  const ages = await Promise.all([0, 1, 2, 3].map(offset => ageBehind(held, offset, NOW)))
-  assert.deepEqual(ages, [900, 800, 100, 0])
+  const expiryClock = await Promise.all([0, 1, 2, 3].map(offset => ageBehind(held, offset, NOW)))
+  assert.deepEqual(expiryClock, [900, 800, 100, 0])
 })
 
 test('a consumer is not behind because of the end of a transaction, or of records that were aborted', async () => {
@@ -56,8 +56,8 @@ test('a consumer is not behind because of the end of a transaction, or of record
 
 test('a timestamp in the future, or none, hides no lag: the leader knows how long it has had the record', async () => {
   const held = await leaderOf(...[NOW + 3_600_000, -1].map(timestamp => batchWith([RECORD], { timestamp })))
-  const ages = () => Promise.all([0, 1, 2].map(offset => ageBehind(held, offset, NOW)))
-  assert.deepEqual(await ages(), [1, 1, 0])
+  const expiryClock = () => Promise.all([0, 1, 2].map(offset => ageBehind(held, offset, NOW)))
+  assert.deepEqual(await expiryClock(), [1, 1, 0])
   await clock.pass(90_000)
-  assert.deepEqual(await ages(), [90_000, 90_000, 0])
+  assert.deepEqual(await expiryClock(), [90_000, 90_000, 0])
 })

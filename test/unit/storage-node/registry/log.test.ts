@@ -28,7 +28,7 @@ test('a change is not appended behind a record that its writer has not seen', as
     whenCommitted: (_: number, then: (isCommitted: boolean) => void) => then(true),
   }
   const log = new LeaderLog(
-    brokerWith({ led: () => ({ held }), capacity() {}, writeFault: null, ages: { epoch: () => 0 } }),
+    brokerWith({ led: () => ({ held }), capacity() {}, writeFault: null, expiryClock: { epoch: () => 0 } }),
   )
   const append = (offset: number) => log.append([schema('a', 1)], offset, () => {})
   await assert.rejects(append(5), { code: 'REGISTRY_UNAVAILABLE', message: /not committed yet/ })

@@ -38,7 +38,7 @@ export class Coordinator {
       records,
       brokerId: 1,
       clock: new FakeClock(),
-      ages: new FakeClock(),
+      expiryClock: new FakeClock(),
       truncated: () => {},
       damaged: () => {},
     }

@@ -40,7 +40,7 @@ class Coordinators {
       records,
       brokerId: 1,
       clock: new FakeClock(),
-      ages: new FakeClock(),
+      expiryClock: new FakeClock(),
       truncated: () => {},
       damaged: () => {},
     }

@@ -4,7 +4,7 @@ import { nodeClock } from '../shared/io/node-clock.ts'
 type Waiting = { readonly at: number; readonly callback: () => unknown; timer: Timer }
 
 /** A clock that goes on as usual, and leaps when a test says so. */
-export class Ages implements Clock {
+export class ExpiryClock implements Clock {
   /** Sum of all leaps, in milliseconds. `#datesAhead` counts only those since the last {@link reset}. */
   #ahead = 0
   #datesAhead = 0
