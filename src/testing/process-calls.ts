@@ -132,7 +132,7 @@ export class ProcessCalls extends ClusterCalls {
     const topic = { topicName, numPartitions: partitions, replicationFactor, config }
     // A running broker may count as gone, because it had no processor time for a while. It will be back.
     const passing = replicationFactor <= this.#nodes.urls.length ? ['NOT_ENOUGH_BROKERS'] : []
-    await this.#known(versionIn(await this.#insist(requestOf(routes.createTopic, { body: topic }), passing)))
+    await this.#known(versionIn(await this.#retry(requestOf(routes.createTopic, { body: topic }), passing)))
   }
 
   /** Any metadata node is asked. It forwards a write to the controller. */
@@ -141,7 +141,7 @@ export class ProcessCalls extends ClusterCalls {
   }
 
   /** Asks the metadata node that is awake, until it gives an answer that holds. `passing`: further errors to wait out. */
-  #insist<R extends Route>(request: RestRequest<R>, passing: readonly string[] = []): Promise<Success<R>> {
+  #retry<R extends Route>(request: RestRequest<R>, passing: readonly string[] = []): Promise<Success<R>> {
     return until(
       () =>
         exchange(this.#at(this.#nodes.controllerUrl), request).catch(error => {
@@ -155,7 +155,7 @@ export class ProcessCalls extends ClusterCalls {
   }
 
   async #controller<R extends Route>(route: R, ...parts: PartsArgument<R>): Promise<AnswerOf<R>> {
-    return (await this.#insist(requestOf(route, ...parts))).body
+    return (await this.#retry(requestOf(route, ...parts))).body
   }
 
   /** Asks the first broker that runs. One that has just started cannot tell yet whether a topic exists. */
@@ -173,7 +173,7 @@ export class ProcessCalls extends ClusterCalls {
   }
 
   async #versionAfter<R extends Route>(route: R, ...parts: PartsArgument<R>): Promise<number> {
-    return versionIn(await this.#insist(requestOf(route, ...parts)))
+    return versionIn(await this.#retry(requestOf(route, ...parts)))
   }
 
   async #known(version: number): Promise<void> {

@@ -9,7 +9,7 @@ import type { ClusterTarget } from '../../src/clients/copy/cluster-target.ts'
 import { Later } from '../../src/clients/copy/patience.ts'
 
 /** Repeats a step for as long as a copy would. */
-function insist<T>(what: string, step: () => Promise<T>): Promise<T> {
+function retry<T>(what: string, step: () => Promise<T>): Promise<T> {
   return until(what, () => step().catch(error => (error instanceof Later ? null : Promise.reject(error))))
 }
 
@@ -28,7 +28,7 @@ describe('a copy goes on when brokers change between two of its steps', () => {
     const address = { host: 'localhost', port: await kafkaPort(cluster) }
     const source = sourceAt(address)
     t.after(() => source.close())
-    const { topics } = await insist('it is listed', () => source.topics(name => name === 'moved', []))
+    const { topics } = await retry('it is listed', () => source.topics(name => name === 'moved', []))
 
     await cluster.dmq('reassign', 'start', 'moved-0=102')
     await until(
@@ -36,7 +36,7 @@ describe('a copy goes on when brokers change between two of its steps', () => {
       async () => (await cluster.read('/topics/moved/partitions/0')).body.leader === 102,
     )
     await knownToAll(cluster.metadata[0]!.url)
-    const facts = await insist('its facts are read', () => source.facts(topics[0]!))
+    const facts = await retry('its facts are read', () => source.facts(topics[0]!))
     assert.partialDeepStrictEqual(facts, { config: { 'retention.ms': '1234567' } })
   })
 
@@ -66,7 +66,7 @@ describe('a copy goes on when brokers change between two of its steps', () => {
     }
 
     for (const node of cluster.storage) node.start()
-    await insist('it is created', () => target.ensure(topic, true).then(() => true))
+    await retry('it is created', () => target.ensure(topic, true).then(() => true))
     assert.equal((await cluster.read('/topics/late')).body.replicationFactor, 2)
   })
 

@@ -246,7 +246,7 @@ export class Copy {
 
   /** A commit that has lost appends is not repeated: what it claims of the topics may no longer be true. */
   async #commitState(state: Parameters<Target['commit']>[0]): Promise<void> {
-    const lost = await this.outages.insist(() =>
+    const lost = await this.outages.retry(() =>
       this.target
         .commit(state)
         .catch(error => (error instanceof AppendsLost ? error : Promise.reject(error))),

@@ -40,9 +40,9 @@ export async function finish(copy: Copy): Promise<void> {
   if (!target.isCluster) return
 
   await inParallel(copy.topics, TOPICS_AT_ONCE, ({ topic }) =>
-    outages.insist(() => target.promote(topic.name)),
+    outages.retry(() => target.promote(topic.name)),
   )
-  await outages.insist(() => target.assertPromoted())
+  await outages.retry(() => target.assertPromoted())
   await assertNothingCameLate(copy)
 }
 
@@ -54,8 +54,8 @@ async function settle(copy: Copy): Promise<Obstacles> {
   const groups = groupCopy.expected.filter(
     ({ groupId, offsets }) => offsets.length > 0 || before.has(groupId),
   )
-  const { withMembers } = await outages.insist(() => groupCopy.set(groups, true))
-  await outages.insist(() => copy.target.commit({}))
+  const { withMembers } = await outages.retry(() => groupCopy.set(groups, true))
+  await outages.retry(() => copy.target.commit({}))
   if (copy.target.isCluster) await copy.planner.nameConfigDifferences()
 
   const { behind, lasting } = await compare(copy, withMembers)
@@ -123,7 +123,7 @@ async function groupsAtTarget({
   const patterns = options.groups
   if (patterns === null) return new Map()
   const copies = new Set(topics.map(({ topic }) => topic.name))
-  const all = await outages.insist(() => target.groups())
+  const all = await outages.retry(() => target.groups())
   return new Map(
     all
       .filter(({ groupId }) => matches(patterns, groupId))

@@ -67,7 +67,7 @@ export class GroupCopy {
     const began = options.clock.monotonic()
     let found: readonly SourceGroup[]
     try {
-      found = await outages.insist(() => source.groups())
+      found = await outages.retry(() => source.groups())
       this.#isComplete = true
       outages.end(READING)
     } catch (error) {

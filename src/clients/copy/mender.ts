@@ -34,7 +34,7 @@ export class Mender {
   async findDamage(copies: readonly PartitionCopy[]): Promise<void> {
     const [{ repair }, now] = [this.#target, this.#options.clock.monotonic()]
     if (repair === undefined || now - this.#checkedAt < CHECK_MS) return
-    await this.#outages.insist(() => repair.findDamage(copies.map(placeAtTarget)))
+    await this.#outages.retry(() => repair.findDamage(copies.map(placeAtTarget)))
     this.#unmended.clear()
     this.#checkedAt = now
   }
@@ -56,7 +56,7 @@ export class Mender {
 
   /** Takes out of a backup what the source no longer has, at least before an offset. Returns whether it has; if not, the partition stops or the round ends. */
   async renew(copy: PartitionCopy, before: number): Promise<boolean> {
-    const why = await this.#outages.insist(() =>
+    const why = await this.#outages.retry(() =>
       this.#target.repair!.renew(placeAtTarget(copy), before, range => this.#refetch(copy, range, true)),
     )
     if (why !== null)

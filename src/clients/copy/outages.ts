@@ -59,13 +59,13 @@ export class Outages {
   }
 
   /** Does a step without which nothing goes on. A single run retries it; a copy that follows ends its round. */
-  insist<T>(work: () => Promise<T>): Promise<T> {
-    return this.#options.isFollowing ? work() : new Patience(this.#options).insist(work)
+  retry<T>(work: () => Promise<T>): Promise<T> {
+    return this.#options.isFollowing ? work() : new Patience(this.#options).retry(work)
   }
 
-  /** In a copy that follows, a failure of this work is an outage, and the result is undefined. A single run insists on it. */
+  /** In a copy that follows, a failure of this work is an outage, and the result is undefined. A single run retries it. */
   async attempt<T>(subject: Subject, work: () => Promise<T>): Promise<T | undefined> {
-    if (!this.#options.isFollowing) return this.insist(work)
+    if (!this.#options.isFollowing) return this.retry(work)
     const began = this.#options.clock.monotonic()
     try {
       const result = await work()

@@ -25,7 +25,7 @@ export class Patience {
   }
 
   /** Repeats work that fails for a reason that may pass. */
-  async insist<T>(work: () => Promise<T>): Promise<T> {
+  async retry<T>(work: () => Promise<T>): Promise<T> {
     for (;;)
       try {
         return await work()

@@ -67,7 +67,7 @@ export class Planner {
     this.#target = target
     this.#outages = outages
     this.#options = options
-    this.#queueParts = new QueueParts(options, topic => outages.insist(() => source.facts(topic)))
+    this.#queueParts = new QueueParts(options, topic => outages.retry(() => source.facts(topic)))
   }
 
   get topics(): PlannedTopic[] {
@@ -90,16 +90,16 @@ export class Planner {
 
   /** Reads the configs at both ends again. They may have changed during a long run. */
   async nameConfigDifferences(): Promise<void> {
-    const there = await this.#outages.insist(() => this.#target.topics())
+    const there = await this.#outages.retry(() => this.#target.topics())
     await inParallel(this.topics, TOPICS_AT_ONCE, async ({ source, topic }) => {
-      const facts = await this.#outages.insist(() => this.#source.facts(source))
+      const facts = await this.#outages.retry(() => this.#source.facts(source))
       if (typeof facts !== 'string') this.#configOf(source.name, facts, there.get(topic.name))
     })
   }
 
   async plan(): Promise<void> {
     const topics = await this.lookAtSource(place => this.#copyOf(place)?.isWhole !== true)
-    const there = await this.#outages.insist(() => this.#target.topics())
+    const there = await this.#outages.retry(() => this.#target.topics())
     await this.#queueParts.followRenames(topics, there)
     if (this.hadTopics === null) checkEnds(topics, there, this.#options.renamed, this.#target.isCluster)
     this.hadTopics ??= there.size > 0
@@ -132,7 +132,7 @@ export class Planner {
     // To ask every broker each second would be too much for a large cluster.
     const asksAll = !isFollowing || this.hadTopics === null || this.#hasPartitionAhead
     for (;;) {
-      const { topics: found, refused } = await this.#outages.insist(() =>
+      const { topics: found, refused } = await this.#outages.retry(() =>
         this.#source.topics(isWanted, names, asksAll),
       )
       this.#missing = refused

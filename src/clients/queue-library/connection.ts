@@ -46,7 +46,7 @@ export class ClusterConnection implements Connection, Shared {
     const body = { name: checkedName('the name of the queue', name), ...rest }
     this.requireOpen('send')
     const { topic } = (
-      await this.nodes.insist(ask => ask(requestOf(routes.createQueueAtStorage, { body })), CREATE_MS)
+      await this.nodes.retry(ask => ask(requestOf(routes.createQueueAtStorage, { body })), CREATE_MS)
     ).body
     return this.queue(name, { parse, lossyJson, topic: topic === name ? undefined : topic })
   }

@@ -89,7 +89,7 @@ export class Nodes {
   }
 
   /** Repeats each request of a call for as long as the rule of retries and {@link timeoutMs} allow. Throws a `QueueError`. */
-  async insist<T>(call: (ask: Ask) => Promise<T>, answerMs = this.answerMs): Promise<T> {
+  async retry<T>(call: (ask: Ask) => Promise<T>, answerMs = this.answerMs): Promise<T> {
     const began = performance.now()
     const leftMs = (): number => Math.ceil(began + this.timeoutMs - performance.now())
     let mayBeStored = false

@@ -143,7 +143,7 @@ export class JobQueue<Value> implements Queue<Value> {
     const body = { id: checkedName('the id', id), ...due }
     const schedule = scheduleNameOf(this.topic ?? this.name)
     try {
-      return new Date((await this.shared.nodes.insist(ask => moveJob(ask, schedule, body))).dueAt)
+      return new Date((await this.shared.nodes.retry(ask => moveJob(ask, schedule, body))).dueAt)
     } catch (error) {
       if ((error as QueueError).code === 'UNKNOWN_JOB') return null
       throw error

@@ -83,7 +83,7 @@ export class Repeats {
   async #call<T>(call: (ask: Ask) => Promise<T>): Promise<T> {
     this.#shared.requireOpen('send')
     try {
-      return await this.#shared.nodes.insist(call)
+      return await this.#shared.nodes.retry(call)
     } catch (error) {
       throw (error as QueueError).code === 'UNKNOWN_TOPIC'
         ? new QueueError('UNKNOWN_TOPIC', this.#ifMissing)

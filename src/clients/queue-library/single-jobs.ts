@@ -79,7 +79,7 @@ export class SingleJobs<Value> {
 
   async #call<R extends Route>(request: RestRequest<R>, answerMs = SEARCH_MS): Promise<AnswerOf<R>> {
     this.#shared.requireOpen('send')
-    return (await this.#shared.nodes.insist(ask => ask(request), answerMs)).body
+    return (await this.#shared.nodes.retry(ask => ask(request), answerMs)).body
   }
 }
 

@@ -32,15 +32,15 @@ async function promoteIn(
   names: readonly string[] | null,
   timeoutMs: number,
 ): Promise<readonly string[]> {
-  const insist = <T>(work: () => Promise<T>): Promise<T> =>
-    new Patience({ clock: nodeClock, timeoutMs }).insist(work)
-  const topics = await insist(() => target.topics())
+  const retry = <T>(work: () => Promise<T>): Promise<T> =>
+    new Patience({ clock: nodeClock, timeoutMs }).retry(work)
+  const topics = await retry(() => target.topics())
   const isCopy = (name: string): boolean => topics.get(name)?.origin != null
   const other = names?.find(name => !isCopy(name))
   if (other !== undefined)
     throw new RequestFailed('NO_COPY', `there is no topic ${other} that is being copied; nothing was changed`)
   const promoted = names ?? [...topics.keys()].filter(isCopy)
-  for (const name of promoted) await insist(() => target.promote(name))
-  await insist(() => target.assertPromoted())
+  for (const name of promoted) await retry(() => target.promote(name))
+  await retry(() => target.assertPromoted())
   return promoted
 }

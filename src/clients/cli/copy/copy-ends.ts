@@ -53,7 +53,7 @@ export class Ends {
   async backup(): Promise<FolderSource> {
     const store = await this.#storeAt(this.#flags.from)
     this.stores.from = store
-    return this.#insist(() => FolderSource.open(store))
+    return this.#retry(() => FolderSource.open(store))
   }
 
   async source(): Promise<Source> {
@@ -85,7 +85,7 @@ export class Ends {
     const store = await this.#storeAt(to)
     this.stores.to = store
     const open = (tell: Tell): Promise<Target> =>
-      this.#insist(() =>
+      this.#retry(() =>
         FolderTarget.open(store, {
           now: Date.now,
           tell,
@@ -99,7 +99,7 @@ export class Ends {
     if (dryRun) return open(this.#tell)
     // A place that has something else gets no lock either.
     await open(() => {})
-    if (store instanceof BucketStore) await this.#insist(() => store.lock())
+    if (store instanceof BucketStore) await this.#retry(() => store.lock())
     else {
       const lock = LockFile.acquire(nodeDisk, store.locate(''))
       this.#closings.push(() => lock.release())
@@ -126,8 +126,8 @@ export class Ends {
     return store
   }
 
-  #insist<T>(work: () => Promise<T>): Promise<T> {
-    return new Patience({ clock: nodeClock, timeoutMs: this.#flags.timeout }).insist(work)
+  #retry<T>(work: () => Promise<T>): Promise<T> {
+    return new Patience({ clock: nodeClock, timeoutMs: this.#flags.timeout }).retry(work)
   }
 
   async close(): Promise<void> {

@@ -60,13 +60,13 @@ async function backupOfUsers(
   const client = clientOf(nodes, flags)
   async function checkedUsers(): Promise<UserBackup> {
     const found = await client.call(routes.backUpUsers)
-    await new Patience(timing).insist(() => refuseOtherCluster(store, found))
+    await new Patience(timing).retry(() => refuseOtherCluster(store, found))
     return found
   }
   await checkedUsers()
   return async () => {
     const found = await checkedUsers()
-    await new Patience(timing).insist(() => writeUsers(store, { ...found, savedAt: timing.clock.epoch() }))
+    await new Patience(timing).retry(() => writeUsers(store, { ...found, savedAt: timing.clock.epoch() }))
     return `saved ${amountOf(found)}`
   }
 }

@@ -127,7 +127,7 @@ async function printPlan(copy: Copy, flags: CopyFlags): Promise<void> {
     }))
     .sort((a, b) => (a.topic < b.topic ? -1 : 1))
   const groups = copy.groups.map(({ groupId }) => groupId)
-  const settings = await outages.insist(() => source.settings())
+  const settings = await outages.retry(() => source.settings())
   print(flags, { topics, groups, settings }, [
     table(
       ['TOPIC', 'PARTITIONS', 'OFFSETS', 'AT THE TARGET', 'REPLICAS'],

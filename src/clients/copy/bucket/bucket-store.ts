@@ -58,20 +58,20 @@ export class BucketStore implements BackupStore {
   }
 
   read(name: string, position: number, target: Buffer): Promise<number | null> {
-    return this.#insist(() => this.#bucket.read(name, position, target))
+    return this.#retry(() => this.#bucket.read(name, position, target))
   }
 
   async readFile(name: string): Promise<Buffer | null> {
-    return (await this.#insist(() => this.#bucket.get(name)))?.content ?? null
+    return (await this.#retry(() => this.#bucket.get(name)))?.content ?? null
   }
 
   async list(folder: string): Promise<string[]> {
-    return (await this.#insist(() => this.#bucket.list(folder))).map(({ name }) => name)
+    return (await this.#retry(() => this.#bucket.list(folder))).map(({ name }) => name)
   }
 
   /** Must come before a backup is written. Throws {@link FatalError} if another run writes to the backup. */
   async lock(): Promise<void> {
-    this.#lease = await this.#insist(() => BucketLease.acquire(this.#bucket, this.#options))
+    this.#lease = await this.#retry(() => BucketLease.acquire(this.#bucket, this.#options))
   }
 
   canAppend(name: string, bytes: number): boolean {
@@ -150,7 +150,7 @@ export class BucketStore implements BackupStore {
     this.#uploading = inParallel(full.keys, UPLOADS_AT_ONCE, async name => {
       const upload = full.uploadOf(name)
       // The name of a new object is free, unless a killed run has left one, or a try of this upload got through.
-      await this.#insist(async () => {
+      await this.#retry(async () => {
         if (continued.has(name) || !(await this.#put(name, upload, null))) await this.#replace(name, upload)
       })
       this.#uploadedAt = this.#options.clock.monotonic()
@@ -160,7 +160,7 @@ export class BucketStore implements BackupStore {
   }
 
   replaceFile(name: string, bytes: Buffer): Promise<void> {
-    return this.#insist(() => this.#replace(name, bytes))
+    return this.#retry(() => this.#replace(name, bytes))
   }
 
   async #put(name: string, body: Buffer | Upload, precondition: Precondition): Promise<boolean> {
@@ -179,7 +179,7 @@ export class BucketStore implements BackupStore {
   }
 
   remove(name: string): Promise<void> {
-    return this.#insist(() => this.#confirmLease().then(() => this.#bucket.remove(name)))
+    return this.#retry(() => this.#confirmLease().then(() => this.#bucket.remove(name)))
   }
 
   /** As in a folder, what the manifest does not count goes to `aside/`. */
@@ -192,14 +192,14 @@ export class BucketStore implements BackupStore {
       paged === undefined
         ? [{}]
         : [{ before: inFolder(paged.from) }, { after: inFolder(paged.to).slice(0, -1) }]
-    const lists = await Promise.all(ranges.map(range => this.#insist(() => this.#bucket.list(folder, range))))
+    const lists = await Promise.all(ranges.map(range => this.#retry(() => this.#bucket.list(folder, range))))
     for (const listed of lists.flat()) {
       const name = `${folder}/${listed.name}`
       const bytes = sizes.get(name)
       const hasTail = name === counted.at(-1)?.name && listed.bytes > bytes!
       if (!LOG_NAME.test(listed.name) || (bytes !== undefined && !hasTail)) continue
       try {
-        await this.#insist(() => this.#bucket.copy(name, `${aside}/${name}`))
+        await this.#retry(() => this.#bucket.copy(name, `${aside}/${name}`))
         if (bytes === undefined) await this.remove(name)
         else await this.#truncate(name, bytes)
       } catch (error) {
@@ -220,7 +220,7 @@ export class BucketStore implements BackupStore {
   }
 
   /** One object that is throttled must not undo the hundreds that have arrived. Throws errors as a copy tells them apart. */
-  async #insist<T>(request: () => Promise<T>): Promise<T> {
+  async #retry<T>(request: () => Promise<T>): Promise<T> {
     const { clock, timeoutMs } = this.#options
     for (const began = clock.monotonic(); ; await sleep(clock, PAUSE_MS))
       try {
