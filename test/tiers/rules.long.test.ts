@@ -44,7 +44,7 @@ test('nothing is evicted if tiered storage was switched off while the bucket was
   const off = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
   await cluster.write('PATCH', '/topics/x', { config: off })
   await until('the broker knows', async () => !tier.isOn)
-  const looked = tier.look(true)
+  const looked = tier.runDueWork(true)
   answer.resolve()
   await looked
   assert.deepEqual([(await logOf(cluster)).startOffset, await read(cluster)], [0, [0]])

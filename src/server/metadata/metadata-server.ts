@@ -266,7 +266,7 @@ export async function startMetadataServer(
     controller,
     reload() {
       reloadClusterKey(key, options, log)
-      nodeSecurity.watch.look()
+      nodeSecurity.watch.check()
     },
     async stop() {
       nodeSecurity.watch.stop()

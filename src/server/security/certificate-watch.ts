@@ -28,7 +28,7 @@ export class CertificateWatch {
   /** `name`: what they are for, as the metrics call it. */
   add(name: 'node' | 'kafka', certificates: Certificates): Certificates {
     this.#all.set(name, certificates)
-    this.look()
+    this.check()
     return certificates
   }
 
@@ -48,7 +48,7 @@ export class CertificateWatch {
     return this.#faults.size
   }
 
-  look(): void {
+  check(): void {
     this.stop()
     if (this.#all.size === 0) return
     for (const [name, certificates] of this.#all) this.#reload(name, certificates)
@@ -71,7 +71,7 @@ export class CertificateWatch {
         { expiresAt },
       )
     }
-    this.#timer = this.#clock.timer(LOOK_MS, () => this.look())
+    this.#timer = this.#clock.timer(LOOK_MS, () => this.check())
   }
 
   #reload(name: string, certificates: Certificates): void {

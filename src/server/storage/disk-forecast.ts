@@ -17,7 +17,7 @@ export class DiskForecast {
   #samples: Sample[] = []
 
   /** `bytes`: of each topic on this disk. `room`: the bytes that clients may still write. Null: the records do not grow, or it is too early to say. */
-  look(at: number, bytes: ReadonlyMap<string, number>, room: number): Forecast | null {
+  update(at: number, bytes: ReadonlyMap<string, number>, room: number): Forecast | null {
     if (at - (this.#samples.at(-1)?.at ?? Number.NEGATIVE_INFINITY) >= SAMPLE_MS)
       this.#samples.push({ at, bytes })
     while (this.#samples.length > 1 && at - this.#samples[1]!.at >= SPAN_MS) this.#samples.shift()

@@ -33,7 +33,7 @@ export class RecordsHealth {
 
   get report(): StorageHealth {
     const at = this.#parts.expiryClock.monotonic()
-    if (this.#last === null || at - this.#last.at >= LOOK_MS) this.#last = { at, found: this.#look(at) }
+    if (this.#last === null || at - this.#last.at >= LOOK_MS) this.#last = { at, found: this.#gather(at) }
     const { fault } = this
     return fault === null ? this.#last.found : { ...this.#last.found, fault }
   }
@@ -48,7 +48,7 @@ export class RecordsHealth {
     return space.isLow ? { reason: 'its disk is nearly full', copies: true } : null
   }
 
-  #look(at: number): StorageHealth {
+  #gather(at: number): StorageHealth {
     const { broker, space } = this.#parts
     const bytes = new Map<string, number>()
     const damaged: string[] = []
@@ -70,7 +70,7 @@ export class RecordsHealth {
     // Replicas appear when the node begins to serve. That is no growth.
     const filling =
       broker.clusterView.serves && !broker.isCatchingUp
-        ? this.#forecast.look(at, bytes, space.roomForClients)
+        ? this.#forecast.update(at, bytes, space.roomForClients)
         : null
     const partitions = damaged.slice(0, NAMED_IN_HEALTH)
     const ofBucket = inBucket.size > 0 && { inBucket: partitions.filter(name => inBucket.has(name)) }

@@ -318,7 +318,7 @@ export async function startStorageServer(
     registry,
     reload() {
       reloadClusterKey(key, options, log)
-      nodeSecurity.watch.look()
+      nodeSecurity.watch.check()
     },
     async stop() {
       nodeSecurity.watch.stop()

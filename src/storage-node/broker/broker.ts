@@ -33,7 +33,7 @@ import { ReplicaFetcher } from './replication/replica-fetcher.ts'
 import { REPLICA_FETCH, ReplicaSession } from './replication/replica-session.ts'
 import { type TierOptions, Tiers, WITHOUT_BUCKET } from './tiers/tiers.ts'
 
-/** Time between two calls of {@link Records.look}. */
+/** Time between two calls of {@link Records.runDueWork}. */
 const UPKEEP_MS = 5_000
 
 export type BrokerParts = {
@@ -179,7 +179,7 @@ export class Broker {
   #upkeepLater(): Timer {
     return this.expiryClock.timer(UPKEEP_MS, () => {
       this.#upkeep = this.#upkeepLater()
-      return this.#parts.records.look()
+      return this.#parts.records.runDueWork()
     })
   }
 

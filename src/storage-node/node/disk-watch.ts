@@ -27,7 +27,7 @@ export class DiskWatch {
   }
 
   /** Returns whether the disk hangs. Needs to be called every few seconds at least. */
-  look(): boolean {
+  check(): boolean {
     const { clock, events, recordsWrite } = this.#parts
     const now = clock.monotonic()
     const write = recordsWrite?.() ?? null

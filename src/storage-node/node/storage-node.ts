@@ -299,7 +299,7 @@ export class StorageNode {
     this.#turnAgain = false
     try {
       // No record can be written here. Without a session this node counts as lost, and others lead.
-      if (this.#disk.look()) this.#session.close('the disk of the storage node hangs')
+      if (this.#disk.check()) this.#session.close('the disk of the storage node hangs')
       else if (controller !== null) await this.#serve(controller.url)
     } catch (error) {
       this.#lost(controller, messageOf(error))

@@ -111,14 +111,14 @@ export class Records {
     const { measures } = this
     const status = new RecordsStatus(error => events.failed(error))
     const failed = status.fail
-    const look = (): void => this.#flusher.look()
+    const runDueWork = (): void => this.#flusher.runDueWork()
     const patience = new Patience({ clock, waits: error => events.waits(error) })
     this.#limits = limits
     this.#parts = parts
     this.#patience = patience
     this.#status = status
     this.#lookedAt = clock.epoch()
-    this.#files = new OpenFiles({ disk, max: limits.openFilesMax, synced: look, failed })
+    this.#files = new OpenFiles({ disk, max: limits.openFilesMax, synced: runDueWork, failed })
 
     const journalParts = {
       ...parts,
@@ -160,7 +160,7 @@ export class Records {
       files: this.#files,
       logs: () => this.#logs.all,
       nextLog: () => this.#logs.nextNumber,
-      ended: look,
+      ended: runDueWork,
     })
     const renewed = (part: number): void => this.#flusher.wrote([], part)
     this.#renewals = new Renewals({ journal, renewed, apartMs: limits.renewalMs, now: () => clock.epoch() })
@@ -315,11 +315,11 @@ export class Records {
   }
 
   /** Does the work that only time brings about. To be called every few seconds. Resolves when it is done. */
-  async look(): Promise<void> {
+  async runDueWork(): Promise<void> {
     if (this.#status.isClosed || this.#status.hasFailed) return
     const now = this.#parts.clock.epoch()
     this.#shared.producerTable.expire(now)
-    await this.#renewals.look().catch(this.#status.fail)
+    await this.#renewals.runDueWork().catch(this.#status.fail)
     if (Math.abs(now - this.#lookedAt) < CHECKPOINT_MS || this.#status.isClosed) return
     this.#lookedAt = now
     if (this.#checkpointer.hasChanges) await this.#checkpointer.save()

@@ -32,7 +32,7 @@ test('the heap for schemas is small with the least memory, and half of the defau
 test('the forecast goes by the growth of the last hour, and names the topics', () => {
   const forecast = new DiskForecast()
   const look = (hours: number, a: number, b: number) =>
-    forecast.look(
+    forecast.update(
       hours * HOUR,
       new Map([
         ['a', a],

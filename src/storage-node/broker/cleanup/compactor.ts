@@ -60,7 +60,7 @@ export class Compactor {
 
   constructor(parts: CompactorParts) {
     this.#parts = parts
-    this.#timer = this.#lookLater()
+    this.#timer = this.#runDueWorkLater()
   }
 
   stop(): void {
@@ -94,15 +94,15 @@ export class Compactor {
     return `${this.#parts.clusterView.image.topicById(topicId)?.name ?? topicId}-${id}`
   }
 
-  #lookLater(): Timer {
+  #runDueWorkLater(): Timer {
     return this.#parts.clock.timer(this.#parts.limits.compactEveryMs, () => {
-      return this.look().finally(() => {
-        if (!this.#isStopped) this.#timer = this.#lookLater()
+      return this.runDueWork().finally(() => {
+        if (!this.#isStopped) this.#timer = this.#runDueWorkLater()
       })
     })
   }
 
-  async look(): Promise<void> {
+  async runDueWork(): Promise<void> {
     this.#workingSince = this.#parts.clock.monotonic()
     for (const held of [...this.#parts.held()]) {
       const config = this.#isStopped ? null : this.#configOf(held)

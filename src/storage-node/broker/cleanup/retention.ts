@@ -41,7 +41,7 @@ export class Retention {
 
   constructor(parts: RetentionParts) {
     this.#parts = parts
-    this.#timer = this.#lookLater()
+    this.#timer = this.#runDueWorkLater()
   }
 
   stop(): void {
@@ -60,19 +60,19 @@ export class Retention {
       return
     this.#soon = this.#parts.clock.timer(SOON_MS, () => {
       this.#soon = null
-      return this.look('changed')
+      return this.runDueWork('changed')
     })
   }
 
-  #lookLater(): Timer {
+  #runDueWorkLater(): Timer {
     return this.#parts.clock.timer(this.#parts.everyMs, () => {
-      this.#timer = this.#lookLater()
-      return this.look()
+      this.#timer = this.#runDueWorkLater()
+      return this.runDueWork()
     })
   }
 
   /** Resolves when everything that is too old is gone: in all topics, or in those whose retention has changed. */
-  async look(topics: 'all' | 'changed' = 'all'): Promise<void> {
+  async runDueWork(topics: 'all' | 'changed' = 'all'): Promise<void> {
     const deleting: Promise<void>[] = []
     const { image } = this.#parts.clusterView
     const before = this.#rules

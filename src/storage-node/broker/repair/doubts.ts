@@ -40,7 +40,7 @@ export class Doubts {
 
   constructor(parts: DoubtsParts) {
     this.#parts = parts
-    this.#timer = this.#lookLater()
+    this.#timer = this.#runDueWorkLater()
   }
 
   stop(): void {
@@ -48,15 +48,15 @@ export class Doubts {
     this.#timer.cancel()
   }
 
-  #lookLater(): Timer {
+  #runDueWorkLater(): Timer {
     return this.#parts.clock.timer(LOOK_MS, async () => {
-      await this.look()
-      if (!this.#isStopped) this.#timer = this.#lookLater()
+      await this.runDueWork()
+      if (!this.#isStopped) this.#timer = this.#runDueWorkLater()
     })
   }
 
   /** Asks the other replicas about each doubt. */
-  async look(): Promise<void> {
+  async runDueWork(): Promise<void> {
     for (const held of [...this.#parts.held()])
       for (const doubt of held.transactionsInDoubt)
         if (!this.#isStopped) await this.#resolve(held, doubt, batch => this.#asOthersShow(held, batch))

@@ -36,14 +36,14 @@ export class Scrubber {
 
   #roundIn(ms: number): Timer {
     return this.#parts.clock.timer(ms, () => {
-      void this.look(this.#parts.now() - this.#parts.limits.scrubEveryMs).then(() => {
+      void this.runDueWork(this.#parts.now() - this.#parts.limits.scrubEveryMs).then(() => {
         if (!this.#isStopped) this.#timer = this.#roundIn(this.#parts.limits.scrubFirstMs)
       })
     })
   }
 
   /** Reads the segments that were not checked since this time; left out: all. The checkpoint has these times, so a start loses no progress. */
-  async look(since = Number.POSITIVE_INFINITY): Promise<void> {
+  async runDueWork(since = Number.POSITIVE_INFINITY): Promise<void> {
     for (const held of [...this.#parts.held()])
       if (held.hasLog && !this.#isStopped) await held.log.damage.scrub(this.#pause, since)
   }

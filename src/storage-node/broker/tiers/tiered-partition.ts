@@ -142,7 +142,7 @@ export class TieredPartition {
   }
 
   /** Does what is due. Resolves when that is done, or has failed. Without `isTime`, only a full segment is uploaded. */
-  async look(isTime: boolean): Promise<void> {
+  async runDueWork(isTime: boolean): Promise<void> {
     const run = (duty: Duty, work: () => Promise<void>): Promise<void> | false =>
       this.#mayWork && this.#duties.run(duty, work)
     const evict = (): Promise<void> => this.#evict()

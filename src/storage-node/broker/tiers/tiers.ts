@@ -109,8 +109,8 @@ export class Tiers {
     held.tier ??= new TieredPartition(held, this.#parts)
     const { tier } = held
     this.#all.add(tier)
-    this.#lookLater()
-    clock.afterPending(() => void tier.look(false))
+    this.#runDueWorkLater()
+    clock.afterPending(() => void tier.runDueWork(false))
     return tier.follow(topic, row) || (held.isLeader && held.leaderEpoch === leaderEpoch)
   }
 
@@ -130,22 +130,22 @@ export class Tiers {
   }
 
   metadataChanged(): void {
-    if (this.#parts.clusterView.image.cluster.tiers?.deleted.length) this.#lookLater()
+    if (this.#parts.clusterView.image.cluster.tiers?.deleted.length) this.#runDueWorkLater()
   }
 
-  #lookLater(): void {
+  #runDueWorkLater(): void {
     if (this.#timer !== null || this.#isStopped) return
     this.#timer = this.#parts.expiryClock.timer(this.#parts.limits.lookMs, () => {
       this.#timer = null
-      if (this.#all.size > 0) this.#lookLater()
+      if (this.#all.size > 0) this.#runDueWorkLater()
       this.metadataChanged()
-      return this.look()
+      return this.runDueWork()
     })
   }
 
   /** Resolves when all that is due is done, or has failed. */
-  async look(): Promise<void> {
-    await Promise.all([this.deletedTopics.sweep(), ...Array.from(this.#all, one => one.look(true))])
+  async runDueWork(): Promise<void> {
+    await Promise.all([this.deletedTopics.sweep(), ...Array.from(this.#all, one => one.runDueWork(true))])
   }
 
   stop(): void {

@@ -45,17 +45,17 @@ export class LostTransactions {
 
   constructor(parts: LostTransactionsParts) {
     this.#parts = parts
-    this.#timer = this.#lookLater()
+    this.#timer = this.#runDueWorkLater()
   }
 
   stop(): void {
     this.#timer.cancel()
   }
 
-  #lookLater(): Timer {
+  #runDueWorkLater(): Timer {
     return this.#parts.clock.timer(this.#parts.lookMs ?? LOOK_MS, () => {
-      this.#timer = this.#lookLater()
-      void this.look()
+      this.#timer = this.#runDueWorkLater()
+      void this.runDueWork()
     })
   }
 
@@ -72,7 +72,7 @@ export class LostTransactions {
   }
 
   /** A transaction is lost at the second look that finds it so. At one look, it may just have ended. */
-  async look(): Promise<void> {
+  async runDueWork(): Promise<void> {
     const unended = [...this.#parts.broker.replicas].flatMap(held => this.#unended(held))
     const underWay = unended.length === 0 ? new Set() : await this.#underWay(unended)
     if (underWay === null) return

@@ -78,7 +78,7 @@ export class Scheduler {
     this.#writer = writer
     this.unique = new UniqueJobs(broker, schedule)
     this.repeating = new RepeatingJobs(schedule, this)
-    schedule.onJobs = () => this.#watch()
+    schedule.onJobs = () => this.#scheduleNextRound()
   }
 
   stop(): void {
@@ -114,7 +114,7 @@ export class Scheduler {
   }
 
   /** The timer runs during rounds too: a clock that a test moves waits for the work that its timers begin. */
-  #watch(): void {
+  #scheduleNextRound(): void {
     const { expiryClock } = this.#broker
     if (!this.schedule.isOurs) return this.#renew()
     this.unique.watch()
@@ -126,7 +126,7 @@ export class Scheduler {
     this.#timer?.timer.cancel()
     const timer = expiryClock.timer(ms, () => {
       this.#timer = null
-      this.#watch()
+      this.#scheduleNextRound()
       this.#queued ??= this.#running.then(() => {
         this.#queued = null
         this.#running = this.#deliverAll()
@@ -145,14 +145,14 @@ export class Scheduler {
     while (schedule.isOurs && this.#firstDue <= Math.min(now, schedule.now)) {
       const round = Promise.withResolvers<void>()
       this.roundEnd = round.promise
-      this.fault = await this.#round()
+      this.fault = await this.#deliverBatch()
       this.#sending = new Set()
       round.resolve()
       if (this.fault !== null) return
       await nextTurn(this.#broker.clock)
     }
     this.fault = null
-    this.#watch()
+    this.#scheduleNextRound()
   }
 
   #forgetDeleted(): void {
@@ -160,7 +160,7 @@ export class Scheduler {
   }
 
   /** Resolves with why some of its jobs are not delivered; null: all are, or were refused. */
-  async #round(): Promise<string | null> {
+  async #deliverBatch(): Promise<string | null> {
     const { schedule } = this
     assert(
       schedule.isLoaded && this.#sending.size === 0,
@@ -194,7 +194,7 @@ export class Scheduler {
       // A tombstone would cancel the newer job with this id.
       if (!this.#isCurrent(job)) continue
       if (result === null || 'offset' in result) successors.push(this.#successorOf(job, result))
-      else if (result.isRefused) this.#putAside(job, result.message)
+      else if (result.isRefused) this.#postponeRefused(job, result.message)
       else {
         fault = `${target.name} does not take them now: ${result.message}`
         // They fill the round, and would hold up the jobs for other partitions. So they go behind those that are due.
@@ -279,7 +279,7 @@ export class Scheduler {
     return this.schedule.keepsState && contentBytes(stamped) <= bytesMax ? stamped : deliveredForm(job)
   }
 
-  #putAside({ id, offset, kind, stored }: Read, reason: string): void {
+  #postponeRefused({ id, offset, kind, stored }: Read, reason: string): void {
     const job = { id, offset, kind, due: this.schedule.now + REFUSED_RETRY_MS }
     this.schedule[kind].set(job)
     const key = Buffer.from(kind === 'repeats' ? repeatNameIn(stored.key!) : stored.key!)

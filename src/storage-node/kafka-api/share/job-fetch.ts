@@ -66,7 +66,7 @@ export class JobFetch {
   }
 
   /** Acquires what is available now, and begins to commit that. */
-  async look(): Promise<void> {
+  async tryOnce(): Promise<void> {
     if (!this.#isWanted) return
     const { session } = this.#request
     const all = [...session.partitions.values()]
@@ -159,7 +159,7 @@ export class JobFetch {
     const deadline = clock.monotonic() + waitMs
     while (this.#mayWait && clock.monotonic() < deadline) {
       await this.#wait(deadline - clock.monotonic())
-      await this.look()
+      await this.tryOnce()
     }
     for (const one of this.#acquired.values()) one.isCommitted = await one.committing
   }

@@ -99,7 +99,7 @@ async function serve(
   })
   try {
     const applied = await applyAcknowledgements(request, asked)
-    await fetch.look()
+    await fetch.tryOnce()
     const closing = isLast ? shareSessions.close(session) : null
     await Promise.all([
       closing,

@@ -54,7 +54,7 @@ export class Renewals {
   }
 
   /** Renews the journal if that is due. Never rejects for lack of space: the next look tries again. */
-  look(): Promise<void> {
+  runDueWork(): Promise<void> {
     const { now, apartMs } = this.#parts
     // The clock may have been set back.
     const isOld = this.#part !== null && Math.abs(now() - this.#part.since) >= PART_MS_MAX

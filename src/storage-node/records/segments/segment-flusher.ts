@@ -20,7 +20,7 @@ export type SegmentFlusherParts = {
   readonly patience: Patience
   /** Returns the number of batches that are in no segment yet. */
   readonly batches: () => number
-  /** True while the syncs of segments are too far behind. {@link SegmentFlusher.look} must be called when that may have changed. */
+  /** True while the syncs of segments are too far behind. {@link SegmentFlusher.runDueWork} must be called when that may have changed. */
   readonly isAhead: () => boolean
   /** Called when everything in the parts before this one is in segments. */
   readonly flushedBefore: (part: number) => void
@@ -71,7 +71,7 @@ export class SegmentFlusher {
     if (this.#bytes <= this.#parts.unflushedBytesMax) return null
     this.#capacity ??= deferred()
     const { promise } = this.#capacity
-    this.look()
+    this.runDueWork()
     return promise
   }
 
@@ -84,7 +84,7 @@ export class SegmentFlusher {
     // No part before the first one could be deleted.
     if (this.#newest === 0) this.#keptFrom = part
     this.#newest = Math.max(this.#newest, part)
-    this.look()
+    this.runDueWork()
   }
 
   /** Notes that so many bytes have left the memory of a log. */
@@ -103,13 +103,13 @@ export class SegmentFlusher {
     for (const set of [this.#unflushed, this.#large, this.#old]) set.delete(log)
     await this.#writing.get(log)
     this.flushed(log.flusher.discardTail())
-    this.look()
+    this.runDueWork()
   }
 
   /** Has a piece of this log flushed soon, however small it is. */
   flushSoon(log: PartitionLog): void {
     this.#large.add(log)
-    this.look()
+    this.runDueWork()
   }
 
   /** Resolves when the records of this log before an offset are in segments. */
@@ -118,7 +118,7 @@ export class SegmentFlusher {
     while (log.flusher.unflushedBytes > 0 && log.flushedEnd < offset && !this.#hasFailed) {
       this.#progress ??= deferred()
       const { promise } = this.#progress
-      this.look()
+      this.runDueWork()
       await promise
     }
     const callers = this.#urgent.get(log)! - 1
@@ -129,13 +129,13 @@ export class SegmentFlusher {
   /** Flushes everything that is durable. Nothing may be written meanwhile. */
   async flushAll(): Promise<void> {
     this.#takesAll = true
-    this.look()
+    this.runDueWork()
     while (this.#writing.size > 0) await Promise.all(this.#writing.values())
     this.#takesAll = false
   }
 
   /** Begins the writes that are due. */
-  look(): void {
+  runDueWork(): void {
     while (!this.#hasFailed && this.#writing.size < WRITES_MAX) {
       const log = this.#next()
       if (log === null) return
@@ -211,6 +211,6 @@ export class SegmentFlusher {
       if (log.flusher.unflushedBytes >= pieceBytes) this.#large.add(log)
     }
     this.flushed(bytes)
-    this.look()
+    this.runDueWork()
   }
 }

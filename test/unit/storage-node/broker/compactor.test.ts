@@ -46,7 +46,7 @@ test('compaction rests as long as it has worked, and not for every batch', async
     },
     held: () => [{ topicId: 'id', hasLog: true, lastStableOffset: 0, log }],
   } as unknown as CompactorParts)
-  await compactor.look()
+  await compactor.runDueWork()
   compactor.stop()
   assert.deepEqual(rests, [25])
 })

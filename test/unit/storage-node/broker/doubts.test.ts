@@ -50,7 +50,7 @@ for (const [outcome, keys] of [
 ] as const) {
   test(`doubts: a lost ${outcome} comes from another replica, and outlasts a restart`, async () => {
     await using brokers = await withLostMarker(outcome)
-    await resolved(brokers.held(2), () => brokers.broker(2).doubts.look())
+    await resolved(brokers.held(2), () => brokers.broker(2).doubts.runDueWork())
     await brokers.start(2)
     assert.deepEqual(await visibleKeys(brokers.held(2).log), keys)
     assert.equal(brokers.held(2).lastStableOffset, 4)
@@ -61,7 +61,7 @@ for (const [outcome, keys] of [
     await brokers.stop(1)
     await brokers.start(2)
     const [held, { doubts }] = [brokers.held(2), brokers.broker(2)]
-    for (let i = 0; i < 3; i++) await doubts.look()
+    for (let i = 0; i < 3; i++) await doubts.runDueWork()
     const [doubt] = held.transactionsInDoubt
     assert.equal(doubt?.first, 0)
 

@@ -32,7 +32,7 @@ test('records that followers lack are kept, however old or many they are', async
       held: () => [held],
     })
     retention.stop()
-    await retention.look()
+    await retention.runDueWork()
     assert.deepEqual([held.start, held.end], [3, 6])
   }
 })
@@ -64,7 +64,7 @@ test('a clock that is ahead of the controller makes no record old', async () => 
       held: () => [held],
     })
     retention.stop()
-    await retention.look()
+    await retention.runDueWork()
     assert.equal(held.end - held.start, kept)
   }
 })
@@ -89,13 +89,13 @@ test('a change of the metadata has only those topics looked at whose retention h
     held: () => all,
   })
   retention.stop()
-  await retention.look('changed')
+  await retention.runDueWork('changed')
   brokers.machine.accept({
     type: 'UpdateTopicConfigCommand',
     topicName: 'lowered',
     config: { 'retention.ms': '1000' },
   })
-  await retention.look('changed')
+  await retention.runDueWork('changed')
   assert.deepEqual(
     all.map(({ start }) => start),
     [0, 1],

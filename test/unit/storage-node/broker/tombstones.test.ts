@@ -65,7 +65,7 @@ async function compact(brokers: Brokers, brokerId: number): Promise<void> {
     events: { compacted() {}, notCompacted() {} },
     compactedEnds: endsOf(brokers, brokerId),
   })
-  await compactor.look()
+  await compactor.runDueWork()
   compactor.stop()
 }
 

@@ -15,7 +15,7 @@ test('a disk hangs when one write takes ten seconds, and not when this process s
     seconds.map(second => {
       write = under
       now = second * 1_000
-      return watch.look()
+      return watch.check()
     })
   assert.deepEqual(checkAt(1, [0, 2, 4, 6, 8, 9, 10]), [false, false, false, false, false, false, true])
   assert.deepEqual(checkAt(2, [11, 60, 61, 62, 63]), [false, false, false, false, false])

@@ -66,7 +66,7 @@ for (const how of ['its log', 'the records before an offset', 'its key'])
     if (how === 'its key')
       await records.rewrites.roll(log).then(() => records.rewrites.compact(log, { ...RULES, before: 2 }))
     else await (how === 'its log' ? records.delete(log) : records.deleteBefore(log, 2))
-    await records.look()
+    await records.runDueWork()
     await settledDown(disk)
     assert.deepEqual(withText(disk, 'SECRET'), [])
   })
@@ -76,7 +76,7 @@ test('on a quiet node the journal is emptied after ten minutes', async () => {
   const { records, time } = await openRecords(disk)
   await append(records.create('t', 0), batchOf())
   time.now += 600_000
-  await records.look()
+  await records.runDueWork()
   await settledDown(disk)
   assert.deepEqual(
     [records.unflushedBytes, disk.list('/data/journal').filter(name => name.endsWith('.journal'))],

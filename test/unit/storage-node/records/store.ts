@@ -124,5 +124,5 @@ export function filesIn(disk: MemoryDisk, folder = '/data'): string[] {
 /** Lets a minute pass, so that a checkpoint is written. */
 export async function checkpoint({ records, time }: Opened): Promise<void> {
   time.now += 60_000
-  await records.look()
+  await records.runDueWork()
 }

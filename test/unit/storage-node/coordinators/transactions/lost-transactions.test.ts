@@ -53,9 +53,9 @@ for (const isCommitted of [true, false])
     appendTo(held, inTransaction('unknown', 0))
     appendTo(held, inTransaction('under way', 0, owner))
 
-    await lost.look()
+    await lost.runDueWork()
     assert.deepEqual([told, lost.all], [[], []], 'the transaction may just have ended')
-    for (let i = 0; i < 3; i++) await lost.look()
+    for (let i = 0; i < 3; i++) await lost.runDueWork()
     assert.deepEqual(told, [7])
     assert.deepEqual(lost.all, [{ topic: 't', partition: 0, producerId: 7, producerEpoch: 0, first: 0 }])
     assert.equal(held.end, 2, 'no marker is written on a guess')
@@ -79,7 +79,7 @@ test('lost transactions: the coordinator gives the outcome if the producer has a
   assert.equal(lost.all.length, 1)
 
   while (lost.all.length > 0) {
-    await lost.look()
+    await lost.runDueWork()
     await new Promise(resolve => setImmediate(resolve))
   }
   assert.deepEqual([await visibleKeys(held.log), told], [['account'], []])
