@@ -21,7 +21,7 @@ export type AttemptParts<Value> = {
   readonly timeoutMs: number | undefined
   readonly locks: Locks
   readonly report: (error: unknown, job?: Job<Value>) => void
-  /** Called once. The place of the job is free then. */
+  /** Called once. The slot of the job is free then. */
   readonly ended: (attempt: Attempt<Value>, verdict: Verdict) => void
 }
 
@@ -52,7 +52,7 @@ export class Attempt<Value> {
       value = parse === undefined ? (json as Value) : await parse(json)
     } catch (cause) {
       const reason = messageOf(cause)
-      const message = `job ${this.#place} is rejected: ${reason}`
+      const message = `job ${this.#position} is rejected: ${reason}`
       if (this.#end({ type: 'reject', reason })) report(new QueueError('INVALID_VALUE', message, { cause }))
       return
     }
@@ -71,15 +71,15 @@ export class Attempt<Value> {
     }
   }
 
-  get #place(): string {
+  get #position(): string {
     return `${this.record.partition}-${this.record.offset}`
   }
 
-  /** The handler keeps its place until it ends: a late acceptance still finishes the job. */
+  /** The handler keeps its slot until it ends: a late acceptance still finishes the job. */
   lose(why: string): void {
     if (this.#isLost) return
     this.#isLost = true
-    const error = new QueueError('LOCK_LOST', `the lock of job ${this.#place} is lost: ${why}`)
+    const error = new QueueError('LOCK_LOST', `the lock of job ${this.#position} is lost: ${why}`)
     if (!this.#isOver) this.#abort.abort(error)
     this.#parts.report(error, this.#job)
   }

@@ -25,21 +25,23 @@ export class SingleJobs<Value> {
 
   async find(which: WhichJob): Promise<JobInfo<Value> | null> {
     const [job] = (
-      await this.#call(requestOf(routes.findJobAtStorage, { params: this.#params, query: placeOf(which) }))
+      await this.#call(requestOf(routes.findJobAtStorage, { params: this.#params, query: positionOf(which) }))
     ).jobs
     return job === undefined ? null : infoOf(job)
   }
 
   async retry(which: WhichJob): Promise<boolean> {
     return (
-      await this.#call(requestOf(routes.retryJobAtStorage, { params: this.#params, body: placeOf(which) }))
+      await this.#call(requestOf(routes.retryJobAtStorage, { params: this.#params, body: positionOf(which) }))
     ).isChanged
   }
 
   async remove(which: WhichJob): Promise<boolean> {
     try {
       return (
-        await this.#call(requestOf(routes.removeJobAtStorage, { params: this.#params, body: placeOf(which) }))
+        await this.#call(
+          requestOf(routes.removeJobAtStorage, { params: this.#params, body: positionOf(which) }),
+        )
       ).isChanged
     } catch (error) {
       if ((error as QueueError).code === 'UNKNOWN_JOB') return false
@@ -83,7 +85,7 @@ export class SingleJobs<Value> {
   }
 }
 
-function placeOf(
+function positionOf(
   which: WhichJob,
 ): { readonly id: string } | { readonly partition: number; readonly offset: number } {
   if (typeof which === 'string') return { id: checkedName('the id', which) }

@@ -159,7 +159,7 @@ export type RepeatingJob = {
   readonly skipped: number
 }
 
-/** An id, or a place in the topic of the queue. A `Job` and a `JobInfo` will do. */
+/** An id, or a position in the topic of the queue. A `Job` and a `JobInfo` will do. */
 export type WhichJob =
   | string
   | { readonly partition: number | null; readonly offset: number | null; readonly id?: string | null }

@@ -36,14 +36,14 @@ type Parts<Value> = {
   readonly handler: Handler<Value>
 }
 
-/** What a worker has for each of its queues. `prefetched`: jobs that wait for a place, in the order in which they came. */
+/** What a worker has for each of its queues. `prefetched`: jobs that wait for a slot, in the order in which they came. */
 type Lane<Value> = Omit<Source<Value>, 'parse'> & {
   readonly acknowledger: Acknowledger
   readonly attemptParts: AttemptParts<Value>
   readonly prefetched: Set<Attempt<Value>>
 }
 
-/** Keeps the places of a worker filled with jobs. Whatever happens calls `#changed`, and `#step` decides what comes next. */
+/** Keeps the slots of a worker filled with jobs. Whatever happens calls `#changed`, and `#step` decides what comes next. */
 export class QueueWorker<Value> implements Worker {
   readonly #nodes: Nodes
   readonly #lanes: readonly Lane<Value>[]
@@ -171,7 +171,7 @@ export class QueueWorker<Value> implements Worker {
     this.#changed()
   }
 
-  /** Gives the free places to the most urgent jobs. A worker that stops gives all back that have not begun. */
+  /** Gives the free slots to the most urgent jobs. A worker that stops gives all back that have not begun. */
   #fill(): void {
     // An attempt may end before `run` returns.
     if (this.#isFilling) return

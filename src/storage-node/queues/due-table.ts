@@ -4,7 +4,7 @@ import { Heap } from '../../shared/base/heap.ts'
 export type IdHash = readonly [number, number]
 export type DueJob = { readonly id: IdHash; readonly offset: number; readonly due: number }
 
-// The numbers of an entry. SLOT is its place in the hash table.
+// The numbers of an entry. SLOT is its index in the hash table.
 const DUE = 0
 const OFFSET = 1
 const ID = 2
@@ -18,7 +18,7 @@ const ENTRIES_MIN = 64
  */
 export class DueTable {
   #entries = new Float64Array(WIDTH * ENTRIES_MIN)
-  /** The place of an entry, plus one; 0: empty. */
+  /** The index of an entry, plus one; 0: empty. */
   #slots = new Uint32Array(2 * ENTRIES_MIN)
   #size = 0
 
@@ -36,28 +36,28 @@ export class DueTable {
   }
 
   get(id: IdHash): DueJob | undefined {
-    const place = this.#slots[this.#find(id[0], id[1])]! - 1
-    return place < 0 ? undefined : this.#jobAt(place)
+    const index = this.#slots[this.#find(id[0], id[1])]! - 1
+    return index < 0 ? undefined : this.#jobAt(index)
   }
 
   /** Returns the offsets of all jobs, in no order. */
   offsets(): Float64Array {
-    return Float64Array.from({ length: this.#size }, (_, place) => this.#entries[WIDTH * place + OFFSET]!)
+    return Float64Array.from({ length: this.#size }, (_, index) => this.#entries[WIDTH * index + OFFSET]!)
   }
 
   /** Yields the jobs in no order. The table must not change meanwhile. */
   *all(): Generator<DueJob> {
-    for (let place = 0; place < this.#size; place++) yield this.#jobAt(place)
+    for (let index = 0; index < this.#size; index++) yield this.#jobAt(index)
   }
 
   /** Yields the jobs in the order in which they are due. The table must not change meanwhile. */
   *inOrder(): Generator<DueJob> {
     const next = new Heap(this.#size === 0 ? [] : [0], (a, b) => this.#isBefore(a, b))
     while (next.size > 0) {
-      const place = next.first
+      const index = next.first
       next.removeFirst()
-      yield this.#jobAt(place)
-      for (const child of [2 * place + 1, 2 * place + 2]) if (child < this.#size) next.add(child)
+      yield this.#jobAt(index)
+      for (const child of [2 * index + 1, 2 * index + 2]) if (child < this.#size) next.add(child)
     }
   }
 
@@ -65,23 +65,23 @@ export class DueTable {
     if (WIDTH * this.#size === this.#entries.length) this.#resize(Math.ceil(1.5 * this.#size))
     const slot = this.#find(id[0], id[1])
     if (this.#slots[slot] === 0) this.#slots[slot] = ++this.#size
-    const place = this.#slots[slot]! - 1
-    const [entries, at] = [this.#entries, WIDTH * place]
+    const index = this.#slots[slot]! - 1
+    const [entries, at] = [this.#entries, WIDTH * index]
     entries[at + DUE] = due
     entries[at + OFFSET] = offset
     entries[at + ID] = id[0]
     entries[at + ID + 1] = id[1]
     entries[at + SLOT] = slot
-    this.#settle(place)
+    this.#settle(index)
   }
 
   delete(id: IdHash): void {
     const slot = this.#find(id[0], id[1])
-    const place = this.#slots[slot]! - 1
-    if (place < 0) return
-    this.#swap(place, --this.#size)
+    const index = this.#slots[slot]! - 1
+    if (index < 0) return
+    this.#swap(index, --this.#size)
     this.#freeSlot(slot)
-    if (place < this.#size) this.#settle(place)
+    if (index < this.#size) this.#settle(index)
     if (4 * WIDTH * this.#size < this.#entries.length && this.#size > ENTRIES_MIN)
       this.#resize(2 * this.#size)
   }
@@ -93,11 +93,11 @@ export class DueTable {
     for (let at = 0; at < WIDTH * size; at += WIDTH)
       if (entries[at + OFFSET]! >= offset) entries.copyWithin(WIDTH * this.#size++, at, at + WIDTH)
     this.#resize(Math.max(ENTRIES_MIN, Math.ceil(1.5 * this.#size)))
-    for (let place = this.#size >> 1; place >= 0; place--) this.#sink(place)
+    for (let index = this.#size >> 1; index >= 0; index--) this.#sink(index)
   }
 
-  #jobAt(place: number): DueJob {
-    const [entries, at] = [this.#entries, WIDTH * place]
+  #jobAt(index: number): DueJob {
+    const [entries, at] = [this.#entries, WIDTH * index]
     return {
       id: [entries[at + ID]!, entries[at + ID + 1]!],
       offset: entries[at + OFFSET]!,
@@ -140,9 +140,9 @@ export class DueTable {
     entries.set(this.#entries.subarray(0, WIDTH * this.#size))
     this.#entries = entries
     this.#slots = new Uint32Array(2 * capacity)
-    for (let place = 0, at = 0; place < this.#size; place++, at += WIDTH) {
+    for (let index = 0, at = 0; index < this.#size; index++, at += WIDTH) {
       const slot = this.#find(entries[at + ID]!, entries[at + ID + 1]!)
-      this.#slots[slot] = place + 1
+      this.#slots[slot] = index + 1
       entries[at + SLOT] = slot
     }
   }
@@ -156,17 +156,17 @@ export class DueTable {
   }
 
   #settle(from: number): void {
-    let place = from
-    for (; place > 0 && this.#isBefore(place, (place - 1) >> 1); place = (place - 1) >> 1)
-      this.#swap(place, (place - 1) >> 1)
-    this.#sink(place)
+    let index = from
+    for (; index > 0 && this.#isBefore(index, (index - 1) >> 1); index = (index - 1) >> 1)
+      this.#swap(index, (index - 1) >> 1)
+    this.#sink(index)
   }
 
   #sink(from: number): void {
-    for (let place = from, child = 2 * place + 1; child < this.#size; place = child, child = 2 * place + 1) {
+    for (let index = from, child = 2 * index + 1; child < this.#size; index = child, child = 2 * index + 1) {
       if (child + 1 < this.#size && this.#isBefore(child + 1, child)) child += 1
-      if (!this.#isBefore(child, place)) return
-      this.#swap(place, child)
+      if (!this.#isBefore(child, index)) return
+      this.#swap(index, child)
     }
   }
 

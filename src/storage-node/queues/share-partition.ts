@@ -485,7 +485,7 @@ export class SharePartition {
     return (jobs.get(offset)?.state ?? 'dead') === 'dead' || deaths.has(offset)
   }
 
-  /** Ends the backoff of a job. It keeps its attempts, and its place among those with its key. */
+  /** Ends the backoff of a job. It keeps its attempts, and its position among those with its key. */
   retryNow(offset: number): void {
     const job = this.#table.job(offset)
     if (job?.state === 'available' && job.dueAt > 0) this.#table.set(offset, availableJob(job, 0))

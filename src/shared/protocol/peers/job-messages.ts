@@ -128,14 +128,14 @@ export const reopenJobs = binaryMessage({
   response: { results: list(i8) },
 })
 
-const places = list(struct({ topicId: uuid, partition: i32, offset: i64 }))
+const positions = list(struct({ topicId: uuid, partition: i32, offset: i64 }))
 
 /** Retries or removes single jobs. `action` and `results` are indexes into the lists of `job-codes.ts`. From level 18 on. */
 export const changeJobs = binaryMessage({
   name: 'jobs-change',
   version: 0,
   isIdempotent: true,
-  request: { group: text, action: i8, jobs: places },
+  request: { group: text, action: i8, jobs: positions },
   response: { results: list(i8) },
 })
 
@@ -144,7 +144,7 @@ export const checkFinished = binaryMessage({
   name: 'jobs-finished',
   version: 0,
   isIdempotent: true,
-  request: { group: text, jobs: places },
+  request: { group: text, jobs: positions },
   response: { results: list(i8) },
 })
 

@@ -12,7 +12,13 @@ import { keyHash, recordOf } from '../acquisition.ts'
 import type { Delivery } from '../delivery.ts'
 import { inShares } from '../in-shares.ts'
 import type { SharePartitionLeader } from '../share-partition-leader.ts'
-import type { ChangeResult, FinishedResult, JobAction, JobPlace, ReopenResult } from '../workers/leaders.ts'
+import type {
+  ChangeResult,
+  FinishedResult,
+  JobAction,
+  JobPosition,
+  ReopenResult,
+} from '../workers/leaders.ts'
 
 export function serveSingleJobs(delivery: Delivery): void {
   const { peers } = delivery.broker
@@ -30,7 +36,7 @@ export function serveSingleJobs(delivery: Delivery): void {
   })
 
   peers.serve(messages.changeJobs, async ({ group, action, jobs: items }) => {
-    const results = await inShares<JobPlace, ChangeResult>(
+    const results = await inShares<JobPosition, ChangeResult>(
       delivery,
       { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
       (share, own) => own.map(({ offset }) => change(share, JOB_ACTIONS[action]!, offset)),
@@ -39,7 +45,7 @@ export function serveSingleJobs(delivery: Delivery): void {
   })
 
   peers.serve(messages.checkFinished, async ({ group, jobs: items }) => {
-    const results = await inShares<JobPlace, FinishedResult>(
+    const results = await inShares<JobPosition, FinishedResult>(
       delivery,
       { group, items, ifGone: 'finished', ifNotBegun: 'unfinished' },
       (share, own) => own.map(({ offset }) => (isFinished(share, offset) ? 'finished' : 'unfinished')),

@@ -21,8 +21,8 @@ export async function checkFinished<Job extends Delivered & { readonly queue?: s
   const asking = Array.from(
     Map.groupBy(open, ({ queue }) => queue ?? target.name),
     async ([group, own]) => {
-      const places = own.map(({ partition, offset }) => ({ topicId: target.id, partition, offset }))
-      for (const [i, result] of (await new Leaders(peerClient).checkFinished(group, places)).entries())
+      const positions = own.map(({ partition, offset }) => ({ topicId: target.id, partition, offset }))
+      for (const [i, result] of (await new Leaders(peerClient).checkFinished(group, positions)).entries())
         results.set(own[i]!, result)
     },
   )

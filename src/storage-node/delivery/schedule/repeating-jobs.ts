@@ -187,13 +187,13 @@ export class RepeatingJobs {
     return before().length === 0 && schedule.committed()
   }
 
-  /** Returns the record that follows a run. Missed times are left out. `place` null: the run was skipped. */
-  afterRun({ record, state }: Repeat, place: Delivered | null): KeyAndValue {
+  /** Returns the record that follows a run. Missed times are left out. `position` null: the run was skipped. */
+  afterRun({ record, state }: Repeat, position: Delivered | null): KeyAndValue {
     const { now } = this.#schedule
     const name = repeatNameIn(record.key!).toString()
     const next = nextRunAfter(state.timing, Math.max(now, state.nextAt))
     const nextAt = typeof next === 'number' ? next : now + UNKNOWN_ZONE_MS
-    if (place !== null) {
+    if (position !== null) {
       this.#skipping.delete(name)
       const extra = state.extra && { ...state.extra, isPending: false }
       return withState(record, {
@@ -201,7 +201,7 @@ export class RepeatingJobs {
         nextAt,
         extra,
         skippedInARow: 0,
-        last: { ...place, dueAt: state.nextAt },
+        last: { ...position, dueAt: state.nextAt },
       })
     }
     this.skipped += 1

@@ -225,13 +225,13 @@ export class Scheduler {
     return new Map(runs.map(run => [run.job, results.get(run)!]))
   }
 
-  /** `place` null: it is a run that was skipped. */
-  #successorOf({ stored, repeat }: Read, place: Delivered | null): KeyAndValue {
-    if (repeat !== null) return this.repeating.afterRun({ record: stored, state: repeat }, place)
+  /** `position` null: it is a run that was skipped. */
+  #successorOf({ stored, repeat }: Read, position: Delivered | null): KeyAndValue {
+    if (repeat !== null) return this.repeating.afterRun({ record: stored, state: repeat }, position)
     const state = stateIn<UniqueState>(stored)
     return state === null
       ? { key: stored.key, value: null }
-      : markerAfter(stored.key!, state, place!, this.schedule.now)
+      : markerAfter(stored.key!, state, position!, this.schedule.now)
   }
 
   get #topic(): Topic | undefined {

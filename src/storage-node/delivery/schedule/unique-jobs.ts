@@ -32,8 +32,8 @@ export type PutResult = (typeof PUT_RESULTS)[number]
 type Holder = { readonly offset: number; readonly verdict: 'free' | Exclude<PutResult, 'noRoom'> }
 
 /** Returns the record that follows a unique job when it is delivered. */
-export function markerAfter(key: Buffer, state: UniqueState, place: Delivered, now: number): KeyAndValue {
-  return markerOf(key, { ...state, ...place, until: now + (state.forMs ?? CHECK_MS) })
+export function markerAfter(key: Buffer, state: UniqueState, position: Delivered, now: number): KeyAndValue {
+  return markerOf(key, { ...state, ...position, until: now + (state.forMs ?? CHECK_MS) })
 }
 
 /** The ids that unique jobs take in one schedule. An id is taken while its job waits there, and then by its marker. */

@@ -165,8 +165,8 @@ export class LeaderSide {
   ): Promise<ResponseIn<typeof messages.giveBackJobs>> {
     const { group, topicId, worker, call, partitions } = asked
     if (call === null) this.#departures.add(group, worker)
-    const places = partitions.map(partition => ({ topicId, partition }))
-    const results = await inShares(this.#delivery, { group, items: places, ifGone: 'done' }, share => {
+    const positions = partitions.map(partition => ({ topicId, partition }))
+    const results = await inShares(this.#delivery, { group, items: positions, ifGone: 'done' }, share => {
       const isMeant = (owner: LockOwner): boolean =>
         !owner.isSession && owner.name === worker && (call === null || owner.call === call)
       share.partition.giveBack(isMeant, share.now)

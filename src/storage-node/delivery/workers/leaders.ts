@@ -21,7 +21,7 @@ export type ReopenResult = (typeof REOPEN_RESULTS)[number]
 export type JobAction = (typeof JOB_ACTIONS)[number]
 export type ChangeResult = (typeof CHANGE_RESULTS)[number]
 export type FinishedResult = (typeof FINISHED_RESULTS)[number]
-export type JobPlace = TopicIdPartition & { readonly offset: number }
+export type JobPosition = TopicIdPartition & { readonly offset: number }
 
 /** Nobody waits for the jobs of a call to be given back, and their locks may last for hours. */
 const GIVE_BACK_TIMEOUT_MS = 120_000
@@ -77,7 +77,7 @@ export class Leaders {
     })
   }
 
-  change(group: string, action: JobAction, all: readonly JobPlace[]): Promise<ChangeResult[]> {
+  change(group: string, action: JobAction, all: readonly JobPosition[]): Promise<ChangeResult[]> {
     return this.#client.askLeaders(all, {
       message: messages.changeJobs,
       requestOf: jobs => ({ group, action: JOB_ACTIONS.indexOf(action), jobs }),
@@ -87,7 +87,7 @@ export class Leaders {
   }
 
   /** Asks once, since a schedule has other jobs to deliver meanwhile. */
-  checkFinished(group: string, all: readonly JobPlace[]): Promise<FinishedResult[]> {
+  checkFinished(group: string, all: readonly JobPosition[]): Promise<FinishedResult[]> {
     return this.#client.askLeaders(all, {
       message: messages.checkFinished,
       requestOf: jobs => ({ group, jobs }),

@@ -103,7 +103,7 @@ export class Receiver {
     return (await this.receiveInOrder([asked], asked))[0] ?? []
   }
 
-  /** Resolves with the jobs of each queue. A later one gets only the places that those before it leave. */
+  /** Resolves with the jobs of each queue. A later one gets only the slots that those before it leave. */
   async receiveInOrder(sources: readonly Source[], asked: Receiving): Promise<DeliveredJob[][]> {
     const names = sources.map(({ topicId, group }) => `${topicId} ${group}`)
     const lines = names.map(name => {

@@ -3,7 +3,7 @@ import { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import type { JobAction, JobPlace } from '../../delivery/workers/leaders.ts'
+import type { JobAction, JobPosition } from '../../delivery/workers/leaders.ts'
 import { REMOVED_MAX } from '../../queues/share-partition.ts'
 import type { RecordAccess } from '../records/record-access.ts'
 import type { Found, QueueTopics } from './job-finder.ts'
@@ -29,7 +29,7 @@ export class JobActions {
       case 'scheduled':
         return this.#moveToNow(found)
       case 'waiting':
-        await this.#change(this.#topics.queue, 'retry', [this.#placeOf(found)])
+        await this.#change(this.#topics.queue, 'retry', [this.#positionOf(found)])
         return 'changed'
       case 'dying':
         return 'moved'
@@ -53,17 +53,17 @@ export class JobActions {
         await this.#dropLetters(found)
         return 'changed'
       default:
-        await this.#change(this.#topics.queue, 'remove', [this.#placeOf(found)])
+        await this.#change(this.#topics.queue, 'remove', [this.#positionOf(found)])
         return 'changed'
     }
   }
 
-  #placeOf({ job }: Found): JobPlace {
+  #positionOf({ job }: Found): JobPosition {
     return { topicId: this.#topics.topic.id, partition: job.partition!, offset: job.offset! }
   }
 
-  async #change(group: string, action: JobAction, places: readonly JobPlace[]): Promise<void> {
-    const results = await this.#records.leaders.change(group, action, places)
+  async #change(group: string, action: JobAction, positions: readonly JobPosition[]): Promise<void> {
+    const results = await this.#records.leaders.change(group, action, positions)
     if (results.includes(UNKNOWN)) throw this.#unknownOutcome()
     if (results.includes('tooMany'))
       throw new DmqError(
@@ -77,7 +77,7 @@ export class JobActions {
     const { topicId, leaderEpoch } = found.letters[0]!.letter
     const isInPlace = topicId === topic.id && leaderEpoch !== null
     const [result] = isInPlace
-      ? await this.#records.leaders.reopen(queue, [{ ...this.#placeOf(found), leaderEpoch }])
+      ? await this.#records.leaders.reopen(queue, [{ ...this.#positionOf(found), leaderEpoch }])
       : ['deleted']
     if (result === UNKNOWN) throw this.#unknownOutcome()
     if (result === 'reopened') return

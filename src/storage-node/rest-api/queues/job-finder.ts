@@ -218,17 +218,17 @@ export class JobFinder {
       { queue, letterTopic: source.name, isWanted, before },
       BUDGET,
     )
-    const byPlace = new Map<string, Found['letters'][number][]>()
+    const byPosition = new Map<string, Found['letters'][number][]>()
     let oldestDeath = Number.POSITIVE_INFINITY
-    for await (const record of search.read(() => (byPlace.size < max ? 0 : oldestDeath))) {
+    for await (const record of search.read(() => (byPosition.size < max ? 0 : oldestDeath))) {
       const letter = letterIn(queue, record.headers)!
-      const place = `${letter.partition}:${letter.offset}`
-      if (byPlace.size === max && !byPlace.has(place)) continue
-      byPlace.set(place, [...(byPlace.get(place) ?? []), { ...record, letter }])
+      const position = `${letter.partition}:${letter.offset}`
+      if (byPosition.size === max && !byPosition.has(position)) continue
+      byPosition.set(position, [...(byPosition.get(position) ?? []), { ...record, letter }])
       oldestDeath = Math.min(oldestDeath, Number(letter.death?.split('-').at(-1)) || record.timestamp)
     }
-    if (byPlace.size < max) this.#noteEnd(search)
-    return Array.from(byPlace.values(), letters => {
+    if (byPosition.size < max) this.#noteEnd(search)
+    return Array.from(byPosition.values(), letters => {
       const newest = letters[0]!
       const { partition, offset, deliveryCount: attempts, reason } = newest.letter
       const record = { ...newest, headers: newest.headers.filter(header => !isLetterHeader(header)) }
@@ -253,7 +253,7 @@ export class JobFinder {
 
 function contentIn(
   record: TopicRecord,
-  place: Pick<TopicRecord, 'partition' | 'offset'>,
+  position: Pick<TopicRecord, 'partition' | 'offset'>,
 ): Pick<FoundJob, 'id' | 'record'> {
-  return { id: jobIdOf(record.headers, place), record: shownRecord(record, VALUE_BYTES) }
+  return { id: jobIdOf(record.headers, position), record: shownRecord(record, VALUE_BYTES) }
 }

@@ -1,10 +1,10 @@
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 
-type Place = { readonly partition: number; readonly offset: number }
+type Position = { readonly partition: number; readonly offset: number }
 type Headers = readonly { readonly name: string; readonly value: unknown }[]
 
-/** Returns the id of a job as its handler sees it. A record that another producer has written is named by its place. */
-export function jobIdOf(headers: Headers, { partition, offset }: Place): string {
+/** Returns the id of a job as its handler sees it. A record that another producer has written is named by its position. */
+export function jobIdOf(headers: Headers, { partition, offset }: Position): string {
   const value = headers.findLast(({ name }) => name === SCHEDULE_HEADERS.id)?.value
   return typeof value === 'string' || Buffer.isBuffer(value) ? value.toString() : `${partition}-${offset}`
 }

@@ -69,8 +69,8 @@ export function letterTestOf({ reason, search, where }: DeadFilter = {}): Letter
   const matches = where === undefined ? () => true : matcherOf(where)
   const hasText = (text: string, letter: Letter, { key, value, headers }: Required<KeyAndValue>): boolean => {
     const own = headers.filter(header => !isLetterHeader(header)).map(header => header.value)
-    const isPlace = text === `${letter.partition}:${letter.offset}` || text === jobIdOf(headers, letter)
-    return isPlace || [letter.reason, key, value, ...own].some(part => part?.includes(text) === true)
+    const isPosition = text === `${letter.partition}:${letter.offset}` || text === jobIdOf(headers, letter)
+    return isPosition || [letter.reason, key, value, ...own].some(part => part?.includes(text) === true)
   }
   return (letter, record) =>
     letter.reason.includes(reason ?? '') &&

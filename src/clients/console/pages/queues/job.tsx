@@ -22,7 +22,7 @@ const RETRIES: Readonly<Partial<Record<FoundJob['state'], string>>> = {
 type Props = Closable & {
   readonly queue: string
   readonly topic: string | undefined
-  /** An id, or a place such as `0:250`. */
+  /** An id, or a position such as `0:250`. */
   readonly job: string
   /** Where the search for its dead letter begins. */
   readonly before: string | undefined
@@ -68,16 +68,16 @@ function OneJob({
 }: Omit<Props, 'job'> & { readonly found: FoundJob }): VNode {
   const { id, state, partition, offset, attempts, worker, runningSince, dueAt, diedAt, reason, record } =
     found
-  const place = offset === null ? null : `${partition}:${offset}`
+  const position = offset === null ? null : `${partition}:${offset}`
   const body: WhichJob =
     offset === null ? { id: id! } : { partition: partition!, offset, ...(before !== undefined && { before }) }
   const action = (verb: 'Retry' | 'Remove', text: string): VNode => (
     <Opener label={verb}>
       {done => (
-        <Dialog title={`${verb} job ${place ?? id}`} close={done}>
+        <Dialog title={`${verb} job ${position ?? id}`} close={done}>
           <ActionForm
             verb={verb}
-            command={dmq(`queue ${verb.toLowerCase()}`, [queue, place ?? id!])}
+            command={dmq(`queue ${verb.toLowerCase()}`, [queue, position ?? id!])}
             run={() =>
               write(verb === 'Retry' ? routes.retryJob : routes.removeJob, { ...ofGroup(queue), body }).then(
                 close,
@@ -95,15 +95,15 @@ function OneJob({
       ? 'Its signal aborts at the next renewal of its lock, and it gets no further attempt.'
       : 'The job will not run.'
   return (
-    <section aria-label={`Job ${place ?? id}`}>
+    <section aria-label={`Job ${position ?? id}`}>
       <div class="title">
         <Facts
           of={{
             State: STATES[state as keyof typeof STATES] ?? state,
             ...(id !== null && { Id: printable(id) }),
-            ...(place !== null &&
+            ...(position !== null &&
               topic !== undefined && {
-                Record: <a href={href(['topics', topic], { record: place })}>{place}</a>,
+                Record: <a href={href(['topics', topic], { record: position })}>{position}</a>,
               }),
             ...(attempts !== null && { Attempts: count(attempts) }),
             ...(worker !== null && { Worker: printable(worker) }),

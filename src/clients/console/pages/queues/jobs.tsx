@@ -25,14 +25,17 @@ export function lineOf(content: Content | undefined): string {
   return shown(content ?? null, 'auto').text.slice(0, 1_000)
 }
 
-type Place = { readonly partition: number; readonly offset: number }
+type Position = { readonly partition: number; readonly offset: number }
 
 /** Opens the dialog of a job. `letter`: where its dead letter is, which spares a search. */
-export function JobLink({ job, letter }: { readonly job: Place; readonly letter?: Place }): VNode {
-  const place = `${job.partition}:${job.offset}`
+export function JobLink({ job, letter }: { readonly job: Position; readonly letter?: Position }): VNode {
+  const position = `${job.partition}:${job.offset}`
   return (
-    <a data-row href={hrefWith({ job: place, letter: letter && `${letter.partition}:${letter.offset + 1}` })}>
-      {place}
+    <a
+      data-row
+      href={hrefWith({ job: position, letter: letter && `${letter.partition}:${letter.offset + 1}` })}
+    >
+      {position}
     </a>
   )
 }

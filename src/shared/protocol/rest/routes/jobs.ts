@@ -53,7 +53,7 @@ export const receiveInOrder = storageRoute({
   isIdempotent: true,
   schema: {
     summary:
-      'Locks jobs of several queues for a worker. A queue gets only the places that those before it leave.',
+      'Locks jobs of several queues for a worker. A queue gets only the slots that those before it leave.',
     description: 'It is repeated like the receive of one queue. Each job is acknowledged at its own queue.',
     body: ReceiveInOrderBody,
     response: { 200: ReceiveInOrderAnswer },
