@@ -146,6 +146,16 @@ test('a module that test files share has no hooks or tests of its own: in a shar
     assert.doesNotMatch(readFileSync(join(root, file), 'utf8'), /^(before|after|describe|test)\w*\(/m, file)
 })
 
+test('variables are declared one by one, not as a tuple', () => {
+  // Taking a list apart, as in `const [a, b] = [x, y].map(f)`, is something else.
+  const tuple =
+    /^( *).*\b(const|let) \[.*,.*\](: .*)? = \[(.*\]( as const)?(;|$)|\n(\1 .*\n)*\1\]( as const)?$)/m
+  assert.deepEqual(
+    files.filter(file => tuple.test(readFileSync(join(root, file), 'utf8'))),
+    [],
+  )
+})
+
 test('every property test has a seed', () => {
   for (const file of globSync('test/**/*.ts', { cwd: root })) {
     const source = readFileSync(join(root, file), 'utf8')

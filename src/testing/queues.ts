@@ -60,7 +60,7 @@ export class Queues {
     const scheduled = ((await this.#schedule(view, LISTED_MAX))?.jobs ?? []).map(scheduledJobOf)
     const listed: JobView[] = []
     for (const partition of new Set(view.partitions.map(one => one.partition)))
-      for (let [from, hasMore] = [0, true]; hasMore; from = (listed.at(-1)?.offset ?? 0) + 1) {
+      for (let from = 0, hasMore = true; hasMore; from = (listed.at(-1)?.offset ?? 0) + 1) {
         const query = { partition, from, limit: LISTED_MAX }
         const page = await this.#ask(routes.listJobsAtStorage, { params: { groupId: queue }, query })
         listed.push(...page.jobs)
@@ -118,7 +118,8 @@ export class Queues {
       withinMs,
       async () => {
         const view = await this.#view(queue)
-        const [schedule, jobs] = [await this.#schedule(view), await this.jobs(queue)]
+        const schedule = await this.#schedule(view)
+        const jobs = await this.jobs(queue)
         const why = whyUnfinished(view, schedule, jobs, this.#parts.now())
         return `queue ${queue} is not ${what}: ${why}\n${this.#parts.nodes.lastLogLines}`
       },

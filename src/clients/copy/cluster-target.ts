@@ -230,7 +230,9 @@ export class ClusterTarget implements Target {
 
   async setGroups({ groups, topics, isExact }: GroupUpdate): Promise<GroupsLeft> {
     if (groups.length > 0) await this.#lookAtBrokers()
-    const [withMembers, ahead, missed]: [string[], string[], string[]] = [[], [], []]
+    const withMembers: string[] = []
+    const ahead: string[] = []
+    const missed: string[] = []
     let why = 'it has no coordinator there'
     for (let at = 0; at < groups.length; at += GROUPS_AT_ONCE) {
       let left = groups.slice(at, at + GROUPS_AT_ONCE)

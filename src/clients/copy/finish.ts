@@ -96,7 +96,8 @@ async function compare(copy: Copy, leftAlone: readonly string[]): Promise<Obstac
 }
 
 async function compareEnds(copy: Copy, isLive: boolean): Promise<{ behind: string[]; open: string[] }> {
-  const [behind, open]: [string[], string[]] = [[], []]
+  const behind: string[] = []
+  const open: string[] = []
   for (const { name: topic, partitions } of await copy.planner.lookAtSource(() => true)) {
     if (copy.planner.isRefused(topic)) continue
     for (const [partition, { end, written, away }] of partitions.entries()) {
@@ -136,7 +137,8 @@ function groupDifference({ groupId, offsets }: CopiedGroup, there: CopiedGroup['
   const [wanted, found] = [offsets, there].map(all => new Map(all.map(one => [nameOf(one), one.offset])))
   const name = [...wanted!.keys(), ...found!.keys()].find(name => wanted!.get(name) !== found!.get(name))
   if (name === undefined) return null
-  const [here, yonder] = [wanted!.get(name) ?? 'no offset', found!.get(name) ?? 'no offset']
+  const here = wanted!.get(name) ?? 'no offset'
+  const yonder = found!.get(name) ?? 'no offset'
   return `group ${groupId} is at ${here} in ${name} at the source, and at ${yonder} at the target`
 }
 

@@ -32,7 +32,8 @@ export class Mender {
   }
 
   async findDamage(copies: readonly PartitionCopy[]): Promise<void> {
-    const [{ repair }, now] = [this.#target, this.#options.clock.monotonic()]
+    const { repair } = this.#target
+    const now = this.#options.clock.monotonic()
     if (repair === undefined || now - this.#checkedAt < CHECK_MS) return
     await this.#outages.retry(() => repair.findDamage(copies.map(placeAtTarget)))
     this.#unmended.clear()

@@ -227,7 +227,10 @@ export class PartitionCopy implements CopiedPlace {
     const batches: Buffer[] = []
     const seen = new Set(seenBatches(all, aborted))
     const first = Math.max(at, this.source.start)
-    let [covered, read, epoch, lastAt] = [at, first, -1, this.#lastAt]
+    let covered = at
+    let read = first
+    let epoch = -1
+    let lastAt = this.#lastAt
     // A backup leaves out the batches before the start of a log, so none may reach across it.
     const coverUpTo = (offset: number): void => {
       const split = Math.max(covered, Math.min(first, offset))

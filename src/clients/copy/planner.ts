@@ -174,7 +174,8 @@ export class Planner {
     const { name, origin } = source
     const { renamed, clock } = this.#options
     const into = renamed.get(name) ?? name
-    const [before, known] = [there.get(into), this.#planned.get(name)]
+    const before = there.get(into)
+    const known = this.#planned.get(name)
     const conflict = conflictOf(source, into, before, known)
     if (conflict !== null) return this.#refuse(name, conflict)
     // Whether the target's retention would delete records is judged by all partitions.

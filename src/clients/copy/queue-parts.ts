@@ -67,7 +67,8 @@ export class QueueParts {
     if (owner === undefined) return false
     const known = this.#isPart.get(topic.origin)
     if (known !== undefined) return known
-    const [facts, ofOwner] = [await this.#factsOf(topic), await this.#factsOf(owner)]
+    const facts = await this.#factsOf(topic)
+    const ofOwner = await this.#factsOf(owner)
     if (typeof facts === 'string')
       this.#options.tell(
         `${topic.name}: it may belong to the queue ${owner.name}, and is not copied: ${facts}`,

@@ -32,7 +32,8 @@ export class ShareCopy {
     const withMembers: string[] = []
     for (const group of shareGroupsIn(groups)) {
       const wanted = this.#expected(group)
-      const [{ groupId }, json] = [wanted, JSON.stringify(wanted)]
+      const { groupId } = wanted
+      const json = JSON.stringify(wanted)
       if (!isFinal && this.#written.get(groupId) === json) continue
       const { outcome, notes } = await target.setShareGroup(wanted)
       for (const note of notes) options.tell(`group ${groupId}: ${note}`)

@@ -28,7 +28,8 @@ export function configFor(given: Config): { readonly config: Config; readonly no
 /** Returns what the retention of these configs would delete of a topic at once; null: nothing. */
 export function retentionLoss(config: Config, { oldest, bytes }: TopicFacts, now: number): string | null {
   if (!configList(config, 'cleanup.policy').includes('delete')) return null
-  const [ms, bytesMax] = [configNumber(config, 'retention.ms'), configNumber(config, 'retention.bytes')]
+  const ms = configNumber(config, 'retention.ms')
+  const bytesMax = configNumber(config, 'retention.bytes')
   if (ms >= 0 && oldest !== null && oldest < now - ms)
     return `its oldest record is from ${timeText(oldest)}, and retention.ms keeps ${durationText(ms)}`
   return bytesMax >= 0 && bytes > bytesMax
@@ -51,7 +52,8 @@ export function configDifferences(wanted: Config, { config, replicationFactor }:
     return 'value' in checked ? checked.value : value!
   }
   return [...names].sort().flatMap(name => {
-    const [here, there] = [textOf(name, wanted[name]), textOf(name, config[name])]
+    const here = textOf(name, wanted[name])
+    const there = textOf(name, config[name])
     return here === there
       ? []
       : `${name} is ${there} at the target, and ${here} by the source. It stays; dmq topic alter changes it`

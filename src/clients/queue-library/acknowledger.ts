@@ -70,7 +70,8 @@ export class Acknowledger {
   }
 
   #takeFrom(list: Acknowledgement[]): Acknowledgement[] {
-    let [count, length] = [0, 0]
+    let count = 0
+    let length = 0
     for (const acknowledgement of list) {
       length += lengthOf(acknowledgement)
       if (count === JOBS_MAX || (count > 0 && length > this.#size.max)) break
@@ -84,7 +85,8 @@ export class Acknowledger {
   }
 
   confirm(taken: readonly Acknowledgement[], answer: AcknowledgeAnswer): void {
-    const [lost, undecided] = [new Set(answer.lost), new Set(answer.undecided)]
+    const lost = new Set(answer.lost)
+    const undecided = new Set(answer.undecided)
     for (const acknowledgement of taken) {
       this.#holds.delete(acknowledgement)
       if (undecided.has(acknowledgement.receipt)) this.#undecided.push(acknowledgement)

@@ -65,7 +65,8 @@ export class CallStream {
   ): Promise<RestAnswer> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
-      const [id, { bytesRead }] = [++this.#calls, this.#socket]
+      const id = ++this.#calls
+      const { bytesRead } = this.#socket
       const silent = (): void => {
         if (this.#socket.bytesRead === bytesRead) {
           this.retire()

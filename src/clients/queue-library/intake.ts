@@ -81,7 +81,7 @@ export class Intake {
     const { nodes, report } = this.#parts
     const began = performance.now()
     const reported = new Set<string>()
-    for (let [failures, error] = [1, first]; !this.#isStopped; failures++) {
+    for (let failures = 1, error = first; !this.#isStopped; failures++) {
       const failure = queueErrorOf(nodes.withAllTried(error, began))
       if ((!mayRetry(error) || performance.now() > began + TROUBLE_MS) && !reported.has(failure.code)) {
         reported.add(failure.code)

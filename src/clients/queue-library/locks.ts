@@ -82,7 +82,8 @@ export class Locks {
     const answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, locks[0]!.lockMs / 4)))
     try {
       const { body } = await nodes.askAboutJobs(request, { answerMs, signal })
-      const [lost, undecided] = [new Set(body.lost), new Set(body.undecided)]
+      const lost = new Set(body.lost)
+      const undecided = new Set(body.undecided)
       for (const lock of locks) {
         if (lost.has(lock.receipt))
           this.#lose(lock, 'it has expired, or the job was removed, or the queue was purged')

@@ -55,7 +55,8 @@ export class JobQueue<Value> implements Queue<Value> {
     this.parse = parse
     this.#isLossy = lossyJson
     const remedy = `Look for it with dmq queue list, or create it with: dmq queue create ${name}${topic === undefined ? '' : ` --topic ${topic}`}`
-    const [own, schedule] = [topic ?? name, scheduleNameOf(topic ?? name)]
+    const own = topic ?? name
+    const schedule = scheduleNameOf(topic ?? name)
     const noSchedule = `there is no queue ${name}, or it has no schedule. ${remedy}`
     // A schedule takes the queue with the name of its target, unless it is told another.
     const queue = own === name ? undefined : name

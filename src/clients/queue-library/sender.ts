@@ -128,7 +128,8 @@ export class Sender {
 
   #take(): Send[] {
     const sends: Send[] = []
-    let [length, countMax] = [0, Number.POSITIVE_INFINITY]
+    let length = 0
+    let countMax = Number.POSITIVE_INFINITY
     for (const send of this.#waiting) {
       length += send.line.length + 1
       countMax = Math.min(countMax, send.linesMax)

@@ -15,7 +15,8 @@ export function delayOf({ delay, delayMs }: Delay): number | undefined {
 
 /** Null: no time is given. Whether a time is too far ahead is for the cluster's clock to say. */
 export function dueOf(when: When): Due | null {
-  const [{ at }, delayMs] = [when, delayOf(when)]
+  const { at } = when
+  const delayMs = delayOf(when)
   if (at === undefined) return delayMs === undefined ? null : { delayMs }
   if (delayMs !== undefined) throw invalid('give either at or a delay, not both')
   // A test runner may have a Date of its own.

@@ -36,7 +36,8 @@ function minIsrNotes({ type }: Command, { image, changes }: Done): string[] {
   for (const change of changes) {
     if (change.kind !== 'partitionChanged') continue
     const { row, partition } = change
-    const [from, to] = [originalReplicas(image.partition(row)).length, originalReplicas(partition).length]
+    const from = originalReplicas(image.partition(row)).length
+    const to = originalReplicas(partition).length
     if (from === to) continue
     const { name, config } = image.topicById(partition.topicId)!
     notes.add(`${name}-${partition.id}`, minIsrChange(config, image.cluster, from, to))

@@ -24,7 +24,8 @@ export class Elections {
       if (last !== undefined) this.#lost ??= { heardAt, at: time }
       return
     }
-    const [lost, campaignAt] = [this.#lost, this.#campaignAt]
+    const lost = this.#lost
+    const campaignAt = this.#campaignAt
     this.#lost = null
     this.#campaignAt = null
     if (last?.term === term) return

@@ -43,7 +43,8 @@ export function movedNodes(
 ): { readonly folder: string; readonly formerUrl: string }[] {
   const path = join(folder, 'services.json')
   if (!nodeDisk.exists(path)) return []
-  const [before, now] = [readServices(path), parseServices(servicesOf(place, slots, ports), 'dmq server')]
+  const before = readServices(path)
+  const now = parseServices(servicesOf(place, slots, ports), 'dmq server')
   const nodes = [
     { kind: 'metadata', id: place.id, folder: join(folder, 'metadata') } as const,
     ...slots.map(({ id, folder }) => ({ kind: 'storage', id, folder }) as const),

@@ -51,7 +51,8 @@ export function readOptions(sources: OptionSources): { options: Options; warning
 
 /** Returns whether only the second option of a pair stands on the command line. */
 function secondCounts([one, other]: (typeof PAIRS)[number], flags: OptionSources['flags']): boolean {
-  const [first, second] = [OPTIONS[one].flag, OPTIONS[other].flag]
+  const first = OPTIONS[one].flag
+  const second = OPTIONS[other].flag
   if (flags[second] === undefined) return false
   if (flags[first] === undefined) return true
   throw new FatalError(`--${first} and --${second} say the same thing: leave one of them out`)

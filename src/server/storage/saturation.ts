@@ -29,7 +29,8 @@ export function watchSaturation({
   if (cores < 2 * CORES_OF_A_NODE) return
   let saidAt = Number.NEGATIVE_INFINITY
   const look = (since: number, before: CpuTimes): void => {
-    const [now, after] = [clock.monotonic(), times()]
+    const now = clock.monotonic()
+    const after = times()
     const busy = (after.loopBusyMs - before.loopBusyMs) / (now - since)
     const idleCores = Math.min(
       cores - CORES_OF_A_NODE,
@@ -43,7 +44,8 @@ export function watchSaturation({
     }
     clock.timer(LOOK_MS, () => look(now, after))
   }
-  const [start, first] = [clock.monotonic(), times()]
+  const start = clock.monotonic()
+  const first = times()
   clock.timer(LOOK_MS, () => look(start, first))
 }
 

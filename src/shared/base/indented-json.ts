@@ -8,7 +8,9 @@ export function indented(text: string): string | null {
   } catch {
     return null
   }
-  let [out, depth, isInText] = ['', 0, false]
+  let out = ''
+  let depth = 0
+  let isInText = false
   const line = (): string => `\n${'  '.repeat(depth)}`
   for (let i = 0; i < text.length && depth <= DEPTH_MAX; i++) {
     const one = text[i]!

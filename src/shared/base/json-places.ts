@@ -22,7 +22,8 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 export function linesOfJson(text: string): { lines: Map<string, number>; repeated: JsonFault[] } | JsonFault {
   const lines = new Map<string, number>()
   const repeated: JsonFault[] = []
-  let [at, line] = [0, 1]
+  let at = 0
+  let line = 1
 
   function take(token: RegExp | string): string | null {
     const found = typeof token === 'string' ? (text.startsWith(token, at) ? token : null) : match(token)
@@ -52,7 +53,8 @@ export function linesOfJson(text: string): { lines: Map<string, number>; repeate
         ? fault('a value; a text stands in double quotes, on one line')
         : null
     return items('}', () => {
-      const [keyLine, key] = [line, take(STRING)]
+      const keyLine = line
+      const key = take(STRING)
       if (key === null) return fault('a key in double quotes')
       const inner = `${path}${path && '.'}${JSON.parse(key)}`
       if (lines.has(inner))

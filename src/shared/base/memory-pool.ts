@@ -136,7 +136,8 @@ export class Loan {
   /** Gives everything back. The loan may then be used again. */
   end(): void {
     if (this.#held.length === 0 && this.#endings.length === 0) return
-    const [held, endings] = [this.#held, this.#endings]
+    const held = this.#held
+    const endings = this.#endings
     this.#held = []
     this.#endings = []
     for (const bytes of held) pool.release(bytes)

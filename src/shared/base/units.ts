@@ -53,7 +53,8 @@ export function amountIn(given: string, measure: Measure | null): bigint | null 
   for (const [, whole, fraction = '', name] of parts) {
     const unit = (isSize ? SIZES : DURATIONS).find(([form]) => form.test(name!))?.[1]
     if (unit === undefined) return null
-    const [scaled, scale] = [BigInt(whole + fraction) * unit, 10n ** BigInt(fraction.length)]
+    const scaled = BigInt(whole + fraction) * unit
+    const scale = 10n ** BigInt(fraction.length)
     if (scaled % scale !== 0n) return null
     sum += scaled / scale
   }

@@ -59,7 +59,8 @@ function textIn(path: string): string {
 /** A key without a value begins a block of indented ones, which get its name and a dot before theirs. */
 function profileIn(text: string, profile: string): Map<string, string> {
   const values = new Map<string, string>()
-  let [isOwn, block] = [false, '']
+  let isOwn = false
+  let block = ''
   for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {
     const section = /^\s*\[\s*(?:profile\s+)?["']?(.*?)["']?\s*\]/.exec(line)
     if (section !== null) [isOwn, block] = [section[1] === profile, '']

@@ -90,7 +90,8 @@ async function keysAt(text: string): Promise<JWTVerifyGetKey> {
 function remoteKeys(url: URL): JWTVerifyGetKey {
   const remote = createRemoteJWKSet(url, { [customFetch]: fetchOutside })
   let keys: JWTVerifyGetKey | null = null
-  let [fetchedAt, askedAt] = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY]
+  let fetchedAt = Number.NEGATIVE_INFINITY
+  let askedAt = Number.NEGATIVE_INFINITY
   let fault = ''
   let asking = Promise.resolve()
   const refresh = (): Promise<void> => {

@@ -37,7 +37,8 @@ export class FolderBucket implements ObjectStore {
   }
 
   write(key: string, body: Upload): Promise<void> {
-    const [disk, path] = [this.#disk, this.locate(key)]
+    const disk = this.#disk
+    const path = this.locate(key)
     const aside = join(dirname(path), `.${basename(path)}`)
     return this.#trying('write', key, async () => {
       await disk.makeFolder(dirname(path))
@@ -52,7 +53,8 @@ export class FolderBucket implements ObjectStore {
   }
 
   async #fill(path: string, body: Upload): Promise<void> {
-    const [file, sum] = [await this.#disk.open(path, 'create'), contentMd5()]
+    const file = await this.#disk.open(path, 'create')
+    const sum = contentMd5()
     try {
       let position = 0
       for await (const chunk of body.chunks()) {

@@ -61,7 +61,8 @@ export class ProxyAgent extends Agent {
   ): Duplex | null | undefined {
     // An agent does not look at the socket that comes with an error.
     const fail = done as (error: unknown) => void
-    const [host, port] = [options.host!, Number(options.port)]
+    const host = options.host!
+    const port = Number(options.port)
     try {
       const proxy = proxyFor(host, port)
       if (proxy === null) return super.createConnection(options)

@@ -110,7 +110,8 @@ export function postgresAddress(
   if (password !== null) refusePlaceholder(password, 'the password of PostgreSQL')
 
   const tls = tlsIn(take)
-  const [target = null, prepare] = [take('target_session_attrs'), take('prepare')]
+  const target = take('target_session_attrs') ?? null
+  const prepare = take('prepare')
   for (const name of ['channel_binding', 'gssencmode']) if (parameters.get(name) !== 'require') take(name)
   const settings = [...parameters].filter(([name]) => !TUNING.test(name))
   const unmet = settings.find(([name]) => PROTECTION.test(name))

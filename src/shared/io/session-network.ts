@@ -239,7 +239,8 @@ function offerOf(
   if (typeof incarnationId !== 'string' || incarnationId.length > 64) return null
   if (typeof dialerNonce !== 'string' || dialerNonce.length > 64) return null
   const hello = { brokerId: Number(broker[1]), brokerEpoch: Number(broker[2]), incarnationId }
-  const [url, to] = [headers['dmq-url'], headers['dmq-to']]
+  const url = headers['dmq-url']
+  const to = headers['dmq-to']
   return {
     hello: {
       ...hello,

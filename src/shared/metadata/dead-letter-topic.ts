@@ -16,7 +16,8 @@ export function isLetterTopicDue(image: Image, name: string): boolean {
 
 /** Returns why dead letters cannot be written to this topic, with the remedy; null: they can. */
 export function letterTopicFault(image: Image, name: string): string | null {
-  const [topic, prefix] = [image.topic(name), letterPrefixOf(image)]
+  const topic = image.topic(name)
+  const prefix = letterPrefixOf(image)
   if (!name.startsWith(prefix))
     return `the name of a topic for dead letters begins with "${prefix}", and ${name} does not. Change errors.deadletterqueue.topic.name of the group`
   if (topic === undefined)

@@ -77,6 +77,7 @@ export function minIsrChange(
 ): MinIsrChange | null {
   if (before === after) return null
   const setting = minIsrSetting(config, cluster)
-  const [from, to] = [requiredIsr(setting, before), requiredIsr(setting, after)]
+  const from = requiredIsr(setting, before)
+  const to = requiredIsr(setting, after)
   return from === to ? null : { from, to }
 }

@@ -38,8 +38,10 @@ export function tierConfigFault(name: string, before: Config, after: Config): st
     return `a compacted topic cannot have ${TIERED}=true. Set cleanup.policy=delete`
 
   for (const unit of UNITS) {
-    const [local, total] = [`local.retention.${unit}`, `retention.${unit}`]
-    const [kept, most] = [configNumber(after, local), configNumber(after, total)]
+    const local = `local.retention.${unit}`
+    const total = `retention.${unit}`
+    const kept = configNumber(after, local)
+    const most = configNumber(after, total)
     if (kept === AS_RETENTION || kept === most) continue
     if (most >= 0 && (kept < 0 || kept > most))
       return `${local} is ${kept}; expected at most ${total}, which is ${most} and counts both tiers`

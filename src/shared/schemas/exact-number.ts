@@ -41,7 +41,8 @@ export function scaledInteger(
 
 /** True if a double is printed as the same number as this text. */
 export function fitsDouble(text: string): boolean {
-  const [given, kept] = [exactNumber(text), exactNumber(String(Number(text)))]
+  const given = exactNumber(text)
+  const kept = exactNumber(String(Number(text)))
   return given !== null && kept !== null && compareExact(given, kept) === 0
 }
 

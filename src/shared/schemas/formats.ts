@@ -75,7 +75,8 @@ export class Formats {
       return [`${sides.reader} is ${reader.type}, and ${sides.writer} is ${writer.type}`]
     this.#requireRoom([reader, writer])
     const compared = attempt(() => {
-      const [ours, theirs] = [this.#schemaOf(reader), this.#schemaOf(writer)]
+      const ours = this.#schemaOf(reader)
+      const theirs = this.#schemaOf(writer)
       return shallow(() => ours.incompatibilities(theirs, sides), invalidSchema)
     })
     return 'value' in compared

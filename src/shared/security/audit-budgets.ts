@@ -80,7 +80,8 @@ export class AuditBudgets {
   }
 
   endWindow(): void {
-    const [repeats, budgets] = [this.#repeats, this.#budgets]
+    const repeats = this.#repeats
+    const budgets = this.#budgets
     this.#timer?.cancel()
     this.#timer = null
     this.#repeats = new Map()

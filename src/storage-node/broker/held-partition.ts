@@ -285,7 +285,8 @@ export class HeldPartition implements LocalPartition, LogEnds {
     upTo: ReadLimit,
     searcher = ANY_SEARCHER,
   ): Promise<TimeResult> {
-    const [log, end] = [this.#log, this.offsetOf(upTo)]
+    const log = this.#log
+    const end = this.offsetOf(upTo)
     if (log === null) return { kind: 'none' }
     const local = (): Promise<TimeResult> => searcher.withMemory(() => searchLog(log, time, end))
     return this.tier === null ? local() : this.tier.remote.search({ time, end, local, searcher })
@@ -359,7 +360,8 @@ export class HeldPartition implements LocalPartition, LogEnds {
 
   async countRecords(from = 0): Promise<number | null> {
     if (this.#log === null) return 0
-    const [first, row] = [Math.max(from, this.start), this.tierRow]
+    const first = Math.max(from, this.start)
+    const row = this.tierRow
     const isRemote = first < this.localStart
     if (isRemote && (row === null || row.end < this.localStart)) return null
     // Counting never asks the bucket. From the middle of a tier on, all its offsets count as equally full.

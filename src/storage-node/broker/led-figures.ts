@@ -39,7 +39,8 @@ export class LedFigures {
 
   /** `led`: the partitions of one topic that this node leads. */
   async of(topicId: string, led: readonly LocalPartition[]): Promise<Figures> {
-    let [bytes, newest] = [0, -1]
+    let bytes = 0
+    let newest = -1
     let records: number | null = 0
     for (const held of led.map(heldOf)) {
       const count = held.hasLog ? await this.#count(held) : 0

@@ -83,7 +83,8 @@ export class Delivery {
   ): SharePartitionLeader | NoShare | Promise<SharePartitionLeader | NoShare> {
     const led = this.broker.led(this.broker.clusterView.image.topicById(key.topicId), key.partition)
     if ('refused' in led) return led
-    const [name, known] = [nameOf(key), this.loaded(key)]
+    const name = nameOf(key)
+    const known = this.loaded(key)
     if (known !== undefined) return known
     if (this.#isStopped) return NOT_READY
 
@@ -106,7 +107,8 @@ export class Delivery {
     begins: boolean,
   ): Promise<SharePartitionLeader | NoShare> {
     const { broker } = this
-    const [key, { leaderEpoch }] = [{ group, topicId, partition }, held]
+    const key = { group, topicId, partition }
+    const { leaderEpoch } = held
     const start = begins ? await this.#firstOffset(held, group) : null
     const coordinator = broker.peerClient.coordinatorOf(group)
     if (coordinator === 'noPartition') return { refused: 'unknownGroup' }

@@ -191,7 +191,8 @@ export class SharePartitionLeader implements Writable {
 
     const wasCopy = this.#isCopy
     this.#isCopy = Boolean(topic.config[COPY_OF])
-    const [before, rules] = [this.#groupRules, this.#rulesOfGroup()]
+    const before = this.#groupRules
+    const rules = this.#rulesOfGroup()
     this.#groupRules = rules
     if (wasCopy !== this.#isCopy || (rules !== before && JSON.stringify(rules) !== JSON.stringify(before)))
       this.partition.setRules(this.#rulesHere(), this.now)

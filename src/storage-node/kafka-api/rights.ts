@@ -141,7 +141,8 @@ export function split<T>(
   items: readonly T[],
   needOf: (item: T) => Need | null,
 ): { readonly allowed: T[]; readonly denied: Denied<T>[] } {
-  const [allowed, denied]: [T[], Denied<T>[]] = [[], []]
+  const allowed: T[] = []
+  const denied: Denied<T>[] = []
   for (const item of items) {
     const need = needOf(item)
     if (need === null || access.may(need)) allowed.push(item)

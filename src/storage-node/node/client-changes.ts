@@ -78,7 +78,8 @@ export class ClientChanges {
   }
 
   #sendOfOneCaller(waiting: readonly Waiting[]): void {
-    let [some, characters]: [Waiting[], number] = [[], 0]
+    let some: Waiting[] = []
+    let characters = 0
     for (const one of waiting) {
       const length = one.request.path.length + (one.request.body?.length ?? 0) + FRAME_CHARACTERS
       if (some.length === CHANGES_TOGETHER_MAX || characters + length > TOGETHER_CHARACTERS) {

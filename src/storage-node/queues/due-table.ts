@@ -66,7 +66,8 @@ export class DueTable {
     const slot = this.#find(id[0], id[1])
     if (this.#slots[slot] === 0) this.#slots[slot] = ++this.#size
     const index = this.#slots[slot]! - 1
-    const [entries, at] = [this.#entries, WIDTH * index]
+    const entries = this.#entries
+    const at = WIDTH * index
     entries[at + DUE] = due
     entries[at + OFFSET] = offset
     entries[at + ID] = id[0]
@@ -88,7 +89,8 @@ export class DueTable {
 
   /** Removes the jobs whose records lie before an offset. */
   deleteBefore(offset: number): void {
-    const [entries, size] = [this.#entries, this.#size]
+    const entries = this.#entries
+    const size = this.#size
     this.#size = 0
     for (let at = 0; at < WIDTH * size; at += WIDTH)
       if (entries[at + OFFSET]! >= offset) entries.copyWithin(WIDTH * this.#size++, at, at + WIDTH)
@@ -97,7 +99,8 @@ export class DueTable {
   }
 
   #jobAt(index: number): DueJob {
-    const [entries, at] = [this.#entries, WIDTH * index]
+    const entries = this.#entries
+    const at = WIDTH * index
     return {
       id: [entries[at + ID]!, entries[at + ID + 1]!],
       offset: entries[at + OFFSET]!,
@@ -109,7 +112,8 @@ export class DueTable {
 
   /** Returns the slot of an id, or the empty one that it would get. */
   #find(high: number, low: number): number {
-    const [entries, slots] = [this.#entries, this.#slots]
+    const entries = this.#entries
+    const slots = this.#slots
     for (let slot = this.#homeOf(high); ; slot = slot + 1 === slots.length ? 0 : slot + 1) {
       const at = WIDTH * (slots[slot]! - 1)
       if (at < 0 || (entries[at + ID] === high && entries[at + ID + 1] === low)) return slot
@@ -122,7 +126,8 @@ export class DueTable {
 
   /** Moves later entries of the run up, so that no search ends at the hole. */
   #freeSlot(slot: number): void {
-    const [entries, slots] = [this.#entries, this.#slots]
+    const entries = this.#entries
+    const slots = this.#slots
     const distance = (from: number, to: number): number => (to - from + slots.length) % slots.length
     let hole = slot
     for (let next = (hole + 1) % slots.length; slots[next] !== 0; next = (next + 1) % slots.length) {
@@ -151,7 +156,8 @@ export class DueTable {
 
   #isBefore(a: number, b: number): boolean {
     const entries = this.#entries
-    const [dueA, dueB] = [entries[WIDTH * a + DUE]!, entries[WIDTH * b + DUE]!]
+    const dueA = entries[WIDTH * a + DUE]!
+    const dueB = entries[WIDTH * b + DUE]!
     return dueA === dueB ? entries[WIDTH * a + OFFSET]! < entries[WIDTH * b + OFFSET]! : dueA < dueB
   }
 

@@ -44,7 +44,8 @@ export function deleteVersion(
 }
 
 export function deleteSubject({ subjects }: State, { subject, permanent }: Deletion): Decision<number[]> {
-  const [all, live] = [subjects.existing(subject, true), subjects.versions(subject)]
+  const all = subjects.existing(subject, true)
+  const live = subjects.versions(subject)
   requireWritable(subjects, subject)
   if (live.length === 0 && !permanent)
     throw new DmqError(

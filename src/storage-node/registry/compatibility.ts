@@ -17,7 +17,8 @@ export async function incompatibilities(
 ): Promise<string[]> {
   if (level === 'NONE') return []
   for (const version of (level.endsWith('_TRANSITIVE') ? earlier : earlier.slice(-1)).toReversed()) {
-    const [old, name] = [subjects.sourceOf(version), `version ${version.version}`]
+    const old = subjects.sourceOf(version)
+    const name = `version ${version.version}`
     const faults = [
       ...(level.startsWith('FORWARD')
         ? []

@@ -103,7 +103,8 @@ export class Follower {
 
   /** Returns whether the copy is at the end now. */
   async #read(confirms: boolean): Promise<boolean> {
-    const [copy, leader] = [this.#copy, leaderOf(this.#broker)]
+    const copy = this.#copy
+    const leader = leaderOf(this.#broker)
     if (leader === null) throw unavailable(`${SCHEMAS_TOPIC} has no leader`)
     // Another registry, or a leader with more memory, knows nothing of this node's limit.
     if (copy.subjects.bytes > 2 * this.#parts.bytesMax)

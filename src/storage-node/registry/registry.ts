@@ -59,7 +59,8 @@ export class Registry {
   /** Why nothing can be changed; null: it can. */
   get readOnlyReason(): string | null {
     const { image } = this.#parts.broker.clusterView
-    const [topic, level] = [image.topic(SCHEMAS_TOPIC), image.cluster.features['metadata.version']!]
+    const topic = image.topic(SCHEMAS_TOPIC)
+    const level = image.cluster.features['metadata.version']!
     if (topic !== undefined) return readOnlyReason(topic)
     // A cluster that has just been founded is on its way to the newest level.
     if (level >= SCHEMAS_ARE_REGISTERED || level === 1) return null

@@ -254,7 +254,8 @@ export class Subjects {
 
   /** The config in force. */
   config(subject: string | null): Required<Config> {
-    const [own, global] = [this.#configs.get(subject), this.#configs.get(null)]
+    const own = this.#configs.get(subject)
+    const global = this.#configs.get(null)
     return {
       compatibilityLevel: own?.compatibilityLevel ?? global?.compatibilityLevel ?? DEFAULT_LEVEL,
       normalize: (own?.normalize ?? global?.normalize) === true,

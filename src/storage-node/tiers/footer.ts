@@ -48,7 +48,8 @@ export const TRAILER_BYTES = 12
 const MAGIC = 'DMQT'
 
 export function encodeFooter(footer: Footer): Buffer {
-  const [json, trailer] = [Buffer.from(JSON.stringify(footer)), Buffer.alloc(TRAILER_BYTES)]
+  const json = Buffer.from(JSON.stringify(footer))
+  const trailer = Buffer.alloc(TRAILER_BYTES)
   trailer.writeUInt32LE(json.length, 0)
   trailer.writeUInt32LE(crc32(json), 4)
   trailer.write(MAGIC, 8, 'latin1')

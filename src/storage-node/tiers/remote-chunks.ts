@@ -88,7 +88,7 @@ export class RemoteChunks {
   }
 
   async #readAhead(row: TierRow, offset: number, end: number): Promise<void> {
-    for (let [next, left] = [offset, CHUNKS_AHEAD]; next < end && left > 0; left--) {
+    for (let next = offset, left = CHUNKS_AHEAD; next < end && left > 0; left--) {
       const position = await this.#positionOf(row, next)
       const { from, to, bytes } = position.chunk
       next = to

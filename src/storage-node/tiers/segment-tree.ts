@@ -56,7 +56,8 @@ export class SegmentTree {
     let list = cutAt(listOf(all.ref, footer), all.to).filter(({ to }) => to > this.#listing.start)
     for (let size = groupSize; number % size === 0 && size <= number; size *= groupSize) {
       const members = list.filter(({ firstNumber }) => firstNumber >= number - size)
-      const [first, last] = [members[0], members.at(-1)]
+      const first = members[0]
+      const last = members.at(-1)
       if (first === undefined) break
       const group = { ...joined(first.from, members), firstNumber: first.firstNumber, ref: last!.ref }
       list = [...list.slice(0, -members.length), group]
@@ -67,7 +68,8 @@ export class SegmentTree {
   /** Adds up the segments with records from the start on. Of the first chunk, a share of the records counts. */
   async totals(): Promise<{ readonly bytes: number; readonly records: number }> {
     const { start } = this.#listing
-    let [bytes, records] = [0, 0]
+    let bytes = 0
+    let records = 0
     const isCut = (entry: ListEntry): boolean => {
       if (entry.from < start) return true
       bytes += entry.bytes

@@ -207,7 +207,9 @@ export class TierStore {
 
   /** Makes each kind of request once, with an object of this name. Returns what has failed; null: nothing has. */
   async check(folder: string, name: string): Promise<string | null> {
-    const [key, content, sum] = [`${folder}/${name}`, Buffer.from('dmq checks this bucket\n'), contentMd5()]
+    const key = `${folder}/${name}`
+    const content = Buffer.from('dmq checks this bucket\n')
+    const sum = contentMd5()
     sum.add(content)
     const chunks = async function* (): AsyncGenerator<Buffer> {
       yield Buffer.from(content)

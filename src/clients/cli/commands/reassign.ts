@@ -242,7 +242,8 @@ function startedText(
 
 function begunText(results: readonly Result[]): string {
   const count = (wanted: Outcome): number => results.filter(({ outcome }) => outcome === wanted).length
-  const [moving, waiting] = [count('MOVING'), count('WAITING')]
+  const moving = count('MOVING')
+  const waiting = count('WAITING')
   if (waiting === 0) return `${counted(moving, 'move')} under way.`
   return moving === 0
     ? `${counted(waiting, 'move')} waiting.`

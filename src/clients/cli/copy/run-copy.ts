@@ -99,7 +99,8 @@ async function run(
 
 function printResult(copy: Copy, flags: CopyFlags, users: string | undefined): void {
   const { records, bytes } = copy.totals
-  const [topics, groups] = [copy.topics.length, copy.groups.length]
+  const topics = copy.topics.length
+  const groups = copy.groups.length
   const next = flags.finish
     ? 'The topics are open. Restart their clients.'
     : 'The topics take no other records until --finish, or dmq topic promote.'

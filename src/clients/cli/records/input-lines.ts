@@ -19,7 +19,9 @@ export async function* lineGroups(input: AsyncIterable<Buffer>, stop: AbortSigna
   let coming: Promise<IteratorResult<Buffer>> | null = null
 
   for (let isOver = false; !isOver; ) {
-    let [lines, bytes, due]: [Buffer[], number, number | null] = [[], 0, null]
+    let lines: Buffer[] = []
+    let bytes = 0
+    let due: number | null = null
     while (!isOver && (lines.length === 0 || bytes < GROUP_BYTES)) {
       coming ??= chunks.next()
       // After a stop, what is in the pipe already still counts.

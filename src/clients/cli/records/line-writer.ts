@@ -96,7 +96,8 @@ export class LineWriter {
 
   /** Returns an error that also says how far writing has come, and where to go on. */
   withProgress({ code, message, details }: RequestFailed): RequestFailed {
-    const [linesWritten, linesSent] = [this.#writtenUpTo, Math.max(this.#sentUpTo, this.#writtenUpTo)]
+    const linesWritten = this.#writtenUpTo
+    const linesSent = Math.max(this.#sentUpTo, this.#writtenUpTo)
     const done = `${counted(this.written, 'record')} written before${linesWritten === 0 ? '' : `, up to line ${linesWritten}`}`
     const open =
       linesSent === linesWritten

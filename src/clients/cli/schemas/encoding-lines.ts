@@ -44,7 +44,8 @@ export async function encodingLines(
     if (line.toString().trim() === '') return null
     const encoded = { ...record }
     for (const part of PARTS) {
-      const [content, encode] = [record[part], encoders[part]]
+      const content = record[part]
+      const encode = encoders[part]
       if (content == null || encode === undefined) continue
       if (typeof content !== 'string') return `the ${part} is not UTF-8; expected JSON`
       const outcome = encode(content)

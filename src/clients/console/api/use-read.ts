@@ -27,7 +27,8 @@ export function useRead<R extends Route>(
   useLayoutEffect(() => {
     if (request === null) return
     const left = new AbortController()
-    let [isBusy, notBefore] = [false, 0]
+    let isBusy = false
+    let notBefore = 0
     let version: number | null | undefined
     const load = async (): Promise<void> => {
       const began = Date.now()

@@ -7,7 +7,8 @@ import type { Query } from '../state/route.ts'
 import { byteRate, count, rate, size, span } from '../text/numbers.ts'
 import { Time } from './basics.tsx'
 
-const [WIDTH, HEIGHT] = [240, 40]
+const WIDTH = 240
+const HEIGHT = 40
 const TEXTS = {
   rate,
   readRate: byteRate,
@@ -54,7 +55,8 @@ type ChartProps = {
 }
 
 function Chart({ title, times, values, text, cursor, setCursor }: ChartProps): VNode {
-  const [first = 0, last = 0] = [times[0], times.at(-1)]
+  const first = times[0] ?? 0
+  const last = times.at(-1) ?? 0
   const most = Math.max(0, ...values.map(value => value ?? 0))
   const x = (i: number): number => (WIDTH * (times[i]! - first)) / (last - first || 1)
   const y = (i: number): number => HEIGHT - 1 - ((HEIGHT - 3) * values[i]!) / (most || 1)

@@ -17,7 +17,9 @@ export function Header(): VNode {
   const [here = ''] = useStore(route).path
   const state = useOverview()?.state ?? 'SERVED'
   const seesCluster = useSession().cluster.includes('DESCRIBE')
-  const [chosen, open, held] = [useStore(zone), useStore(overlay), useStore(isHeld)]
+  const chosen = useStore(zone)
+  const open = useStore(overlay)
+  const held = useStore(isHeld)
   const close = (): void => overlay.set(null)
   return (
     <header>

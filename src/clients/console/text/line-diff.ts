@@ -5,12 +5,15 @@ const CELLS_MAX = 4_000_000
 
 /** Returns the lines of both texts in order, with as many as possible the same. */
 export function lineDiff(before: string, after: string): DiffLine[] {
-  const [old, next] = [before.split('\n'), after.split('\n')]
-  let [head, tail] = [0, 0]
+  const old = before.split('\n')
+  const next = after.split('\n')
+  let head = 0
+  let tail = 0
   const shorter = Math.min(old.length, next.length)
   while (head < shorter && old[head] === next[head]) head++
   while (tail < shorter - head && old.at(-1 - tail) === next.at(-1 - tail)) tail++
-  const [left, right] = [old.slice(head, old.length - tail), next.slice(head, next.length - tail)]
+  const left = old.slice(head, old.length - tail)
+  const right = next.slice(head, next.length - tail)
   const as = (change: DiffLine['change'], lines: readonly string[]): DiffLine[] =>
     lines.map(text => ({ change, text }))
   const middle =
@@ -31,7 +34,7 @@ function aligned(left: readonly string[], right: readonly string[]): DiffLine[] 
         left[i] === right[j] ? from(i + 1, j + 1) + 1 : Math.max(from(i + 1, j), from(i, j + 1))
 
   const lines: DiffLine[] = []
-  for (let [i, j] = [0, 0]; i < left.length || j < right.length; )
+  for (let i = 0, j = 0; i < left.length || j < right.length; )
     if (left[i] === right[j]) {
       lines.push({ change: 'same', text: left[i++]! })
       j++

@@ -153,7 +153,9 @@ export class BackupRepair implements Repair {
   async #mendFile(one: Located, refetch: Refetch): Promise<string[]> {
     const { place } = one
     const { store, tell } = this.#parts
-    const [batches, mended, left]: [Buffer[], string[], string[]] = [[], [], []]
+    const batches: Buffer[] = []
+    const mended: string[] = []
+    const left: string[] = []
     for await (const stretch of new LogFileReader(store, one).stretches()) {
       const range = { from: stretch.from.offset, to: stretch.next.offset }
       const found = stretch.damage === undefined ? stretch.batches : await refetch(range)

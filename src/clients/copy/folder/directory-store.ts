@@ -49,7 +49,8 @@ export class DirectoryStore implements BackupStore {
   async closeFile(): Promise<void> {}
 
   async sync(): Promise<void> {
-    const [files, folders] = [[...this.#unsyncedFiles], [...this.#unsyncedFolders]]
+    const files = [...this.#unsyncedFiles]
+    const folders = [...this.#unsyncedFolders]
     this.#unsyncedFiles.clear()
     this.#unsyncedFolders.clear()
     await inParallel(files, SYNCS_AT_ONCE, path => this.#withFile(path, 'existing', file => file.sync()))

@@ -59,7 +59,8 @@ export function deletionText(
   { next, bases, bytes, sourceStart }: Expired,
   verb: 'deletes' | 'would delete',
 ): string {
-  const [from, to] = [next.saved.start, next.file.base]
+  const from = next.saved.start
+  const to = next.file.base
   const what = `${nameOf(next.place)}: --keep ${verb} the ${rangeText({ from, to })} from the backup (${counted(bases.length, 'file')}, ${sizeText(bytes)})`
   if (sourceStart >= to) return what
   const atSource = rangeText({ from: Math.max(from, sourceStart), to })

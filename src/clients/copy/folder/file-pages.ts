@@ -78,7 +78,8 @@ export class FilePages {
     paged: { first: number; last: number },
     offset: number,
   ): Promise<Page> {
-    let [low, high] = [paged.first, paged.last]
+    let low = paged.first
+    let high = paged.last
     // Most readers go forward, so the last page and the one behind it are tried first.
     let guess = Math.min(high, Math.max(low, this.#lastFound.get(nameOf(place)) ?? low))
     for (let tries = 0; low <= high; tries++) {
@@ -119,7 +120,9 @@ export class FilePages {
   /** Moves all files of a partition but its last into pages. */
   async moveClosed(place: TopicPartition, saved: SavedPartition): Promise<void> {
     const { pageFiles = PAGE_FILES } = this.#options
-    const [closed, last, { paged }] = [saved.files.slice(0, -1), saved.files.at(-1)!, saved]
+    const closed = saved.files.slice(0, -1)
+    const last = saved.files.at(-1)!
+    const { paged } = saved
     if (closed.length === 0) return
     const before =
       paged === undefined ? [] : (await this.#read(place, paged.last).catch(nullIfUnreadable))?.files

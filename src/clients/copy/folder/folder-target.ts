@@ -214,7 +214,8 @@ export class FolderTarget implements Target {
     await this.#markEnd(place, written)
     await this.#undoingOnFailure(async () => {
       for (const { base } of files.slice(Math.max(0, saved.files.length - 1))) {
-        const [name, run] = [logName(place, base), runs.get(base)]
+        const name = logName(place, base)
+        const run = runs.get(base)
         if (run !== undefined) await this.#store.append(name, run.position, run.batches)
         if (base !== files.at(-1)!.base) await this.#store.closeFile(name)
       }

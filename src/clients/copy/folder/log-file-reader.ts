@@ -60,7 +60,8 @@ export class LogFileReader {
       const bytes = await this.#batchesAt(from.position, bytesMax)
       if (bytes === null) return { ...rest, damage: `${path} is missing` }
       const batches: Buffer[] = []
-      let [next, why] = [from, 'no whole batch begins there']
+      let next = from
+      let why = 'no whole batch begins there'
       for (const batch of wholeBatches(bytes)) {
         const fault = this.#faultOf(batch, next.offset)
         if (fault !== null) why = `the batch there is bad: ${fault}`
@@ -128,7 +129,8 @@ export class LogFileReader {
   async #isInChain(cursor: Cursor): Promise<boolean> {
     const batch = await this.#soundAt(cursor)
     if (batch === null) return false
-    const [position, offset] = [cursor.position + batch.length, lastOffsetOf(batch) + 1]
+    const position = cursor.position + batch.length
+    const offset = lastOffsetOf(batch) + 1
     if (offset === this.#end) return position === this.#bytes
     const head = await this.#bytesAt(position, BATCH_LENGTH_END)
     return head?.length === BATCH_LENGTH_END && baseOffsetOf(head) === offset

@@ -79,7 +79,8 @@ export class KafkaSource implements Source {
       replicationFactor: partitions[0]?.replicaNodes.length ?? 1,
       partitions: partitions.map((_, partition): SourcePartition => {
         const place = { topic: name!, partition }
-        const [key, lane] = [nameOf(place), this.#leaderOf(place).leaderId]
+        const key = nameOf(place)
+        const lane = this.#leaderOf(place).leaderId
         if (away.has(key)) return { start: 0, end: 0, written: 0, lane, away: away.get(key)! }
         const start = starts.get(key)!.offset
         const end = Math.max(start, ends.get(key)!.offset)

@@ -41,7 +41,8 @@ export function readLoginSettings(file: string, password?: string): LoginSetting
     throw fault(`sasl.mechanism is ${mechanism}; expected one of ${MECHANISMS.join(', ')}`)
   const part = (name: string): string | undefined =>
     first(`sasl.${name}`) ?? jaasOption(first('sasl.jaas.config') ?? '', name)
-  const [username, secret] = [part('username'), password || part('password')]
+  const username = part('username')
+  const secret = password || part('password')
   if (!username || !secret)
     throw fault(
       'a login needs sasl.username and sasl.password, or sasl.jaas.config. The password may be in DMQ_SOURCE_PASSWORD',

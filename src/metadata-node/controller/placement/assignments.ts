@@ -32,7 +32,8 @@ export class Assignments {
   static *of(view: PlacementView): Generator<void, Assignments> {
     let rows = new Int32Array(1_024)
     const starts: number[] = []
-    let [count, done] = [0, 0]
+    let count = 0
+    let done = 0
 
     for (const topic of view.topics) {
       starts.push(count)
@@ -113,7 +114,8 @@ export class Assignments {
   }
 
   topicOf(partition: number): number {
-    let [low, high] = [0, this.#starts.length - 1]
+    let low = 0
+    let high = this.#starts.length - 1
     while (low < high) {
       const middle = (low + high + 1) >>> 1
       if (this.#starts[middle]! <= partition) low = middle

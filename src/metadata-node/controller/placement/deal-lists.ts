@@ -115,7 +115,8 @@ class Dealer {
     const heirs = this.#brokerHeirs.of(list[0]!)
     const peak = this.#peaks[rack]!
 
-    let [best, highest] = [-1, 0]
+    let best = -1
+    let highest = 0
     for (let i = 0, at = turn % members.length; i < members.length; i++) {
       const broker = members[at]!
       at = at + 1 === members.length ? 0 : at + 1

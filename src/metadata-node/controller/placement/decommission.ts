@@ -57,7 +57,9 @@ export function* decommissionSteps(
   const registered = new Set(view.brokers.map(broker => broker.brokerId))
   const moves: ReplicaMove[] = []
   const stuck: StuckReplica[] = []
-  let [stuckCount, moving, left] = [0, 0, 0]
+  let stuckCount = 0
+  let moving = 0
+  let left = 0
   let begun: string | null = null
 
   for (const { topic, rows, partition, row } of replicasOn(view, brokerId)) {

@@ -90,7 +90,8 @@ export class Quotas {
   }
 
   #rackBefore(a: number, b: number): boolean {
-    const [one, other] = [this.#open[a]!.first, this.#open[b]!.first]
+    const one = this.#open[a]!.first
+    const other = this.#open[b]!.first
     const byBroker = this.#compareLevels(one, other)
     if (byBroker !== 0) return byBroker < 0
     const byRack = this.#rackLevel(a) - this.#rackLevel(b)

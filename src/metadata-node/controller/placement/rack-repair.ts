@@ -68,7 +68,8 @@ class RackRepair {
       return { level: 'host', broker: sharing, replicas: this.#board.countOnHostOf(members, sharing) }
     if (!this.hasRacks) return { level: 'rack', broker: -1, replicas: 0 }
 
-    let [broker, replicas] = [-1, 0]
+    let broker = -1
+    let replicas = 0
     for (let i = 0; i < members.length; i++) {
       const count = this.#inRackOf(members, members[i]!)
       if (count <= replicas) continue

@@ -119,11 +119,13 @@ class Rebalance {
     const brokers = this.#takers.length
     let work = 0
     for (let topic = 0; topic < this.#assignments.topicCount; topic++) {
-      const [scale, range] = [topics.scaleOf(topic), this.#assignments.rangeOf(topic)]
+      const scale = topics.scaleOf(topic)
+      const range = this.#assignments.rangeOf(topic)
       work += LOOK_ROWS * (range[1] - range[0] + brokers)
       if (!isLevel(scale, this.#takers)) {
         const { counts, shares } = topics.of(topic)
-        const [before, moves] = [{ counts: [...counts], shares }, topics.moves]
+        const before = { counts: [...counts], shares }
+        const moves = topics.moves
         const isDone = yield* this.#levelRange(scale, board, range, movedFirst)
         if (topics.moves > moves) evened.set(topic, before)
         if (!isDone) return false

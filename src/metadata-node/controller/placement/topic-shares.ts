@@ -29,7 +29,8 @@ export class TopicShares {
    */
   rank(broker: number, count: number): number {
     const share = this.of(broker)
-    const [least, most] = [Math.floor(share + SLACK), Math.max(1, Math.ceil(share - SLACK))]
+    const least = Math.floor(share + SLACK)
+    const most = Math.max(1, Math.ceil(share - SLACK))
     if (count < least) return -this.#steps(broker, least - count)
     return count < most ? 0 : this.#steps(broker, count + 1 - most)
   }

@@ -31,7 +31,8 @@ export class Trends {
 
   add(round: Round): void {
     const { time, cluster, brokers, topics, groups, queues } = round
-    const [before, last] = [this.#times.at(-2), this.#times.at(-1)]
+    const before = this.#times.at(-2)
+    const last = this.#times.at(-1)
     if (before === undefined || last! - before >= POINT_MS || time! - last! >= POINT_MS) this.#nextPoint()
     this.#times[this.#times.length - 1] = time!
 
@@ -97,7 +98,8 @@ export class Trends {
       this.#at(track, first - 1, 0) !== null
     )
       first -= 1
-    const [from, to] = [this.#at(track, first, 0), this.#at(track, last, 0)]
+    const from = this.#at(track, first, 0)
+    const to = this.#at(track, last, 0)
     const ms = this.#times[last]! - this.#times[first]!
     return from === null || to === null || ms <= 0 ? null : (1_000 * (to - from)) / ms
   }
@@ -145,7 +147,8 @@ export class Trends {
   /** Turns a counter into its growth in a second. */
   #rates(counts: readonly (number | null)[]): (number | null)[] {
     return counts.map((count, i) => {
-      const [before, ms] = [counts[i - 1] ?? null, this.#times[i]! - (this.#times[i - 1] ?? 0)]
+      const before = counts[i - 1] ?? null
+      const ms = this.#times[i]! - (this.#times[i - 1] ?? 0)
       return count === null || before === null || count < before || ms <= 0
         ? null
         : (1_000 * (count - before)) / ms

@@ -131,7 +131,8 @@ class OutcomeCounts {
     const { cluster } = this.#drafted
     if (isShort(topic, cluster, after) && !isShort(topic, cluster, before)) this.#underMinIsr.add(() => name)
     if (before !== null) {
-      const [from, to] = [originalReplicas(before).length, originalReplicas(after).length]
+      const from = originalReplicas(before).length
+      const to = originalReplicas(after).length
       this.#minIsrNotes.add(name, minIsrChange(topic.config, cluster, from, to))
     }
 

@@ -74,7 +74,8 @@ export class PostgresTable implements LogTable {
   }
 
   async write({ beginAt, deleteFrom, rows, state, time }: LogWrite): Promise<void> {
-    const [id, sql] = [this.#nodeUuid, this.#sql]
+    const id = this.#nodeUuid
+    const sql = this.#sql
     const queries: Query[] = []
     if (beginAt !== null)
       queries.push(sql`DELETE FROM raft_log WHERE node_uuid = ${id}`, this.#keepFirst(beginAt))

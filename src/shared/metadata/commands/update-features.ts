@@ -31,7 +31,8 @@ export function decide(image: Image, { levels }: UpdateFeaturesCommand, moment: 
  * was asked for is done. A higher minimum could refuse writes that are taken today.
  */
 function keptMinimums(image: Image, after: ClusterSettings, { time }: Moment): Change[] {
-  const [old, next] = [minIsrSetting({}, image.cluster), minIsrSetting({}, after)]
+  const old = minIsrSetting({}, image.cluster)
+  const next = minIsrSetting({}, after)
   if (old === next) return []
   const differs = ({ length }: readonly number[]): boolean =>
     requiredIsr(old, length) !== requiredIsr(next, length)

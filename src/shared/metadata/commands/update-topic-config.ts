@@ -42,7 +42,8 @@ export function decide(image: Image, command: UpdateTopicConfigCommand, moment: 
   if (unfit !== null) return reject('INVALID_CONFIG', unfit)
 
   const ofPartitions = underNewConfig(image, topic, changed, moment)
-  const [was, is] = [isTiered(topic.config), isTiered(changed.config)]
+  const was = isTiered(topic.config)
+  const is = isTiered(changed.config)
   return {
     changes: [
       { kind: 'topicChanged', topic: changed },

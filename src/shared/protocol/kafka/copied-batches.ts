@@ -74,7 +74,8 @@ export function isCover(batch: Buffer): boolean {
 /** Returns the part of a batch from offset `from` up to `to`. Its records must be readable, unless that is all of it. */
 export async function batchPart(batch: Buffer, from: number, to = Number.POSITIVE_INFINITY): Promise<Buffer> {
   if (baseOffsetOf(batch) >= from && lastOffsetOf(batch) < to) return batch
-  const [base, last] = [Math.max(from, baseOffsetOf(batch)), Math.min(to - 1, lastOffsetOf(batch))]
+  const base = Math.max(from, baseOffsetOf(batch))
+  const last = Math.min(to - 1, lastOffsetOf(batch))
   const records = recordsIn(await decompressed(batch)).filter(
     ({ offset }) => offset >= base && offset <= last,
   )

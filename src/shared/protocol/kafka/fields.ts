@@ -135,7 +135,8 @@ export const bool = new Field<boolean>(
 export const NO_UUID = '00000000-0000-0000-0000-000000000000'
 export const uuid = new Field<string>(() => {
   // Messages name the same topic again and again.
-  let [text, bytes] = [NO_UUID, Buffer.alloc(16)]
+  let text = NO_UUID
+  let bytes = Buffer.alloc(16)
   return {
     read(reader) {
       const read = reader.bytes(16)!

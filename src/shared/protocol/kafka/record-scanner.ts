@@ -59,7 +59,8 @@ export class RecordScanner {
   push(chunk: Buffer): void {
     const { length } = chunk
     let at = this.#skip
-    let [varint, unit] = [this.#varint, this.#unit]
+    let varint = this.#varint
+    let unit = this.#unit
     while (at <= length) {
       if (this.#field === END) this.#endRecord(this.#before + at)
       if (at === length) break

@@ -34,7 +34,8 @@ export function headerIn({ headers = [] }: KeyAndValue, name: string): Buffer | 
 /** Returns when a job is due, or a text that says why that is not known. `appendedAt`: the time of its record. */
 export function dueOf(record: KeyAndValue, appendedAt: number): number | string {
   const { deliverAt, delay } = SCHEDULE_HEADERS
-  const [time, ms] = [headerIn(record, deliverAt), headerIn(record, delay)]
+  const time = headerIn(record, deliverAt)
+  const ms = headerIn(record, delay)
   if ((time === null) === (ms === null))
     return `a record of a schedule has either the header ${deliverAt} or ${delay}, and this one has ${time === null ? 'neither' : 'both'}`
   const read = time === null ? delayIn(textOf(ms!)) : dueTimeIn(textOf(time), appendedAt)

@@ -26,7 +26,8 @@ export type ResponseHead = readonly [id: number, status: number, headers: Readon
 
 export function frameOf(head: CallHead | ResponseHead, body: string | Buffer = ''): Buffer {
   const text = JSON.stringify(head)
-  const [headBytes, bodyBytes] = [Buffer.byteLength(text), Buffer.byteLength(body)]
+  const headBytes = Buffer.byteLength(text)
+  const bodyBytes = Buffer.byteLength(body)
   const frame = Buffer.allocUnsafe(LENGTHS_BYTES + headBytes + bodyBytes)
   frame.writeUInt32BE(headBytes)
   frame.writeUInt32BE(bodyBytes, 4)

@@ -65,7 +65,8 @@ export async function countAllReasons(
   page: (before: string | undefined) => Promise<ReasonCounts>,
 ): Promise<Omit<ReasonCounts, 'next'>> {
   const byReason = new Map<string, ReasonCounts['reasons'][number]>()
-  let [count, before]: [number, string | undefined] = [0, undefined]
+  let count = 0
+  let before: string | undefined
   do {
     const found: ReasonCounts = await page(before)
     count += found.count

@@ -119,7 +119,8 @@ export type Sendable<T> = T extends readonly (infer Item)[]
 
 /** Returns the parameters in a path that follows the prefix, still encoded. Null: it is not the route's path. */
 export function paramsIn(route: Route, path: string): Record<string, string> | null {
-  const [expected, given] = [route.path.split('/'), path.split('/')]
+  const expected = route.path.split('/')
+  const given = path.split('/')
   if (expected.length !== given.length) return null
   const params: Record<string, string> = {}
   for (const [i, segment] of expected.entries()) {

@@ -108,14 +108,16 @@ export class ServedStream {
     headers: Readonly<Record<string, string>>,
     body: Buffer,
   ): Promise<void> {
-    const [call, began] = [new OpenCall(), this.#parts.clock.monotonic()]
+    const call = new OpenCall()
+    const began = this.#parts.clock.monotonic()
     const responseHeaders: Record<string, string> = {}
     const setHeader = (name: string, value: string): void => {
       responseHeaders[name] = value
     }
     this.#open.set(id, call)
 
-    let [status, text] = [200, '']
+    let status = 200
+    let text = ''
     try {
       if (typeof path !== 'string') throw new DmqError('INVALID_REQUEST', 'the call has no path')
       const { caller } = this.#login

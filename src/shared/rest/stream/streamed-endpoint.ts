@@ -75,7 +75,8 @@ export class StreamedEndpoint<Context extends Guard> {
   }
 
   #paramsIn(path: string): Record<string, string> {
-    const [given, params] = [path.split('/'), {} as Record<string, string>]
+    const given = path.split('/')
+    const params = {} as Record<string, string>
     const fits = (segment: string, i: number): boolean => {
       if (!segment.startsWith(':')) return segment === given[i]
       const value = given[i]!.length > SEGMENT_LENGTH_MAX ? null : decoded(given[i]!)

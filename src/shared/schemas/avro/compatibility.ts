@@ -48,7 +48,8 @@ class Resolution {
       return this.faults(reader.values, writer.values, `${path}{}`)
     if (reader.kind === 'fixed' && writer.kind === 'fixed' && reader.size !== writer.size)
       return [this.#differs(path, `${reader.size} bytes`, `${writer.size} bytes`)]
-    const [ours, theirs] = [decimalOf(reader), decimalOf(writer)]
+    const ours = decimalOf(reader)
+    const theirs = decimalOf(writer)
     if (ours === null || theirs === null || ours.scale === theirs.scale) return []
     return [this.#differs(path, `a decimal of scale ${ours.scale}`, `one of scale ${theirs.scale}`)]
   }

@@ -56,7 +56,8 @@ function record(type: RecordType, value: JsonObject, at: Position): Encoded {
 
   const parts: Buffer[] = []
   for (const field of type.fields) {
-    const [given, inner] = [own(value, field.name), inside(at, `.${field.name}`)]
+    const given = own(value, field.name)
+    const inner = inside(at, `.${field.name}`)
     const isNullable = field.type.kind === 'union' && field.type.branches.some(({ kind }) => kind === 'null')
     if (given === undefined && field.default === undefined && (at.isDefault || !isNullable))
       return misfit(inner, 'is missing, and has no default')
@@ -171,7 +172,8 @@ function bytesOf(type: AvroType, value: unknown, isDefault: boolean, size?: numb
 }
 
 function expected(type: AvroType): string {
-  const [decimal, instant] = [decimalOf(type), instantOf(type)]
+  const decimal = decimalOf(type)
+  const instant = instantOf(type)
   if (decimal !== null)
     return `a decimal of at most ${decimal.precision} digits, ${decimal.scale} after the point`
   if (instant !== null)

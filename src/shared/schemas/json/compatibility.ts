@@ -204,7 +204,8 @@ class Inclusion {
   }
 
   #ofArray(reader: JsonObject, writer: readonly JsonObject[], path: string): string[] {
-    const [ours, theirs] = [itemsOf(reader), writer.map(itemsOf)]
+    const ours = itemsOf(reader)
+    const theirs = writer.map(itemsOf)
     const listed = Math.max(ours.first.length, ...theirs.map(({ first }) => first.length))
     const most = Math.min(...writer.map(part => (part.maxItems ?? Number.POSITIVE_INFINITY) as number))
     return Array.from({ length: Math.min(listed + 1, most) }, (_, i) =>

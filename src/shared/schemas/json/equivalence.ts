@@ -28,7 +28,8 @@ export class Equivalence {
         if (a[keyword] === undefined || b[keyword] === undefined) return a[keyword] === b[keyword]
         if (keyword === '$ref') return same(this.#ours.target(a), this.#theirs.target(b))
         if (form.inner === undefined) return isDeepStrictEqual(a[keyword], b[keyword])
-        const [left, right] = [form.inner(a[keyword]), new Map(form.inner(b[keyword]))]
+        const left = form.inner(a[keyword])
+        const right = new Map(form.inner(b[keyword]))
         if (keyword === 'dependencies' && !isDeepStrictEqual(lists(a[keyword]), lists(b[keyword])))
           return false
         return left.length === right.size && left.every(([step, inner]) => same(inner, right.get(step)))

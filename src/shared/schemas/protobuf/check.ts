@@ -37,7 +37,8 @@ function checkReserved(
   names: readonly string[],
   ranges: readonly Range[],
 ): void {
-  const [reserved, sorted] = [new Set(names), ranges.toSorted((a, b) => a.start - b.start)]
+  const reserved = new Set(names)
+  const sorted = ranges.toSorted((a, b) => a.start - b.start)
   const overlap = sorted.find((range, i) => i > 0 && range.start < sorted[i - 1]!.end)
   if (overlap !== undefined) throw invalidSchema(`${owner}: the number ${overlap.start} is in two ranges`)
   for (const { name, number } of members) {

@@ -19,7 +19,8 @@ export function protobufIncompatibilities(
   writer: DescFile,
   sides: Sides,
 ): string[] {
-  const [ours, theirs] = [reader.file.proto.package, writer.proto.package]
+  const ours = reader.file.proto.package
+  const theirs = writer.proto.package
   if (ours !== theirs) return [`package: ${sides.reader} has "${ours}", and ${sides.writer} has "${theirs}"`]
 
   const faults: string[] = []
@@ -40,9 +41,11 @@ export function protobufIncompatibilities(
 }
 
 function fieldFaults(reader: DescMessage, writer: DescMessage, sides: Sides): string[] {
-  const [ours, theirs] = [byNumber(reader), byNumber(writer)]
+  const ours = byNumber(reader)
+  const theirs = byNumber(writer)
   const faults = [...new Map([...theirs, ...ours])].flatMap(([number, { name }]) => {
-    const [read, written] = [ours.get(number), theirs.get(number)]
+    const read = ours.get(number)
+    const written = theirs.get(number)
     const path = `${reader.typeName}.${name} (${number})`
     if (isRequired(read) !== isRequired(written)) {
       const [has, lacks] = isRequired(read) ? [sides.reader, sides.writer] : [sides.writer, sides.reader]

@@ -194,7 +194,8 @@ class Parser {
 
   #oneof(message: DescriptorProto): void {
     const oneof = create(OneofDescriptorProtoSchema, { name: this.#in.word() })
-    const [oneofIndex, before] = [message.oneofDecl.push(oneof) - 1, message.field.length]
+    const oneofIndex = message.oneofDecl.push(oneof) - 1
+    const before = message.field.length
     this.#block(oneof, () =>
       message.field.push(Object.assign(this.#field(message.nestedType, true), { oneofIndex })),
     )

@@ -155,11 +155,10 @@ class Printer {
     return block(`service ${service.name}`, [
       ...this.#statements(service),
       ...service.method.flatMap(method => {
-        const [input, output] = [
-          side(method.clientStreaming, method.inputType),
-          side(method.serverStreaming, method.outputType),
-        ]
-        const [head, options] = [`rpc ${method.name}${input} returns ${output}`, this.#statements(method)]
+        const input = side(method.clientStreaming, method.inputType)
+        const output = side(method.serverStreaming, method.outputType)
+        const head = `rpc ${method.name}${input} returns ${output}`
+        const options = this.#statements(method)
         return options.length === 0 ? `${head};` : block(head, options)
       }),
     ])

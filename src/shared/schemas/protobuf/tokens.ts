@@ -30,7 +30,8 @@ export class Tokens {
   #read(): Token {
     const text = this.#text
     while (this.#at < text.length) {
-      const [at, line] = [this.#at, this.#line]
+      const at = this.#at
+      const line = this.#line
       BLANK.lastIndex = TOKEN.lastIndex = at
       const blank = BLANK.exec(text)?.[0]
       const [found, word, number, string] = blank === undefined ? (TOKEN.exec(text) ?? []) : [blank]

@@ -27,7 +27,8 @@ export function agrees(held: HeldPartition, { start, end, lastEpoch }: TierRow):
 /** True if the log has another record than the segment at the last offset that both have. */
 export function contradicts(held: HeldPartition, { span, epochs }: Footer): boolean {
   const at = Math.min(held.end, span.to) - 1
-  const [here, there] = [held.epochAt(at), epochAt(epochs, at)]
+  const here = held.epochAt(at)
+  const there = epochAt(epochs, at)
   return here !== null && there !== null && here !== there
 }
 

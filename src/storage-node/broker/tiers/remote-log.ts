@@ -144,7 +144,8 @@ export class RemoteLog {
   }
 
   #known(request: ReadRequest): ReadResult | Promise<ReadResult> | null {
-    const [{ offset }, row] = [request, this.#row]
+    const { offset } = request
+    const row = this.#row
     if (offset < Math.max(this.#held.start, row?.start ?? 0)) return { kind: 'outOfRange' }
     if (row === null || offset >= row.end) return asUnreadable(unlisted())
     const lost = row.givenUp.find(({ from, to }) => from <= offset && offset < to)
@@ -176,7 +177,8 @@ export class RemoteLog {
       batch => lastOffsetOf(batch) >= offset && lastOffsetOf(batch) < end,
     )
     const found = fitting(wanted, bytesMax)
-    const [first, bytes] = [found[0]?.length ?? 0, bytesOf(found)]
+    const first = found[0]?.length ?? 0
+    const bytes = bytesOf(found)
     if (first > (lending?.batchBytesMax ?? first)) throw new LargeBatch(first)
     const to = found.length === 0 ? offset : lastOffsetOf(found.at(-1)!) + 1
     if (offset === chunk.from) this.#begun = offset

@@ -103,7 +103,8 @@ export class Tiers {
   /** Called before a replica takes new metadata. Returns whether it may lead: a log that lacks tiered records must first catch up with the bucket. */
   follow(held: HeldPartition, { topicId, id, leaderEpoch }: Partition): boolean {
     const { clusterView, clock } = this.#parts
-    const [topic, row] = [clusterView.image.topicById(topicId)!, clusterView.image.tierOf(topicId, id)]
+    const topic = clusterView.image.topicById(topicId)!
+    const row = clusterView.image.tierOf(topicId, id)
     if (held.tier === null && row === NO_TIER && !isTiered(topic.config) && held.start === held.localStart)
       return true
     held.tier ??= new TieredPartition(held, this.#parts)

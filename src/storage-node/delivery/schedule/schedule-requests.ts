@@ -144,7 +144,8 @@ async function listRepeats(
 ): Promise<RepeatList | null> {
   schedule.followStart()
   const list: RepeatList = { count: schedule.repeats.size, repeats: [], next: null }
-  let [bytes, lastHash] = [0, after]
+  let bytes = 0
+  let lastHash = after
   for await (const found of repeating.list(name, after)) {
     if (found === null) return null
     if (list.repeats.length === limit || bytes >= LISTED_BYTES) return { ...list, next: lastHash }

@@ -63,7 +63,8 @@ export class UniqueJobs {
     let room = roomOf()
     const stored = new Map<string, KeyAndValue>()
     const results = jobs.map(({ record, state }, i): PutResult => {
-      const [holder, present] = [holders[i], schedule.find(ids[i]!)]
+      const holder = holders[i]
+      const present = schedule.find(ids[i]!)
       if (holder?.verdict === 'stored') return 'stored'
       if (stored.has(ids[i]!.join())) return 'duplicate'
       if (present !== undefined && present.offset !== holder?.offset) return UNKNOWN
@@ -154,7 +155,8 @@ export class UniqueJobs {
       const successors: KeyAndValue[] = []
       for (const { id, offset } of due) {
         if (schedule.markers.get(id)?.offset !== offset) continue
-        const [key, state] = [records.get(offset)?.key, states.get(offset)]
+        const key = records.get(offset)?.key
+        const state = states.get(offset)
         const verdict = state === undefined ? UNKNOWN : verdicts.get(state)!
         if (verdict === 'free') successors.push({ key: key!, value: null })
         else if (verdict === 'duplicate' && state!.forMs === null)

@@ -61,7 +61,8 @@ export function planInOrder(
 ): LeaderPlan[][] {
   if (queues.length === 1) return [planReceive(queues[0]!, max, turn)]
   const isRedelivery = queues.flat().some(({ hasRedelivery }) => hasRedelivery)
-  let [rest, held] = [isRedelivery ? 0 : max, heldIn(queues.flat())]
+  let rest = isRedelivery ? 0 : max
+  let held = heldIn(queues.flat())
   return queues.map(offers => {
     const plan = planReceive(offers, rest, turn, held)
     rest -= plan.reduce((sum, one) => sum + one.max, 0)

@@ -135,7 +135,8 @@ function configsFault({ configs }: NewTopic): Outcome | null {
 
 function assignmentsFault({ assignments, numPartitions, replicationFactor }: NewTopic): Outcome | null {
   if (assignments.length === 0) return null
-  const [partitions, replicas] = [assignments.length, assignments[0]!.brokerIds.length]
+  const partitions = assignments.length
+  const replicas = assignments[0]!.brokerIds.length
   // Some clients send 0 for numbers that were left out.
   if (
     (numPartitions > 0 && numPartitions !== partitions) ||

@@ -60,7 +60,8 @@ export class RecordCheck {
 
   /** Why the batch is refused, with the records that break a rule. */
   get fault(): BatchFault | null {
-    const [content, faults] = [this.scan.fault, this.#faults]
+    const content = this.scan.fault
+    const faults = this.#faults
     if (content != null)
       return {
         errorCode: content.isTooLarge ? KAFKA_ERRORS.MESSAGE_TOO_LARGE : KAFKA_ERRORS.INVALID_RECORD,

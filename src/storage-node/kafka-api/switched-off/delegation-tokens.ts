@@ -25,7 +25,8 @@ function tokenRefusal({ access }: KafkaCall): number {
 const handleCreateDelegationToken = handler(createDelegationToken, NO_RIGHT, (_context, request, call) => {
   const { principal } = call.access.caller
   const colon = principal.indexOf(':')
-  const [type, name] = [principal.slice(0, colon), principal.slice(colon + 1)]
+  const type = principal.slice(0, colon)
+  const name = principal.slice(colon + 1)
   const hasOwner = Boolean(request.ownerPrincipalName)
   return {
     ...createDelegationToken.blank,

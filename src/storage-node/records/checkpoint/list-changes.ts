@@ -26,7 +26,8 @@ export function withoutSame(
     const indexes = new Map(before?.get(name)?.map((text, i) => [text, i]))
     const short: unknown[] = []
     for (const [i, text] of texts.entries()) {
-      const [index, last] = [indexes.get(text), short.at(-1)]
+      const index = indexes.get(text)
+      const last = short.at(-1)
       if (index === undefined) short.push(items[i])
       else if (isSame(last) && last[1] === index) last[1] += 1
       else short.push([index, index + 1])

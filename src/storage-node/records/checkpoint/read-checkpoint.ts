@@ -14,7 +14,8 @@ export async function readCheckpoint(disk: AsyncDisk, folder: string): Promise<C
   if (typeof format === 'object' && format !== null) return format
 
   let best: { readonly sections: readonly Section[]; readonly number: number } | null = null
-  let [found, sound] = [0, 0]
+  let found = 0
+  let sound = 0
   for (const name of COPIES) {
     const file = await readCopy(disk, folder, name)
     if (file === null) continue

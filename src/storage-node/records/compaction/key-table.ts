@@ -57,7 +57,8 @@ export class KeyTable {
   /** Returns where the slot of the key begins, or the empty one that it would get. */
   #find(key: Uint8Array): number {
     const digest = digestOf(key)
-    const [words, hash] = [this.#words, this.#hash]
+    const words = this.#words
+    const hash = this.#hash
     for (let i = 0; i < hash.length; i++) hash[i] = wordAt(digest, 4 * i)
     for (let slot = (wordAt(digest, 16) >>> 0) % this.#slots; ; slot = (slot + 1) % this.#slots) {
       const at = slot * WORDS

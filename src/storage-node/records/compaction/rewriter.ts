@@ -110,7 +110,8 @@ export class RecordRewriter implements Rewriter {
   /** False: its keys do not fit. */
   async #learn(old: OldBatch): Promise<boolean> {
     const batch = bufferOf(old)
-    const [base, last] = [baseOffsetOf(batch), lastOffsetOf(batch)]
+    const base = baseOffsetOf(batch)
+    const last = lastOffsetOf(batch)
     const records = (await this.#recordsOf(old)) ?? []
     if (!this.#newest.hasSpace(records.length, last)) {
       if (!this.#newest.isEmpty) return false

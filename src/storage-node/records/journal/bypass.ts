@@ -108,7 +108,8 @@ export class Bypass {
 
   /** Hands entries to the journal, up to the first run that is long enough to go past it. Returns whether there is one. */
   #passOn(entries: JournalEntry[]): boolean {
-    let [passed, bytes] = [0, 0]
+    let passed = 0
+    let bytes = 0
     for (let i = 0; i < entries.length && bytes < this.#parts.runBytesMin; i++) {
       const entry = entries[i]!
       if (canBePlaced(entry)) bytes += entry.batch.length

@@ -112,7 +112,8 @@ function payloadChecksum({ kind, payload }: EntryRow): number {
 export function decodeFrame(part: Buffer, at: number, salt: number): FoundFrame | null {
   if (at + HEADER_BYTES > part.length) return null
   const bytes = part.readUInt32LE(at)
-  const [entryCount, endCount] = [part.readUInt32LE(at + 16), part.readUInt32LE(at + 20)]
+  const entryCount = part.readUInt32LE(at + 16)
+  const endCount = part.readUInt32LE(at + 20)
   const tables = HEADER_BYTES + entryCount * ENTRY_BYTES + endCount * END_BYTES
   if (bytes < tables || bytes % FRAME_ALIGNMENT !== 0 || at + bytes > part.length) return null
   // Only this checksum covers the length. A wrong length would skip the frames behind this one.
@@ -137,7 +138,8 @@ export function decodeFrame(part: Buffer, at: number, salt: number): FoundFrame 
 }
 
 function readRow(part: Buffer, row: number, payload: number): EntryRow {
-  const [offset, offsets] = [readU64(part, row + 8), part.readUInt32LE(row + 28)]
+  const offset = readU64(part, row + 8)
+  const offsets = part.readUInt32LE(row + 28)
   return {
     kind: KINDS[part.readUInt32LE(row)]!,
     log: part.readUInt32LE(row + 4),

@@ -42,7 +42,8 @@ export function withoutStamps(sectors: Buffer, sequence: number, salt: number): 
   const count = Math.floor(sectors.length / SECTOR_BYTES)
   let unstamped = Number.POSITIVE_INFINITY
   for (let sector = 0; sector < count; sector++) {
-    const [from, to] = [sector * SECTOR_BYTES, sector * PAYLOAD_BYTES]
+    const from = sector * SECTOR_BYTES
+    const to = sector * PAYLOAD_BYTES
     const stamped = sectors.readUInt32LE(from + PAYLOAD_BYTES)
     const check = sectors.readUInt32LE(from + PAYLOAD_BYTES + 4)
     const isOld = stamped !== sequence && check === checkOf(stamped, salt)

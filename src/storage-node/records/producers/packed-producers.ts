@@ -14,7 +14,9 @@ import { BATCHES_KEPT } from './producer-table.ts'
  * 24       batches, 16 bytes each: i32 first sequence, i32 last sequence, f64 base offset
  * ```
  */
-const [GONE_BYTES, HEAD_BYTES, BATCH_BYTES] = [9, 24, 16]
+const GONE_BYTES = 9
+const HEAD_BYTES = 24
+const BATCH_BYTES = 16
 const GONE = 0xff
 const CHUNK_BYTES = 64 * 1024
 

@@ -32,12 +32,22 @@ export type SlotOwner = {
  * A slot has 112 bytes. By index of eight bytes: id, time, five offsets. Then by index of four bytes: five pairs of
  * sequences, its two neighbours in the order of writing, the coordinator's epoch, and the flags.
  */
-const [DOUBLES, INTEGERS] = [14, 28]
-const [ID, TIME, OFFSETS] = [0, 1, 2]
-const [SEQUENCES, OLDER, NEWER, COORDINATOR, FLAGS] = [14, 24, 25, 26, 27]
+const DOUBLES = 14
+const INTEGERS = 28
+const ID = 0
+const TIME = 1
+const OFFSETS = 2
+const SEQUENCES = 14
+const OLDER = 24
+const NEWER = 25
+const COORDINATOR = 26
+const FLAGS = 27
 /** The flags have the producer's epoch in their upper half. */
-const [COUNT_MASK, HAS_COORDINATOR, IS_CHANGED] = [7, 8, 16]
-const [ONE_MARKER, MARKERS_MASK] = [32, 0xffe0]
+const COUNT_MASK = 7
+const HAS_COORDINATOR = 8
+const IS_CHANGED = 16
+const ONE_MARKER = 32
+const MARKERS_MASK = 0xffe0
 
 const PAGE_BITS = 8
 const PAGE_SLOTS = 1 << PAGE_BITS
@@ -117,7 +127,8 @@ export class ProducerTable {
 
   read(slot: number): Producer {
     const { doubles, integers } = this.#pageOf(slot)
-    const [at, next] = [(slot % PAGE_SLOTS) * DOUBLES, (slot % PAGE_SLOTS) * INTEGERS]
+    const at = (slot % PAGE_SLOTS) * DOUBLES
+    const next = (slot % PAGE_SLOTS) * INTEGERS
     const flags = integers[next + FLAGS]!
     const batches: ProducerBatch[] = []
     for (let i = 0; i < (flags & COUNT_MASK); i++)
@@ -134,7 +145,8 @@ export class ProducerTable {
 
   write(slot: number, { id, epoch, time, batches, coordinatorEpoch }: Producer): void {
     const { doubles, integers } = this.#pageOf(slot)
-    const [at, next] = [(slot % PAGE_SLOTS) * DOUBLES, (slot % PAGE_SLOTS) * INTEGERS]
+    const at = (slot % PAGE_SLOTS) * DOUBLES
+    const next = (slot % PAGE_SLOTS) * INTEGERS
     doubles[at + ID] = id
     doubles[at + TIME] = time
     for (let i = 0; i < batches.length; i++) {
@@ -173,7 +185,8 @@ export class ProducerTable {
   /** Adds a batch in place. It displaces the oldest one, and all those of another epoch. */
   append(slot: number, { id, epoch, time }: Omit<Producer, 'batches'>, batch: ProducerBatch): void {
     const { doubles, integers } = this.#pageOf(slot)
-    const [at, next] = [(slot % PAGE_SLOTS) * DOUBLES, (slot % PAGE_SLOTS) * INTEGERS]
+    const at = (slot % PAGE_SLOTS) * DOUBLES
+    const next = (slot % PAGE_SLOTS) * INTEGERS
     const flags = integers[next + FLAGS]!
     let count = flags >> 16 === epoch ? flags & COUNT_MASK : 0
     if (count === BATCHES_KEPT) {
@@ -257,7 +270,8 @@ export class ProducerTable {
   }
 
   #unlink(slot: number): void {
-    const [older, newer] = [this.#get(slot, OLDER), this.#get(slot, NEWER)]
+    const older = this.#get(slot, OLDER)
+    const newer = this.#get(slot, NEWER)
     if (older === NONE) this.#oldest = newer
     else this.#put(older, NEWER, newer)
     if (newer === NONE) this.#newest = older

@@ -66,7 +66,8 @@ export class RowFiles {
     isBefore: IsRowBefore,
   ): Promise<{ readonly count: number; readonly row: Float64Array } | null> {
     const { width, stored } = file
-    let [low, high] = [0, Math.ceil(stored.rows / BLOCK_ROWS)]
+    let low = 0
+    let high = Math.ceil(stored.rows / BLOCK_ROWS)
     while (high - low > 1) {
       const middle = (low + high) >>> 1
       const row = await this.read(file, middle * BLOCK_ROWS, middle * BLOCK_ROWS + 1)

@@ -58,7 +58,8 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
 
 function checked({ bytes, ...piece }: Omit<Piece, 'batches'> & { readonly bytes: Buffer }): Piece {
   const batches: Buffer[] = []
-  let [next, left] = [piece.at, bytes.length]
+  let next = piece.at
+  let left = bytes.length
   const refused = (why: string): DmqError =>
     new DmqError(
       'INVALID_REQUEST',
@@ -103,7 +104,7 @@ async function take(
 }
 
 async function lastRecordOf(held: LocalPartition, end: number): Promise<LastRecord | null> {
-  for (let [offset, left] = [end - 1, EMPTY_BATCHES_MAX]; offset >= held.start && left > 0; left--) {
+  for (let offset = end - 1, left = EMPTY_BATCHES_MAX; offset >= held.start && left > 0; left--) {
     const read = await held.read({ offset, bytesMax: 1, upTo: 'highWatermark' })
     const batch = read.kind === 'records' ? read.batches[0] : undefined
     if (batch === undefined) break

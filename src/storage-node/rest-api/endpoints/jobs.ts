@@ -65,7 +65,8 @@ async function receive(
   const { body, caller } = call
   const client = context.records().client.as(caller)
   await awaitQuota(client, fetch, call, brokerId => brokerId === context.broker.brokerId)
-  const [{ receiver }, left] = [context.records(), call.left?.()]
+  const { receiver } = context.records()
+  const left = call.left?.()
   const needs = queues.flatMap(({ group, topic }) => [onGroup('READ', group), onTopic('READ', topic.name)])
   const all = await receiver.receiveInOrder(
     queues.map(({ group, topic }) => ({ group, topicId: topic.id })),

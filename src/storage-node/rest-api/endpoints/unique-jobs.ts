@@ -31,7 +31,8 @@ export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async
   const recordOf = ownJobsOf(context, schedule)
   let bytes = 0
   const checked = call.body.jobs.map((job): Put | JobFault => {
-    const [forMs, time] = [takenMsOf(job), timeOf(job)]
+    const forMs = takenMsOf(job)
+    const time = timeOf(job)
     if (typeof forMs === 'string') return { code: 'INVALID_REQUEST', message: forMs }
     if (time === null) return { code: 'INVALID_REQUEST', message: 'give either deliverAt or delayMs' }
     const record = recordOf(job, time)

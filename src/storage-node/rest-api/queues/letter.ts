@@ -27,7 +27,8 @@ export function letterIn(queue: string, headers: Headers): Letter | null {
   }
   const number = (name: keyof typeof LETTER_HEADERS, max = 2 ** 31 - 1): number | null =>
     /^\d{1,16}$/.test(text(name) ?? '') && Number(text(name)) <= max ? Number(text(name)) : null
-  const [topic, partition] = [text('topic'), number('partition')]
+  const topic = text('topic')
+  const partition = number('partition')
   const offset = number('offset', Number.MAX_SAFE_INTEGER)
   if (text('group') !== queue || topic === null || partition === null || offset === null) return null
   return {

@@ -30,7 +30,8 @@ export class NewestRecords {
 
   /** `notBefore` returns the time of the oldest record that is still wanted. */
   async *read(notBefore: () => number = () => 0): AsyncGenerator<TopicRecord> {
-    const [reader, { clock }] = [this.#reader, this.#client.broker]
+    const reader = this.#reader
+    const { clock } = this.#client.broker
     const end = clock.monotonic() + this.#budget.ms
     for (let count = 1; !reader.isOver; count++) {
       const record = reader.take()

@@ -37,7 +37,8 @@ export async function repeatedIn<One extends PlacedLetter>(
   const firsts = new Map<string, Position>(letters.map(one => [deathOf(one.letter), one]))
   const note = (letter: Letter | null, { timestamp, partition, offset }: Position): void => {
     if (letter === null) return
-    const [first, position] = [firsts.get(deathOf(letter)), { timestamp, partition, offset }]
+    const first = firsts.get(deathOf(letter))
+    const position = { timestamp, partition, offset }
     if (first && isBefore(position, first)) firsts.set(deathOf(letter), position)
   }
   for (const one of letters) note(one.letter, one)

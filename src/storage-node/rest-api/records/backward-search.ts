@@ -20,7 +20,8 @@ export async function* backwardLines(search: Search, budget: Budget): AsyncGener
   try {
     const readerOf = (ranges: readonly Range[]) => new TopicReader(client, topic, ranges, search.decode)
     const reader = new NewestFirst(await rangesBefore(search), budget.records, { readerOf, isWanted })
-    let [found, saidAt] = [0, began]
+    let found = 0
+    let saidAt = began
     for (;;) {
       const lines: ReadLine[] = []
       let bytes = 0

@@ -70,7 +70,8 @@ export function orderOfQuantity({ kind, amount, count }: Quantity, constant: Con
 }
 
 function orderOfNumbers(a: string, b: string): Order {
-  const [left, right] = [exactNumber(a), exactNumber(b)]
+  const left = exactNumber(a)
+  const right = exactNumber(b)
   if (left !== null && right !== null) return compareExact(left, right)
   // One is infinite or not a number. Beside that, all finite numbers are alike.
   return (left === null ? notFinite(a) : 0) - (right === null ? notFinite(b) : 0)

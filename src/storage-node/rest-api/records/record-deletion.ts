@@ -54,7 +54,8 @@ export async function planDeletion(
     time === null ? null : at(Math.max(0, time)),
   ])
   return partitions.map(partition => {
-    const [from, end] = [starts.get(partition)!, ends.get(partition)!]
+    const from = starts.get(partition)!
+    const end = ends.get(partition)!
     if (offset !== null && offset > end)
       throw refusal(
         `before is ${offset}, and ${topic}-${partition} ends at ${end}. To delete all its records, give latest`,

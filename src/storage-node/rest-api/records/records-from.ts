@@ -74,7 +74,8 @@ export async function rangesFrom(
   const since = time === null ? null : await offsetsAt(time)
 
   return partitions.map(partition => {
-    const [first, end] = [firsts.get(partition)!, ends.get(partition)!]
+    const first = firsts.get(partition)!
+    const end = ends.get(partition)!
     const wanted = from.kind === 'offsets' ? (from.by.get(partition) ?? first) : startOf(from, first, end)
     const found = since?.get(partition) ?? wanted
     // No record is as new as the time: its offset is -1.

@@ -9,7 +9,11 @@ export async function* sampled(
   perSecond: number,
   clock: Pick<Clock, 'monotonic'>,
 ): AsyncGenerator<readonly ReadLine[]> {
-  let [began, passed, leftOut, told, seen] = [clock.monotonic(), 0, 0, 0, 0]
+  let began = clock.monotonic()
+  let passed = 0
+  let leftOut = 0
+  let told = 0
+  let seen = 0
   for await (const lines of all) {
     const shown: ReadLine[] = []
     if (clock.monotonic() - began >= WINDOW_MS) {

@@ -131,7 +131,8 @@ export class TopicReader {
 
   /** The partition whose next record is the oldest, as far as that is known. */
   get #earliest(): PartitionCursor | undefined {
-    let [earliest, least]: [PartitionCursor | undefined, number] = [undefined, Number.POSITIVE_INFINITY]
+    let earliest: PartitionCursor | undefined
+    let least = Number.POSITIVE_INFINITY
     for (const cursor of this.#cursors) {
       const { time } = cursor
       if (time !== undefined && time < least) [earliest, least] = [cursor, time]

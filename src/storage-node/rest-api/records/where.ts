@@ -51,7 +51,8 @@ export function matcherOf(where: string): Matches {
     return comparisons.every(({ path, condition }, i) => {
       const found = path.reduce(fieldOf, json)
       if (found === undefined || condition === null) return found !== undefined
-      const [{ operator, constant }, quantity] = [condition, quantities[i]]
+      const { operator, constant } = condition
+      const quantity = quantities[i]
       return OPERATORS[operator]!(
         quantity === undefined
           ? orderOfJson(found, constant, typeof value === 'string')

@@ -85,7 +85,9 @@ export const READS = [
     formatted(context, await versionOf(context, call), call.query),
   ),
   storageEndpoint(routes.showVersionWithMetadata, async (context, { params, query }) => {
-    const [subject, keys, values] = [subjectIn(params), [query.key ?? []].flat(), [query.value ?? []].flat()]
+    const subject = subjectIn(params)
+    const keys = [query.key ?? []].flat()
+    const values = [query.value ?? []].flat()
     if (keys.length !== values.length)
       throw new DmqError(
         'INVALID_REQUEST',
@@ -145,7 +147,8 @@ function namesFor(
   { subjectPrefix = '' }: RegistryQuery,
   caller: Caller,
 ): string[] {
-  const [access, prefix] = [security.accessOf(caller), subjectPrefix.replace(/^:[*.]:/, '')]
+  const access = security.accessOf(caller)
+  const prefix = subjectPrefix.replace(/^:[*.]:/, '')
   return subjects.names(true).filter(name => name.startsWith(prefix) && seesSubject(access, name))
 }
 
@@ -157,7 +160,8 @@ function* listText(items: readonly object[]): Generator<string> {
 
 /** The references of a schema are asked for by version, and must resolve for as long as the schema is served. */
 async function versionOf({ registry }: StorageContext, { params, query }: ByVersion): Promise<SchemaVersion> {
-  const [subject, wanted] = [subjectIn(params), versionIn(params)]
+  const subject = subjectIn(params)
+  const wanted = versionIn(params)
   const { subjects } = await registry.current()
   const stored = wanted === 'latest' ? undefined : subjects.at({ subject, version: wanted })
   return subjects.version(

@@ -28,7 +28,8 @@ function scopeOf({ params }: SettingCall): string | null {
 }
 
 async function showConfig({ registry }: StorageContext, call: SettingCall) {
-  const [subject, { subjects }] = [scopeOf(call), await registry.current()]
+  const subject = scopeOf(call)
+  const { subjects } = await registry.current()
   if (subject !== null && subjects.ownConfig(subject) === undefined && !isSet(call.query.defaultToGlobal))
     throw new DmqError(
       'NO_SUBJECT_CONFIG',
@@ -77,7 +78,8 @@ async function resetConfig(context: StorageContext, call: SettingCall) {
 }
 
 async function showMode({ registry }: StorageContext, call: SettingCall) {
-  const [subject, { subjects }] = [scopeOf(call), await registry.current()]
+  const subject = scopeOf(call)
+  const { subjects } = await registry.current()
   if (subject !== null && subjects.ownMode(subject) === undefined && !isSet(call.query.defaultToGlobal))
     throw new DmqError('NO_SUBJECT_MODE', `subject ${quoted(subject)} has no mode of its own`)
   return { mode: registry.readOnlyReason === null ? subjects.mode(subject) : 'READONLY' }

@@ -35,7 +35,8 @@ export const SUBJECTS = [
     return verdict(state, call, state.subjects.versions(subjectIn(call.params)))
   }),
   storageEndpoint(routes.checkSchemaAgainstVersion, async ({ registry }, call) => {
-    const [subject, wanted] = [subjectIn(call.params), versionIn(call.params)]
+    const subject = subjectIn(call.params)
+    const wanted = versionIn(call.params)
     const state = await registry.current()
     const isFirst = wanted === 'latest' && state.subjects.versions(subject).length === 0
     return verdict(state, call, isFirst ? [] : [state.subjects.version(subject, wanted)])
@@ -47,7 +48,8 @@ export const SUBJECTS = [
     return registry.change('deleteSubject', { subject, permanent: isSet(query.permanent) })
   }),
   storageEndpoint(routes.deleteSubjectVersion, async ({ registry }, { params, query }) => {
-    const [subject, version] = [subjectIn(params), versionIn(params)]
+    const subject = subjectIn(params)
+    const version = versionIn(params)
     await requireKnown(registry, subject)
     return registry.change('deleteVersion', { subject, version, permanent: isSet(query.permanent) })
   }),

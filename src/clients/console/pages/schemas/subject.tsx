@@ -41,11 +41,10 @@ export function SubjectPage({ subject }: { readonly subject: string }): VNode {
   const versions = listed.data?.map(String) ?? []
   const version = query.version ?? versions.at(-1)
   const since = query.since ?? versions.findLast(one => Number(one) < Number(version)) ?? NONE
-  const [shown, earlier] = [
-    useVersion(subject, version),
-    useVersion(subject, since === NONE ? undefined : since),
-  ]
-  const [now, before] = [shown.data, since === NONE ? null : earlier.data]
+  const shown = useVersion(subject, version)
+  const earlier = useVersion(subject, since === NONE ? undefined : since)
+  const now = shown.data
+  const before = since === NONE ? null : earlier.data
   const lines = useMemo(() => now && lineDiff(textOf(before ?? now), textOf(now)), [now, before])
   const choices = [...new Set([...versions, version ?? ''])].reverse()
   return (

@@ -18,7 +18,8 @@ export function lz4Block(block: Buffer, bytesMax: number): Buffer {
   const room = Math.min(bytesMax, RATIO_MAX * block.length)
   const memory = BlockMemory.with(block, room)
   const { bytes, view } = memory
-  const [end, start] = [block.length, outputStart(block)]
+  const end = block.length
+  const start = outputStart(block)
   for (let at = 0, to = start; at < end; ) {
     const token = bytes[at++]!
     let literals = token >> 4

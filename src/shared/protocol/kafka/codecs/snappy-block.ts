@@ -1,6 +1,8 @@
 import { BlockMemory, outputStart } from './block-memory.ts'
 
-const [LITERALS, NEAR_COPY, COPY] = [0, 1, 2]
+const LITERALS = 0
+const NEAR_COPY = 1
+const COPY = 2
 /** From this length on, the tag of literals says how many bytes their length has. */
 const LONGER = 60
 const LENGTH_BYTES_MAX = 5
@@ -26,8 +28,10 @@ export function snappyBlock(block: Buffer): Buffer {
   const room = snappyBytes(block)
   const memory = BlockMemory.with(block, room)
   const { bytes, view } = memory
-  const [end, start] = [block.length, outputStart(block)]
-  let [at, to] = [block.findIndex(byte => byte < 0x80) + 1, start]
+  const end = block.length
+  const start = outputStart(block)
+  let at = block.findIndex(byte => byte < 0x80) + 1
+  let to = start
   if (at === 0 || at > LENGTH_BYTES_MAX) throw new Error('a block does not begin with its length')
   while (at < end) {
     const tag = bytes[at++]!

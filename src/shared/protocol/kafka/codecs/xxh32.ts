@@ -28,7 +28,8 @@ export class Xxh32 {
   }
 
   digest(): number {
-    const [lanes, rest] = [this.#lanes, this.#rest]
+    const lanes = this.#lanes
+    const rest = this.#rest
     const joined =
       rotated(lanes[0]!, 1) + rotated(lanes[1]!, 7) + rotated(lanes[2]!, 12) + rotated(lanes[3]!, 18)
     let hash = ((this.#bytes < STRIPE_BYTES ? P5 : joined) + this.#bytes) | 0

@@ -42,7 +42,8 @@ function decoderOf(create: () => unknown, flush: number): Decoder {
       for (let left = compressed.length; ; ) {
         engine._handle.writeSync(flush, compressed, compressed.length - left, left, output, 0, CHUNK_BYTES)
         if (fault !== undefined) throw new Error(fault)
-        const [room, unread] = [engine._writeState[0]!, engine._writeState[1]!]
+        const room = engine._writeState[0]!
+        const unread = engine._writeState[1]!
         if (room === CHUNK_BYTES && unread === left && unread > 0)
           throw new Error(`${unread} bytes follow the compressed data`)
         left = unread

@@ -54,7 +54,8 @@ export class TimeZone {
     const start = Math.floor(time / DAY_MS) * DAY_MS
     const known = this.#days.get(start)
     if (known !== undefined) return known
-    const [before, after] = [this.#lookUp(start), this.#lookUp(start + DAY_MS)]
+    const before = this.#lookUp(start)
+    const after = this.#lookUp(start + DAY_MS)
     const seconds =
       before === after
         ? Number.POSITIVE_INFINITY
