@@ -265,11 +265,6 @@ export class Records {
     return this.#patience.error
   }
 
-  /** {@link Renewals.hasDeleted} */
-  get journalHasDeleted(): boolean {
-    return this.#renewals.hasDeleted
-  }
-
   /** Pairs of a producer and a log that are remembered. */
   get producerCount(): number {
     return this.#shared.producerTable.count

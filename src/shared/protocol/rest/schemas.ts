@@ -266,7 +266,6 @@ const topicRow = {
 export const TopicSchema = Type.Object({ ...topicRow, partitions: Type.Array(PartitionSchema) })
 export type TopicView = Static<typeof TopicSchema>
 export const UpdatedTopicSchema = Type.Object({ ...TopicSchema.properties, notes: MinIsrNotes })
-export type UpdatedTopicView = Static<typeof UpdatedTopicSchema>
 export const ValidTopicSchema = Type.Object(
   { valid: Type.Boolean() },
   { description: 'validateOnly: it could be created' },
@@ -332,7 +331,6 @@ export const ControllerSchema = Type.Object({
   nodeId: Id,
   nodeState: Type.String({ description: 'LEADER, FOLLOWER, CANDIDATE or LEARNER' }),
 })
-export type ControllerView = Static<typeof ControllerSchema>
 
 export const ClusterSchema = Type.Object({
   version: Version,

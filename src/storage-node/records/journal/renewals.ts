@@ -33,11 +33,6 @@ export class Renewals {
     this.#parts = parts
   }
 
-  /** True if the files of the journal may have records that are deleted. */
-  get hasDeleted(): boolean {
-    return this.#hasDeleted
-  }
-
   wroteTo(sequence: number): void {
     if (this.#part?.sequence !== sequence) this.#part = { sequence, since: this.#parts.now() }
   }
