@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../shared/base/bounded-map.ts'
 import { addressOf, hostPort, httpUrl } from '../../shared/base/node-address.ts'
 import type { Strangers } from '../../shared/base/strangers.ts'
 import type { Network, PeerProcess, Target } from '../../shared/io/network.ts'
@@ -29,7 +30,7 @@ export class PeerAdmission {
   /** The process that was admitted last, by the id of its node. */
   readonly #admitted = new Map<number, Pick<Dialer, 'url' | 'process'>>()
   /** Why processes were refused, by incarnation id. Each has run beside its original, so it stays refused when that one restarts. */
-  readonly #refused = new Map<string, string>()
+  readonly #refused = new BoundedMap<string, string>(REMEMBERED_MAX)
   readonly #probes = new Map<string, Promise<Found | null>>()
 
   constructor(
@@ -119,6 +120,5 @@ export class PeerAdmission {
 
   #remember(incarnationId: string, reason: string): void {
     this.#refused.set(incarnationId, reason)
-    if (this.#refused.size > REMEMBERED_MAX) this.#refused.delete(this.#refused.keys().next().value!)
   }
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../base/bounded-map.ts'
 import type { Need } from './acl.ts'
 import { needText } from './acl.ts'
 import { AuditBudgets } from './audit-budgets.ts'
@@ -74,8 +75,8 @@ export class Audit {
   readonly #tallies = new Map<AuditKind, Tally>(
     AUDIT_KINDS.map(kind => [kind, { count: 0, untold: 0, since: 0, told: new Map() }]),
   )
-  readonly #refusals = new Map<string, SeenRefusal>()
-  readonly #lacking = new Map<string, Lacking & { readonly at: number }>()
+  readonly #refusals = new BoundedMap<string, SeenRefusal>(SEEN_MAX)
+  readonly #lacking = new BoundedMap<string, Lacking & { readonly at: number }>(SEEN_MAX)
 
   constructor(parts: AuditParts) {
     const { clock, node } = parts
@@ -135,7 +136,7 @@ export class Audit {
     const rule = verdictText(verdict)
     const text = `${principal} from ${address} ${isEnforced ? 'is' : 'would be'} refused ${needText(need)}: ${rule}`
     if (isSuggested && given.resourceName.length <= NAME_MAX)
-      remember(this.#refusals, `${principal}\n${need.operation} ${need.resourceType} ${need.resourceName}`, {
+      this.#refusals.setNewest(`${principal}\n${need.operation} ${need.resourceType} ${need.resourceName}`, {
         ...need,
         principal,
         address,
@@ -226,7 +227,7 @@ export class Audit {
   /** Notes a caller that is served. */
   served(caller: Caller): void {
     for (const one of lacksOf(caller))
-      remember(this.#lacking, Object.values(one).join('\n'), { ...one, at: this.#clock.monotonic() })
+      this.#lacking.setNewest(Object.values(one).join('\n'), { ...one, at: this.#clock.monotonic() })
   }
 
   get refusals(): SeenRefusal[] {
@@ -281,10 +282,4 @@ function fieldsOf({
   address,
 }: Caller): { principal: string } & Record<string, string> {
   return { principal, mechanism, listener, address }
-}
-
-function remember<T>(seen: Map<string, T>, key: string, value: T): void {
-  seen.delete(key)
-  seen.set(key, value)
-  if (seen.size > SEEN_MAX) seen.delete(seen.keys().next().value!)
 }

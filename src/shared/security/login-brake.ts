@@ -1,3 +1,4 @@
+import { BoundedMap } from '../base/bounded-map.ts'
 import { LoginBusy } from './scram.ts'
 import type { SecurityClock } from './security.ts'
 
@@ -19,7 +20,7 @@ type Lane = { failures: number; failedAt: number; freeAt: number; lastWrong: str
  */
 export class LoginBrake {
   readonly #clock: SecurityClock
-  readonly #lanes = new Map<string, Lane>()
+  readonly #lanes = new BoundedMap<string, Lane>(LANES_MAX)
 
   constructor(clock: SecurityClock) {
     this.#clock = clock
@@ -58,8 +59,6 @@ export class LoginBrake {
     lane.freeAt = Math.max(now, lane.freeAt) + Math.min(pauseMs, PAUSE_MS_MAX)
     lane.failedAt = now
     lane.lastWrong = wrong
-    this.#lanes.delete(key)
-    this.#lanes.set(key, lane)
-    if (this.#lanes.size > LANES_MAX) this.#lanes.delete(this.#lanes.keys().next().value!)
+    this.#lanes.setNewest(key, lane)
   }
 }

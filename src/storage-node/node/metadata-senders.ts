@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../shared/base/bounded-map.ts'
 import { DmqError } from '../../shared/base/errors.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import { type Sender, type Strangers, strangerName } from '../../shared/base/strangers.ts'
@@ -43,10 +44,10 @@ const LATE_MS = 5_000
  */
 export class MetadataSenders {
   readonly #parts: Parts
-  readonly #incarnationIds = new Set<string>()
+  readonly #incarnationIds = new BoundedMap<string, true>(PROCESSES_MAX)
   readonly #asking = new Map<string, Promise<Verdict>>()
   /** When each process was first found to be replaced. */
-  readonly #replacedAt = new Map<string, number>()
+  readonly #replacedAt = new BoundedMap<string, number>(PROCESSES_MAX)
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -67,10 +68,8 @@ export class MetadataSenders {
   #vouchFor(nodes: readonly MetadataProcess[]): void {
     for (const { incarnationId } of nodes) {
       if (incarnationId === null || this.#incarnationIds.has(incarnationId)) continue
-      this.#incarnationIds.add(incarnationId)
+      this.#incarnationIds.set(incarnationId, true)
       this.#parts.strangers.admitted(incarnationId)
-      if (this.#incarnationIds.size > PROCESSES_MAX)
-        this.#incarnationIds.delete(this.#incarnationIds.values().next().value!)
     }
   }
 
@@ -103,7 +102,6 @@ export class MetadataSenders {
     const now = this.#parts.clock.monotonic()
     const first = this.#replacedAt.get(incarnationId) ?? now
     this.#replacedAt.set(incarnationId, first)
-    if (this.#replacedAt.size > PROCESSES_MAX) this.#replacedAt.delete(this.#replacedAt.keys().next().value!)
     return now - first < LATE_MS
   }
 

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { printable } from '../../../shared/base/printable.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import { AUDIT_TOPIC, AUDIT_TYPES, type AuditEvent, eventText } from '../../../shared/security/audit-event.ts'
@@ -55,7 +56,7 @@ async function search(session: Session, flags: Flags): Promise<void> {
   const show = (event: AuditEvent): void =>
     flags.json ? printJson(JSON.stringify(event)) : printText(lineOf(event))
   const limit = Math.max(1, flags.limit)
-  const seen = new Set<string>()
+  const seen = new BoundedMap<string, true>(IDS_MAX)
   let count = 0
   const found = await Promise.all(
     searchesOf(flags).map(async one => {
@@ -85,7 +86,7 @@ async function* eventsOf(
   session: Session,
   { since, contains, follow }: Flags,
   { where, keeps }: AuditSearch,
-  seen: Set<string>,
+  seen: BoundedMap<string, true>,
 ): AsyncGenerator<AuditEvent> {
   const query = {
     limit: ALL,
@@ -98,7 +99,7 @@ async function* eventsOf(
     if (typeof value !== 'string') continue
     const event = JSON.parse(value) as AuditEvent
     if (!keeps(event) || seen.has(event.id)) continue
-    if (seen.add(event.id).size > IDS_MAX) seen.delete(seen.values().next().value!)
+    seen.set(event.id, true)
     yield event
   }
 }

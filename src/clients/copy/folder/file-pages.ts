@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import { nameOf } from '../ends.ts'
 import { type BackupStore, nullIfUnreadable, Unreadable } from './backup-store.ts'
@@ -32,7 +33,7 @@ export class FilePages {
   readonly #store: BackupStore
   readonly #options: PageOptions
   /** The one that was used last comes last. */
-  readonly #cached = new Map<string, Page>()
+  readonly #cached = new BoundedMap<string, Page>(CACHED_MAX)
   /** By partition. */
   readonly #lastFound = new Map<string, number>()
 
@@ -185,9 +186,7 @@ export class FilePages {
   }
 
   #keep(list: string, page: Page): Page {
-    this.#cached.delete(list)
-    this.#cached.set(list, page)
-    if (this.#cached.size > CACHED_MAX) this.#cached.delete(this.#cached.keys().next().value!)
+    this.#cached.setNewest(list, page)
     return page
   }
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
@@ -13,7 +14,7 @@ const PATTERNS_MAX = 1_000
 export class ClusterTopics implements Topics {
   readonly #image: () => Image
   readonly #clock: Pick<Clock, 'monotonic' | 'afterPending'>
-  readonly #patterns = new Map<string, TopicPattern>()
+  readonly #patterns = new BoundedMap<string, TopicPattern>(PATTERNS_MAX)
   /** One look in each turn of the event loop, however many members wait for theirs. */
   readonly #looks = new Semaphore(1)
   #unfinishedLooks = 0
@@ -63,7 +64,6 @@ export class ClusterTopics implements Topics {
   #patternOf(pattern: string): TopicPattern {
     const known = this.#patterns.get(pattern) ?? new TopicPattern(pattern, this.#clock)
     this.#patterns.set(pattern, known)
-    if (this.#patterns.size > PATTERNS_MAX) this.#patterns.delete(this.#patterns.keys().next().value!)
     return known
   }
 

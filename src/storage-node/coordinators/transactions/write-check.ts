@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import type { InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
 import type { Broker, Led } from '../../broker/broker.ts'
@@ -27,7 +28,7 @@ export class WriteCheck {
   /** Checks that are under way, by partition and producer. Writes that need the same check share it, and are answered in order. */
   readonly #asking = new Map<string, Promise<number>>()
   /** The lowest sequences of the writes whose check has failed. */
-  readonly #unchecked = new Map<string, number>()
+  readonly #unchecked = new BoundedMap<string, number>(UNCHECKED_MAX)
 
   constructor(broker: Broker) {
     this.#coordinators = new CoordinatorRequests(broker)
@@ -81,7 +82,6 @@ export class WriteCheck {
     // A write that is refused for good does not come again.
     if (FINAL.has(errorCode)) return errorCode
     this.#unchecked.set(name, Math.min(first, sequence))
-    if (this.#unchecked.size > UNCHECKED_MAX) this.#unchecked.delete(this.#unchecked.keys().next().value!)
     return errorCode
   }
 }

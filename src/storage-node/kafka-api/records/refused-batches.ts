@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { topicNameFault } from '../../../shared/metadata/topic.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import type { BatchHeader } from '../../../shared/protocol/kafka/record-batch.ts'
@@ -28,7 +29,9 @@ const RETRIABLE: ReadonlySet<number> = new Set([
  *   acknowledged, too.
  */
 export class RefusedBatches {
-  readonly #last = new Map<string, { readonly errorCode: number; readonly nextSequence: number }>()
+  readonly #last = new BoundedMap<string, { readonly errorCode: number; readonly nextSequence: number }>(
+    ENTRIES_MAX,
+  )
 
   /** `records` may be any bytes: most refusals come before the batch is checked. */
   note(topic: NamedTopic, partition: number, records: Buffer | null, errorCode: number): void {
@@ -39,9 +42,7 @@ export class RefusedBatches {
     if (!isById(topic) && topicNameFault(topic.name) !== null) return
 
     const key = keyOf(topic, partition, header)
-    this.#last.delete(key)
-    this.#last.set(key, { errorCode, nextSequence: sequenceAfter(header.baseSequence, header.count) })
-    if (this.#last.size > ENTRIES_MAX) this.#last.delete(this.#last.keys().next().value!)
+    this.#last.setNewest(key, { errorCode, nextSequence: sequenceAfter(header.baseSequence, header.count) })
   }
 
   /**

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/base/bounded-map.ts'
 import { lowerBound } from '../../../shared/base/lower-bound.ts'
 import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -59,12 +60,12 @@ export function isUnfinished({ next, removed, ranges }: Unfinished, offset: numb
 
 /** Yields one dead letter for each death, though a crash may have written two. */
 async function* deathsIn(queue: string, search: NewestRecords): AsyncGenerator<[Letter, TopicRecord]> {
-  const seen = new Set<string>()
+  const seen = new BoundedMap<string, true>(DEATHS_COMPARED)
   for await (const record of search.read()) {
     const letter = letterIn(queue, record.headers)!
     const death = letter.death === null ? null : `${letter.topic} ${letter.death}`
     if (death !== null && seen.has(death)) continue
-    if (death !== null && seen.add(death).size > DEATHS_COMPARED) seen.delete(seen.values().next().value!)
+    if (death !== null) seen.set(death, true)
     yield [letter, record]
   }
 }
