@@ -98,14 +98,10 @@ export class RecordsHealth {
     }
   }
 
-  #tierHealth(): Pick<StorageHealth, 'tier'> {
-    const { tiers, clusterView } = this.#parts.broker
-    const failing = [...tiers.all].filter(({ fault }) => fault !== null)
+  #tierHealth(): Pick<StorageHealth, 'tier' | 'waitsForBucket'> {
+    const failing = [...this.#parts.broker.tiers.all].filter(({ fault }) => fault !== null)
     if (failing.length === 0) return {}
-    const { reason, since } = failing[0]!.fault!
-    const partitions = failing
-      .slice(0, NAMED_IN_HEALTH)
-      .map(({ held }) => `${clusterView.image.topicById(held.topicId)?.name}-${held.id}`)
+    const waiting = failing.filter(({ whyNotLeading }) => whyNotLeading !== null)
     const sum = (figure: (tier: TieredPartition) => number): number =>
       failing.reduce((all, tier) => all + figure(tier), 0)
     const bytes = {
@@ -113,6 +109,18 @@ export class RecordsHealth {
       localBytes: sum(({ held }) => held.bytes),
       remoteBytes: sum(({ held }) => held.tierRow?.bytes ?? 0),
     }
-    return { tier: { count: failing.length, partitions, reason: reason.slice(0, 1_000), since, ...bytes } }
+    return {
+      tier: { ...this.#faultOf(failing), ...bytes },
+      ...(waiting.length > 0 && { waitsForBucket: this.#faultOf(waiting) }),
+    }
+  }
+
+  #faultOf(failing: readonly TieredPartition[]): NonNullable<StorageHealth['waitsForBucket']> {
+    const { image } = this.#parts.broker.clusterView
+    const { reason, since } = failing[0]!.fault!
+    const partitions = failing
+      .slice(0, NAMED_IN_HEALTH)
+      .map(({ held }) => `${image.topicById(held.topicId)?.name}-${held.id}`)
+    return { count: failing.length, partitions, reason: reason.slice(0, 1_000), since }
   }
 }

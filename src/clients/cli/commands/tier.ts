@@ -6,10 +6,10 @@ import { clusterOptions, inSession } from '../session.ts'
 import { table } from '../table.ts'
 
 const UNCLAIMED =
-  'The metadata was recovered or cloned, so nothing is deleted in the bucket. If no other cluster needs these objects, run: dmq tier claim --yes'
+  'The metadata was recovered or cloned, so nothing is deleted in the bucket. Only if no other cluster needs these objects, and never in a drill, run: dmq tier claim --yes'
 
 const KEEPS_NEWER =
-  'Objects that the original has uploaded after the snapshot stay in the bucket. To delete them: dmq tier claim --yes --delete-newer'
+  'Objects that the original has uploaded after the snapshot stay in the bucket. In a drill, leave them. If the original is gone and nobody needs them: dmq tier claim --delete-newer'
 
 export function tier(program: Command): void {
   const group = program.command('tier').description('tiered storage: the old records of topics in a bucket')

@@ -12,6 +12,7 @@ import { table } from '../table.ts'
 const ANSWER_MS = 600_000
 
 type Loss = LostRanges['lost'][number] & { readonly brokerId: number }
+type Damage = { readonly lost: Loss[]; isTiered: boolean; whyNotLeading: string | null }
 
 export function damage(group: Command): void {
   clusterOptions(group.command('damage'))
@@ -24,8 +25,11 @@ export function damage(group: Command): void {
         const brokers = await runningReplicas(session, name)
         // Nothing is given up unless every replica can tell what it has lost.
         const found = await askEach(session, brokers, routes.showDamage, name)
-        const lost = giveUp ? await askEach(session, brokers, routes.giveUpDamage, name) : found
-        session.print({ lost, givenUp: giveUp }, () => lossText(name, lost, giveUp))
+        const now = giveUp ? await askEach(session, brokers, routes.giveUpDamage, name) : found
+        const { lost, whyNotLeading } = now
+        session.print({ lost, givenUp: giveUp, ...(whyNotLeading !== null && { whyNotLeading }) }, () =>
+          [lossText(name, now, giveUp), ...waitText(name, found, now)].join('\n'),
+        )
       }),
     )
 }
@@ -44,24 +48,41 @@ async function askEach(
   brokers: readonly BrokerView[],
   route: typeof routes.showDamage | typeof routes.giveUpDamage,
   { topic, partition }: TopicPartition,
-): Promise<Loss[]> {
-  const losses: Loss[] = []
+): Promise<Damage> {
+  const damage: Damage = { lost: [], isTiered: false, whyNotLeading: null }
   for (const { brokerId, host, port } of brokers) {
-    const { lost } = await client
+    const { lost, tier } = await client
       .at(httpUrl(host, port), ANSWER_MS)
       .call(route, { params: { name: topic, id: partition } })
-    losses.push(...lost.map(range => ({ brokerId, ...range })))
+    damage.lost.push(...lost.map(range => ({ brokerId, ...range })))
+    damage.isTiered ||= tier !== undefined
+    damage.whyNotLeading ??= tier?.whyNotLeading ?? null
   }
-  return losses
+  return damage
 }
 
-function lossText({ topic, partition }: TopicPartition, lost: readonly Loss[], isGivenUp: boolean): string {
+function lossText(
+  { topic, partition }: TopicPartition,
+  { lost, isTiered }: Damage,
+  isGivenUp: boolean,
+): string {
   const name = `${topic}-${partition}`
-  if (lost.length === 0) return `no running replica of ${name} has met damage that cannot be repaired`
+  if (lost.length === 0) {
+    const inBucket = isTiered ? ', and no record is missing that only the bucket had' : ''
+    return `no running replica of ${name} has met damage that cannot be repaired${inBucket}`
+  }
 
   const rows = lost.map(({ brokerId, from, to }) => [brokerId, from, to - 1])
+  const putBack = isTiered
+    ? " If they were in the bucket, first try to put their objects back, from the bucket's versions or from a former bucket."
+    : ''
   const advice = isGivenUp
     ? 'These records are given up. Consumers and new replicas go on behind them.'
-    : `Consumers and new replicas wait at these records. To go on without them: dmq topic damage ${name} --give-up`
+    : `Consumers and new replicas wait at these records.${putBack} To go on without them: dmq topic damage ${name} --give-up`
   return `${table(['BROKER', 'FIRST OFFSET', 'LAST OFFSET'], rows)}\n\n${advice}`
+}
+
+function waitText({ topic, partition }: TopicPartition, before: Damage, now: Damage): string[] {
+  if (now.whyNotLeading !== null) return [`${topic}-${partition} is not served: ${now.whyNotLeading}`]
+  return before.whyNotLeading === null ? [] : [`${topic}-${partition} no longer waits for the bucket`]
 }

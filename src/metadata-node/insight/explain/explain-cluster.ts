@@ -223,7 +223,7 @@ function brokerFindings({ image, history, brokers, round, quorum }: ClusterFacts
       ...(isSilent ? [about(finding('BROKER_LATE', `broker ${brokerId} does not answer`, { remedy }))] : []),
       ...[whyDiskMissing(image, broker)].flatMap(found => (found === null ? [] : [about(found)])),
       ...storageFindings(broker, storageHealthIn(health ?? undefined)).map(found =>
-        about(found, found.code === 'RECORDS_DAMAGED' ? 'BROKEN' : 'AT_RISK'),
+        about(found, ['RECORDS_DAMAGED', 'TIER_WAITS'].includes(found.code) ? 'BROKEN' : 'AT_RISK'),
       ),
       ...listenerFindings(broker, active).map(found => about(found)),
     ]

@@ -14,6 +14,7 @@ import { whyNobodyLeads } from './no-leader.ts'
 import { originOf } from './past.ts'
 import { whyNotInSync } from './replica.ts'
 import { compactionDelayed, recordsDamaged, whyCannotWrite } from './storage-findings.ts'
+import { whyNotAdopted } from './tier-findings.ts'
 
 /** A transaction whose outcome nobody knows, as the leader of its partition tells. */
 export type Undecided = { readonly producerId: number; readonly firstOffset: number }
@@ -37,7 +38,9 @@ export function explainPartition(
   const { leader } = partition
   const findings = [
     ...(partition.leader === null ? [whyNobodyLeads(one)] : shortOfReplicas(one)),
-    ...[leader === null ? null : whyCannotWrite(image.broker(leader)!)].filter(found => found !== null),
+    ...[leader === null ? null : whyCannotWrite(image.broker(leader)!), whyNotAdopted(image, place)].filter(
+      found => found !== null,
+    ),
     ...lostTransactions.map(transaction => lostTransaction(name, transaction)),
     ...(isDamaged && leader !== null ? [recordsDamaged(leader, [name])] : []),
     ...(compactionDelay !== undefined && leader !== null

@@ -65,6 +65,7 @@ export type FindingCode =
   | 'RECORDS_DAMAGED'
   | 'COMPACTION_DELAYED'
   | 'TIER_FAILS'
+  | 'TIER_WAITS'
   | 'TIER_UNCLAIMED'
   | 'TIER_NEWER'
   | 'LISTENER_MISSING'

@@ -4,7 +4,7 @@ import { timeText } from '../../../shared/base/time-text.ts'
 import type { Broker } from '../../../shared/metadata/broker.ts'
 import type { CompactionDelayView, StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
 import { type Finding, finding } from './finding.ts'
-import { lostInBucket, objectsStay, tierFails } from './tier-findings.ts'
+import { lostInBucket, objectsStay, tierFails, waitsForBucket } from './tier-findings.ts'
 
 /** A disk that is full later than this is no finding. */
 const FILLS_MS = 3 * 24 * 3_600_000
@@ -32,6 +32,7 @@ export function storageFindings(broker: Broker, health: StorageHealth | null): F
     whyCannotWrite(broker, health),
     filling !== undefined && filling.fullInMs < FILLS_MS ? diskFills(brokerId, filling) : null,
     ...(damaged === undefined ? [] : damageFindings(brokerId, damaged)),
+    health?.waitsForBucket === undefined ? null : waitsForBucket(health.waitsForBucket),
     tier === undefined ? null : tierFails(brokerId, tier),
     undeleted === undefined ? null : objectsStay(brokerId, undeleted),
     expiresAt === undefined

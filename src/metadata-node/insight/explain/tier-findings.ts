@@ -1,8 +1,8 @@
 import { counted } from '../../../shared/base/counted.ts'
 import { sizeText } from '../../../shared/base/size-text.ts'
-import type { Image } from '../../../shared/metadata/image.ts'
-import { ownsBucket } from '../../../shared/metadata/tier.ts'
-import { hasTiers } from '../../../shared/metadata/tier-config.ts'
+import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
+import { isAdopted, ownsBucket } from '../../../shared/metadata/tier.ts'
+import { hasTiers, isTiered } from '../../../shared/metadata/tier-config.ts'
 import type { StorageHealth } from '../../../shared/protocol/rest/storage-health.ts'
 import { type Finding, finding } from './finding.ts'
 
@@ -18,7 +18,7 @@ export function keptObjects(image: Image, reports: readonly StorageHealth[]): Fi
         'nothing is deleted in the bucket: the metadata was recovered or cloned, and another cluster may need the objects',
         {
           since: image.cluster.recoveredAt!,
-          remedy: 'if no other cluster needs them: dmq tier claim --yes',
+          remedy: 'only if no other cluster needs them, and never in a drill: dmq tier claim --yes',
         },
       ),
     )
@@ -29,7 +29,7 @@ export function keptObjects(image: Image, reports: readonly StorageHealth[]): Fi
         `the bucket has records that this clone lacks: its original has uploaded ${counted(sum('objects'), 'object')} (${sizeText(sum('bytes'))}) after the snapshot`,
         {
           remedy:
-            'to serve them, clone the snapshot again with --to-bucket-end. To delete them: dmq tier claim --yes --delete-newer',
+            'in a drill, leave them: the original needs them. To serve them, clone fresh copies of the snapshots with --to-bucket-end. If the original is gone and nobody needs them: dmq tier claim --delete-newer',
         },
       ),
     )
@@ -60,6 +60,30 @@ export function tierFails(
       remedy:
         'it is tried again by itself. While uploads fail, nothing leaves the disk, so watch its free space',
     },
+  )
+}
+
+export function waitsForBucket({
+  count,
+  partitions,
+  reason,
+  since,
+}: NonNullable<StorageHealth['waitsForBucket']>): Finding {
+  return finding('TIER_WAITS', `no records are written or read in ${someOf(partitions, count)}: ${reason}`, {
+    since: Math.round(since),
+    remedy: 'the leader needs the bucket before it serves, and tries again by itself',
+  })
+}
+
+/** Null: the partition does not wait for that. */
+export function whyNotAdopted(image: Image, { topic, partition }: TopicPartition): Finding | null {
+  const row = image.tierOf(topic.id, partition.id)
+  if (partition.leader === null || !isTiered(topic.config) || isAdopted(image.cluster, topic, row))
+    return null
+  return finding(
+    'TIER_WAITS',
+    `no records are written or read in ${topic.name}-${partition.id}: after the recovery, its leader must first compare its log with the bucket`,
+    { remedy: 'if this lasts, dmq explain has the cause' },
   )
 }
 

@@ -94,6 +94,16 @@ export const LostRanges = Type.Object({
   lost: Type.Array(
     Type.Object({ from: Offset, to: Type.Integer({ description: 'the offset after the last lost record' }) }),
   ),
+  tier: Type.Optional(
+    Type.Object(
+      {
+        whyNotLeading: Nullable(
+          Type.String({ description: 'what the elected leader waits for in the bucket' }),
+        ),
+      },
+      { description: 'set for a tiered partition' },
+    ),
+  ),
 })
 export type LostRanges = Static<typeof LostRanges>
 

@@ -47,6 +47,15 @@ const StorageHealth = Type.Object({
       remoteBytes: Type.Number(),
     }),
   ),
+  /** Partitions that this node is to lead, and cannot before it has got something from the bucket. */
+  waitsForBucket: Type.Optional(
+    Type.Object({
+      count: Type.Integer(),
+      partitions: Type.Array(Short, Some),
+      reason: Short,
+      since: Type.Number(),
+    }),
+  ),
   /** Why the objects of a deleted topic stay in the bucket. */
   undeleted: Type.Optional(Type.Object({ reason: Short, since: Type.Number() })),
   /** In a clone: what its original has uploaded after the snapshot, in the partitions that this node leads. */

@@ -2,6 +2,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { markerBatch } from '../../../shared/protocol/kafka/end-marker.ts'
 import { stamp } from '../../../shared/protocol/kafka/record-batch.ts'
 import { rewrittenBatch } from '../../../shared/protocol/kafka/rewritten-batch.ts'
+import type { LostRanges } from '../../../shared/protocol/rest/log-schemas.ts'
 import type { Gap } from '../../records/gaps.ts'
 import type { LogRewrites } from '../../records/log-rewrites.ts'
 import type { Aborted } from '../../records/producers/transactions.ts'
@@ -40,6 +41,12 @@ export class LostRecords {
   async find(partition: LocalPartition): Promise<Gap[]> {
     const held = heldOf(partition)
     return [...(await inBucket(held.tier?.findLost())), ...(await this.#findLocal(held))]
+  }
+
+  /** Left out: the partition is not tiered. */
+  tierOf(partition: LocalPartition): Pick<LostRanges, 'tier'> {
+    const { tier } = heldOf(partition)
+    return tier?.isOn ? { tier: { whyNotLeading: tier.whyNotLeading } } : {}
   }
 
   async #findLocal(held: HeldPartition): Promise<Gap[]> {

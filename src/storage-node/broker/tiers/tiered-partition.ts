@@ -89,6 +89,11 @@ export class TieredPartition {
     return this.#duties.fault ?? this.remote.fault
   }
 
+  /** Set while the partition is not served, because this replica is elected and gets no further with the bucket. */
+  get whyNotLeading(): string | null {
+    return this.#role === 'elected' ? (this.fault?.reason ?? null) : null
+  }
+
   /** The offsets that the bucket has lost, as far as this node knows. */
   get lost(): readonly OffsetRange[] {
     return this.#lost.ranges

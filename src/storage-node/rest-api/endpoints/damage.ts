@@ -7,7 +7,7 @@ export const handleShowDamage = storageEndpoint(
   routes.showDamage,
   async (context, { params: { name, id } }) => {
     const held = replicaOf(context, name, id)
-    return { lost: await context.lostRecords().find(held) }
+    return { lost: await context.lostRecords().find(held), ...context.lostRecords().tierOf(held) }
   },
 )
 
@@ -15,7 +15,7 @@ export const handleGiveUpDamage = storageEndpoint(
   routes.giveUpDamage,
   async (context, { params: { name, id } }) => {
     const held = replicaOf(context, name, id)
-    return { lost: await context.lostRecords().giveUp(held) }
+    return { lost: await context.lostRecords().giveUp(held), ...context.lostRecords().tierOf(held) }
   },
 )
 
