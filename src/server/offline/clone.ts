@@ -71,7 +71,8 @@ export async function clone(folders: readonly string[], options: CloneOptions): 
     clone: { clusterId, goesForward: toBucketEnd },
   }
   const change = async (step: Step, work: (folder: string) => Promise<unknown>): Promise<void> => {
-    for (const folder of foldersWith(step)) await noting(folder, { name, originalClusterId, fromVoter }, work)
+    for (const folder of foldersWith(step))
+      await noting(folder, { name, originalClusterId, fromVoter, toBucketEnd }, work)
   }
 
   const plan = (folder: string) =>
@@ -143,11 +144,22 @@ async function originalOf(nodes: readonly CopiedNode[], { name, logStore }: Clon
   )
 }
 
-function stepOf({ folder, identity }: CopiedNode, { name, fromVoter }: CloneOptions): Step {
+function stepOf(
+  { folder, identity }: CopiedNode,
+  { name, fromVoter, toBucketEnd = false }: CloneOptions,
+): Step {
   const note = noteIn(folder, name)
   if (note !== null && note.fromVoter !== fromVoter && identity?.kind !== 'storage')
     throw new FatalError(
       `${folder} was cloned with --from-voter ${note.fromVoter}. Give that again, or begin with fresh copies of the snapshots`,
+    )
+  if (
+    (note?.toBucketEnd ?? toBucketEnd) !== toBucketEnd &&
+    identity?.nodeId === fromVoter &&
+    identity.kind === 'metadata'
+  )
+    throw new FatalError(
+      `${folder} was cloned ${toBucketEnd ? 'without' : 'with'} --to-bucket-end. Do the same again, or begin with fresh copies of the snapshots`,
     )
   if (note?.isDone === true) return 'wasCloned'
   if (identity?.kind === 'storage') return 'keepsRecords'

@@ -14,6 +14,8 @@ export type CloneNote = {
   readonly name: string
   readonly originalClusterId: string
   readonly fromVoter: number
+  /** Left out by release 0.5. */
+  readonly toBucketEnd?: boolean
   readonly isDone: boolean
 }
 
