@@ -1,8 +1,10 @@
 // A broker gets another bucket than its cluster has.
+
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { createTopic } from '../../harness/kafka-cluster.ts'
 import { allEvicted, EVICTING } from '../../harness/tiers.ts'
 import { ON_DISKS, startInFolder } from './folder-scene.ts'
 import { findingOf, logOf, read, write } from './scene.ts'
@@ -62,11 +64,21 @@ test('a cluster moves to a bucket that has its objects, and to another one only 
   await using cluster = await startInFolder(EVICTING)
   await cluster.upload(0)
   await allEvicted(cluster, 'x')
+  await createTopic(cluster, 'y', { config: EVICTING })
+  await write(cluster, [0], 'y')
+  await allEvicted(cluster, 'y')
   const moved = join(cluster.home, 'moved')
   await restartWith(cluster, moved)
   await assert.rejects(
     cluster.dmq('tier', 'move'),
     /lacks the objects of this cluster.*Copy them there first/,
+  )
+  cpSync(cluster.tier, moved, { recursive: true })
+  rmSync(cluster.objects(moved)[0]!)
+  await assert.rejects(
+    cluster.dmq('tier', 'move'),
+    /lacks the objects/,
+    'one of two partitions is not enough',
   )
   cpSync(cluster.tier, moved, { recursive: true })
   assert.match(await cluster.dmq('tier', 'move'), /keeps its objects in .*moved/)
@@ -76,11 +88,12 @@ test('a cluster moves to a bucket that has its objects, and to another one only 
   await cluster.upload(2)
   assert.deepEqual(
     [await read(cluster), cluster.objects().length, cluster.objects(moved).length],
-    [[0, 1, 2], 1, 3],
+    [[0, 1, 2], 2, 4],
   )
 
   await restartWith(cluster, join(cluster.home, 'empty'))
   await cluster.dmq('tier', 'move', '--without-objects')
+  await findingOf(cluster, /the bucket has lost records of .*x-0/)
   await cluster.upload(3)
   await cluster.dmq('topic', 'damage', 'x-0', '--give-up')
   await cluster.write('PATCH', '/topics/x', { config: EVICTING })

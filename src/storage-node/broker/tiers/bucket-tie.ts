@@ -1,3 +1,4 @@
+import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { BUCKETS_ARE_TIED } from '../../../shared/metadata/features.ts'
 import type { SegmentRef } from '../../../shared/metadata/tier.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
@@ -7,9 +8,12 @@ import { ownFolderOf, type TierParts } from './tier-parts.ts'
 
 /** Partitions whose objects are looked for. */
 const SAMPLES = 8
+const SAMPLES_FOR_MOVE = 1_000
+const REQUESTS_AT_ONCE = 16
 const TIE_MS = 5_000
 
-const REMEDY = 'Correct its option. If the objects were moved there, run: dmq tier move'
+const REMEDY =
+  'Correct its option. To move there, copy all objects, also the newest, and then run: dmq tier move'
 
 export type BucketTieParts = Pick<
   TierParts,
@@ -97,9 +101,14 @@ export class BucketTie {
     return search.absent
   }
 
-  /** Returns an object that the metadata names, if this bucket lacks too many of those to be the cluster's. */
-  absentObject(): Promise<string | null> {
-    return this.#absentOf(this.#samples())
+  /** Returns an object that the metadata names, if this bucket lacks it. Before a move, the last one of each partition counts. */
+  async absentObject(): Promise<string | null> {
+    if (this.#isTiedHere) return this.#absentOf(this.#samples())
+    let absent: string | null = null
+    await inParallel(this.#samples(SAMPLES_FOR_MOVE), REQUESTS_AT_ONCE, async ({ key, number }) => {
+      if (absent === null && !(await this.#parts.store.hasSegments(folderIn(key), number))) absent = key
+    })
+    return absent
   }
 
   get #isTiedHere(): boolean {
@@ -107,14 +116,14 @@ export class BucketTie {
   }
 
   /** The original of a clone may have deleted its objects. Where the names agree, that is no sign of another bucket. */
-  #samples(): SegmentRef[] {
+  #samples(count = SAMPLES): SegmentRef[] {
     const { clusterView } = this.#parts
     const own = this.#isTiedHere ? ownFolderOf(clusterView) : undefined
     const named = clusterView.image.tiers
       .all()
       .flatMap(({ tier: { last } }) => last ?? [])
       .filter(({ key }) => own === undefined || clusterFolderIn(key) === own)
-    const step = Math.ceil(named.length / SAMPLES)
+    const step = Math.ceil(named.length / count)
     return named.filter((_, i) => i % step === 0)
   }
 
