@@ -32,6 +32,18 @@ export async function startInFolder(config: Record<string, string>, brokers = 1,
     }
   }
 
+  /** Replaces the cluster by a clone of its snapshots, which is not started. Returns what the command has printed. */
+  async function clone(snapshots: (() => void)[], ...flags: string[]): Promise<string> {
+    await stop()
+    for (const putBack of snapshots) putBack()
+    // A copy of the metadata on a broker would be taken if it is newer.
+    for (const { folder } of cluster.storage) rmSync(join(folder, 'metadata-copy'), { force: true })
+    const folders = cluster.all.map(({ folder }) => folder)
+    const { code, out, err } = await runCommand(['clone', ...folders, '--name', 'drill', '--yes', ...flags])
+    assert.equal(code, 0, err)
+    return out
+  }
+
   return Object.assign(cluster, {
     tier,
     stop,
@@ -54,15 +66,9 @@ export async function startInFolder(config: Record<string, string>, brokers = 1,
       await cluster.startAll()
       return putBack
     },
-    /** Replaces the cluster by a clone of its snapshots. Returns what the command has printed. */
+    clone,
     async restore(snapshots: (() => void)[], ...flags: string[]): Promise<string> {
-      await stop()
-      for (const putBack of snapshots) putBack()
-      // A copy of the metadata on a broker would be taken if it is newer.
-      for (const { folder } of cluster.storage) rmSync(join(folder, 'metadata-copy'), { force: true })
-      const folders = cluster.all.map(({ folder }) => folder)
-      const { code, out, err } = await runCommand(['clone', ...folders, '--name', 'drill', '--yes', ...flags])
-      assert.equal(code, 0, err)
+      const out = await clone(snapshots, ...flags)
       await cluster.startAll()
       return out
     },

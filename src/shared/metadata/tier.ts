@@ -128,6 +128,11 @@ export function ownsBucket({ recoveredAt = 0, tiers = NO_TIERS }: ClusterRow): b
   return tiers.claimedFor === recoveredAt
 }
 
+/** Returns the folder for the new objects of a cluster. Null: it is a clone, and has yet to choose one. */
+export function ownFolderIn({ tiers }: ClusterRow, clusterId: string): string | null {
+  return tiers?.folder === undefined ? clusterId : tiers.folder
+}
+
 /** False: the row may be older than what replicas have evicted. Its leader must look into the bucket first. */
 export function isAdopted({ recoveredAt = 0 }: ClusterRow, { createdAt }: Topic, tier: TierRow): boolean {
   return tier.recoveredAt === recoveredAt || createdAt > recoveredAt

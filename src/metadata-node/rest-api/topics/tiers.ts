@@ -1,5 +1,5 @@
 import { Answer } from '../../../shared/http/answer.ts'
-import { ownsBucket, tierRowOf } from '../../../shared/metadata/tier.ts'
+import { ownFolderIn, ownsBucket, tierRowOf } from '../../../shared/metadata/tier.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { metadataEndpoint } from '../context.ts'
@@ -41,16 +41,20 @@ export const handleClaimTiers = metadataEndpoint(routes.claimTiers, async (conte
   return new Answer(204)
 })
 
-export const handleDescribeTiers = metadataEndpoint(routes.describeTiers, ({ metadata: { image } }) => ({
-  isClaimed: ownsBucket(image.cluster),
-  location: image.cluster.tiers?.location ?? null,
-  keepsNewer: image.cluster.tiers?.clone?.keepsNewer ?? false,
-  deletedTopics: image.cluster.tiers?.deleted.length ?? 0,
-  topics: image.topicNames.flatMap(name => {
-    const { id, config } = image.topic(name)!
-    if (!isTiered(config)) return []
-    const sum = (figure: 'bytes' | 'records'): number =>
-      image.tiers.ofTopic(id).reduce((all, { tier }) => all + tier[figure], 0)
-    return { topic: name, remoteBytes: sum('bytes'), remoteRecords: sum('records') }
+export const handleDescribeTiers = metadataEndpoint(
+  routes.describeTiers,
+  ({ consensus, metadata: { image } }) => ({
+    isClaimed: ownsBucket(image.cluster),
+    location: image.cluster.tiers?.location ?? null,
+    folder: ownFolderIn(image.cluster, consensus.configuration!.clusterId),
+    keepsNewer: image.cluster.tiers?.clone?.keepsNewer ?? false,
+    deletedTopics: image.cluster.tiers?.deleted.length ?? 0,
+    topics: image.topicNames.flatMap(name => {
+      const { id, config } = image.topic(name)!
+      if (!isTiered(config)) return []
+      const sum = (figure: 'bytes' | 'records'): number =>
+        image.tiers.ofTopic(id).reduce((all, { tier }) => all + tier[figure], 0)
+      return { topic: name, remoteBytes: sum('bytes'), remoteRecords: sum('records') }
+    }),
   }),
-}))
+)

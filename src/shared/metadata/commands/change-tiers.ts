@@ -34,8 +34,11 @@ function changeOf(cluster: ClusterRow, command: ChangeTiersCommand): Partial<Clu
   if ('formerId' in command) {
     const { formerId, goesForward, time: clonedAt } = command
     if (goesForward === undefined) return { formerIds: formerWith(formerId) }
-    const keepsNewer = !goesForward || clone?.keepsNewer === true
-    return { formerIds: formerWith(formerId), folder: null, clone: { clonedAt, goesForward, keepsNewer } }
+    return {
+      formerIds: formerWith(formerId),
+      folder: null,
+      clone: { clonedAt, goesForward, keepsNewer: true },
+    }
   }
   if ('claims' in command) {
     const claimedFor = cluster.recoveredAt ?? 0

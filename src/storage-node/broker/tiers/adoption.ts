@@ -7,6 +7,7 @@ import { folderOf, type ListedSegment, nameIn, newestFirst } from '../../tiers/k
 import { rangesWithin } from '../../tiers/offset-ranges.ts'
 import { nullIfDamaged } from '../../tiers/segment-tree.ts'
 import type { TierStore } from '../../tiers/tier-store.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import type { HeldPartition } from '../held-partition.ts'
 import { clusterFoldersOf, ownerOf, type TierParts } from './tier-parts.ts'
 
@@ -34,15 +35,17 @@ export function contradicts(held: HeldPartition, { span, epochs }: Footer): bool
 
 export type FoundSegment = { readonly ref: SegmentRef; readonly footer: Footer }
 
+/** Returns {@link TierRow.inherited} for a clone that begins with this row. */
+export function inheritedIn(row: TierRow, formerFolders: readonly string[]): Record<string, number> {
+  return { ...Object.fromEntries(formerFolders.map(folder => [folder, row.number])), ...row.inherited }
+}
+
 /**
  * Returns the row of a snapshot for its clone. The disks and the metadata were not copied at the same instant, so the row may list
  * records that the log never had. It then ends where the disk begins, and the leader uploads the rest again.
  */
 export function restoredRow(held: HeldPartition, row: TierRow, formerFolders: readonly string[]): TierRow {
-  const inherited = {
-    ...Object.fromEntries(formerFolders.map(folder => [folder, row.number])),
-    ...row.inherited,
-  }
+  const inherited = inheritedIn(row, formerFolders)
   if (agrees(held, row)) return { ...row, inherited }
 
   const end = Math.min(row.end, held.localStart)
@@ -116,7 +119,7 @@ export async function segmentAtLocalStart(
   passed: Set<string>,
 ): Promise<FoundSegment | null> {
   const offset = held.localStart - 1
-  for (const folder of clusterFoldersOf(clusterView)) {
+  for await (const folder of knownAndForgottenFolders(clusterView, store)) {
     const from = row.inherited?.[folder] ?? Math.max(0, row.number - SEALS_MAX)
     const fitting: (FoundSegment & { readonly name: ListedSegment })[] = []
     for await (const name of store.list(folderOf(folder, ownerOf(held)), from)) {
@@ -132,6 +135,17 @@ export async function segmentAtLocalStart(
     if (fitting.length > 0) return fitting.sort((a, b) => newestFirst(a.name, b.name))[0]!
   }
   return null
+}
+
+/**
+ * Metadata that was put back may be from before the cluster chose its folder. Other clones of its name have such folders too, but their
+ * records have other leader epochs.
+ */
+async function* knownAndForgottenFolders(clusterView: ClusterView, store: TierStore): AsyncGenerator<string> {
+  const known = clusterFoldersOf(clusterView)
+  yield* known
+  for (const name of await store.namesIn(''))
+    if (name.startsWith(`${clusterView.clusterId}.`) && !known.includes(name)) yield name
 }
 
 /** Null: it is damaged. */

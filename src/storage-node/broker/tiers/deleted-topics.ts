@@ -1,13 +1,16 @@
 import { type DeletedTier, ownsBucket } from '../../../shared/metadata/tier.ts'
 import { Duties, type TierFault } from './duties.ts'
-import { deleteTopicObjects, reportUnknownTopics, sweeping } from './sweeps.ts'
+import { deleteTopicObjects, reportUnknownTopics, sparesOriginal, sweeping } from './sweeps.ts'
 import type { TierParts } from './tier-parts.ts'
 
 /** Deletes the objects of deleted topics. The active broker with the lowest id does it; two at once would do no harm. */
 export class DeletedTopics {
   readonly #parts: TierParts
   /** Each topic is a duty of its own, so that one whose objects cannot be deleted holds up no other. */
-  readonly #topics = new Map<string, { readonly duty: Duties<'sweep'>; firstSweptAt: number | null }>()
+  readonly #topics = new Map<
+    string,
+    { readonly duty: Duties<'sweep'>; firstSweptAt: number | null; waitsForPermission: boolean }
+  >()
   readonly #search: Duties<'search'>
   #searchedAt = Number.NEGATIVE_INFINITY
   #isSweeping = false
@@ -54,13 +57,22 @@ export class DeletedTopics {
   }
 
   #sweepOne(deleted: DeletedTier): Promise<void> {
-    const { expiryClock, limits, controller, isStopped } = this.#parts
-    const topic = this.#topics.get(deleted.topicId) ?? { duty: this.#newDuties(), firstSweptAt: null }
+    const { clusterView, expiryClock, limits, controller, isStopped } = this.#parts
+    const topic = this.#topics.get(deleted.topicId) ?? {
+      duty: this.#newDuties(),
+      firstSweptAt: null,
+      waitsForPermission: false,
+    }
     this.#topics.set(deleted.topicId, topic)
     return topic.duty.run('sweep', async () => {
+      const spares = sparesOriginal(deleted, clusterView)
+      if (topic.waitsForPermission && spares) return
       const { firstSweptAt } = topic
       if (firstSweptAt !== null && expiryClock.monotonic() - firstSweptAt < limits.sweepAgainMs) return
       await sweeping(this.#parts, remove => deleteTopicObjects(deleted, this.#parts, remove))
+      // The marker stays until `dmq tier claim --delete-newer`, after which both sweeps are made.
+      topic.waitsForPermission = spares
+      if (spares) return
       topic.firstSweptAt ??= expiryClock.monotonic()
       if (firstSweptAt !== null && !isStopped()) await controller.noteTierSwept(deleted.topicId)
     })

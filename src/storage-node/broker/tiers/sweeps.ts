@@ -97,16 +97,22 @@ export async function newerObjects(
   return newer
 }
 
+/** True if a clone has deleted this topic. Its rows are gone, which told the objects of the snapshot from the newer ones. */
+export function sparesOriginal({ deletedAt }: DeletedTier, { image }: ClusterView): boolean {
+  const clone = image.cluster.tiers?.clone
+  return clone?.keepsNewer === true && deletedAt >= clone.clonedAt
+}
+
 /** Objects of later epochs belong to a cluster that has gone on with the topic, such as the one whose metadata was put back here. */
 export async function deleteTopicObjects(
-  { topicId, partitions, leaderEpoch, deletedAt }: DeletedTier,
+  deleted: DeletedTier,
   { store, clusterView }: TierParts,
   remove: Remove,
 ): Promise<void> {
-  const wasInSnapshot = deletedAt >= (clusterView.image.cluster.tiers?.clone?.clonedAt ?? 0)
-  const folders = clusterFoldersOf(clusterView).filter(
-    folder => !(wasInSnapshot && keepsNewerIn(folder, clusterView)),
-  )
+  const { topicId, partitions, leaderEpoch } = deleted
+  const folders = sparesOriginal(deleted, clusterView)
+    ? [ownFolderOf(clusterView)!]
+    : clusterFoldersOf(clusterView)
   for (let partition = 0; partition < partitions; partition++)
     for (const folder of folders.map(one => folderOf(one, { topicId, partition })))
       for (const objects of [store.list(folder), store.listReplacements(folder)])

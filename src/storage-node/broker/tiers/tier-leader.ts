@@ -1,6 +1,6 @@
 import { assert } from '../../../shared/base/assert.ts'
 import type { TierCommit } from '../../../shared/metadata/commands/commit-tier.ts'
-import type { OffsetRange, TierRow } from '../../../shared/metadata/tier.ts'
+import { NO_TIERS, type OffsetRange, type TierRow } from '../../../shared/metadata/tier.ts'
 import type { Footer } from '../../tiers/footer.ts'
 import { clusterFolderIn, folderOf, keyOf } from '../../tiers/keys.ts'
 import { mergedRanges } from '../../tiers/offset-ranges.ts'
@@ -12,6 +12,7 @@ import {
   agrees,
   epochAt,
   type FoundSegment,
+  inheritedIn,
   newestSegment,
   restoredRow,
   segmentAtLocalStart,
@@ -134,12 +135,17 @@ export class TierLeader {
   async adopt(row: TierRow, where: 'original' | 'own', givesUpLast: boolean): Promise<void> {
     const { store, clusterView, tie } = this.#parts
     const own = await tie.require()
-    const folder = where === 'own' ? own : clusterView.image.cluster.tiers!.formerIds[0]!
+    const { formerIds } = clusterView.image.cluster.tiers ?? NO_TIERS
+    const folder = where === 'own' ? own : formerIds[0]!
     const found = await newestSegment(this.#held, row, folderOf(folder, ownerOf(this.#held)), store)
+    // What it adopts is no longer newer than the snapshot, and so must outlast `--delete-newer`.
+    const inheritance = where === 'original' && {
+      inherited: { ...inheritedIn(row, formerIds), ...(found && { [folder]: found.ref.number }) },
+    }
     if (found === null) {
       // The bucket may be a replica that lags. What follows the named object would arrive after it.
       const footer = await this.#lastFooter(row, givesUpLast)
-      return this.#addEmpty(row, row, await this.#stateAtEnd(row, footer))
+      return this.#addEmpty(row, { ...row, ...inheritance }, await this.#stateAtEnd(row, footer))
     }
 
     const { span, logStart } = found.footer
@@ -151,7 +157,7 @@ export class TierLeader {
     )
     await this.#addEmpty(
       row,
-      { ...adopted, number: found.ref.number },
+      { ...adopted, ...inheritance, number: found.ref.number },
       await this.#stateAtEnd(adopted, found.footer),
     )
   }
@@ -170,8 +176,9 @@ export class TierLeader {
     if (last === null) return null
     return this.#parts.store.readFooter(last).catch(error => {
       if (mayBeLost || !(error instanceof DamagedObject)) return nullIfDamaged(error)
+      const name = `${this.#parts.clusterView.image.topicById(this.#held.topicId)?.name}-${this.#held.id}`
       throw new DamagedObject(
-        `the partition waits for its last object: ${error.message}. Put it back, or go on without it: dmq topic damage --give-up`,
+        `it waits for its last object. Put that back, or go on without it by dmq topic damage ${name} --give-up. ${error.message}`,
       )
     })
   }

@@ -1,6 +1,6 @@
 import type { Semaphore } from '../../../shared/base/semaphore.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
-import type { OffsetRange } from '../../../shared/metadata/tier.ts'
+import { type OffsetRange, ownFolderIn } from '../../../shared/metadata/tier.ts'
 import type { ControllerRequests } from '../../node/controller-requests.ts'
 import type { LogOwner } from '../../records/records-parts.ts'
 import { folderOf } from '../../tiers/keys.ts'
@@ -48,10 +48,8 @@ export type TierParts = Omit<RemoteParts, 'damaged' | 'sound' | 'replacements'> 
   readonly waitForMetadata: (isMet: () => boolean, ms: number) => Promise<void>
 }
 
-/** Returns the folder for the new objects of a cluster. Null: it is a clone, and has yet to choose one. */
 export function ownFolderOf({ clusterId, image }: ClusterView): string | null {
-  const folder = image.cluster.tiers?.folder
-  return folder === undefined ? clusterId! : folder
+  return ownFolderIn(image.cluster, clusterId!)
 }
 
 /** Returns the folders of a cluster that may have objects, its own first. */

@@ -14,7 +14,8 @@ import type { HeldPartition } from '../held-partition.ts'
 import type { Peers } from '../peers.ts'
 import { BucketTie } from './bucket-tie.ts'
 import { DeletedTopics } from './deleted-topics.ts'
-import type { TierParts } from './tier-parts.ts'
+import { Duties } from './duties.ts'
+import { ownFolderOf, type TierParts } from './tier-parts.ts'
 import { TieredPartition } from './tiered-partition.ts'
 
 /** What a node gives its broker for tiered storage. */
@@ -55,6 +56,7 @@ export class Tiers {
   readonly cache: ChunkCache
   readonly deletedTopics: DeletedTopics
   readonly #parts: TierParts
+  readonly #duties: Duties<'chooseFolder'>
   readonly #all = new Set<TieredPartition>()
   #timer: Timer | null = null
   #isStopped = false
@@ -79,6 +81,8 @@ export class Tiers {
       sweeps: new Semaphore(SWEEPS_AT_ONCE),
       isStopped: () => this.#isStopped,
     }
+    // Uploads report the same failure.
+    this.#duties = new Duties({ expiryClock: parts.expiryClock, retryMs: limits.retryMs, failed: () => {} })
     this.deletedTopics = new DeletedTopics(this.#parts)
     peers.serve(messages.bucketTrouble, async ({ topicId, partition }) => {
       const tier = held(topicId, partition)?.tier
@@ -146,7 +150,18 @@ export class Tiers {
 
   /** Resolves when all that is due is done, or has failed. */
   async runDueWork(): Promise<void> {
-    await Promise.all([this.deletedTopics.sweep(), ...Array.from(this.#all, one => one.runDueWork(true))])
+    await Promise.all([
+      this.#chooseFolder(),
+      this.deletedTopics.sweep(),
+      ...Array.from(this.#all, one => one.runDueWork(true)),
+    ])
+  }
+
+  /** A clone does not wait for its first upload: a snapshot or a backup of it would not know where it went on. */
+  async #chooseFolder(): Promise<void> {
+    const { clusterView, tie } = this.#parts
+    if (!clusterView.serves || this.#isStopped || ownFolderOf(clusterView) !== null) return
+    await this.#duties.run('chooseFolder', async () => void (await tie.require()))
   }
 
   stop(): void {

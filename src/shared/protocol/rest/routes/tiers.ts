@@ -100,6 +100,7 @@ export const describeTiers = metadataRoute({
           description: 'false: the metadata was recovered, and no object is deleted',
         }),
         location: Nullable(Type.String({ description: 'the bucket and prefix that the cluster is tied to' })),
+        folder: Nullable(Type.String({ description: 'for new objects; null: a clone has yet to choose it' })),
         keepsNewer: Type.Boolean({
           description: 'true: it is a clone, and keeps what its original has uploaded after the snapshot',
         }),
