@@ -191,8 +191,11 @@ describe('tiered storage in SeaweedFS', unlessInstalled(SEAWEEDFS), () => {
       `${Math.floor(0.35 * bavail * bsize)}`,
     ])
     await createTopic(cluster, 'x', { config: { 'remote.storage.enable': 'true' } })
-    await tier(cluster, [0, 1])
-    assert.deepEqual(await read(cluster), [0, 1])
+    // Less than 1 MiB is not worth a request.
+    const target = { port: await kafkaPort(cluster), topic: 'x' }
+    const records = await fillEvenly(target, 1_000, 3e6)
+    await until('records are evicted', async () => (await logOf(cluster)).localStartOffset > 0)
+    assert.ok((await readLightly(target)) >= 1_000 * records)
   })
 
   test('in a secure cluster, brokers commit their uploads, and only an administrator claims the bucket', async () => {
