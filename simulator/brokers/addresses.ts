@@ -1,7 +1,7 @@
 /** First id of a storage node on the wire. Metadata nodes keep their own ids, below it. */
 export const FIRST_BROKER = 101
 
-const METADATA_PORT = 9091
+export const METADATA_PORT = 9091
 export const STORAGE_PORT = 8081
 export const KAFKA_PORT = 9092
 

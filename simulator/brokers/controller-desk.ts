@@ -107,8 +107,8 @@ export class ControllerDesk implements Site {
       oldestProtocol: () => null,
     }
 
-    // Only runs with tiers have recoveries. Its timer ends with the process.
-    if (plan.tier !== undefined) new RecoveredPartitions(context)
+    // Its timer ends with the process.
+    new RecoveredPartitions(context)
     this.#endpoints = new EndpointTable(METADATA, context, onBug)
     const api = metadataSessionApi(context, onBug)
     this.#sessions = new BrokerSessions({ ...parts, api, log: () => {}, network: offerNetwork })

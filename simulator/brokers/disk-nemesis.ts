@@ -1,7 +1,7 @@
 import type { Chance } from '../../harness/chance.ts'
 import type { Trace } from '../trace.ts'
+import { FREE_BYTES_MIN } from './assembly-options.ts'
 import { type BrokerMachine, RECORDS_FOLDER } from './broker-machine.ts'
-import { FREE_BYTES_MIN } from './broker-process.ts'
 import type { BrokerCoverage } from './coverage.ts'
 import {
   damageCheckpoint,

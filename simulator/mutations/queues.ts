@@ -141,7 +141,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a dead letter waits for room on a full disk',
     'server/storage/records-space.ts',
-    'broker.hasReserveFor = bytes =>',
-    'broker.hasReserveFor = bytes => false &&',
+    'return this.#freeBytes() - 2 * bytes',
+    'return false && this.#freeBytes() - 2 * bytes',
   ),
 ]

@@ -27,7 +27,9 @@ export async function queuesDrain(run: QueuesRun): Promise<void> {
 }
 
 function waitingIn({ world }: QueuesRun): string | null {
-  const schedulers = world.machines.flatMap(({ process }) => [...(process?.kafka?.schedules.all ?? [])])
+  const schedulers = world.machines.flatMap(({ process }) => [
+    ...(process?.assembled?.jobs.schedules.all ?? []),
+  ])
   const isEmpty =
     schedulers.length === 2 &&
     schedulers.every(({ schedule }) => schedule.isLoaded && schedule.jobs.size === 0)
@@ -39,7 +41,7 @@ export function storedOf(
   { group, topicId }: Queue,
   partition: number,
 ): KeptShare | undefined {
-  const shards = world.machines.flatMap(({ process }) => process?.coordinators?.groups.loaded ?? [])
+  const shards = world.machines.flatMap(({ process }) => process?.assembled?.coordinators.groups.loaded ?? [])
   return shards
     .map(({ shares }) => shares.share({ group, topicId, partition }))
     .find(share => share !== undefined)
@@ -53,7 +55,7 @@ function leftIn(run: QueuesRun, queue: Queue, partition: number): string | null 
   const led =
     leader === null
       ? undefined
-      : run.world.machine(leader).process?.kafka?.delivery.loaded({ group, topicId, partition })
+      : run.world.machine(leader).process?.assembled?.jobs.delivery.loaded({ group, topicId, partition })
   if (stored === undefined || led === undefined) return `${name} is not loaded`
   const lag = stored.lagAt(Math.max(led.log.end, run.truth.committed({ topic, partition }).length))
   if (lag > 0)

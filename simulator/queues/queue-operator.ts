@@ -57,8 +57,8 @@ export class QueueOperator {
     for (; ; await this.#run.sleep(50)) {
       const isDone = await this.#inProcess(
         this.#chance.pick(world.machines).process,
-        async ({ coordinators }) => {
-          const shard = await coordinators!.groups.shardOf(group)
+        async ({ assembled }) => {
+          const shard = await assembled!.coordinators.groups.shardOf(group)
           return typeof shard !== 'string' && (await shard.shares.reset(group, resets())) === null
         },
       )
@@ -93,8 +93,8 @@ export class QueueOperator {
     const { value, epoch: leaderEpoch } = committed[offset]!.record
     const at = run.timeline.now
     judge.redriving(offset)
-    const results = await this.#inProcess(this.#chance.pick(run.world.machines).process, ({ kafka }) =>
-      kafka!.records.leaders.reopen(group, [{ topicId, partition, offset, leaderEpoch }]),
+    const results = await this.#inProcess(this.#chance.pick(run.world.machines).process, ({ assembled }) =>
+      assembled!.jobs.leaders.reopen(group, [{ topicId, partition, offset, leaderEpoch }]),
     )
     if (results?.[0] !== 'reopened') return
     run.coverage.add('jobsRedriven')

@@ -152,7 +152,7 @@ export class QueuesRun extends ClientsRun {
     await this.queueOperator.setStates(name, () => [])
     // A worker of a queue that does not exist yet is told so.
     const images = () =>
-      this.world.machines.flatMap(({ process }) => process?.kafka?.delivery.broker.clusterView.image ?? [])
+      this.world.machines.flatMap(({ process }) => process?.broker?.clusterView.image ?? [])
     while (images().some(image => image.topic(name) === undefined)) await this.sleep(10)
 
     const isJobs = name === JOBS

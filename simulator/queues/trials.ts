@@ -10,7 +10,7 @@ import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-reco
 import { PREFER_PARTIAL } from '../../src/shared/protocol/rest/job-limits.ts'
 import type { AcknowledgeAnswer, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
 import { SCHEDULE_VERSION } from '../../src/shared/protocol/rest/move-job.ts'
-import { FREE_BYTES_MIN } from '../brokers/broker-process.ts'
+import { FREE_BYTES_MIN } from '../brokers/assembly-options.ts'
 import { violated } from '../invariants/violation.ts'
 import type { QueuesRun } from './run.ts'
 import { write } from './senders.ts'
@@ -166,7 +166,7 @@ export class Trials {
     const free = world.machines.map(({ disk }) => disk.free)
     for (const { disk } of world.machines) disk.free = 1.6 * FREE_BYTES_MIN
     await this.#until('clients are refused', async () =>
-      world.machines.every(({ process }) => process!.kafka!.delivery.broker.writeFault !== null),
+      world.machines.every(({ process }) => process!.broker!.writeFault !== null),
     )
     const [dies, ...others] = held.map(({ receipt }) => receipt)
     const outcomes = { accept: others, reject: [{ receipt: dies }] }
@@ -182,7 +182,7 @@ export class Trials {
     )
     for (const [i, { disk }] of world.machines.entries()) disk.free = free[i]!
     await this.#until('clients are taken', async () =>
-      world.machines.every(({ process }) => process!.kafka!.delivery.broker.writeFault === null),
+      world.machines.every(({ process }) => process!.broker!.writeFault === null),
     )
     coverage.add('fullDisksFreed')
   }
@@ -223,7 +223,7 @@ export class Trials {
     const config = { 'share.auto.offset.reset': 'earliest', ...own }
     await this.#change('PATCH', '/configs', { group: name, config }, () =>
       this.#run.world.machines.every(({ process }) => {
-        const cluster = process?.kafka?.delivery.broker.clusterView.image.cluster ?? operator.image!.cluster
+        const cluster = process?.broker?.clusterView.image.cluster ?? operator.image!.cluster
         return ownConfigOf(cluster, { kind: 'group', name }) !== undefined
       }),
     )

@@ -104,8 +104,9 @@ class SchemasRun extends BrokerRun {
   /** Null: there is no answer, or the registry cannot give one now. */
   #ask<T>({ process }: BrokerMachine, work: (registry: Registry) => Promise<T>): Promise<T | null> {
     const { promise, resolve, reject } = Promise.withResolvers<T | null>()
-    if (process?.registry == null) return Promise.resolve(null)
-    const { registry, life } = process
+    if (process?.assembled == null) return Promise.resolve(null)
+    const { life } = process
+    const { registry } = process.assembled
     const failed = (error: unknown): void => {
       const code = error instanceof DmqError ? error.code : null
       if (code !== 'REGISTRY_UNAVAILABLE' && code !== 'COMMIT_TIMEOUT') return reject(error)

@@ -3,15 +3,16 @@ import type { BrokerRun } from '../brokers/run.ts'
 import type { VirtualBucket } from './virtual-bucket.ts'
 
 /** Gives storage nodes this bucket, and traces their events. */
-export function tierSiteOf({ coverage, trace, brokerPlan }: BrokerRun, bucket: VirtualBucket): TierSite {
+export function tierSiteOf({ coverage, trace }: BrokerRun, bucket: VirtualBucket): TierSite {
   return {
     deletes: () => {},
-    optionsOf: (brokerId, clock, controller) => {
+    bucketOf: clock => bucket.clientOf(clock),
+    eventsOf(brokerId) {
       const note = (what: string, counter?: 'logsResumed' | 'tiersAdopted') => (event: object) => {
         if (counter !== undefined) coverage.add(counter)
         trace.note(brokerId, what, () => JSON.stringify(event))
       }
-      const events = {
+      return {
         failed: note('tier fails'),
         unknown: note('tier unknown'),
         lost: note('tier lost'),
@@ -20,7 +21,6 @@ export function tierSiteOf({ coverage, trace, brokerPlan }: BrokerRun, bucket: V
         adopted: note('adopts', 'tiersAdopted'),
         resumed: note('resumes', 'logsResumed'),
       }
-      return { bucket: bucket.clientOf(clock), controller, limits: brokerPlan.tier!.limits, events }
     },
   }
 }

@@ -5,7 +5,7 @@ import type { Image } from '../../src/shared/metadata/image.ts'
 import { ownsBucket } from '../../src/shared/metadata/tier.ts'
 import { isTiered } from '../../src/shared/metadata/tier-config.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
-import type { TierOptions } from '../../src/storage-node/broker/tiers/tiers.ts'
+import type { ControllerRequests } from '../../src/storage-node/node/controller-requests.ts'
 import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
 import type { BrokerRun, Layer } from '../brokers/run.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
@@ -86,23 +86,19 @@ export class Tiering implements Layer {
 
     if (this.#hasClients) this.#restores = new Restores(run, this.#chance.fork(), this.#bucket)
 
-    const { optionsOf } = tierSiteOf(run, this.#bucket)
     world.tiers = {
+      ...tierSiteOf(run, this.#bucket),
       deletes: (key, before) => this.#invariants.mayDelete(key, before),
-      optionsOf: (brokerId, clock, controller) =>
-        optionsOf(brokerId, clock, this.#delaying(controller, clock)),
+      watch: ({ controller }, clock) => this.#delayCommits(controller, clock),
     }
   }
 
   /** Some commits time out, and arrive seconds later. */
-  #delaying(controller: TierOptions['controller'], clock: Clock): TierOptions['controller'] {
-    return {
-      noteTierSwept: topicId => controller.noteTierSwept(topicId),
-      tieBucket: location => controller.tieBucket(location),
-      commitTier: async commit => {
-        if (this.#isCalm || !this.#chance.happens(LATE_COMMITS)) return controller.commitTier(commit)
-        clock.timer(this.#chance.between(0, LATE_MS_MAX), () => controller.commitTier(commit))
-      },
+  #delayCommits(controller: Pick<ControllerRequests, 'commitTier'>, clock: Clock): void {
+    const commitTier = controller.commitTier.bind(controller)
+    controller.commitTier = async commit => {
+      if (this.#isCalm || !this.#chance.happens(LATE_COMMITS)) return commitTier(commit)
+      clock.timer(this.#chance.between(0, LATE_MS_MAX), () => commitTier(commit))
     }
   }
 

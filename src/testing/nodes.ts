@@ -189,7 +189,7 @@ export class Nodes {
       'node-id': String(id),
       ...listenerFlags(this.#reach, this.#ports.get(id) ?? 0),
     })
-    this.#ports.set(id, node.server!.kafka.listeners[0]!.port)
+    this.#ports.set(id, node.server!.listeners[0]!.port)
 
     await until(
       () => (node.server!.broker.clusterView.serves ? true : null),

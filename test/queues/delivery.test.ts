@@ -311,11 +311,11 @@ describe('jobs over HTTP', () => {
       await scene.send(name, ['v'])
     }
     const renew = receiptsOf(await scene.take('stuck', 1))
-    const { coordinators, kafka } = scene.cluster.nodes.running[0]!
+    const { coordinators, jobs } = scene.cluster.nodes.running[0]!
     const { shares } = (await coordinators.groups.shardOf('stuck')) as GroupShard
     const stuck = t.mock.method(shares, 'write', async () => 'COORDINATOR_NOT_AVAILABLE')
     const first = post('stuck/acknowledge', { renew })
-    const share = [...kafka.delivery.shares].find(({ key }) => key.group === 'stuck')!
+    const share = [...jobs.delivery.shares].find(({ key }) => key.group === 'stuck')!
     await until('it is stalled', async () => !share.isReady)
     const commits = t.mock.method(share, 'commit')
     const crowd = Array.from({ length: 30 }, () => post('stuck/acknowledge', { renew }))
@@ -333,13 +333,13 @@ describe('jobs over HTTP', () => {
       [0, 1].map(partition => ({ value: 'v', partition })),
     )
     const taken = await scene.take('lined', 2)
-    const { coordinators, kafka } = scene.cluster.nodes.running[0]!
+    const { coordinators, jobs } = scene.cluster.nodes.running[0]!
     const { shares } = (await coordinators.groups.shardOf('lined')) as GroupShard
     const stuck = t.mock.method(shares, 'write', async () => 'COORDINATOR_NOT_AVAILABLE')
     const renewals = []
     for (const job of taken) {
       renewals.push(post('lined/acknowledge', { renew: receiptsOf([job]) }))
-      const share = [...kafka.delivery.shares].find(
+      const share = [...jobs.delivery.shares].find(
         ({ key }) => key.group === 'lined' && key.partition === job.partition,
       )!
       await until(`partition ${job.partition} is stalled`, async () => !share.isDelivering)
@@ -354,10 +354,10 @@ describe('jobs over HTTP', () => {
     await scene.create({ name: 'stale', partitions: 1 })
     await scene.send('stale', ['first', 'second'])
     const accept = receiptsOf(await scene.take('stale', 1))
-    const { kafka } = scene.cluster.nodes.running[0]!
-    const share = [...kafka.delivery.shares].find(({ key }) => key.group === 'stale')!
+    const { jobs } = scene.cluster.nodes.running[0]!
+    const share = [...jobs.delivery.shares].find(({ key }) => key.group === 'stale')!
     // The acknowledgement in the request ends only when the lock of its job has.
-    const slow = t.mock.method(kafka.records.leaders, 'acknowledge', async () => {
+    const slow = t.mock.method(jobs.leaders, 'acknowledge', async () => {
       await until('the lock is over', async () => share.partition.state.jobs.get(1)?.cause === 'lockExpired')
       await scene.configure('stale', { 'dmq.share.paused': 'true' })
       return [false]
@@ -370,7 +370,7 @@ describe('jobs over HTTP', () => {
     const { scene } = shared
     await scene.create({ name: 'slow', partitions: 1 })
     await scene.send('slow', ['v'])
-    const share = [...scene.cluster.nodes.running[0]!.kafka.delivery.shares].find(
+    const share = [...scene.cluster.nodes.running[0]!.jobs.delivery.shares].find(
       ({ key }) => key.group === 'slow',
     )!
     t.mock
@@ -392,7 +392,7 @@ describe('jobs over HTTP', () => {
     await scene.create({ name: 'unread', partitions: 1 })
     await scene.send('unread', ['v'])
     const response = new AbortController()
-    scene.cluster.nodes.running[0]!.kafka.records.receiver.sending('unread', 2 ** 25, response.signal)
+    scene.cluster.nodes.running[0]!.jobs.receiver.sending('unread', 2 ** 25, response.signal)
     assert.deepEqual(await scene.receive('unread'), [])
     response.abort()
     assert.deepEqual(valuesOf(await scene.take('unread', 1)), ['v'])

@@ -107,7 +107,7 @@ describe('queues at their limits', () => {
       value: Buffer.from('v'),
       headers,
     }))
-    const { schedule } = nodes.running[0]!.kafka.schedules.of(nodes.leaderOf('flood.scheduled', 0)!)!
+    const { schedule } = nodes.running[0]!.jobs.schedules.of(nodes.leaderOf('flood.scheduled', 0)!)!
     assert(schedule.jobs.size === 1_000_000 && schedule.jobs.bytes < 100 * 2 ** 20)
 
     await scene.known(scene.write('DELETE', '/topics/flood'))

@@ -182,7 +182,7 @@ describe('scheduled records', () => {
   test('beyond its memory a node refuses new ids, and still takes replacements and cancels', async t => {
     const { scene } = shared
     const schedule = await create('full')
-    const { schedules } = scene.cluster.nodes.running[0]!.kafka
+    const { schedules } = scene.cluster.nodes.running[0]!.jobs
     t.mock.property(schedules, 'jobsMax', schedules.jobsMax - schedules.room + 2)
     const codeOf = async (...jobs: ReturnType<typeof job>[]) =>
       (await scene.produce(schedule, batch(jobs))).errorCode
@@ -198,7 +198,7 @@ describe('scheduled records', () => {
   test('taken ids and repeating jobs share that memory; beyond it new ones are refused, and none is forgotten', async t => {
     const { scene } = shared
     await scene.create({ name: 'tight' })
-    const { schedules } = scene.cluster.nodes.running[0]!.kafka
+    const { schedules } = scene.cluster.nodes.running[0]!.jobs
     const at = '/schedules/tight.scheduled'
     const define = (name: string, value: string) =>
       ask('PUT', `${scene.cluster.storage[0]!.url}/api/v1/storage${at}/repeats`, {
@@ -227,8 +227,8 @@ describe('scheduled records', () => {
     const { nodes } = scene.cluster
     const name = await create('rewound')
     await scene.send(name, [line('id', 'v', after('1h'))])
-    const { broker, kafka } = nodes.running[0]!
-    const { schedule } = kafka.schedules.of(nodes.leaderOf(name, 0)!)!
+    const { broker, jobs } = nodes.running[0]!
+    const { schedule } = jobs.schedules.of(nodes.leaderOf(name, 0)!)!
     const [{ epoch }, { dueAt }] = [broker.expiryClock, (await show(name, 'id=id')).jobs[0]]
     const proofs = t.mock.method(schedule, 'prove')
     let isSetBack = false

@@ -35,7 +35,7 @@ const CONFIGS: Readonly<Record<string, object>> = {
 export async function createInternalTopic(
   topicName: string,
   { image, controller }: StorageNode,
-  configured: readonly Service[],
+  configured: readonly Pick<Service, 'id' | 'hostId'>[],
 ): Promise<void> {
   if (image.cluster.features['metadata.version']! < RECORDS_ARE_HELD) return
 

@@ -12,7 +12,7 @@ type Asking = {
   readonly http: HttpClient
   readonly key: ClusterKey
   readonly clock: Clock
-  readonly nodes: readonly Service[]
+  readonly nodes: readonly Pick<Service, 'id' | 'host' | 'port'>[]
 }
 
 /** Returns the quorum, as the controller at this address sees it. Null: it does not answer. */

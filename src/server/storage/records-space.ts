@@ -1,42 +1,47 @@
 import type { Clock } from '../../shared/io/clock.ts'
 import type { Disk } from '../../shared/io/disk.ts'
 import { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
-import type { Broker } from '../../storage-node/broker/broker.ts'
+import type { BrokerSpace } from '../../storage-node/broker/broker.ts'
 import type { Log } from '../log/logger.ts'
 
-export type SpaceParts = { readonly disk: Disk; readonly clock: Clock; readonly log: Log }
+export type SpaceParts = {
+  readonly disk: Disk
+  readonly clock: Clock
+  readonly log: Log
+  /** Called when this node must stop copying records from others, and when it may go on. */
+  readonly mayCopy: (may: boolean) => void
+}
 
 /** Watches the space for records. A full disk would end the node, and with it all others that have the same records. */
-export class RecordsSpace {
+export class RecordsSpace implements BrokerSpace {
+  writeFault: string | null = null
+  readonly #freeBytes: () => number
+  readonly #freeBytesMin: number
   readonly #forClients: FreeSpaceWatch
   readonly #forCopies: FreeSpaceWatch
-  readonly #reserve: number
 
   /** Clients are refused while less than twice the minimum is free. Below the minimum nothing is copied from other nodes, either. */
   constructor(
-    options: { folder: string; freeBytesMin: number },
-    { log, ...parts }: SpaceParts,
-    broker: Broker,
+    { brokerId, folder, freeBytesMin }: { brokerId: number; folder: string; freeBytesMin: number },
+    { log, mayCopy, ...parts }: SpaceParts,
   ) {
-    const { folder, freeBytesMin } = options
-    this.#reserve = 2 * freeBytesMin
-    // Retention waits for a dead job, so its dead letter is what frees the disk. Copies and acknowledgements keep the rest of the reserve.
-    broker.hasReserveFor = bytes => freeBytesIn(parts.disk, folder) - 2 * bytes >= 1.25 * freeBytesMin
+    this.#freeBytes = () => freeBytesIn(parts.disk, folder)
+    this.#freeBytesMin = freeBytesMin
     this.#forClients = new FreeSpaceWatch({ folder, freeBytesMin: 2 * freeBytesMin }, parts, {
-      lowDisk(free, least) {
-        broker.writeFault = `the disk of broker ${broker.clusterView.brokerId} has ${free} bytes left, of which ${least} are its reserve`
+      lowDisk: (free, least) => {
+        this.writeFault = `the disk of broker ${brokerId} has ${free} bytes left, of which ${least} are its reserve`
         const what = `the disk is nearly full: ${free} bytes are left, of which ${least} are the reserve. No client writes records until there is room`
         log('error', 'disk.low', what, { free, least })
       },
-      enoughDisk() {
-        broker.writeFault = null
+      enoughDisk: () => {
+        this.writeFault = null
         log('info', 'disk.room', 'there is room on the disk again: records are taken')
       },
     })
 
     this.#forCopies = new FreeSpaceWatch({ folder, freeBytesMin }, parts, {
       lowDisk(free) {
-        broker.mayCopy(false)
+        mayCopy(false)
         log(
           'error',
           'disk.full',
@@ -44,8 +49,23 @@ export class RecordsSpace {
           { free },
         )
       },
-      enoughDisk: () => broker.mayCopy(true),
+      enoughDisk: () => mayCopy(true),
     })
+  }
+
+  /** Retention waits for a dead job, so its dead letter is what frees the disk. Copies and acknowledgements keep the rest of the reserve. */
+  hasReserveFor(bytes: number): boolean {
+    return this.#freeBytes() - 2 * bytes >= 1.25 * this.#freeBytesMin
+  }
+
+  /** A compaction frees space, so it may use the reserve, except what a metadata node on the same disk needs. */
+  get roomForCompaction(): number {
+    return this.#freeBytes() - this.#freeBytesMin / 4
+  }
+
+  /** True from shortly before clients are refused. */
+  get isGettingLow(): boolean {
+    return this.roomForClients < 2 * this.#freeBytesMin
   }
 
   /** True while clients are refused. */
@@ -60,7 +80,7 @@ export class RecordsSpace {
 
   /** Bytes until clients are refused, as of the last second. */
   get roomForClients(): number {
-    return (this.#forClients.freeBytes ?? Number.POSITIVE_INFINITY) - this.#reserve
+    return (this.#forClients.freeBytes ?? Number.POSITIVE_INFINITY) - 2 * this.#freeBytesMin
   }
 
   /** Reason why clients are refused. Null: there is space. */
@@ -82,9 +102,4 @@ export function freeBytesIn(disk: Disk, folder: string): number {
   } catch {
     return Number.POSITIVE_INFINITY
   }
-}
-
-/** Returns the bytes that a compaction may write. It frees space, so it may use the reserve, except what a metadata node on the same disk needs. */
-export function roomForCompaction(freeBytes: number, freeBytesMin: number): number {
-  return freeBytes - freeBytesMin / 4
 }

@@ -2,6 +2,7 @@ import { statusEvent } from '../../metadata-node/controller/command-events.ts'
 import { counted } from '../../shared/base/counted.ts'
 import { withoutScheme } from '../../shared/base/node-address.ts'
 import type { Clock } from '../../shared/io/clock.ts'
+import type { LostTransaction } from '../../storage-node/coordinators/transactions/lost-transactions.ts'
 import type { SharePartitionLeader } from '../../storage-node/delivery/share-partition-leader.ts'
 import type { BrokerEvents } from '../../storage-node/node/events.ts'
 import type { Log } from '../log/logger.ts'
@@ -123,4 +124,23 @@ export function letterFaultLogger(
     const text = `${topic}-${partition}: the dead letters of ${JSON.stringify(group.slice(0, 200))} cannot be written: ${reason}. Their jobs stay dead, and it is tried again`
     log('warn', 'queue.lettersUnwritten', text, { group, topic, partition, reason })
   }
+}
+
+export function fullLogger(
+  log: Log,
+  clock: Clock,
+  max: number,
+): (kind: 'group' | 'transactional id', id: string) => void {
+  let saidAt = Number.NEGATIVE_INFINITY
+  return (kind, id) => {
+    if (clock.monotonic() - saidAt < 60_000) return
+    saidAt = clock.monotonic()
+    const text = `the ${kind} ${JSON.stringify(id.slice(0, 200))} is refused: this node coordinates ${counted(max, kind)}, as many as its memory allows. Do clients take a new one for each run? Else raise --memory`
+    log('error', 'coordinator.full', text, { kind, max })
+  }
+}
+
+export function lostTransactionText({ topic, partition, producerId, first }: LostTransaction): string {
+  const name = `${topic}-${partition}`
+  return `${name}: nobody knows how the transaction of producer ${producerId} from offset ${first} has ended, and read_committed consumers wait behind it. Decide with: dmq transaction resolve ${name} ${first} --commit, or --abort`
 }

@@ -11,7 +11,7 @@ import type { Records } from '../records/records.ts'
 import { CompactedEnds } from './cleanup/compacted-ends.ts'
 import { Compactor } from './cleanup/compactor.ts'
 import type { KeptLogs } from './cleanup/kept-logs.ts'
-import { Retention } from './cleanup/retention.ts'
+import { Retention, type RetentionParts } from './cleanup/retention.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { RecordEvents, ReplicationEvents } from './events.ts'
 import type { HeldPartition } from './held-partition.ts'
@@ -36,6 +36,16 @@ import { type TierOptions, Tiers, WITHOUT_BUCKET } from './tiers/tiers.ts'
 /** Time between two calls of {@link Records.runDueWork}. */
 const UPKEEP_MS = 5_000
 
+/** The free space on the disk of the records. */
+export type BrokerSpace = {
+  /** Why clients cannot write; null: they can. */
+  readonly writeFault: string | null
+  /** {@link CompactorParts.room} */
+  readonly roomForCompaction: number
+  /** Returns whether dead letters of this size may be written although there is a {@link writeFault}. */
+  hasReserveFor(bytes: number): boolean
+}
+
 export type BrokerParts = {
   readonly clusterView: ClusterView
   readonly records: Records
@@ -46,8 +56,13 @@ export type BrokerParts = {
   /** Opens sessions with other storage nodes, to copy records. */
   readonly dialer: SessionDialer
   readonly events: RecordEvents & ReplicationEvents
-  /** {@link CompactorParts.room}. Left out: there is plenty. */
-  readonly room?: () => number
+  /** Left out: there is plenty. */
+  readonly space?: BrokerSpace
+  /** Left out: this node serves no jobs. */
+  readonly jobs?: Pick<RetentionParts, 'unfinishedFrom'> & {
+    /** Called when a replica that leads has followed new metadata, of its partition or of its topic. */
+    readonly leads: (held: LocalPartition) => void
+  }
   /** {@link CompactorParts.rewriter} */
   readonly rewriter?: Rewriter
   readonly limits?: Partial<BrokerLimits>
@@ -93,12 +108,6 @@ export class Broker {
   readonly #waiting = new Set<() => void>()
   #served: Deferred<void> | null = null
   #isStopping = false
-  /** Reason why clients cannot write; null: they can. */
-  writeFault: string | null = null
-  /** Returns whether dead letters of this size may be written although there is a {@link writeFault}. */
-  hasReserveFor: (bytes: number) => boolean = () => false
-  /** Called when a replica that leads has followed new metadata, of its partition or of its topic. */
-  onLeading: (held: LocalPartition) => void = () => {}
   /** Resolves when followers may copy again; null: they may. */
   #copying: Deferred<void> | null = null
 
@@ -114,7 +123,7 @@ export class Broker {
     }
     const followed = (held: HeldPartition): void => {
       this.#isrs.progressed(held)
-      if (held.isLeader) this.onLeading(held)
+      if (held.isLeader) parts.jobs?.leads(held)
     }
     const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
     const hasSpace = (): boolean => this.writeFault === null
@@ -159,7 +168,7 @@ export class Broker {
     this.doubts = new Doubts({ ...parts, rewrites, hasSpace, peerRecords, held: all })
 
     const compactedEnds = new CompactedEnds({ clusterView, peers: this.peers, held: this.#replicas.of })
-    const { room = () => Number.POSITIVE_INFINITY } = parts
+    const room = (): number => parts.space?.roomForCompaction ?? Number.POSITIVE_INFINITY
     this.compactor = new Compactor({ ...parts, limits, room, compactedEnds, clock: expiryClock, held: all })
     this.retention = new Retention({
       clusterView,
@@ -168,6 +177,7 @@ export class Broker {
       everyMs: limits.retentionCheckMs,
       isCopying: () => this.#copying === null,
       startOf: (brokerId, held) => peerRecords.startOf(brokerId, held),
+      unfinishedFrom: parts.jobs?.unfinishedFrom ?? (async () => () => 0),
     })
     this.#upkeep = this.#upkeepLater()
   }
@@ -185,6 +195,16 @@ export class Broker {
 
   get clusterView(): ClusterView {
     return this.#parts.clusterView
+  }
+
+  /** {@link BrokerSpace.writeFault} */
+  get writeFault(): string | null {
+    return this.#parts.space?.writeFault ?? null
+  }
+
+  /** {@link BrokerSpace.hasReserveFor} */
+  hasReserveFor(bytes: number): boolean {
+    return this.#parts.space?.hasReserveFor(bytes) ?? true
   }
 
   get keptLogs(): KeptLogs {

@@ -32,7 +32,7 @@ export type NoShare = Refusal | { readonly refused: 'unknownGroup' | 'noState' |
 
 const NOT_READY: NoShare = { refused: 'notReady' }
 
-/** Entry point of this room: the share partitions that this node leads. Each is loaded when it is first asked for. */
+/** The share partitions that this node leads. Each is loaded when it is first asked for. */
 export class Delivery {
   readonly broker: Broker
   /** What has happened here to the jobs of each group, while this node leads a partition of it. */
@@ -57,7 +57,6 @@ export class Delivery {
     this.#cache = new BatchCache(broker.clock, parts.budgets.jobBatchBytes)
     this.#letters = new DeadLetters(parts)
 
-    broker.retention.waitsFor = (held, group) => this.#startOf(held, group)
     broker.peers.serve(messages.remindOfShares, async ({ partitions }) => {
       await Promise.all(partitions.map(key => this.#remind(key)))
       return {}
@@ -184,8 +183,8 @@ export class Delivery {
     else await share.commit()
   }
 
-  /** {@link Retention.waitsFor} */
-  async #startOf(held: LocalPartition, group: string): Promise<() => number> {
+  /** {@link RetentionParts.unfinishedFrom} */
+  async unfinishedFrom(held: LocalPartition, group: string): Promise<() => number> {
     // A copy gets its groups after its records.
     if (this.broker.clusterView.image.topicById(held.topicId)?.config[COPY_OF]) return () => 0
     const share = await this.share({ group, topicId: held.topicId, partition: held.id }, false)

@@ -4,57 +4,44 @@ import type { NodeReport } from '../../shared/protocol/rest/security-schemas.ts'
 import { endpointsOf } from '../../shared/rest/endpoint.ts'
 import type { Guard } from '../../shared/rest/rights/key-proof.ts'
 import type { Security } from '../../shared/security/security.ts'
-import type { Broker } from '../broker/broker.ts'
-import type { Compactor } from '../broker/cleanup/compactor.ts'
-import type { KeptLogs } from '../broker/cleanup/kept-logs.ts'
 import type { LedFigures } from '../broker/led-figures.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
-import type { LostRecords } from '../broker/repair/lost-records.ts'
-import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
-import type { LostTransactions } from '../coordinators/transactions/lost-transactions.ts'
-import type { TransactionCoordinator } from '../coordinators/transactions/transaction-coordinator.ts'
+import type { Coordinators } from '../coordinators/coordinators.ts'
 import type { RecentVersions } from '../node/recent-versions.ts'
 import type { StorageNode } from '../node/storage-node.ts'
 import type { Registry } from '../registry/registry.ts'
-import type { RecordAccess } from './records/record-access.ts'
+import type { RecordAccess } from './record-access.ts'
 
 /** Everything that the endpoints of a storage node work with. */
-export type StorageContext = Pick<Guard, 'checkSender'> & {
-  readonly broker: StorageNode
-  readonly key: ClusterKey
-  readonly security: Security
-  /** What this node has for TLS and for Kafka's clients. */
-  readonly equipment: () => Pick<NodeReport, 'certificate' | 'listeners'>
-  readonly clock: Clock
-  /** Null: this node has no replica of the partition. */
-  readonly logOf: (topicId: string, partition: number) => LocalPartition | null
-  readonly writes: () => Pick<Broker, 'led' | 'capacity' | 'writeFault'>
-  readonly lostRecords: () => LostRecords
-  readonly compactor: () => Pick<Compactor, 'delayOf'>
-  readonly tiers: () => Pick<Broker['tiers'], 'checkBucket'>
-  readonly keptLogs: () => KeptLogs
-  readonly groups: () => GroupCoordinator
-  readonly transactions: () => TransactionCoordinator
-  readonly lostTransactions: () => LostTransactions
-  readonly records: () => RecordAccess
-  readonly registry: Registry
-  /** May fail without a word. The caller asks again. */
-  readonly createAuditTopic: () => Promise<void>
-  /** Returns why the metadata node of this server does not vote. Left out: the server has none. */
-  readonly whyNoVoter?: () => Promise<string | null>
-  readonly recordsBytes: () => number
-  readonly figures: LedFigures
-  readonly recentVersions: RecentVersions
-}
+export type StorageContext = Pick<Guard, 'checkSender'> &
+  RecordAccess & {
+    readonly node: StorageNode
+    readonly key: ClusterKey
+    readonly security: Security
+    /** What this node has for TLS and for Kafka's clients. */
+    readonly equipment: () => Pick<NodeReport, 'certificate' | 'listeners'>
+    readonly clock: Clock
+    /** Null: this node has no replica of the partition. */
+    readonly logOf: (topicId: string, partition: number) => LocalPartition | null
+    readonly coordinators: Coordinators
+    readonly registry: Registry
+    /** May fail without a word. The caller asks again. */
+    readonly createAuditTopic: () => Promise<void>
+    /** Returns why the metadata node of this server does not vote. Left out: the server has none. */
+    readonly whyNoVoter?: () => Promise<string | null>
+    readonly recordsBytes: () => number
+    readonly figures: LedFigures
+    readonly recentVersions: RecentVersions
+  }
 
 export const storageEndpoint = endpointsOf<StorageContext>()
 
 /** Null: this node does not lead the partition, or does not know yet what earlier leaders have committed. */
 export function ledHere(
-  { broker, logOf }: StorageContext,
+  { node, logOf }: StorageContext,
   { topic, partition }: { readonly topic: string; readonly partition: number },
 ): LocalPartition | null {
-  const topicId = broker.image.topic(topic)?.id
+  const topicId = node.image.topic(topic)?.id
   const held = topicId === undefined ? null : logOf(topicId, partition)
   return held?.isLeader === true && held.knowsCommitted ? held : null
 }

@@ -143,7 +143,7 @@ export async function storageApi(
   context: StorageContext,
   { scrape, reached, ...common }: StorageApiOptions,
 ): Promise<FastifyInstance> {
-  const metadataVersion = () => context.broker.metadataVersion
+  const metadataVersion = () => context.node.metadataVersion
   const upgradePaths = [REPLICATION_SESSION.path, CALL_STREAM.path]
   const app = await createApp({ ...common, title: 'DMQ storage node', metadataVersion, upgradePaths })
 
@@ -157,7 +157,7 @@ export async function storageApi(
   serveCallStreams(app, STORAGE, context, { ...context, ...common, reached, metadataVersion })
   await mountRegistry(app, REGISTRY, context, answers)
   mount(app, [handleInSync], context, answers)
-  mount(app, OPERATIONS, { ...context, readiness: () => context.broker.readiness(), scrape }, answers)
+  mount(app, OPERATIONS, { ...context, readiness: () => context.node.readiness(), scrape }, answers)
   return app
 }
 

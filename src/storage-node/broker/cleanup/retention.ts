@@ -24,6 +24,8 @@ export type RetentionParts = {
   readonly isCopying: () => boolean
   /** {@link PeerRecords.startOf} */
   readonly startOf: (brokerId: number, held: HeldPartition) => Promise<number | null>
+  /** Resolves with a function that returns the first offset that a share group has not finished; 0: that is not known. */
+  readonly unfinishedFrom: (held: LocalPartition, group: string) => Promise<() => number>
 }
 
 /** Deletes records that are older than `retention.ms`, or too many for `retention.bytes`. The leader decides, and followers do the same. */
@@ -36,8 +38,6 @@ export class Retention {
   #version = 0
   /** What each topic kept then, by its id. */
   #rules = new Map<string, string>()
-  /** Resolves with a function that returns the first offset that a share group has not finished; 0: that is not known. */
-  waitsFor: (held: LocalPartition, group: string) => Promise<() => number> = async () => () => 0
 
   constructor(parts: RetentionParts) {
     this.#parts = parts
@@ -104,7 +104,7 @@ export class Retention {
   /** Deletes for their age only records that the group has finished. `retention.bytes` does not wait: the disk would fill up. */
   async #deleteFinished(held: HeldPartition, config: Topic['config'], group: string): Promise<void> {
     const { leaderEpoch } = held
-    const startOf = await this.waitsFor(held, group)
+    const startOf = await this.#parts.unfinishedFrom(held, group)
     if (this.#isStopped || !held.isLeader || held.leaderEpoch !== leaderEpoch) return
     const bySize = this.#keptFrom(held, { ...config, 'retention.ms': '-1' })
     const from = Math.max(bySize, Math.min(startOf(), this.#keptFrom(held, config)))
@@ -123,7 +123,7 @@ export class Retention {
     let from = await tier.logStartFor(kept)
     if (group !== '' && from > held.start) {
       const bySize = await tier.logStartFor({ ...kept, since: Number.NEGATIVE_INFINITY })
-      from = Math.max(bySize, Math.min(from, (await this.waitsFor(held, group))()))
+      from = Math.max(bySize, Math.min(from, (await this.#parts.unfinishedFrom(held, group))()))
     }
     const stillLeads = !this.#isStopped && held.isLeader && held.leaderEpoch === leaderEpoch
     if (stillLeads && from > held.start) await held.deleteBefore(Math.min(held.highWatermark, from))

@@ -40,7 +40,6 @@ export class Schedules {
     this.#recordsPerIndex = budgets.recordsPerIndex
     this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes)
     this.#writer = new TargetWriter(broker, send)
-    broker.onLeading = held => void this.of(held)
   }
 
   get all(): Iterable<Scheduler> {

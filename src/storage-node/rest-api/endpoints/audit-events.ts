@@ -13,19 +13,19 @@ const notNow = (why: string): DmqError => new DmqError('LEADER_NOT_AVAILABLE', w
 
 export const handleStoreAuditEvents = storageEndpoint(
   routes.storeAuditEvents,
-  async ({ broker, writes, clock, createAuditTopic }, { caller: { node }, body }) => {
+  async ({ broker, clock, createAuditTopic }, { caller: { node }, body }) => {
     // Also while the cluster is open.
     if (node === undefined) throw loginNeeded()
-    const topic = broker.image.topic(AUDIT_TOPIC)
+    const topic = broker.clusterView.image.topic(AUDIT_TOPIC)
     if (topic === undefined) {
       await createAuditTopic()
       throw notNow(`the topic ${AUDIT_TOPIC} is not there yet`)
     }
 
-    await writes().capacity()
-    const led = writes().led(topic, 0)
+    await broker.capacity()
+    const led = broker.led(topic, 0)
     if ('refused' in led) throw notNow(`this node does not lead ${AUDIT_TOPIC} now`)
-    if (writes().writeFault !== null) throw notNow(writes().writeFault!)
+    if (broker.writeFault !== null) throw notNow(broker.writeFault)
     // No node can write events in the name of another.
     const values = body.events.map(event => JSON.stringify({ ...event, node: `${node.kind}-${node.id}` }))
     const batch = batchWith(

@@ -1,4 +1,6 @@
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { storageEndpoint } from '../context.ts'
 
-export const handleCheckBucket = storageEndpoint(routes.checkBucket, context => context.tiers().checkBucket())
+export const handleCheckBucket = storageEndpoint(routes.checkBucket, context =>
+  context.broker.tiers.checkBucket(),
+)

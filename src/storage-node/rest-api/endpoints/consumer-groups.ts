@@ -10,10 +10,10 @@ import type { KeptGroup } from '../../coordinators/groups/kept-group.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 
 export const handleListCoordinatedGroups = storageEndpoint(routes.listCoordinatedGroups, async context => {
-  const coordinated = context.groups()
+  const coordinated = context.coordinators.groups
   const shards = await coordinated.shards()
   if (shards === null) throw unavailable('groups are being loaded')
-  const coordinator = context.broker.brokerId
+  const coordinator = context.node.brokerId
   const groups = shards.flatMap(shard =>
     Array.from(shard.groups, (kept): GroupRow => {
       const { state, protocolType, members } = coordinated.view(kept)
@@ -28,7 +28,7 @@ export const handleDescribeCoordinatedGroup = storageEndpoint(
   async (context, { params, query, caller }) => {
     const groupId = nameIn(params.groupId, query)
     const { kept } = await found(context, groupId)
-    const group = described(kept, context.groups(), context.broker.brokerId)
+    const group = described(kept, context.coordinators.groups, context.node.brokerId)
     return visibleGroup(context.security.accessOf(caller), group)
   },
 )
@@ -39,7 +39,7 @@ export const handleCommitForGroup = storageEndpoint(
     const groupId = nameIn(params.groupId, query)
     const { shard, kept } = await found(context, groupId)
     refuseMembers(kept)
-    const { image } = context.broker
+    const { image } = context.node
     const time = context.clock.epoch()
     const offsets = body.offsets.map(each => {
       const topicId = image.topic(each.topic)?.id ?? null
@@ -65,7 +65,7 @@ async function found(
   context: StorageContext,
   groupId: string,
 ): Promise<{ readonly shard: GroupShard; readonly kept: KeptGroup }> {
-  const shard = await context.groups().shardOf(groupId)
+  const shard = await context.coordinators.groups.shardOf(groupId)
   if (typeof shard === 'string') throw unavailable(`this node cannot tell of group ${groupId}: ${shard}`)
   const kept = shard.group(groupId)
   if (kept !== undefined) return { shard, kept }

@@ -20,7 +20,7 @@ export const handleCopyShares = storageEndpoint(
     const lacking = [onGroup('READ', groupId), ...topics].find(need => !access.may(need))
     if (lacking !== undefined) throw refusal(caller, lacking)
 
-    const groups = context.groups()
+    const groups = context.coordinators.groups
     if (groups.partitionOf('') === undefined) await groups.createTopic()
     const shard = await groups.shardOf(groupId)
     if (typeof shard === 'string') return { outcome: 'notHere' }
@@ -35,7 +35,7 @@ export const handleCopyShares = storageEndpoint(
         `the coordinator of ${groupId} has no memory for more unfinished jobs; raise its --memory`,
       )
 
-    const { image } = context.broker
+    const { image } = context.node
     const resets = partitions.map(share => resetOf(image, share))
     // A range of a few bytes becomes megabytes.
     const jobs = partitions.flatMap(share => share.jobs).reduce((sum, { count }) => sum + count, 0)

@@ -32,13 +32,13 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   const { params, query, body, caller } = call
   const pieces = Array.from(piecesIn(Buffer.isBuffer(body) ? body : Buffer.from(body)), checked)
   if (pieces.some(({ batches }) => batches.length > 0)) {
-    const client = context.records().client.as(caller)
-    await awaitQuota(client, produce, call, brokerId => brokerId === context.broker.brokerId)
+    const client = context.client.as(caller)
+    await awaitQuota(client, produce, call, brokerId => brokerId === context.node.brokerId)
     client.countProduced(body.length)
   }
-  const writes = context.writes()
-  await writes.capacity()
-  const topic = context.broker.image.topic(params.topic)
+  const { broker } = context
+  await broker.capacity()
+  const topic = context.node.image.topic(params.topic)
   if (topic === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${params.topic} does not exist`)
   if (query.of === '' || topic.config[COPY_OF] !== query.of)
     throw new DmqError('NO_COPY', `${topic.name} is not a copy of that source, or has been promoted`)
@@ -46,7 +46,7 @@ export const handleCopyRecords = storageEndpoint(routes.copyRecords, async (cont
   // A checksum would tell a short record.
   const mayRead = context.security.accessOf(caller).sees(onTopic('READ', topic.name))
   const answers = pieces.map(async piece => {
-    const led = writes.led(topic, piece.partition)
+    const led = broker.led(topic, piece.partition)
     const outcome: Outcome =
       'refused' in led ? { why: 'this node does not lead it' } : await take(context, led.held, piece)
     const isAsked = 'held' in led && outcome.end !== undefined && piece.batches.length === 0
@@ -79,12 +79,12 @@ function checked({ bytes, ...piece }: Omit<Piece, 'batches'> & { readonly bytes:
 
 /** Appends before its first wait, so that no other request comes between the look at the end and the batches. */
 async function take(
-  { writes, clock }: StorageContext,
+  { broker, clock }: StorageContext,
   held: LocalPartition,
   { at, start, batches }: Piece,
 ): Promise<Outcome> {
   const isNext = held.end === at && batches.length > 0
-  const { writeFault } = writes()
+  const { writeFault } = broker
   if (isNext && writeFault !== null) return { why: writeFault }
   for (const batch of isNext ? batches : [])
     if (held.appendAsLeader(batch).kind !== 'appended') return { why: 'too few replicas are in sync' }
@@ -123,7 +123,7 @@ export const handleCopyGroups = storageEndpoint(routes.copyGroups, async (contex
   ])
   const lacking = needs.find(need => !access.may(need))
   if (lacking !== undefined) throw refusal(caller, lacking)
-  const groups = context.groups()
+  const groups = context.coordinators.groups
   if (groups.partitionOf('') === undefined) await groups.createTopic()
 
   // To delete an offset takes the same right as to commit one.
@@ -137,11 +137,10 @@ export const handleCopyGroups = storageEndpoint(routes.copyGroups, async (contex
 type GroupOutcome = 'set' | 'ahead' | 'withMembers' | 'notSet'
 
 async function setGroup(
-  { groups: coordinator, broker, clock }: StorageContext,
+  { coordinators: { groups }, node, clock }: StorageContext,
   { groupId, offsets }: CopiedGroup,
   exactIn: ReadonlySet<string>,
 ): Promise<GroupOutcome> {
-  const groups = coordinator()
   const shard = await groups.shardOf(groupId)
   if (typeof shard === 'string') return 'notSet'
   if (offsets.length > 0 && shard.shares.group(groupId) !== undefined)
@@ -155,7 +154,7 @@ async function setGroup(
   const keyOf = (one: { readonly topic: string; readonly partition: number }): string =>
     `${one.partition} ${one.topic}`
   const isCopy = ({ topic }: { readonly topic: string }): boolean =>
-    Boolean(broker.image.topic(topic)?.config[COPY_OF])
+    Boolean(node.image.topic(topic)?.config[COPY_OF])
   const committed = kept === undefined ? [] : groups.offsetsOf(kept)
   const before = new Map(committed.map(one => [keyOf(one), one.offset]))
   const stepOf = (one: CopiedGroup['offsets'][number]): number => one.offset - (before.get(keyOf(one)) ?? -1)
@@ -168,11 +167,11 @@ async function setGroup(
       ...one,
       leaderEpoch: -1,
       time: clock.epoch(),
-      topicId: broker.image.topic(one.topic)!.id,
+      topicId: node.image.topic(one.topic)!.id,
     }))
   const named = new Set(offsets.map(keyOf))
   const deleted = committed.filter(one => exactIn.has(one.topic) && isCopy(one) && !named.has(keyOf(one)))
-  const isBehind = offsets.some(({ topic }) => broker.image.topic(topic) === undefined)
+  const isBehind = offsets.some(({ topic }) => node.image.topic(topic) === undefined)
 
   const errors = await Promise.all([
     written.length === 0

@@ -7,7 +7,7 @@ export const handleShowDamage = storageEndpoint(
   routes.showDamage,
   async (context, { params: { name, id } }) => {
     const held = replicaOf(context, name, id)
-    return { lost: await context.lostRecords().find(held), ...context.lostRecords().tierOf(held) }
+    return { lost: await context.broker.lostRecords.find(held), ...context.broker.lostRecords.tierOf(held) }
   },
 )
 
@@ -15,12 +15,12 @@ export const handleGiveUpDamage = storageEndpoint(
   routes.giveUpDamage,
   async (context, { params: { name, id } }) => {
     const held = replicaOf(context, name, id)
-    return { lost: await context.lostRecords().giveUp(held), ...context.lostRecords().tierOf(held) }
+    return { lost: await context.broker.lostRecords.giveUp(held), ...context.broker.lostRecords.tierOf(held) }
   },
 )
 
-function replicaOf({ broker, logOf }: StorageContext, topic: string, partition: number): LocalPartition {
-  const topicId = broker.image.topic(topic)?.id
+function replicaOf({ node, logOf }: StorageContext, topic: string, partition: number): LocalPartition {
+  const topicId = node.image.topic(topic)?.id
   const held = topicId === undefined ? null : logOf(topicId, partition)
   if (held === null) throw noReplica(topic, partition)
   return held

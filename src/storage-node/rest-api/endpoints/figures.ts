@@ -11,7 +11,7 @@ const PAGE = { topics: 2_000, partitions: 10_000, offsets: 10_000 }
 export const handleLedTopics = storageEndpoint(
   routes.ledTopics,
   async (context, { query: { after = '' } }) => {
-    const { image } = context.broker
+    const { image } = context.node
     const all = image.topicNames
     const first = lowerBound(all.length, i => all[i]! <= after)
     const isLastPage = first + PAGE.topics >= all.length
@@ -36,7 +36,7 @@ export const handleLedTopics = storageEndpoint(
 export const handleCoordinatedGroups = storageEndpoint(
   routes.coordinatedGroups,
   async (context, { query: { after = -1 } }) => {
-    const coordinator = context.groups()
+    const coordinator = context.coordinators.groups
     const shards = await coordinator.shards()
     if (shards === null) throw new DmqError('COORDINATOR_NOT_AVAILABLE', 'groups are being loaded')
     const groups: CoordinatedGroups['groups'] = []
@@ -64,8 +64,8 @@ export const handleCoordinatedGroups = storageEndpoint(
 
 export const handleVersionTimes = storageEndpoint(
   routes.versionTimes,
-  ({ broker, recentVersions }): VersionTimes => ({
-    brokerId: broker.brokerId,
+  ({ node, recentVersions }): VersionTimes => ({
+    brokerId: node.brokerId,
     versions: recentVersions.versions,
   }),
 )

@@ -5,9 +5,9 @@ import { storageEndpoint } from '../context.ts'
 
 export const handleInSync = storageEndpoint(
   routes.inSync,
-  async ({ broker, whyNoVoter, security }, { caller }) => {
+  async ({ node, whyNoVoter, security }, { caller }) => {
     const voterFault = (await whyNoVoter?.()) ?? null
-    const reasons = [...broker.whyNotInSync(), ...(voterFault === null ? [] : [voterFault])]
+    const reasons = [...node.whyNotInSync(), ...(voterFault === null ? [] : [voterFault])]
     return new Answer(reasons.length === 0 ? 200 : 503, {
       status: reasons.length === 0 ? 'ready' : 'not ready',
       reasons: reasonsFor(caller, security, reasons),

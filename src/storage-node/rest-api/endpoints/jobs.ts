@@ -63,9 +63,9 @@ async function receive(
   beside?: () => Promise<void>,
 ): Promise<ReceivedJob[][]> {
   const { body, caller } = call
-  const client = context.records().client.as(caller)
-  await awaitQuota(client, fetch, call, brokerId => brokerId === context.broker.brokerId)
-  const { receiver } = context.records()
+  const client = context.client.as(caller)
+  await awaitQuota(client, fetch, call, brokerId => brokerId === context.node.brokerId)
+  const { receiver } = context.jobs
   const left = call.left?.()
   const needs = queues.flatMap(({ group, topic }) => [onGroup('READ', group), onTopic('READ', topic.name)])
   const all = await receiver.receiveInOrder(
@@ -102,7 +102,7 @@ export const handleAcknowledgeJobs = storageEndpoint(routes.acknowledgeJobs, asy
   const outcome = await acknowledge(context, group, acknowledgements, call)
   if (topic !== undefined) {
     const request = { group, topicId: topic.id, worker: leave!.worker.toWellFormed(), call: null }
-    if ((await context.records().leaders.giveBack(request, [...topic.rows.keys()])) === UNKNOWN)
+    if ((await context.jobs.leaders.giveBack(request, [...topic.rows.keys()])) === UNKNOWN)
       throw notConfirmed(group)
   }
   return outcome
@@ -115,13 +115,13 @@ function bytesOf({ key, value, headers }: DeliveredJob): number {
 
 function topicOf(context: StorageContext, group: string, given: string | undefined): Topic {
   requireServing(context)
-  const { broker } = context
-  if (broker.image.cluster.features['metadata.version']! < TOPICS_ARE_QUEUES)
+  const { node } = context
+  if (node.image.cluster.features['metadata.version']! < TOPICS_ARE_QUEUES)
     throw new DmqError(
       'INVALID_REQUEST',
       `queues need metadata.version ${TOPICS_ARE_QUEUES}. Run: dmq features upgrade`,
     )
-  const topic = broker.image.topic(given ?? group)
+  const topic = node.image.topic(given ?? group)
   if (topic !== undefined) return topic
   if (given !== undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${given} does not exist`)
   const unknown = unknownQueue(group)
@@ -141,7 +141,7 @@ function acknowledgementsIn(
   group: string,
   { accept = [], renew = [], release = [], reject = [] }: AcknowledgeBody,
 ): Map<string, Acknowledgement> {
-  const { image } = context.broker
+  const { image } = context.node
   if (renew.length > 0 && !shareRulesOf(image.cluster, group).mayRenew)
     throw new DmqError(
       'INVALID_REQUEST',
@@ -191,7 +191,7 @@ async function acknowledge(
   all: ReadonlyMap<string, Acknowledgement>,
   { headers }: Pick<Call, 'headers'>,
 ): Promise<AcknowledgeAnswer> {
-  const { leaders, receiver } = context.records()
+  const { leaders, receiver } = context.jobs
   const isPartial = /\bpartial\b/.test(`${headers.prefer}`)
   const acknowledgements = [...all.values()]
   const unheld = acknowledgements.some(({ holdsQueue }) => holdsQueue)
@@ -219,7 +219,7 @@ async function hold(
   all: readonly Acknowledgement[],
   isPartial: boolean,
 ): Promise<Set<Acknowledgement>> {
-  const { leaders } = context.records()
+  const { leaders } = context.jobs
   const unheld = new Set<Acknowledgement>()
   for (const [topicId, holding] of Map.groupBy(
     all.filter(one => one.holdsQueue),
@@ -229,7 +229,7 @@ async function hold(
     const own = [...new Set(holding.map(({ partition }) => partition))]
     const results = await leaders.hold(request, own, isPartial)
     for (const one of holding) if (results[own.indexOf(one.partition)] === UNKNOWN) unheld.add(one)
-    const others = [...(context.broker.image.topicById(topicId)?.rows.keys() ?? [])].filter(
+    const others = [...(context.node.image.topicById(topicId)?.rows.keys() ?? [])].filter(
       one => !own.includes(one),
     )
     if (results.includes('done')) await leaders.hold(request, others, true)

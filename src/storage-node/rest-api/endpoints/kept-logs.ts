@@ -4,18 +4,18 @@ import type { PartitionLog } from '../../records/partition-log.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 
 export const handleListKeptLogs = storageEndpoint(routes.listKeptLogs, context => ({
-  logs: Array.from(context.keptLogs().all, log => viewOf(context, log)),
+  logs: Array.from(context.broker.keptLogs.all, log => viewOf(context, log)),
 }))
 
 export const handleDeleteKeptLogs = storageEndpoint(routes.deleteKeptLogs, async context => {
-  const kept = context.keptLogs()
+  const kept = context.broker.keptLogs
   const logs = Array.from(kept.all, log => viewOf(context, log))
   await kept.deleteAll()
   return { logs }
 })
 
-function viewOf({ broker }: StorageContext, log: PartitionLog): KeptLogList['logs'][number] {
+function viewOf({ node }: StorageContext, log: PartitionLog): KeptLogList['logs'][number] {
   const { topicId, partition, start: startOffset, end: endOffset, bytes } = log
-  const topic = broker.image.topicById(topicId)?.name ?? null
+  const topic = node.image.topicById(topicId)?.name ?? null
   return { topicId, topic, partition, startOffset, endOffset, bytes }
 }

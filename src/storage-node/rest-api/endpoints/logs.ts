@@ -10,9 +10,9 @@ export const handleLedLogs = storageEndpoint(routes.ledLogs, async (context, { b
   for (const place of body.partitions) {
     const held = ledHere(context, place)
     if (held === null) continue
-    const lost = context.lostTransactions().in(held)
+    const lost = context.coordinators.lostTransactions.in(held)
     const lostTransactions = lost.map(({ producerId, first }) => ({ producerId, firstOffset: first }))
-    const compactionDelay = context.compactor().delayOf(held)
+    const compactionDelay = context.broker.compactor.delayOf(held)
     const troubles = {
       lostTransactions,
       isDamaged: held.isDamaged,

@@ -4,10 +4,10 @@ import type { StorageUpdate } from '../../../shared/protocol/rest/storage-update
 import { commandFault } from '../../../shared/rest/command-fault.ts'
 import { storageEndpoint } from '../context.ts'
 
-export const handleReceiveMetadata = storageEndpoint(routes.receiveMetadata, ({ broker }, { body }) => {
+export const handleReceiveMetadata = storageEndpoint(routes.receiveMetadata, ({ node }, { body }) => {
   checkCommands(body)
   try {
-    return broker.receiveUpdate(body)
+    return node.receiveUpdate(body)
   } catch (error) {
     if (error instanceof DmqError || body.snapshot === undefined) throw error
     throw new DmqError('INVALID_REQUEST', `body snapshot: ${messageOf(error)}`)

@@ -22,10 +22,7 @@ import { requireServing } from './serving.ts'
 export const handleFindJob = storageEndpoint(
   routes.findJobAtStorage,
   async (context, { params, query, caller }) => {
-    const finder = new JobFinder(
-      context.records(),
-      await topicsOf(context, nameIn(params.groupId, query), caller),
-    )
+    const finder = new JobFinder(context, await topicsOf(context, nameIn(params.groupId, query), caller))
     const jobs = (await finder.find(query)).map(found => visibleJob(context, caller, found))
     return { jobs, searchedBackTo: finder.searchedBackTo, ...finder.taken }
   },
@@ -49,9 +46,9 @@ async function act(
   if (config[COPY_OF])
     throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
 
-  const records = context.records()
+  const records = context
   const access = context.security.accessOf(caller)
-  const changed = await records.client.broker.peerClient.retry<ChangedJob>(async () => {
+  const changed = await records.peers.retry<ChangedJob>(async () => {
     const finder = new JobFinder(records, topics)
     const found = onlyOf(await finder.find(body), body, topics.queue, finder)
     if (found.job.state === 'scheduled') requireAll(access, [onJobs(access, 'WRITE', found.source.name)])
@@ -96,8 +93,8 @@ function onlyOf(
 
 async function topicsOf(context: StorageContext, queue: string, caller: Caller): Promise<QueueTopics> {
   requireServing(context)
-  const names = await context.records().queues.topicsOf(queue)
-  const { image } = context.broker
+  const names = await context.jobs.queues.topicsOf(queue)
+  const { image } = context.node
   const access = context.security.accessOf(caller)
   const { letterTopic } = shareRulesOf(image.cluster, queue)
   requireAll(

@@ -5,8 +5,8 @@ import { storageEndpoint } from '../context.ts'
 
 export const handleStoragePartition = storageEndpoint(
   routes.storagePartition,
-  ({ broker, logOf }, { params: { name, id } }) => {
-    const { image, brokerId } = broker
+  ({ node, logOf }, { params: { name, id } }) => {
+    const { image, brokerId } = node
     const partition = partitionOf(image, { brokerId, logOf }, name, id)
     if (partition !== null) return partition
     throw noReplica(name, id)

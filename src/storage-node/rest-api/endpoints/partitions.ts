@@ -4,5 +4,5 @@ import { storageEndpoint } from '../context.ts'
 
 export const handleStoragePartitions = storageEndpoint(
   routes.storagePartitions,
-  ({ broker: { image, brokerId }, logOf }, { query }) => pageOf(image, { brokerId, logOf }, query),
+  ({ node: { image, brokerId }, logOf }, { query }) => pageOf(image, { brokerId, logOf }, query),
 )

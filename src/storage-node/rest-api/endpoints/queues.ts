@@ -24,12 +24,12 @@ const QUEUES_AT_ONCE = 4
 const CREATE_MS = 30_000
 
 export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context, { params, query, body }) => {
-  const { isNew } = await context.records().queues.open(nameIn(params.groupId, query), body)
-  return { isNew, version: context.broker.image.version }
+  const { isNew } = await context.jobs.queues.open(nameIn(params.groupId, query), body)
+  return { isNew, version: context.node.image.version }
 })
 
 export const handleListCoordinatedQueues = storageEndpoint(routes.listCoordinatedQueues, async context => {
-  const { queues } = context.records()
+  const { queues } = context.jobs
   const rows: QueueRow[] = []
   await inParallel(await queues.coordinated(), QUEUES_AT_ONCE, async name => {
     try {
@@ -46,7 +46,7 @@ export const handleListCoordinatedQueues = storageEndpoint(routes.listCoordinate
 export const handleDescribeQueue = storageEndpoint(
   routes.describeQueueAtStorage,
   async (context, { params, query, caller }) => {
-    const queue = await context.records().queues.describe(nameIn(params.groupId, query))
+    const queue = await context.jobs.queues.describe(nameIn(params.groupId, query))
     return visibleQueue(context.security.accessOf(caller), queue)
   },
 )
@@ -54,7 +54,7 @@ export const handleDescribeQueue = storageEndpoint(
 export const handleListJobs = storageEndpoint(
   routes.listJobsAtStorage,
   async (context, { params, query, caller }) => {
-    const { queues } = context.records()
+    const { queues } = context.jobs
     const group = nameIn(params.groupId, query)
     const access = context.security.accessOf(caller)
     const topics = (await queues.topicsOf(group)).filter(
@@ -81,7 +81,7 @@ export const handleListJobs = storageEndpoint(
 export const handleListLetters = storageEndpoint(
   routes.listLettersAtStorage,
   async (context, { params, query, caller }) => {
-    const { queues } = context.records()
+    const { queues } = context.jobs
     const queue = nameIn(params.groupId, query)
     const topic = await letterTopicOf(context, queue, caller)
     if (topic === null) return { letters: [], hasMore: false }
@@ -92,11 +92,7 @@ export const handleListLetters = storageEndpoint(
           'INVALID_REQUEST',
           'from and partition list the oldest dead jobs first. With newestFirst or a filter, page with before',
         )
-      return listDead(
-        context.records(),
-        { queue, letterTopic: topic, isWanted: letterTestOf(query), before },
-        limit,
-      )
+      return listDead(context, { queue, letterTopic: topic, isWanted: letterTestOf(query), before }, limit)
     }
 
     const { jobs, hasMore } = await queues.jobs({
@@ -118,7 +114,7 @@ export const handleCountReasons = storageEndpoint(
     const queue = nameIn(params.groupId, query)
     const letterTopic = await letterTopicOf(context, queue, caller)
     if (letterTopic === null) return { count: 0, reasons: [], next: null }
-    return countDead(context.records(), {
+    return countDead(context, {
       queue,
       letterTopic,
       isWanted: letterTestOf(query),
@@ -129,8 +125,8 @@ export const handleCountReasons = storageEndpoint(
 
 /** Throws if there is no such queue, or the caller may not read its dead letters. Null: it has none. */
 async function letterTopicOf(context: StorageContext, queue: string, caller: Caller): Promise<string | null> {
-  await context.records().queues.topicsOf(queue)
-  const { image } = context.broker
+  await context.jobs.queues.topicsOf(queue)
+  const { image } = context.node
   const { letterTopic } = shareRulesOf(image.cluster, queue)
   if (letterTopic === null) return null
   const need = onTopic('READ', letterTopic)
@@ -143,7 +139,7 @@ export const handleCreateQueue = storageEndpoint(
   routes.createQueueAtStorage,
   async (context, { body, caller }) => {
     const request = { ...requestOf(routes.createQueue, { body }), caller }
-    const { failure, body: created } = await context.broker.controller.change(request, CREATE_MS)
+    const { failure, body: created } = await context.node.controller.change(request, CREATE_MS)
     if (failure === null) return new Answer(created!.isNew ? 201 : 200, created)
     // The client is to ask a storage node again, and not to look for the controller.
     const isPassing = !Object.hasOwn(ERRORS, failure.code) || /_CONTROLLER$/.test(failure.code)
@@ -154,13 +150,9 @@ export const handleCreateQueue = storageEndpoint(
 export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, async (context, call) => {
   const group = nameIn(call.params.groupId, call.query)
   for (const { id: topicId, name, rows } of call.body.topics.flatMap(
-    one => context.broker.image.topic(one) ?? [],
+    one => context.node.image.topic(one) ?? [],
   ))
-    if (
-      (await context.records().leaders.hold({ group, topicId, holdMs: -1 }, [...rows.keys()])).includes(
-        UNKNOWN,
-      )
-    )
+    if ((await context.jobs.leaders.hold({ group, topicId, holdMs: -1 }, [...rows.keys()])).includes(UNKNOWN))
       throw new DmqError(
         'LEADER_NOT_AVAILABLE',
         `a partition of ${name} has no leader, and is still held; try again`,
@@ -169,17 +161,17 @@ export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, 
 })
 
 export const handleRedriveQueue = storageEndpoint(routes.redriveCoordinatedQueue, (context, call) => {
-  const records = context.records()
+  const records = context
   const redrive = new Redrive(records, nameIn(call.params.groupId, call.query), call.body)
-  return records.queues.redrives.run(() => redrive.step())
+  return records.jobs.queues.redrives.run(() => redrive.step())
 })
 
 export const handlePurgeQueue = storageEndpoint(routes.purgeCoordinatedQueue, async (context, call) => {
-  await context.records().queues.purge(nameIn(call.params.groupId, call.query), call.body)
+  await context.jobs.queues.purge(nameIn(call.params.groupId, call.query), call.body)
   return new Answer(204)
 })
 
 export const handleDeleteQueue = storageEndpoint(routes.deleteCoordinatedQueue, async (context, call) => {
-  await context.records().queues.delete(nameIn(call.params.groupId, call.query))
+  await context.jobs.queues.delete(nameIn(call.params.groupId, call.query))
   return new Answer(204)
 })

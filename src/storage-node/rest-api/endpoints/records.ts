@@ -11,8 +11,8 @@ import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import { isAnonymous } from '../../../shared/security/caller.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
+import type { RecordAccess } from '../record-access.ts'
 import { backwardLines } from '../records/backward-search.ts'
-import type { RecordAccess } from '../records/record-access.ts'
 import { decoderOf } from '../records/record-decoder.ts'
 import { deletePlanned, planDeletion } from '../records/record-deletion.ts'
 import { RecordFilter } from '../records/record-filter.ts'
@@ -80,8 +80,8 @@ export const handleReadRecords = storageEndpoint(
   },
 )
 
-function partitionsOf({ broker }: StorageContext, topic: string, partition?: number): number[] {
-  const count = broker.image.topic(topic)!.rows.length
+function partitionsOf({ node }: StorageContext, topic: string, partition?: number): number[] {
+  const count = node.image.topic(topic)!.rows.length
   if (partition === undefined) return Array.from({ length: count }, (_, i) => i)
   if (partition < count) return [partition]
   throw new DmqError(
@@ -108,8 +108,8 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
 })
 
 /** Below the level, a node of an earlier release may get the ticket, and would refuse one with a proof. */
-function ticketOwnerOf({ broker, key }: StorageContext, caller: Caller): TicketOwner | null {
-  const level = broker.image.cluster.features['metadata.version']!
+function ticketOwnerOf({ node, key }: StorageContext, caller: Caller): TicketOwner | null {
+  const level = node.image.cluster.features['metadata.version']!
   return isAnonymous(caller) || level < KEYS_AND_TICKETS_HAVE_OWNERS
     ? null
     : { principal: caller.principal, key }
@@ -123,7 +123,7 @@ async function writeAndPassTicket(
 ): Promise<readonly WrittenLine[]> {
   const owner = ticketOwnerOf(context, caller)
   const write = { topic, body, caller, owner, ticket, isFirstAttempt: query.firstAttempt === true }
-  const { written, next, isVoid } = await writeWithTicket(context.records().writer, write)
+  const { written, next, isVoid } = await writeWithTicket(context.writer, write)
   if (next !== null) setHeader(NEXT_TICKET, ticketText(next, owner))
   if (isVoid) setHeader(TICKET_VOID, 'true')
   return written
@@ -141,7 +141,7 @@ export const handleDeleteRecords = storageEndpoint(
 )
 
 function accessOf(context: StorageContext, topic: string): RecordAccess {
-  if (context.broker.image.topic(topic) !== undefined) return context.records()
+  if (context.node.image.topic(topic) !== undefined) return context
   requireServing(context)
   throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} does not exist`)
 }

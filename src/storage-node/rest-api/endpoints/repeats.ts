@@ -28,7 +28,7 @@ type Named = Call<{ readonly topic: string }, unknown, { readonly name: string; 
 export const handleListRepeats = storageEndpoint(routes.listRepeats, async (context, call) => {
   const { name, after = -1, limit = LIMIT } = call.query
   const schedule = scheduleOf(context, call.params.topic)
-  const isKnown = context.broker.image.cluster.features['metadata.version']! >= SCHEDULES_KEEP_STATE
+  const isKnown = context.node.image.cluster.features['metadata.version']! >= SCHEDULES_KEEP_STATE
   if (!isKnown) return { count: 0, repeats: [], next: null }
   const list = await listOf(context, schedule, { name, after, limit })
   const read = onTopic('READ', schedule.name)
@@ -68,7 +68,7 @@ export const handleStopRepeat = storageEndpoint(routes.stopRepeat, async (contex
 }))
 
 export const handleRunRepeat = storageEndpoint(routes.runRepeat, async (context, call) => {
-  const { name, requestId = `${context.broker.brokerId}.${context.clock.epoch()}` } = call.body
+  const { name, requestId = `${context.node.brokerId}.${context.clock.epoch()}` } = call.body
   if ((await change(context, call, { action: 'runNow', requestId })) !== 'missing') return {}
   throw unknownRepeat(name, scheduleOf(context, call.params.topic))
 })
@@ -82,14 +82,12 @@ async function change(
 ): Promise<'changed' | 'unchanged' | 'missing'> {
   const schedule = scheduleOf(context, params.topic)
   requireLevel(context, SCHEDULES_KEEP_STATE, 'repeating jobs need')
-  const response = await context
-    .records()
-    .client.broker.peerClient.askLeader(
-      { topicId: schedule.id, partition: 0 },
-      messages.changeRepeat,
-      { topicId: schedule.id, name, version, change },
-      found => (found.result === UNKNOWN ? UNKNOWN : found),
-    )
+  const response = await context.peers.askLeader(
+    { topicId: schedule.id, partition: 0 },
+    messages.changeRepeat,
+    { topicId: schedule.id, name, version, change },
+    found => (found.result === UNKNOWN ? UNKNOWN : found),
+  )
   const result = response === UNKNOWN ? UNKNOWN : response.result
   if (result === 'changed' || result === UNKNOWN) {
     const facts = {
@@ -118,14 +116,12 @@ async function listOf(
   schedule: Topic,
   page: Omit<RequestIn<typeof messages.listRepeats>, 'topicId'>,
 ): Promise<RepeatList> {
-  const list = await context
-    .records()
-    .client.broker.peerClient.askLeader(
-      { topicId: schedule.id, partition: 0 },
-      messages.listRepeats,
-      { topicId: schedule.id, ...page },
-      found => found ?? UNKNOWN,
-    )
+  const list = await context.peers.askLeader(
+    { topicId: schedule.id, partition: 0 },
+    messages.listRepeats,
+    { topicId: schedule.id, ...page },
+    found => found ?? UNKNOWN,
+  )
   if (list === UNKNOWN) throw notServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
   return list
 }

@@ -18,13 +18,12 @@ export const handleShowSchedule = storageEndpoint(
   routes.showSchedule,
   async (context, { params, query, caller }) => {
     const topic = scheduleOf(context, params.topic)
-    const { client } = context.records()
     const request = {
       topicId: topic.id,
       id: query.id === undefined ? null : Buffer.from(query.id),
       limit: query.limit ?? 0,
     }
-    const shown = await client.broker.peerClient.askLeader(
+    const shown = await context.peers.askLeader(
       { topicId: topic.id, partition: 0 },
       messages.showSchedule,
       request,
@@ -58,15 +57,14 @@ export const handleMoveScheduledJob = storageEndpoint(
   routes.moveScheduledJob,
   async (context, { params, body, headers }) => {
     const topic = scheduleOf(context, params.topic)
-    const { client } = context.records()
-    const dueAt = dueAtOf(body, Math.floor(client.broker.expiryClock.epoch()))
+    const dueAt = dueAtOf(body, Math.floor(context.broker.expiryClock.epoch()))
     const request = {
       topicId: topic.id,
       id: Buffer.from(body.id),
       dueAt,
       version: versionOf(context, headers[SCHEDULE_VERSION]),
     }
-    const response = await client.broker.peerClient.askLeader(
+    const response = await context.peers.askLeader(
       { topicId: topic.id, partition: 0 },
       messages.moveScheduledJob,
       request,
@@ -90,8 +88,8 @@ export const handleMoveScheduledJob = storageEndpoint(
 )
 
 /** A leader of an earlier release would ignore the version. */
-function versionOf({ broker }: StorageContext, header: unknown): number {
-  if (header === undefined || broker.image.cluster.features['metadata.version']! < SCHEDULES_KEEP_STATE)
+function versionOf({ node }: StorageContext, header: unknown): number {
+  if (header === undefined || node.image.cluster.features['metadata.version']! < SCHEDULES_KEEP_STATE)
     return -1
   if (/^\d{1,15}$/.test(`${header}`)) return Number(header)
   throw new DmqError(
@@ -114,7 +112,7 @@ function dueAtOf(
 
 export function scheduleOf(context: StorageContext, name: string): Topic {
   requireServing(context)
-  const topic = context.broker.image.topic(name)
+  const topic = context.node.image.topic(name)
   if (topic === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${name} does not exist`)
   if (scheduleTargetOf(topic) === null)
     throw new DmqError(

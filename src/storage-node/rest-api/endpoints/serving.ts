@@ -2,8 +2,8 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import type { StorageContext } from '../context.ts'
 
 /** A client that fails over to a node that has just started must go on to the next, and not hear that its topic is missing. */
-export function requireServing({ broker }: StorageContext): void {
-  if (!broker.serves)
+export function requireServing({ node }: StorageContext): void {
+  if (!node.serves)
     throw new DmqError(
       'COORDINATOR_NOT_AVAILABLE',
       'this node does not know the cluster yet; try again, or another node',

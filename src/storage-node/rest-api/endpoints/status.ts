@@ -3,9 +3,9 @@ import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { pageOf, statusText } from '../../node/storage-status.ts'
 import { storageEndpoint } from '../context.ts'
 
-export const handleStorageStatus = storageEndpoint(routes.storageStatus, ({ broker, logOf }, { query }) => {
-  const { brokerId, image } = broker
-  const summary = broker.summary()
+export const handleStorageStatus = storageEndpoint(routes.storageStatus, ({ node, logOf }, { query }) => {
+  const { brokerId, image } = node
+  const summary = node.summary()
   if (query.partitions === false) return summary
 
   const held = { brokerId, logOf }

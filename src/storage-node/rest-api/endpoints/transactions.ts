@@ -12,7 +12,7 @@ import { ledHere, type StorageContext, storageEndpoint } from '../context.ts'
 export const handleListCoordinatedTransactions = storageEndpoint(
   routes.listCoordinatedTransactions,
   async (context, { caller }) => {
-    const shards = await context.transactions().shards()
+    const shards = await context.coordinators.transactions.shards()
     if (shards === null) throw unavailable('transactions are being loaded')
     const all = shards.flatMap(shard => [...shard.transactions()])
     const views = all.map(([id, transaction]) => viewOf(context, id, transaction))
@@ -24,7 +24,7 @@ export const handleDescribeCoordinatedTransaction = storageEndpoint(
   routes.describeCoordinatedTransaction,
   async (context, { params, query, caller }) => {
     const id = nameIn(params.transactionalId, query)
-    const view = viewOf(context, id, known(await shardOf(context.transactions(), id), id))
+    const view = viewOf(context, id, known(await shardOf(context.coordinators.transactions, id), id))
     return visibleTransaction(context.security.accessOf(caller), view)
   },
 )
@@ -33,7 +33,7 @@ export const handleAbortCoordinatedTransaction = storageEndpoint(
   routes.abortCoordinatedTransaction,
   async (context, { params, query }) => {
     const id = nameIn(params.transactionalId, query)
-    const shard = await shardOf(context.transactions(), id)
+    const shard = await shardOf(context.coordinators.transactions, id)
     known(shard, id)
     const fault = await shard.abort(id)
     if (fault !== null) throw unavailable(`it could not be aborted now: ${fault}`)
@@ -47,7 +47,7 @@ export const handleResolveLedTransaction = storageEndpoint(
     const held = ledHere(context, { topic: name, partition: id })
     if (held === null) throw unavailable(`this node does not lead ${name}-${id} now`)
 
-    const lost = context.lostTransactions().in(held)
+    const lost = context.coordinators.lostTransactions.in(held)
     const transaction = lost.find(({ first }) => first === firstOffset)
     if (transaction === undefined) {
       const others =
@@ -58,7 +58,7 @@ export const handleResolveLedTransaction = storageEndpoint(
       )
     }
 
-    if (await context.lostTransactions().decide(transaction, body.commit)) return new Answer(204)
+    if (await context.coordinators.lostTransactions.decide(transaction, body.commit)) return new Answer(204)
     throw unavailable(
       'the outcome cannot be written now: the log is being rewritten or repaired, or too few replicas are in sync. Try again',
     )
@@ -83,7 +83,7 @@ function unavailable(message: string): DmqError {
 }
 
 function viewOf(
-  { broker }: StorageContext,
+  { node }: StorageContext,
   transactionalId: string,
   transaction: Transaction,
 ): TransactionView {
@@ -94,7 +94,7 @@ function viewOf(
     producerId,
     producerEpoch,
     timeoutMs,
-    coordinator: broker.brokerId,
+    coordinator: node.brokerId,
     startedAt: state === 'Ongoing' ? startedAt : null,
     topics: Array.from(partitions, ([topic, some]) => ({ topic, partitions: [...some] })),
   }

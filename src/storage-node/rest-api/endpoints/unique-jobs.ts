@@ -24,9 +24,9 @@ let sends = 0
 export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async (context, call) => {
   const schedule = scheduleOf(context, call.params.topic)
   requireLevel(context, SCHEDULES_KEEP_STATE, 'unique jobs need')
-  const client = context.records().client.as(call.caller)
-  const { peerClient, clusterView } = client.broker
-  await awaitQuota(client, produce, call, brokerId => brokerId === clusterView.brokerId)
+  const client = context.client.as(call.caller)
+  const { peers, node } = context
+  await awaitQuota(client, produce, call, brokerId => brokerId === node.brokerId)
 
   const recordOf = ownJobsOf(context, schedule)
   let bytes = 0
@@ -39,14 +39,14 @@ export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async
     if ('code' in record) return record
     bytes += contentBytes(record)
     const headers = record.headers.map(({ name, value }) => ({ name: Buffer.from(name), value }))
-    const sendId = job.sendId?.toWellFormed() ?? `${clusterView.incarnationId}.${++sends}`
+    const sendId = job.sendId?.toWellFormed() ?? `${node.incarnationId}.${++sends}`
     return { topicId: schedule.id, partition: 0, id: record.key, value: record.value, headers, forMs, sendId }
   })
   client.countProduced(bytes)
 
   const puts = checked.filter(one => 'id' in one)
   const queue = call.body.queue?.toWellFormed() ?? null
-  const outcomes = await peerClient.askLeaders(puts, {
+  const outcomes = await peers.askLeaders(puts, {
     message: messages.putUniqueJobs,
     requestOf: jobs => ({ topicId: schedule.id, queue, jobs }),
     resultsOf: ({ results }) => results.map(code => PUT_RESULTS[code]!),

@@ -5,7 +5,7 @@ import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LetterList, ReasonCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { shownRecord } from '../../delivery/operators/shown-record.ts'
-import type { RecordAccess } from '../records/record-access.ts'
+import type { RecordAccess } from '../record-access.ts'
 import { rangesFrom } from '../records/records-from.ts'
 import type { TopicRecord } from '../records/topic-record.ts'
 import { type Letter, type LetterTest, letterIn, letterView } from './letter.ts'
@@ -28,7 +28,7 @@ export type DeadSearch = {
 
 /** Resolves with a search through the dead letters of a queue that are neither redriven nor dropped. It changes nothing. */
 export async function searchDead(
-  { client, queues }: RecordAccess,
+  { client, jobs: { queues } }: RecordAccess,
   { queue, letterTopic, isWanted, before = '' }: DeadSearch,
   budget = PAGE_BUDGET,
 ): Promise<NewestRecords> {

@@ -5,7 +5,7 @@ import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { JobAction, JobPosition } from '../../delivery/workers/leaders.ts'
 import { REMOVED_MAX } from '../../queues/share-partition.ts'
-import type { RecordAccess } from '../records/record-access.ts'
+import type { RecordAccess } from '../record-access.ts'
 import type { Found, QueueTopics } from './job-finder.ts'
 
 /** Time enough to write a cancel. */
@@ -63,7 +63,7 @@ export class JobActions {
   }
 
   async #change(group: string, action: JobAction, positions: readonly JobPosition[]): Promise<void> {
-    const results = await this.#records.leaders.change(group, action, positions)
+    const results = await this.#records.jobs.leaders.change(group, action, positions)
     if (results.includes(UNKNOWN)) throw this.#unknownOutcome()
     if (results.includes('tooMany'))
       throw new DmqError(
@@ -77,7 +77,7 @@ export class JobActions {
     const { topicId, leaderEpoch } = found.letters[0]!.letter
     const isInPlace = topicId === topic.id && leaderEpoch !== null
     const [result] = isInPlace
-      ? await this.#records.leaders.reopen(queue, [{ ...this.#positionOf(found), leaderEpoch }])
+      ? await this.#records.jobs.leaders.reopen(queue, [{ ...this.#positionOf(found), leaderEpoch }])
       : ['deleted']
     if (result === UNKNOWN) throw this.#unknownOutcome()
     if (result === 'reopened') return
@@ -88,7 +88,7 @@ export class JobActions {
   }
 
   async #dropLetters({ source, letters }: Found): Promise<void> {
-    const group = await this.#records.queues.openLetters(this.#topics.queue, source.name)
+    const group = await this.#records.jobs.queues.openLetters(this.#topics.queue, source.name)
     await this.#change(
       group,
       'remove',
@@ -97,14 +97,14 @@ export class JobActions {
   }
 
   async #moveToNow(found: Found): Promise<Acted> {
-    return (await this.#move(found, Math.floor(this.#records.client.broker.expiryClock.epoch()))) === 'moved'
+    return (await this.#move(found, Math.floor(this.#records.broker.expiryClock.epoch()))) === 'moved'
       ? 'changed'
       : 'moved'
   }
 
   /** A cancel holds only if it comes before the job is due, and does not tell whether it has. A move does. */
   async #cancel(found: Found): Promise<Acted> {
-    const later = Math.floor(this.#records.client.broker.expiryClock.epoch()) + CANCEL_MS
+    const later = Math.floor(this.#records.broker.expiryClock.epoch()) + CANCEL_MS
     if (found.job.dueAt! < later && (await this.#move(found, later)) !== 'moved') return 'moved'
     const line = Buffer.from(JSON.stringify({ key: found.job.id, value: null }))
     const [result] = await this.#records.writer.write(found.source.name, line, THE_CLUSTER)
@@ -113,7 +113,7 @@ export class JobActions {
   }
 
   async #move({ source, job }: Found, dueAt: number): Promise<(typeof MOVE_RESULTS)[number]> {
-    const result = await this.#records.client.broker.peerClient.askLeader(
+    const result = await this.#records.peers.askLeader(
       { topicId: source.id, partition: 0 },
       messages.moveScheduledJob,
       { topicId: source.id, id: Buffer.from(job.id!), dueAt },

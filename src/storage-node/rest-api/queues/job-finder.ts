@@ -8,7 +8,7 @@ import type { JobView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { shownRecord } from '../../delivery/operators/shown-record.ts'
 import { notServed } from '../endpoints/schedules.ts'
-import type { RecordAccess } from '../records/record-access.ts'
+import type { RecordAccess } from '../record-access.ts'
 import { type Range, rangesFrom } from '../records/records-from.ts'
 import type { TopicRecord } from '../records/topic-record.ts'
 import { isUnfinished, searchDead } from './dead-jobs.ts'
@@ -87,7 +87,7 @@ export class JobFinder {
   async #withId(id: string, before: string | undefined): Promise<Found[]> {
     const { queue, topic } = this.#topics
     const found = await this.#scheduled(id)
-    const states = await this.#records.queues.unfinished(queue, topic.name)
+    const states = await this.#records.jobs.queues.unfinished(queue, topic.name)
     const whole = await this.#wholeRanges([...states.keys()])
     const starts = whole.map(({ partition, start, end }) => {
       const { ranges, next } = states[partition]!
@@ -141,7 +141,7 @@ export class JobFinder {
   async #scheduled(id: string): Promise<Found[]> {
     const { schedule: source } = this.#topics
     if (source === null) return []
-    const shown: ShownSchedule | typeof UNKNOWN = await this.#records.client.broker.peerClient.askLeader(
+    const shown: ShownSchedule | typeof UNKNOWN = await this.#records.peers.askLeader(
       { topicId: source.id, partition: 0 },
       messages.showSchedule,
       { topicId: source.id, id: Buffer.from(id), limit: 0 },
@@ -167,7 +167,7 @@ export class JobFinder {
   ): Promise<Found | null> {
     const { queue: group, topic: source } = this.#topics
     const topics = [source.name]
-    const { jobs } = await this.#records.queues.jobs({
+    const { jobs } = await this.#records.jobs.queues.jobs({
       group,
       topic: source.name,
       partition,
@@ -179,7 +179,8 @@ export class JobFinder {
     const view: JobView | undefined = jobs.find(one => one.offset === offset)
     if (view === undefined) {
       // The list lacks a job that no worker has reached if its leader is silent. Such a job must not pass for done.
-      const states = record === undefined ? [] : await this.#records.queues.unfinished(group, source.name)
+      const states =
+        record === undefined ? [] : await this.#records.jobs.queues.unfinished(group, source.name)
       if (states[partition] !== undefined && isUnfinished(states[partition], offset))
         throw new DmqError(
           'LEADER_NOT_AVAILABLE',

@@ -25,13 +25,13 @@ export function ownJobsOf(
   context: StorageContext,
   schedule: Topic,
 ): (job: Given, time: Header) => OwnJob | JobFault {
-  const { image, brokerId } = context.broker
+  const { image, brokerId } = context.node
   const judge = jobJudgeOf(image, schedule, brokerId)!
   const topics = [schedule, image.topic(scheduleTargetOf(schedule)!) ?? schedule]
   const bytesMax = Math.min(
     ...topics.map(one => configNumber(image.configOf(one, brokerId), 'max.message.bytes')),
   )
-  const now = context.records().client.broker.expiryClock.epoch()
+  const now = context.broker.expiryClock.epoch()
   return ({ id, key = null, value, headers = [] }, time) => {
     const invalid = (message: string): JobFault => ({ code: 'INVALID_REQUEST', message })
     const own = headers.find(({ name }) => OWN_HEADERS.includes(name))

@@ -11,7 +11,7 @@ import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
-import type { RecordAccess } from '../records/record-access.ts'
+import type { RecordAccess } from '../record-access.ts'
 import type { LetterTest } from './letter.ts'
 import { type Letter, letterIn, letterTestOf } from './letter.ts'
 import { repeatedIn } from './repeated-letters.ts'
@@ -43,17 +43,17 @@ export class Redrive {
   }
 
   #topic(name: string): Topic | undefined {
-    return this.#records.client.broker.clusterView.image.topic(name)
+    return this.#records.broker.clusterView.image.topic(name)
   }
 
   async step(): Promise<Redriven> {
-    const { clusterView } = this.#records.client.broker
+    const { clusterView } = this.#records.broker
     const { letterTopic, next } = this.#asked
     const letters = this.#topic(letterTopic)
     if (letters === undefined || (next?.letterTopicId ?? letters.id) !== letters.id) return this.#done
     const ends =
       next?.ends.slice(0, letters.rows.length) ??
-      (await this.#records.queues.beginRedrive(this.#queue, letterTopic))
+      (await this.#records.jobs.queues.beginRedrive(this.#queue, letterTopic))
     if (next?.node !== clusterView.incarnationId) await this.#giveBack(letters)
 
     try {
@@ -75,12 +75,14 @@ export class Redrive {
 
   async #giveBack({ id: topicId, name, rows }: Topic): Promise<void> {
     const request = { group: this.#group, topicId, worker: WORKER, call: null }
-    if ((await this.#records.leaders.giveBack(request, [...rows.keys()])) === UNKNOWN) throw notServed(name)
+    if ((await this.#records.jobs.leaders.giveBack(request, [...rows.keys()])) === UNKNOWN)
+      throw notServed(name)
   }
 
   /** Resolves with whether the partition may have more letters before `end`. */
   async #redriveSome({ id: topicId, name, rows }: Topic, partition: number, end: number): Promise<boolean> {
-    const { leaders, client } = this.#records
+    const { client } = this.#records
+    const { leaders } = this.#records.jobs
     let all = await this.#receive(topicId, partition)
     if (all.length === 0) {
       if (!(await this.#hasMore(name, partition, end))) return false
@@ -115,7 +117,7 @@ export class Redrive {
   }
 
   #receive(topicId: string, partition: number): Promise<DeliveredJob[]> {
-    return this.#records.receiver.receive({
+    return this.#records.jobs.receiver.receive({
       group: this.#group,
       topicId,
       partitions: [partition],
@@ -133,7 +135,7 @@ export class Redrive {
   /** A partition also hands out nothing if it has no leader or is damaged, and it passes over letters that the bucket does not give. */
   async #hasMore(topic: string, partition: number, end: number): Promise<boolean> {
     const asked = { group: this.#group, topic, topics: [topic], readable: [], partition }
-    const { jobs } = await this.#records.queues.jobs({ ...asked, state: 'available', from: 0, limit: 1 })
+    const { jobs } = await this.#records.jobs.queues.jobs({ ...asked, state: 'available', from: 0, limit: 1 })
     return (jobs[0]?.offset ?? end) < end || this.#records.client.leaderOf(topic, partition) === null
   }
 
@@ -144,7 +146,7 @@ export class Redrive {
     const inPlace = meant.filter(
       ({ letter }) => letter.topicId === this.#topic(letter.topic)?.id && letter.leaderEpoch !== null,
     )
-    const results = await this.#records.leaders.reopen(
+    const results = await this.#records.jobs.leaders.reopen(
       this.#queue,
       inPlace.map(({ letter }) => ({
         ...letter,

@@ -25,7 +25,7 @@ const OTHER_FORMATS = { AVRO: 'resolved', PROTOBUF: 'serialized', JSON: undefine
 export const READS = [
   storageEndpoint(routes.listContexts, () => ['.']),
   storageEndpoint(routes.listSchemaTypes, () => SCHEMA_TYPES),
-  storageEndpoint(routes.registryIdentity, ({ broker: { clusterId } }) => ({
+  storageEndpoint(routes.registryIdentity, ({ node: { clusterId } }) => ({
     scope: {
       path: [],
       clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' },

@@ -37,6 +37,12 @@ export class Brokers {
   readonly #brokers = new Map<number, Broker>()
   readonly #records = new Map<number, Records>()
   readonly #disks = new Map<number, AsyncDisk>()
+  /** The free space of the first broker. */
+  readonly spaceOfFirst = {
+    writeFault: null as string | null,
+    roomForCompaction: Number.POSITIVE_INFINITY,
+    hasReserveFor: () => false,
+  }
   /** Errors that occurred while records were copied. */
   readonly faults: string[] = []
   /** Ids of brokers that supplied records which a disk had lost. */
@@ -93,10 +99,11 @@ export class Brokers {
 
     const ignored = (): void => {}
     const broker = new Broker({
-      clusterView: this.#placeOf(brokerId),
+      clusterView: this.#viewOf(brokerId),
       records,
       keptLogs: new KeptLogs({ disk: this.keptLists, folder, records }),
       clock: nodeClock,
+      ...(brokerId === 1 && { space: this.spaceOfFirst }),
       // No replica ever counts as lagging: otherwise a test could pass only because the check for such replicas wakes
       // something.
       limits: { lagMs: 2 ** 31, ...this.limits },
@@ -130,7 +137,7 @@ export class Brokers {
     this.#brokers.delete(brokerId)
   }
 
-  #placeOf(brokerId: number): ClusterView {
+  #viewOf(brokerId: number): ClusterView {
     const { machine } = this
     const changed = (): void => this.changed()
     const recoveryEpoch = (): number => this.recoveryEpoch

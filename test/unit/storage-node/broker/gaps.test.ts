@@ -125,7 +125,7 @@ for (const lost of [0, 7, COUNT - 1])
     await replicas.addEmpty(COUNT + 1)
     await replicas.committed(COUNT + 1)
     // No repair begins now. It would fail, but could be under way when the records are given up.
-    replicas.broker(1).writeFault = 'no space'
+    replicas.spaceOfFirst.writeFault = 'no space'
     assert.deepEqual(await replicas.consumed(), waitsAt(lost))
 
     await replicas.giveUp(1, lost)

@@ -40,7 +40,7 @@ class Replicas extends Brokers {
 
   /** Lets broker 1 notice its damage, while no repair can begin. */
   async noticed() {
-    this.broker(1).writeFault = 'no room'
+    this.spaceOfFirst.writeFault = 'no room'
     await this.held(1).log.damage.scrub(async () => {})
     return { lostRecords: this.broker(1).lostRecords, held: this.held(1) }
   }

@@ -26,6 +26,7 @@ test('records that followers lack are kept, however old or many they are', async
     const retention = new Retention({
       everyMs: 30_000,
       isCopying: () => true,
+      unfinishedFrom: async () => () => 0,
       startOf: async () => null,
       clusterView,
       clock: nodeClock,
@@ -58,6 +59,7 @@ test('a clock that is ahead of the controller makes no record old', async () => 
     const retention = new Retention({
       everyMs: 30_000,
       isCopying: () => true,
+      unfinishedFrom: async () => () => 0,
       startOf: async () => null,
       clusterView,
       clock,
@@ -83,6 +85,7 @@ test('a change of the metadata has only those topics looked at whose retention h
   const retention = new Retention({
     everyMs: 30_000,
     isCopying: () => true,
+    unfinishedFrom: async () => () => 0,
     startOf: async () => null,
     clusterView,
     clock: nodeClock,

@@ -65,7 +65,7 @@ async function latest(brokers: Brokers, id: number): Promise<unknown[]> {
   const { clusterView, clock, held } = brokers.broker(id)
   const context = {
     logOf: held.bind(brokers.broker(id)),
-    broker: clusterView,
+    node: clusterView,
     clock,
   } as unknown as StorageContext
   const body = { partitions: [{ topic: 't', partition: 0, to: 'latest' as const }] }

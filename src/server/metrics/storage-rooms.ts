@@ -1,0 +1,26 @@
+import type { Records } from '../../storage-node/records/records.ts'
+import type { AssembledNode } from '../storage/assembly.ts'
+import { coordinatorMetrics } from './coordinators.ts'
+import type { Exposition } from './exposition.ts'
+import { kafkaMetrics, recordsMetrics } from './kafka.ts'
+import { partitionLogMetrics } from './partition-logs.ts'
+import { deliveryMetrics } from './queues.ts'
+import { registryMetrics } from './registry.ts'
+import { tierMetrics } from './tiers.ts'
+import { upkeepMetrics } from './upkeep.ts'
+
+/** Adds the metrics of all rooms of a storage node. */
+export function roomMetrics(
+  scrape: Exposition,
+  { broker, health, coordinators, registry, jobs, kafka }: AssembledNode,
+  records: Records,
+): void {
+  recordsMetrics(scrape, records)
+  partitionLogMetrics(scrape, broker)
+  tierMetrics(scrape, broker)
+  upkeepMetrics(scrape, { broker, records, health })
+  coordinatorMetrics(scrape, coordinators)
+  registryMetrics(scrape, registry)
+  deliveryMetrics(scrape, jobs.delivery, jobs.schedules)
+  kafkaMetrics(scrape, kafka)
+}

@@ -1,0 +1,51 @@
+import type { Broker } from '../broker/broker.ts'
+import type { GroupCoordinator } from '../coordinators/groups/group-coordinator.ts'
+import { Delivery, type DeliveryParts } from './delivery.ts'
+import { Queues } from './operators/queues.ts'
+import { serveSchedules } from './schedule/schedule-requests.ts'
+import { Schedules, type SchedulesParts } from './schedule/schedules.ts'
+import { LeaderSide } from './workers/leader-side.ts'
+import { Leaders } from './workers/leaders.ts'
+import { Receiver } from './workers/receiver.ts'
+
+export type JobsParts = Pick<DeliveryParts, 'createLetterTopic' | 'onLetterFault'> & {
+  readonly broker: Broker
+  readonly groups: GroupCoordinator
+  readonly budgets: DeliveryParts['budgets'] & SchedulesParts['budgets']
+  /** Appends a batch at the leader of a partition, on any node. */
+  readonly send: SchedulesParts['send']
+}
+
+/** Entry point of this room: the job system of a storage node. It answers the other nodes as soon as it is built. */
+export class Jobs {
+  /** The share partitions and the schedules that this node leads. */
+  readonly delivery: Delivery
+  readonly schedules: Schedules
+  /** The ways of workers and operators to the leaders and coordinators on all nodes. */
+  readonly leaders: Leaders
+  readonly receiver: Receiver
+  readonly queues: Queues
+
+  constructor({ groups, send, ...parts }: JobsParts) {
+    const { broker, budgets } = parts
+    this.delivery = new Delivery({
+      ...parts,
+      async produce(topic, partition, batch) {
+        const written = await send(topic, partition, batch)
+        return 'message' in written ? written.message : null
+      },
+    })
+    this.schedules = new Schedules({ broker, budgets, send })
+    serveSchedules(broker, this.schedules)
+    new LeaderSide(this.delivery).serve()
+    this.leaders = new Leaders(broker.peerClient)
+    this.receiver = new Receiver(broker, this.leaders)
+    this.queues = new Queues(this.delivery, groups)
+  }
+
+  stop(): void {
+    this.schedules.stop()
+    this.receiver.stop()
+    this.delivery.stop()
+  }
+}

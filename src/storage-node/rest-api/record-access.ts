@@ -1,0 +1,14 @@
+import type { Broker } from '../broker/broker.ts'
+import type { PeerClient } from '../broker/peer-client.ts'
+import type { Jobs } from '../delivery/jobs.ts'
+import type { LeaderClient } from '../kafka-api/leader-client.ts'
+import type { TopicWriter } from './records/topic-writer.ts'
+
+/** The ways of a storage node to the records and the jobs of every topic. */
+export type RecordAccess = {
+  readonly broker: Broker
+  readonly peers: PeerClient
+  readonly jobs: Jobs
+  readonly client: LeaderClient
+  readonly writer: TopicWriter
+}
