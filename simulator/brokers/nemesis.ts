@@ -18,6 +18,9 @@ export type BrokerNemesisParts = Omit<DiskNemesisParts, 'when' | 'losePower'> & 
 const FLICKER_MS_MAX = 80
 /** Longer than every delay of a run: tombstones and markers go, transactions time out, and replicas are replaced. */
 const ABSENCE_MS = 11_000
+const STILL_MS = 8_000
+const ROLL_STEP_MS = 3_000
+const ROLL_LOOK_MS = 50
 const MOMENT_WAIT_MS = 2_000
 const MOMENT_LOOK_MS = 2
 
@@ -27,6 +30,8 @@ export class BrokerNemesis {
   #stopped = false
   readonly #cuts = new Cuts()
   #disksLost = 0
+  #stillUntil = 0
+  #rollsUntil = 0
   readonly disks: DiskNemesis
 
   constructor(parts: BrokerNemesisParts) {
@@ -76,6 +81,10 @@ export class BrokerNemesis {
       case 'pause':
         coverage.add('brokerPauses')
         return world.pause(machine, ms)
+      case 'stillFollower':
+        return this.#standStill()
+      case 'rollingRestart':
+        return this.#roll()
       case 'cleanStop':
         return world.stop(machine, () => {
           trace.note(machine.id, 'stopped', () => 'cleanly')
@@ -102,6 +111,13 @@ export class BrokerNemesis {
         return this.#cut(this.#between([machine.id], world.cluster.ids), ms)
       case 'cutFromBrokers':
         return this.#cut(this.#between([machine.id], this.#others(machine)), ms)
+      case 'cutFromCluster':
+        // Clients still reach it.
+        coverage.add('brokersCutOff')
+        return this.#cut(
+          this.#between([machine.id], [...world.cluster.ids, ...this.#others(machine)]),
+          2 * ms,
+        )
       case 'cutOneWay':
         return this.#cut(this.#oneWay(machine), ms)
       case 'slow':
@@ -135,6 +151,39 @@ export class BrokerNemesis {
     this.#parts.coverage.add('brokerKills')
     this.#parts.world.kill(machine)
     this.#startLater(machine, ms)
+  }
+
+  /** Pauses the broker that leads least, for longer than a write waits for its commit. */
+  #standStill(): void {
+    const { world, coverage } = this.#parts
+    const { now } = world.cluster.timeline
+    if (now < this.#stillUntil) return
+    this.#stillUntil = now + STILL_MS
+    const led = ({ process }: BrokerMachine): number =>
+      process?.replicas.filter(({ isLeader }) => isLeader).length ?? Number.POSITIVE_INFINITY
+    coverage.add('followersStill')
+    world.pause(world.machines.toSorted((a, b) => led(a) - led(b))[0]!, STILL_MS)
+  }
+
+  /** Stops and starts one broker after the other, as an upgrade does. Each waits for full ISRs, but not for long. */
+  #roll(): void {
+    const { world, coverage, allInSync, chance } = this.#parts
+    const { timeline } = world.cluster
+    if (timeline.now < this.#rollsUntil) return
+    this.#rollsUntil = timeline.now + world.machines.length * ROLL_STEP_MS
+    const step = ([machine, ...rest]: readonly BrokerMachine[]): void => {
+      if (this.#stopped) return
+      if (machine === undefined) return coverage.add('rollingRestarts')
+      const patience = timeline.now + ROLL_STEP_MS
+      const before = machine.process
+      world.stop(machine, () => this.#startLater(machine, chance.between(1, FLICKER_MS_MAX)))
+      const wait = (): void => {
+        if (timeline.now > patience || (machine.process !== before && allInSync())) step(rest)
+        else timeline.after(ROLL_LOOK_MS, wait)
+      }
+      wait()
+    }
+    step(world.machines)
   }
 
   /** Stops the node, starts it, and stops it again while it cannot reach a controller, or cannot hear its answers. */
