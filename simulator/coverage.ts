@@ -1,6 +1,6 @@
 import { BROKER_COUNTERS } from './brokers/counters.ts'
-import { CLIENT_COUNTERS } from './clients/counters.ts'
-import { SCENARIOS, type Scenario, type ScenarioCounter } from './scenarios.ts'
+import { FEATURES, type FeatureChoice, type FeatureCounter } from './features.ts'
+import { JOIN_COUNTERS } from './joins/counters.ts'
 
 /**
  * Rare events, counted over all runs. A run in which nothing happened proves nothing, so a batch fails when an event
@@ -92,8 +92,8 @@ const COUNTERS = {
 export type Counter =
   | keyof typeof COUNTERS
   | keyof typeof BROKER_COUNTERS
-  | keyof typeof CLIENT_COUNTERS
-  | ScenarioCounter
+  | keyof typeof JOIN_COUNTERS
+  | FeatureCounter
 export type Counts = Partial<Record<Counter, number>>
 
 export class Coverage {
@@ -110,21 +110,24 @@ export function addCounts(total: Counts, more: Counts): void {
 }
 
 /** Parts of the system that a run has, beside metadata nodes. */
-export type Parts = {
-  readonly brokers: number | null
-  readonly clients: boolean
-  readonly scenario?: Scenario | null
-}
+export type Parts = FeatureChoice & { readonly brokers: number | null; readonly joins: boolean }
 
-/** Returns the counters that matter in such runs. */
+/** Returns the counters that matter in such runs. Those of a feature that is only drawn are shown, and may stay 0. */
 export function countersOf({
   brokers,
-  clients,
-  scenario,
+  joins,
+  forced,
+  allowed,
 }: Parts): Readonly<Partial<Record<Counter, 'must' | 'may'>>> {
-  if (scenario) return SCENARIOS[scenario]
-  if (clients) return CLIENT_COUNTERS
-  return brokers === null ? COUNTERS : BROKER_COUNTERS
+  if (brokers === null) return joins ? JOIN_COUNTERS : COUNTERS
+  const isPlain = forced.length === 0
+  const shown = allowed.flatMap(name => Object.keys(FEATURES[name].counters).map(counter => [counter, 'may']))
+  const plain = Object.entries(BROKER_COUNTERS).map(([counter, need]) => [
+    counter,
+    allowed.length === 0 ? need : 'may',
+  ])
+  const needed = forced.flatMap(name => Object.entries(FEATURES[name].counters))
+  return Object.fromEntries([...(isPlain ? plain : []), ...shown, ...needed])
 }
 
 /** Returns the counters of events that must occur and did not. */

@@ -78,13 +78,15 @@ function plant(folder: string, { id }: Mutation, { file, find, replace }: Edit):
 
 function simulate(
   folder: string,
-  { nodes, brokers, clients, scenario }: Mutation,
+  { nodes, brokers, clients, scenario, draws }: Mutation,
 ): { caught: string | null; seeds: number } {
   const args = ['simulator/main.ts', '--seed', String(FIRST_SEED), '--seeds', String(SEEDS_MAX), '--json']
   if (nodes !== undefined) args.push('--nodes', String(nodes))
   if (brokers !== undefined) args.push('--brokers', String(brokers))
   if (clients) args.push('--clients')
   if (scenario) args.push(`--${scenario}`)
+  // Other features would only make each seed take longer.
+  if (brokers !== undefined) args.push('--draw', draws?.join() ?? 'none')
 
   const { stdout, stderr } = spawnSync(process.execPath, args, {
     cwd: folder,

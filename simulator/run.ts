@@ -3,6 +3,7 @@ import { membersOf } from '../src/metadata-node/raft/voters.ts'
 import { Cluster } from './cluster/cluster.ts'
 import type { MetadataProcess } from './cluster/metadata-process.ts'
 import { type Counts, Coverage } from './coverage.ts'
+import type { Feature } from './features.ts'
 import { Safety } from './invariants/safety.ts'
 import { Violation } from './invariants/violation.ts'
 import { Liveness } from './liveness.ts'
@@ -24,6 +25,8 @@ export type RunOptions = {
 
 export type RunResult = {
   readonly seed: number
+  /** Left out: it has no storage nodes. */
+  readonly features?: readonly Feature[]
   readonly failure: { readonly invariant: string; readonly text: string } | null
   readonly steps: number
   readonly virtualMs: number

@@ -18,11 +18,14 @@ export type Part = {
 }
 
 const LONG = ['test/long/*.test.ts', 'test/**/*.long.test.ts']
-const SIMULATIONS = ['', '--joins', '--brokers 6 --hosts'].concat(
-  ['', '--clients', '--copies', '--schemas', '--queues', '--tiers', '--clones'].map(
-    flag => `--brokers 4 ${flag}`,
-  ),
-)
+/** The flags of each batch of seeds, with its minutes. */
+const SIMULATIONS = {
+  '': 5,
+  '--joins': 4,
+  '--brokers 4 --draw none': 6,
+  '--brokers 6 --hosts': 5,
+  '--brokers 4': 30,
+}
 const BUG_PARTS = 4
 const READS_RECORDS = 'test/kafka/{protocol,{follow,large-reads,replication}.long}.test.ts'
 
@@ -126,9 +129,9 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'seeds',
     about: 'fresh seeds of the simulator',
-    command: SIMULATIONS.map(mode => `npm run --silent simulate -- --minutes 4 --seed $SEED ${mode}`).join(
-      ' && ',
-    ),
+    command: Object.entries(SIMULATIONS)
+      .map(([flags, minutes]) => `npm run --silent simulate -- --minutes ${minutes} --seed $SEED ${flags}`)
+      .join(' && '),
   },
   ...Array.from({ length: BUG_PARTS }, (_, i) => ({
     name: `bugs-${i + 1}`,

@@ -55,7 +55,7 @@ export class BrokerLiveness {
    */
   async silence(): Promise<boolean> {
     const { timeline, chance, coverage } = this.#run
-    if (!chance.happens(SILENCES)) return false
+    if (!chance.happens(SILENCES) || this.#run.layers.some(({ keepsWorking }) => keepsWorking)) return false
     coverage.add('longSilences')
     await this.#run.advance(timeline.now + LOST_HEARTBEAT_MS)
     await this.#untilWell()
@@ -135,6 +135,7 @@ export class BrokerLiveness {
     brokerNemesis.stop()
     trace.note(0, 'peace', () => 'everything is mended')
     await this.#untilWell()
+    for (const layer of this.#run.layers) await layer.calm?.()
   }
 
   async #untilWell(): Promise<void> {

@@ -5,7 +5,6 @@ import type { Command } from '../../src/shared/metadata/command.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../src/shared/metadata/internal-topics.ts'
 import { countOf, membersOf } from '../../src/shared/metadata/replication.ts'
-import type { Partition } from '../../src/shared/metadata/table/partition-table.ts'
 import type { RecordEvents, ReplicationEvents } from '../../src/storage-node/broker/events.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import type { BrokerEvents } from '../../src/storage-node/node/events.ts'
@@ -21,12 +20,14 @@ import { RecordInvariants } from '../invariants/brokers-records.ts'
 import { RetryInvariants } from '../invariants/brokers-retries.ts'
 import { Violation } from '../invariants/violation.ts'
 import { drawPlan, type Plan } from '../plan.ts'
-import { Run, type RunOptions, type RunResult, resultOf } from '../run.ts'
+import { Run, type RunOptions } from '../run.ts'
 import type { Witness, WitnessParts } from '../witness.ts'
+import { isOfClone } from './addresses.ts'
 import type { BrokerMachine } from './broker-machine.ts'
 import type { BrokerCounter } from './coverage.ts'
 import { hasStruck } from './disk-faults.ts'
 import { InSyncLogs } from './in-sync-logs.ts'
+import type { Layer } from './layer.ts'
 import { BrokerLiveness } from './liveness.ts'
 import { BrokerNemesis } from './nemesis.ts'
 import { Operator } from './operator.ts'
@@ -36,11 +37,6 @@ import type { ActingReplica } from './watched-replicas.ts'
 import { BrokerWitness } from './witness.ts'
 import { BrokerWorkload } from './workload.ts'
 import { BrokerWorld } from './world.ts'
-
-/** Runs one seed with storage nodes. */
-export function runBrokerSeed(options: BrokerRunOptions): Promise<RunResult> {
-  return resultOf(new BrokerRun(options), options.seed)
-}
 
 const ASK_AGAIN_MS = 2_000
 const ASK_MS = 10_000
@@ -52,21 +48,7 @@ const COPIED_BY = {
   disk: 'copiesFromDisk',
 } as const
 
-/** A feature that is laid over a run of any kind, with its own faults and rules. */
-export type Layer = {
-  plan(drawn: BrokerPlan, chance: Chance): BrokerPlan
-  /** Called before the first node starts. */
-  attach(run: BrokerRun): void
-  /** Called when the nodes run, before any work or fault. */
-  prepare(): Promise<void>
-  versionSeen(image: Image, command: Command): void
-  startFaults(): void
-  stopFaults(): void
-  /** Called when all else has come to rest. */
-  settle(): Promise<void>
-}
-
-export type BrokerRunOptions = RunOptions & { readonly brokers: number; readonly layer?: Layer }
+export type BrokerRunOptions = RunOptions & { readonly brokers: number; readonly layers?: readonly Layer[] }
 
 /** The whole system: metadata nodes with their controller, storage nodes with logs, producers and operators. */
 export class BrokerRun extends Run {
@@ -81,17 +63,20 @@ export class BrokerRun extends Run {
   readonly #ends: EndInvariants
   readonly #retries = new RetryInvariants()
   readonly #decommissioned = new Set<string>()
-  readonly #layer: Layer | undefined
+  readonly layers: readonly Layer[]
 
   constructor(options: BrokerRunOptions) {
     super(options)
-    this.#layer = options.layer
+    this.layers = options.layers ?? []
     // This workload stays off: nobody writes past the controller.
     this.workload.stopped = true
     const chance = this.chance.fork()
     const coverage = this.coverage
     const drawn = this.drawBrokerPlan(chance.fork(), options.brokers)
-    this.brokerPlan = this.#layer?.plan(drawn, chance.fork()) ?? drawn
+    this.brokerPlan = this.layers.reduceRight(
+      (plan, layer) => layer.plan?.(plan, chance.fork()) ?? plan,
+      drawn,
+    )
 
     const { careful, controller } = this.brokerPlan
     const given = { mayLose: !careful, movesMax: controller.movesMax }
@@ -115,7 +100,7 @@ export class BrokerRun extends Run {
       },
       started: process => this.invariants.trust.started(process),
       servedOtherCluster: (brokerId, from, what) => this.servedOtherCluster(brokerId, from, what),
-      refused: (brokerId, stranger) => this.refused(brokerId, stranger),
+      refused: (brokerId, stranger) => this.#refused(brokerId, stranger),
       transactionLost: lost => this.trace.note(0, 'lost', () => JSON.stringify(lost)),
       copied: (brokerId, version, hash) =>
         this.#guarded(() => this.invariants.copied(brokerId, version, hash)),
@@ -168,10 +153,21 @@ export class BrokerRun extends Run {
     return drawBrokerPlan(chance, brokers)
   }
 
-  /** For the scenario with a clone. */
-  protected servedOtherCluster(_brokerId: number, _from: number, _what: string): void {}
+  /** Fails the run: a clone and its original must have nothing to do with each other. */
+  servedOtherCluster(brokerId: number, from: number, what: string): void {
+    // Anybody may ask which process runs.
+    if (what.includes('/storage/status')) return
+    const [whose, sender] = isOfClone(from) ? ['original', 'clone'] : ['clone', 'original']
+    this.witness.fail(
+      new Violation(
+        'B16',
+        `broker ${brokerId} of the ${whose} has served ${what} to a node of the ${sender}`,
+      ),
+    )
+  }
 
-  protected refused(brokerId: number, stranger: Stranger): void {
+  #refused(brokerId: number, stranger: Stranger): void {
+    if (this.layers.some(layer => layer.expectsRefusal?.(brokerId, stranger))) return
     this.witness.fail(
       new Violation(
         'B16',
@@ -179,9 +175,6 @@ export class BrokerRun extends Run {
       ),
     )
   }
-
-  /** For scenarios that judge where replicas lie. */
-  protected partitionChanged(_image: Image, _before: Partition | null, _now: Partition): void {}
 
   protected override newWitness(parts: WitnessParts): Witness {
     return new BrokerWitness(parts, {
@@ -197,17 +190,18 @@ export class BrokerRun extends Run {
   }
 
   protected override async phases(): Promise<void> {
-    this.#layer?.attach(this)
+    const { layers } = this
+    for (const layer of layers) layer.attach(this)
     await this.boot()
-    await this.#layer?.prepare()
+    for (const layer of layers) await layer.prepare?.()
     await this.work()
-    this.#layer?.startFaults()
+    for (const layer of layers) layer.start?.()
     this.nemesis.start()
     this.brokerNemesis.start()
     await this.advance(this.timeline.now + this.plan.chaosMs)
-    this.#layer?.stopFaults()
+    for (const layer of layers) layer.stopFaults?.()
     await this.peace()
-    await this.#layer?.settle()
+    for (const layer of layers) await layer.settle?.()
   }
 
   /** Starts all nodes, and waits until the storage nodes are ONLINE. */
@@ -237,7 +231,7 @@ export class BrokerRun extends Run {
   }
 
   /** Sends a request to the controller until the metadata shows its effect. A request is lost when the controller changes. */
-  protected async askUntil(
+  async askUntil(
     method: string,
     path: string,
     body: object | undefined,
@@ -316,9 +310,9 @@ export class BrokerRun extends Run {
     for (const { before, now } of partitions) {
       this.trace.note(0, 'becomes', () => show(image, now))
       if (before !== null) count(pathsOf(command, before, now))
-      this.partitionChanged(image, before, now)
+      for (const layer of this.layers) layer.partitionChanged?.(image, before, now)
     }
-    this.#layer?.versionSeen(image, command)
+    for (const layer of this.layers) layer.versionSeen?.(image, command)
     if (command.type === 'UpdateISRCommand') this.#inSyncLogs.changed(partitions)
 
     for (const { before, now } of brokers) {

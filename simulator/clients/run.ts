@@ -13,7 +13,7 @@ import { keyOf } from '../invariants/brokers-names.ts'
 import type { CommittedRecords } from '../invariants/brokers-outcomes.ts'
 import { checkAtRest, checkOutcomes } from '../invariants/brokers-outcomes.ts'
 import type { Plan } from '../plan.ts'
-import { type RunOptions, type RunResult, resultOf } from '../run.ts'
+import type { RunOptions } from '../run.ts'
 import { CHANGELOG } from './changelog.ts'
 import { ClientLiveness } from './liveness.ts'
 import { type ClientPlan, drawClientPlan } from './plan.ts'
@@ -25,11 +25,6 @@ const COMPARE_MS = 200
 /** Time for replicas to ask each other about their last doubts. */
 const REST_MS = 5_000
 const SEGMENT_BYTES = 256 * 1024
-
-/** Runs one seed with storage nodes and clients. */
-export function runClientsSeed(options: BrokerRunOptions): Promise<RunResult> {
-  return resultOf(new ClientsRun(options), options.seed)
-}
 
 /** The whole system, with clients that work in groups. Nothing that they were told may be lost, whatever fails. */
 export class ClientsRun extends BrokerRun {
@@ -78,7 +73,7 @@ export class ClientsRun extends BrokerRun {
     const { changelog, hasPlainProducers } = this.clientPlan
     if (changelog !== null) await this.createTopic(CHANGELOG, 1, changelog)
 
-    this.records.spared = new Set(this.operator.image!.topicNames)
+    this.records.spared = new Set([...this.records.spared, ...this.operator.image!.topicNames])
     this.operator.start()
     this.clients.start()
     if (hasPlainProducers) this.records.start()

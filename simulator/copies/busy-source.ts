@@ -8,9 +8,10 @@ import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { batchWith, type KeyAndValue } from '../../src/shared/protocol/kafka/records.ts'
 import { DELETE_PATH } from '../brokers/broker-process.ts'
 import { coordinatorOf, type KafkaClient } from '../clients/kafka-client.ts'
+import type { ClientsRun } from '../clients/run.ts'
 import { INPUT } from '../clients/workload.ts'
+import type { Copying } from './copying.ts'
 import { OffsetHistory } from './offset-history.ts'
-import type { CopiesRun } from './run.ts'
 
 /** Is trimmed, and read by groups that are reset. */
 export const LEDGER = 'ledger'
@@ -28,7 +29,8 @@ const TOMBSTONES = 0.1
  * busy, now at rest, and now waking up.
  */
 export class BusySource {
-  readonly #run: CopiesRun
+  readonly #copying: Copying
+  readonly #run: ClientsRun
   readonly #chance: Chance
   readonly #client: KafkaClient
   readonly #histories = new Map<string, OffsetHistory>()
@@ -36,7 +38,9 @@ export class BusySource {
   #values = 0
   stopped = false
 
-  constructor(run: CopiesRun, chance: Chance) {
+  constructor(copying: Copying, chance: Chance) {
+    const { run } = copying
+    this.#copying = copying
     this.#run = run
     this.#chance = chance
     this.#client = run.clients.newClient()
@@ -90,7 +94,8 @@ export class BusySource {
   }
 
   async #trim(place: TopicPartition): Promise<void> {
-    const { records, coverage, truth } = this.#run
+    const { truth } = this.#copying
+    const { records, coverage } = this.#run
     const leader = truth.leaderOf(place)
     if (leader === null) return
     const request = { method: 'POST', path: DELETE_PATH, body: { key: truth.keyOf(place) } }
@@ -98,7 +103,8 @@ export class BusySource {
   }
 
   async #reset(groupId: string, place: TopicPartition): Promise<void> {
-    const { coverage, truth } = this.#run
+    const { truth } = this.#copying
+    const { coverage } = this.#run
     const offset = this.#chance.happens(0.15) ? null : this.#chance.between(0, truth.committed(place).length)
     if (await this.#commit(groupId, place, offset)) coverage.add('groupsReset')
   }

@@ -4,13 +4,14 @@ import type { TopicPartition } from '../../src/shared/base/topic-partition.ts'
 import { BrokerMachine } from '../brokers/broker-machine.ts'
 import { flipBit } from '../brokers/disk-faults.ts'
 import { CLIENT, type KafkaClient } from '../clients/kafka-client.ts'
+import type { ClientsRun } from '../clients/run.ts'
 import { checkCopy, checkMessage, groupFault } from '../invariants/copies.ts'
 import { violated } from '../invariants/violation.ts'
 import { MachineClock } from '../world/virtual-clock.ts'
 import { GROUPS, LEDGER, TABLE } from './busy-source.ts'
 import { Command, type CommandLine, FOLDER, type Kind } from './command.ts'
+import type { Copying } from './copying.ts'
 import { type Held, heldInCluster, heldInFolder } from './held.ts'
-import type { CopiesRun } from './run.ts'
 
 /** The target neither compacts nor deletes, so that all it was given can be seen. */
 const KEEP_ALL = { 'cleanup.policy': 'delete', 'retention.bytes': '-1' }
@@ -32,7 +33,8 @@ type Moment = { readonly time: number; readonly goals: ReadonlyMap<string, numbe
 
 /** A user who copies some topics to one target, with one command after the other, and judges each that succeeds. */
 export class Job {
-  readonly #run: CopiesRun
+  readonly #copying: Copying
+  readonly #run: ClientsRun
   readonly #chance: Chance
   readonly #plan: JobPlan
   readonly #machine: BrokerMachine
@@ -42,7 +44,9 @@ export class Job {
   /** True: a topic may be open, so nothing more can be copied. */
   isOver = false
 
-  constructor(run: CopiesRun, chance: Chance, plan: JobPlan) {
+  constructor(copying: Copying, chance: Chance, plan: JobPlan) {
+    const { run } = copying
+    this.#copying = copying
     this.#run = run
     this.#chance = chance
     this.#plan = plan
@@ -163,11 +167,12 @@ export class Job {
   }
 
   get #places(): TopicPartition[] {
-    return this.#plan.topics.flatMap(topic => this.#run.truth.placesOf(topic))
+    return this.#plan.topics.flatMap(topic => this.#copying.truth.placesOf(topic))
   }
 
   #moment(): Moment {
-    const { truth, timeline } = this.#run
+    const { truth } = this.#copying
+    const { timeline } = this.#run
     return {
       time: timeline.now,
       goals: new Map(this.#places.map(place => [nameOf(place), truth.lastStableOffset(place)])),
@@ -175,7 +180,8 @@ export class Job {
   }
 
   async #judge(kind: Kind, { time, goals }: Moment): Promise<void> {
-    const { truth, timeline, coverage } = this.#run
+    const { truth } = this.#copying
+    const { timeline, coverage } = this.#run
     const { to, renamed } = this.#plan
     const endedAt = timeline.now
     const held =
@@ -186,13 +192,13 @@ export class Job {
         source: truth.committed(place),
         copy: await held.records(place),
         goal: goals.get(nameOf(place))!,
-        isCompacted: this.#run.isCompacted(place.topic),
+        isCompacted: this.#copying.isCompacted(place.topic),
         sourceStart: truth.start(place),
         skipsLost: this.#skipsLost || this.#skipsDamaged,
       })
     for (const groupId of GROUPS)
       for (const place of this.#places.filter(({ topic }) => topic === LEDGER)) {
-        const possible = this.#run.source.historyOf(groupId, place).possible(time, endedAt)
+        const possible = this.#copying.source.historyOf(groupId, place).possible(time, endedAt)
         await this.#judgeGroup(held, groupId, place, found =>
           groupFault(found, possible, to === 'cluster' && kind !== 'finish'),
         )

@@ -1,4 +1,5 @@
 import { ANSWERS_BUGS } from './answers.ts'
+import { ASSEMBLY_BUGS } from './assembly.ts'
 import { BROKERS_BUGS } from './brokers.ts'
 import { CLIENTS_BUGS } from './clients.ts'
 import { CLONES_BUGS } from './clones.ts'
@@ -38,4 +39,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...QUEUES_BUGS,
   ...CLONES_BUGS,
   ...TIERS_BUGS,
+  ...ASSEMBLY_BUGS,
 ]

@@ -1,4 +1,4 @@
-import type { Scenario } from '../scenarios.ts'
+import type { Feature } from '../features.ts'
 
 /** A bug put in on purpose: one that real systems had. */
 export type Mutation = {
@@ -11,8 +11,10 @@ export type Mutation = {
   readonly brokers?: number
   /** Set if the bug shows only to clients that work in groups. */
   readonly clients?: boolean
-  /** Set for a bug that only this scenario shows. */
-  readonly scenario?: Scenario
+  /** Set for a bug that only this feature shows. */
+  readonly scenario?: Feature | 'joins'
+  /** Further features that its seeds may draw. */
+  readonly draws?: readonly Feature[]
   /** A test of the core that finds the bug. The simulator does not find it within the limit, which is a hole to close. */
   readonly foundBy?: string
 }

@@ -175,4 +175,4 @@ export const TIERS_BUGS: readonly Mutation[] = [
     "if (found?.kind === 'later') return found",
     "if (found?.kind === 'later') return { first: offset, end: offset + 1, batch: null, isDeleted: true }",
   ),
-].map(bug => ({ ...bug, brokers: 4, scenario: 'tiers' }))
+].map(bug => ({ ...bug, brokers: 4, scenario: 'tiers', draws: ['clients', 'queues'] }))

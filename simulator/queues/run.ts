@@ -4,14 +4,13 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { TAKES_DEAD_LETTERS } from '../../src/shared/metadata/topic-config.ts'
 import { COMPACTED } from '../brokers/operator.ts'
 import type { BrokerPlan } from '../brokers/plan.ts'
-import type { BrokerRunOptions } from '../brokers/run.ts'
 import type { ClientPlan } from '../clients/plan.ts'
 import { ClientsRun } from '../clients/run.ts'
 import { OUTPUT } from '../clients/workload.ts'
 import { Truth } from '../copies/truth.ts'
 import { type Delivery, QueueInvariants } from '../invariants/queues.ts'
 import type { Plan } from '../plan.ts'
-import { type RunOptions, type RunResult, resultOf } from '../run.ts'
+import type { RunOptions } from '../run.ts'
 import { Controls, LIMITED, LIMITED_CONFIG, LIMITED_SCHEDULE } from './controls.ts'
 import { queuesDrain, storedOf } from './liveness.ts'
 import { drawQueuePlan, groupConfigOf, JOBS, LETTERS, SCHEDULE } from './plan.ts'
@@ -30,11 +29,6 @@ export type Queue = {
   readonly topic: string
   readonly topicId: string
   readonly judges: readonly QueueInvariants[]
-}
-
-/** Runs one seed with queues. */
-export function runQueuesSeed(options: BrokerRunOptions): Promise<RunResult> {
-  return resultOf(new QueuesRun(options), options.seed)
 }
 
 /** Beside groups and transactions: a queue with a schedule, one on the topic that the transactions write, and one with limits. */

@@ -1,19 +1,15 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { readNumber } from '../../harness/number-option.ts'
-import { SCENARIOS, type Scenario } from '../scenarios.ts'
+import type { Parts } from '../coverage.ts'
+import { ALL_FEATURES, type Feature } from '../features.ts'
 
-const SCENARIO_NAMES = Object.keys(SCENARIOS) as Scenario[]
-
-export type Options = {
+export type Options = Parts & {
   /** The first seed. */
   readonly seed: number
   readonly seeds: number
   readonly minutes: number
   readonly nodes: number | null
-  readonly brokers: number | null
-  readonly clients: boolean
-  readonly scenario: Scenario | null
   readonly workers: number
   readonly trace: boolean
   readonly json: boolean
@@ -31,19 +27,24 @@ Usage: npm run simulate -- [OPTION ...]
   --seed S       the first seed (default: drawn); alone, that one run
   --nodes K      metadata nodes, 1 to 7 (default: as each seed draws)
   --brokers N    the whole system: a controller at work, and N storage nodes with logs, 2 to 9 (default: none)
-  --clients      with --brokers 3 or more: consumer groups, whose members die and fall silent
-  --copies       the same, and dmq copy backs the cluster up and copies its topics, while it is killed
-  --schemas      storage nodes, each of which registers, deletes and reads schemas
-  --queues       clients, and queues with workers of both kinds, dead letters, schedules and resets
-  --hosts        storage nodes that share three machines; best with --brokers 6
-  --clones       storage nodes, and a copy of all volumes that runs beside the cluster with the same key
-  --tiers        tiered topics, and a bucket whose requests fail; one seed in four has clients, and one queues
+  --draw LIST    the features that a seed may draw, with commas between them, or none (default: all, from --brokers 3 on)
   --joins        metadata nodes that join by themselves: disks are lost and return, and the quorum grows
   --trace        tell the run, one line per event, with virtual time
   --workers W    processes (default: one for each core)
   --keep-going   do not stop at the first failure
   --json         the result as JSON on standard output
   --help         this text
+
+Features of runs with storage nodes. Each seed draws some, and a flag gives one to every seed:
+
+  --clients      consumer groups and transactions, whose members die and fall silent
+  --queues       clients, and queues with workers of both kinds, dead letters, schedules and resets
+  --copies       clients, and dmq copy, which backs the cluster up and copies its topics while it is killed
+  --schemas      each storage node registers, deletes and reads schemas
+  --hosts        the storage nodes share three machines; best with --brokers 6
+  --clones       a copy of all volumes runs beside the cluster, with the same key
+  --tiers        tiered topics, and a bucket whose requests fail; with clients, a snapshot is restored twice
+  --upgrades     metadata.version is raised amid the faults
 
 Examples:
   npm run simulate -- --seeds 300
@@ -52,7 +53,7 @@ Examples:
   npm run simulate -- --seeds 100 --nodes 5 --json
   npm run simulate -- --brokers 5 --seeds 200
   npm run simulate -- --brokers 4 --clients --seeds 200
-  npm run simulate -- --brokers 4 --copies --seeds 50
+  npm run simulate -- --brokers 4 --copies --draw none --seeds 50
 `
 
 export function readOptions(args: readonly string[]): Options | { wrong: string } {
@@ -82,6 +83,8 @@ function parse(args: readonly string[]) {
       hosts: flag,
       clones: flag,
       tiers: flag,
+      upgrades: flag,
+      draw: text,
       joins: flag,
       workers: text,
       trace: flag,
@@ -97,9 +100,11 @@ function checked(values: ReturnType<typeof parse>): Options {
   const seed = number('seed', values.seed, 0, Number.MAX_SAFE_INTEGER)
   const standard = minutes > 0 ? Number.POSITIVE_INFINITY : seed === null ? 100 : 1
   const brokers = number('brokers', values.brokers, 2, 9)
-  for (const name of ['clients', ...SCENARIO_NAMES] as const)
-    if (name !== 'joins' && values[name] && (brokers ?? 0) < 3)
-      throw new Error(`--${name} wants --brokers 3 or more`)
+  const forced = ALL_FEATURES.filter(name => values[name])
+  const hasRoom = (brokers ?? 0) >= 3
+  const allowed = values.draw === undefined ? ALL_FEATURES.filter(() => hasRoom) : featuresIn(values.draw)
+  const [needy] = [...forced, ...allowed]
+  if (needy !== undefined && !hasRoom) throw new Error(`--${needy} wants --brokers 3 or more`)
   if (values.joins && brokers !== null) throw new Error('--joins runs without --brokers')
 
   return {
@@ -108,14 +113,23 @@ function checked(values: ReturnType<typeof parse>): Options {
     minutes,
     nodes: number('nodes', values.nodes, 1, 7),
     brokers,
-    clients: values.clients,
-    scenario: SCENARIO_NAMES.find(name => values[name]) ?? null,
+    forced,
+    allowed,
+    joins: values.joins,
     workers: number('workers', values.workers, 1, 256) ?? availableParallelism(),
     trace: values.trace,
     json: values.json,
     keepGoing: values['keep-going'],
     help: values.help,
   }
+}
+
+function featuresIn(list: string): Feature[] {
+  const names = list === 'none' ? [] : list.split(',')
+  const unknown = names.find(name => !ALL_FEATURES.includes(name as Feature))
+  if (unknown !== undefined)
+    throw new Error(`--draw names ${unknown}; expected none, or some of ${ALL_FEATURES}`)
+  return ALL_FEATURES.filter(name => names.includes(name))
 }
 
 function number(name: string, text: string | undefined, least: number, most: number): number | null {

@@ -1,4 +1,5 @@
 import { addCounts, type Counter, type Counts, countersOf, missing, type Parts } from '../coverage.ts'
+import { ALL_FEATURES, flagsOf, pairsOf } from '../features.ts'
 import type { RunResult } from '../run.ts'
 import type { Task } from './task.ts'
 
@@ -9,6 +10,8 @@ const SEEDS_FOR_COVERAGE = 200
 export class Totals {
   readonly failures: RunResult[] = []
   readonly counts: Counts = {}
+  /** In how many runs each pair of features has met. */
+  readonly pairs: Record<string, number>
   seeds = 0
   steps = 0
   virtualMs = 0
@@ -17,6 +20,8 @@ export class Totals {
 
   constructor(parts: Parts) {
     this.#parts = parts
+    const possible = ALL_FEATURES.filter(name => parts.forced.includes(name) || parts.allowed.includes(name))
+    this.pairs = Object.fromEntries(pairsOf(possible).map(pair => [pair, 0]))
   }
 
   add(result: RunResult): void {
@@ -24,6 +29,7 @@ export class Totals {
     this.steps += result.steps
     this.virtualMs += result.virtualMs
     addCounts(this.counts, result.counts)
+    for (const pair of pairsOf(result.features ?? [])) if (pair in this.pairs) this.pairs[pair]! += 1
     if (result.failure !== null) this.failures.push(result)
   }
 
@@ -31,9 +37,11 @@ export class Totals {
     return performance.now() - this.#began
   }
 
-  /** Events that never happened, and must happen in a batch of this size. */
-  get missing(): Counter[] {
-    return this.seeds < SEEDS_FOR_COVERAGE ? [] : missing(this.counts, this.#parts)
+  /** Events that never happened, and pairs of features that never met, although they must in a batch of this size. */
+  get missing(): string[] {
+    if (this.seeds < SEEDS_FOR_COVERAGE) return []
+    const strangers = Object.keys(this.pairs).filter(pair => this.pairs[pair] === 0)
+    return [...missing(this.counts, this.#parts), ...strangers]
   }
 
   get ok(): boolean {
@@ -51,25 +59,39 @@ export class Totals {
 
   coverageTable(): string {
     const names = Object.keys(countersOf(this.#parts)) as Counter[]
-    const cells = names.map(name => `${name.padEnd(26)}${String(this.counts[name] ?? 0).padStart(9)}`)
-    const rows = Math.ceil(cells.length / 3)
-    const lines = Array.from({ length: rows }, (_, row) =>
-      [0, 1, 2].map(column => cells[row + column * rows] ?? '').join('   '),
-    )
-    return `${lines.join('\n')}\n`
+    const counts = columnsOf(names.map(name => [name, this.counts[name] ?? 0]))
+    const pairs = Object.entries(this.pairs)
+    return pairs.length === 0
+      ? counts
+      : `${counts}\nruns in which two features have met:\n${columnsOf(pairs)}`
   }
 
   toJSON() {
-    const { seeds, steps, virtualMs, wallMs, counts, failures } = this
-    return { ok: this.ok, seeds, steps, virtualMs, wallMs, counts, missing: this.missing, failures }
+    const { seeds, steps, virtualMs, wallMs, counts, pairs, failures } = this
+    return { ok: this.ok, seeds, steps, virtualMs, wallMs, counts, pairs, missing: this.missing, failures }
   }
+}
+
+function columnsOf(figures: readonly (readonly [string, number])[]): string {
+  const cells = figures.map(([name, count]) => `${name.padEnd(26)}${String(count).padStart(9)}`)
+  const rows = Math.ceil(cells.length / 3)
+  const lines = Array.from({ length: rows }, (_, row) =>
+    [0, 1, 2].map(column => cells[row + column * rows] ?? '').join('   '),
+  )
+  return `${lines.join('\n')}\n`
 }
 
 /** Returns what went wrong, and the command that shows it again. */
 export function failureText(
-  { seed, failure }: RunResult,
-  { nodes, brokers, clients, scenario }: Omit<Task, 'seed'>,
+  { seed, failure, features }: RunResult,
+  { nodes, brokers, joins }: Pick<Task, 'nodes' | 'brokers' | 'joins'>,
 ): string {
-  const size = `${brokers === null ? '' : ` --brokers ${brokers}`}${clients ? ' --clients' : ''}${scenario ? ` --${scenario}` : ''}${nodes === null ? '' : ` --nodes ${nodes}`}`
-  return `seed ${seed}: ${failure!.text}\n  replay: npm run simulate -- --seed ${seed}${size} --trace\n`
+  const flags = [
+    ...(features === undefined
+      ? []
+      : [`--brokers ${brokers}`, ...flagsOf({ forced: features, allowed: [] })]),
+    ...(joins ? ['--joins'] : []),
+    ...(nodes === null ? [] : [`--nodes ${nodes}`]),
+  ]
+  return `seed ${seed}: ${failure!.text}\n  replay: npm run simulate -- ${[`--seed ${seed}`, ...flags].join(' ')} --trace\n`
 }

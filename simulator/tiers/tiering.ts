@@ -6,8 +6,9 @@ import { ownsBucket } from '../../src/shared/metadata/tier.ts'
 import { isTiered } from '../../src/shared/metadata/tier-config.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import type { ControllerRequests } from '../../src/storage-node/node/controller-requests.ts'
+import type { Layer } from '../brokers/layer.ts'
 import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
-import type { BrokerRun, Layer } from '../brokers/run.ts'
+import type { BrokerRun } from '../brokers/run.ts'
 import { keyOf } from '../invariants/brokers-names.ts'
 import { TierInvariants } from '../invariants/tiers.ts'
 import { violated } from '../invariants/violation.ts'
@@ -28,6 +29,7 @@ type Trouble = 'none' | 'damage' | 'recoveries' | 'switches'
 /** Tiers all topics that are not compacted, with tiny segments, chunks and groups, and troubles their bucket. */
 export class Tiering implements Layer {
   readonly #hasClients: boolean
+  readonly #mayLose: boolean
   #trouble: Trouble = 'none'
   #chance!: Chance
   #run!: BrokerRun
@@ -37,15 +39,16 @@ export class Tiering implements Layer {
   #restores: Restores | null = null
   #isCalm = false
 
-  /** Clients must get all that they have written, and so meet no trouble that may lose records. */
-  constructor({ hasClients }: { hasClients: boolean }) {
+  /** `mayLose` false: somebody must get all that was written, so there is no trouble that may lose records. */
+  constructor({ hasClients, mayLose }: { hasClients: boolean; mayLose: boolean }) {
+    this.#mayLose = mayLose
     this.#hasClients = hasClients
   }
 
   plan(drawn: BrokerPlan, chance: Chance): BrokerPlan {
     this.#chance = chance
     const losing: Trouble[] = ['switches', 'recoveries', 'recoveries', 'recoveries']
-    this.#trouble = chance.pick<Trouble>(['none', 'damage', ...(this.#hasClients ? [] : losing)])
+    this.#trouble = chance.pick<Trouble>(['none', 'damage', ...(this.#mayLose ? losing : [])])
     const limits = {
       segmentBytes: chance.pick([200, KIB, 4 * KIB]),
       chunkBytes: chance.pick([1, 300, KIB]),
@@ -122,7 +125,7 @@ export class Tiering implements Layer {
     this.#invariants.versionSeen(image, command)
   }
 
-  startFaults(): void {
+  start(): void {
     this.#restores?.start()
     this.#troubleLater()
     this.#lookLater()

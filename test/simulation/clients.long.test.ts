@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runClientsSeed } from '../../simulator/clients/run.ts'
+import { assertSound } from './sound.ts'
 
 /** Tests the whole system with clients in groups and transactions. For more: npm run simulate -- --brokers 4 --clients. */
 const FRESH_FIRST = 9_000
 const FRESH = 8
 
 async function isSound(seed: number): Promise<string> {
-  const { failure, digest } = await runClientsSeed({ seed, nodes: null, brokers: 4, write: null })
-  const replay = `npm run simulate -- --seed ${seed} --brokers 4 --clients --trace`
-  assert.equal(failure, null, `${failure?.text}\nreplay: ${replay}`)
+  const { digest } = await assertSound({ seed, brokers: 4, features: ['clients'] })
   return digest
 }
 

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { QueuesRun, runQueuesSeed } from '../../simulator/queues/run.ts'
+import { QueuesRun } from '../../simulator/queues/run.ts'
 import { resultOf } from '../../simulator/run.ts'
 import { GROUPS_TOPIC, INTERNAL_PARTITIONS } from '../../src/shared/metadata/internal-topics.ts'
+import { assertSound } from './sound.ts'
 
 /** In the second, a job is removed while its leader is silent. For more: npm run simulate -- --brokers 4 --queues. */
 for (const seed of [3, 780857332])
   test(`queues: in seed ${seed}, no job is lost, locked twice, or delivered early`, async () => {
-    const { failure, counts } = await runQueuesSeed({ seed, nodes: null, brokers: 4, write: null })
-    const replay = `npm run simulate -- --seed ${seed} --brokers 4 --queues --trace`
-    assert.equal(failure, null, `${failure?.text}\nreplay: ${replay}`)
+    const { counts } = await assertSound({ seed, brokers: 4, features: ['queues'] })
     assert.ok(counts.jobsAccepted! > 0 && counts.jobsScheduled! > 0)
   })
 

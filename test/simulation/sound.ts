@@ -1,19 +1,24 @@
 import assert from 'node:assert/strict'
-import { runBrokerSeed } from '../../simulator/brokers/run.ts'
-import { type RunResult, runSeed } from '../../simulator/run.ts'
+import type { Feature } from '../../simulator/features.ts'
+import type { RunResult } from '../../simulator/run.ts'
+import { runTask } from '../../simulator/runner/task.ts'
+import { failureText } from '../../simulator/runner/totals.ts'
 
-/** `brokers`: number of storage nodes, for a run of the whole system. Without it, only metadata nodes run. */
-export type Seed = { readonly seed: number; readonly nodes: number | null; readonly brokers?: number }
+/** `brokers`: number of storage nodes, for a run of the whole system. Without it, only metadata nodes run. The seed draws no further features. */
+export type Seed = {
+  readonly seed: number
+  readonly nodes?: number | null
+  readonly brokers?: number
+  readonly features?: readonly Feature[]
+}
 
 /** Runs a seed, in which nothing may go wrong. */
 export async function assertSound(
-  { seed, nodes, brokers }: Seed,
+  { seed, nodes = null, brokers, features = [] }: Seed,
   write: ((line: string) => void) | null = null,
 ): Promise<RunResult> {
-  const options = { seed, nodes, write }
-  const result = await (brokers === undefined ? runSeed(options) : runBrokerSeed({ ...options, brokers }))
-  const size = `${nodes === null ? '' : ` --nodes ${nodes}`}${brokers === undefined ? '' : ` --brokers ${brokers}`}`
-  const replay = `npm run simulate -- --seed ${seed}${size} --trace`
-  assert.equal(result.failure, null, `${result.failure?.text}\nreplay: ${replay}`)
+  const task = { seed, nodes, brokers: brokers ?? null, joins: false, forced: features, allowed: [] }
+  const result = await runTask(task, write)
+  if (result.failure !== null) assert.fail(failureText(result, task))
   return result
 }

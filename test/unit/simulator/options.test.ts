@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ALL_FEATURES, featuresOf, pairsOf } from '../../../simulator/features.ts'
 import { type Options, readOptions } from '../../../simulator/runner/options.ts'
+import { Totals } from '../../../simulator/runner/totals.ts'
 
 function read(...args: string[]): Options {
   const options = readOptions(args)
@@ -24,6 +26,32 @@ test('what is no number between the bounds is refused, and says what was given',
 })
 
 test('clients want enough storage nodes for three replicas', () => {
-  assert.equal(read('--brokers', '3', '--clients').clients, true)
+  assert.deepEqual(read('--brokers', '3', '--clients').forced, ['clients'])
   for (const args of [['--clients'], ['--clients', '--brokers', '2']]) assert('wrong' in readOptions(args))
+})
+
+test('a seed draws among all features unless --draw limits them, and a flag forces one', () => {
+  const drawn = (...args: string[]) =>
+    Array.from({ length: 200 }, (_, seed) => featuresOf(seed, read('--brokers', '4', ...args)))
+  assert.deepEqual(new Set(drawn().flatMap(pairsOf)), new Set(pairsOf(ALL_FEATURES)))
+  assert.ok(drawn().some(features => features.length === 0))
+  assert.deepEqual(new Set(drawn('--queues', '--draw', 'none').map(String)), new Set(['clients,queues']))
+  assert.deepEqual(
+    new Set(drawn('--tiers', '--draw', 'hosts').map(String)),
+    new Set(['tiers', 'hosts,tiers']),
+  )
+  assert.match(
+    JSON.stringify(readOptions(['--brokers', '4', '--draw', 'tier'])),
+    /--draw names tier; expected/,
+  )
+})
+
+test('a batch fails if two features have never met', () => {
+  const totals = new Totals({ brokers: 4, joins: false, forced: [], allowed: ['hosts', 'tiers'] })
+  const add = (...features: string[]) =>
+    totals.add({ failure: null, steps: 1, virtualMs: 1, counts: {}, features } as never)
+  for (let i = 0; i < 200; i++) add(i % 2 === 0 ? 'hosts' : 'tiers')
+  assert.deepEqual([totals.ok, totals.missing], [false, ['hosts+tiers']])
+  add('hosts', 'tiers')
+  assert.deepEqual([totals.ok, totals.pairs], [true, { 'hosts+tiers': 1 }])
 })

@@ -1,13 +1,13 @@
 import type { Chance } from '../../harness/chance.ts'
-import { BrokerLiveness } from '../brokers/liveness.ts'
+import { assert } from '../../src/shared/base/assert.ts'
+import type { Layer } from '../brokers/layer.ts'
 import { COMPACTED } from '../brokers/operator.ts'
 import type { BrokerPlan } from '../brokers/plan.ts'
+import type { BrokerRun } from '../brokers/run.ts'
 import { CHANGELOG } from '../clients/changelog.ts'
-import { ClientLiveness } from '../clients/liveness.ts'
 import { ClientsRun } from '../clients/run.ts'
 import { OUTPUT } from '../clients/workload.ts'
 import { violated } from '../invariants/violation.ts'
-import { type RunOptions, type RunResult, resultOf } from '../run.ts'
 import { BusySource, LEDGER, LEDGER_PARTITIONS, TABLE } from './busy-source.ts'
 import { Job, type JobPlan } from './job.ts'
 import { Truth } from './truth.ts'
@@ -19,47 +19,52 @@ const CALM_MS = 10_000
 const COMMANDS_MS = 300_000
 const LOOK_EVERY_MS = 200
 
-/** Runs one seed with storage nodes, clients and `dmq copy`. */
-export function runCopiesSeed(options: RunOptions & { readonly brokers: number }): Promise<RunResult> {
-  return resultOf(new CopiesRun(options), options.seed)
-}
-
 /**
  * `dmq copy` backs the cluster up into a folder, and copies its topics into the same cluster under other names. So every
  * fault strikes both ends.
  */
-export class CopiesRun extends ClientsRun {
-  readonly truth = new Truth(this)
-  readonly source = new BusySource(this, this.chance.fork())
+export class Copying implements Layer {
+  readonly keepsWorking = true
+  run!: ClientsRun
+  truth!: Truth
+  source!: BusySource
   readonly #jobs: Job[] = []
   #working = 0
   #isTroubled = true
 
-  protected override drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
-    return { ...super.drawBrokerPlan(chance, brokers), hasListeners: true }
+  plan(plan: BrokerPlan): BrokerPlan {
+    return { ...plan, hasListeners: true }
+  }
+
+  attach(run: BrokerRun): void {
+    assert(run instanceof ClientsRun, 'a run with copies has clients')
+    this.run = run
+    this.truth = new Truth(run)
+    this.source = new BusySource(this, run.chance.fork())
   }
 
   isCompacted(topic: string): boolean {
-    return topic === TABLE || (topic === CHANGELOG && 'cleanup.policy' in this.clientPlan.changelog!)
+    return topic === TABLE || (topic === CHANGELOG && 'cleanup.policy' in this.run.clientPlan.changelog!)
   }
 
-  protected override async work(): Promise<void> {
-    await this.createTopic(LEDGER, LEDGER_PARTITIONS)
-    await this.createTopic(TABLE, 1, COMPACTED)
+  async prepare(): Promise<void> {
+    await this.run.createTopic(LEDGER, LEDGER_PARTITIONS)
+    await this.run.createTopic(TABLE, 1, COMPACTED)
     // Their order is checked by the values of their records, which a copy would repeat.
-    this.records.stopped = true
-    await super.work()
+    this.run.records.stopped = true
+  }
 
-    const chance = this.chance.fork()
-    const all = [LEDGER, TABLE, OUTPUT, ...(this.clientPlan.changelog === null ? [] : [CHANGELOG])]
+  start(): void {
+    const chance = this.run.chance.fork()
+    const all = [LEDGER, TABLE, OUTPUT, ...(this.run.clientPlan.changelog === null ? [] : [CHANGELOG])]
     // The transactions of the other topics never rest before the peace, so only these two can be cut over early.
     const someTopics = (): string[] => chance.pick([all, all, [LEDGER, TABLE], [LEDGER]])
     const toCluster = Array.from({ length: CUT_OVERS_MAX }, (_, i): JobPlan => {
       const topics = someTopics()
       return { to: 'cluster', topics, renamed: new Map(topics.map(name => [name, `copy${i}.${name}`])) }
     })
-    this.records.spared = new Set([
-      ...this.records.spared,
+    this.run.records.spared = new Set([
+      ...this.run.records.spared,
       ...toCluster.flatMap(({ renamed }) => [...renamed.values()]),
     ])
 
@@ -83,23 +88,24 @@ export class CopiesRun extends ClientsRun {
     this.#working += 1
     work.then(
       () => (this.#working -= 1),
-      error => this.witness.fail(error),
+      error => this.run.witness.fail(error),
     )
   }
 
   async #untilDone(): Promise<void> {
     for (
-      const end = this.timeline.now + COMMANDS_MS;
+      const end = this.run.timeline.now + COMMANDS_MS;
       this.#working > 0;
-      await this.advance(this.timeline.now + LOOK_EVERY_MS)
+      await this.run.advance(this.run.timeline.now + LOOK_EVERY_MS)
     )
-      if (this.timeline.now > end) violated('C4', `not within ${COMMANDS_MS} ms of peace: every command ends`)
+      if (this.run.timeline.now > end)
+        violated('C4', `not within ${COMMANDS_MS} ms of peace: every command ends`)
   }
 
   /** A copy waits for drained brokers before it creates a topic, so that maintenance does not cost the topic a replica. */
   async #endDrains(): Promise<void> {
-    for (const { id } of this.world.machines)
-      await this.askUntil(
+    for (const { id } of this.run.world.machines)
+      await this.run.askUntil(
         'DELETE',
         `/brokers/${id}/drain`,
         undefined,
@@ -107,16 +113,14 @@ export class CopiesRun extends ClientsRun {
       )
   }
 
-  protected override async peace(): Promise<void> {
-    this.clients.stop()
-    const liveness = new BrokerLiveness(this)
-    await liveness.comeRight()
+  async calm(): Promise<void> {
     await this.#endDrains()
-    await this.advance(this.timeline.now + CALM_MS)
+    await this.run.advance(this.run.timeline.now + CALM_MS)
     this.#isTroubled = false
     this.source.stopped = true
-    await liveness.disksHeal()
-    await new ClientLiveness(this).play()
+  }
+
+  async settle(): Promise<void> {
     await this.#untilDone()
     for (const job of this.#jobs) this.#start(job.runInPeace())
     await this.#untilDone()

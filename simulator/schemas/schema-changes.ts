@@ -4,51 +4,52 @@ import { SCHEMAS_CONFIG, SCHEMAS_TOPIC } from '../../src/shared/metadata/schemas
 import type { SchemaVersion } from '../../src/shared/protocol/rest/registry-schemas.ts'
 import type { Registry } from '../../src/storage-node/registry/registry.ts'
 import type { BrokerMachine } from '../brokers/broker-machine.ts'
-import { BrokerLiveness } from '../brokers/liveness.ts'
+import type { Layer } from '../brokers/layer.ts'
 import { COMPACTED } from '../brokers/operator.ts'
-import { type BrokerPlan, drawBrokerPlan, NEWEST } from '../brokers/plan.ts'
-import { BrokerRun } from '../brokers/run.ts'
+import { type BrokerPlan, NEWEST } from '../brokers/plan.ts'
+import type { BrokerRun } from '../brokers/run.ts'
 import { SchemaInvariants } from '../invariants/schemas.ts'
 import { violated } from '../invariants/violation.ts'
-import { type RunOptions, type RunResult, resultOf } from '../run.ts'
 
 const THINK_MS = 400
 /** A process that has died never answers. */
 const GIVE_UP_MS = 40_000
 const PEACE_MS = 60_000
 
-/** Runs one seed with storage nodes, each of which is asked to register, delete and read schemas. */
-export function runSchemasSeed(options: RunOptions & { readonly brokers: number }): Promise<RunResult> {
-  return resultOf(new SchemasRun(options), options.seed)
-}
-
-/** The topic of the registry is moved and compacted, beside plain producers, while every fault strikes. */
-class SchemasRun extends BrokerRun {
+/** Each storage node is asked to register, delete and read schemas. The topic of the registry is moved and compacted meanwhile. */
+export class SchemaChanges implements Layer {
   readonly #invariants = new SchemaInvariants()
+  #run!: BrokerRun
   #made = 0
   #isStopped = false
 
-  protected override drawBrokerPlan(chance: Chance, brokers: number): BrokerPlan {
-    const plan = drawBrokerPlan(chance, brokers)
+  plan(plan: BrokerPlan): BrokerPlan {
     const controller = { ...plan.controller, foundingLevels: { 'metadata.version': NEWEST } }
     return { ...plan, controller, allowsLoss: false, careful: true, minIsr: 2 }
   }
 
-  protected override async work(): Promise<void> {
-    await this.createTopic(SCHEMAS_TOPIC, 1, { ...COMPACTED, ...SCHEMAS_CONFIG })
-    this.records.spared = new Set([SCHEMAS_TOPIC])
-    await super.work()
-    for (const machine of this.world.machines)
+  attach(run: BrokerRun): void {
+    this.#run = run
+  }
+
+  async prepare(): Promise<void> {
+    const { records } = this.#run
+    await this.#run.createTopic(SCHEMAS_TOPIC, 1, { ...COMPACTED, ...SCHEMAS_CONFIG })
+    records.spared = new Set([...records.spared, SCHEMAS_TOPIC])
+  }
+
+  start(): void {
+    for (const machine of this.#run.world.machines)
       for (const step of [this.#keep, this.#throwAway, this.#read])
-        this.#repeat(machine, step).catch(error => this.witness.fail(error))
+        this.#repeat(machine, step).catch(error => this.#run.witness.fail(error))
   }
 
   async #repeat(
     machine: BrokerMachine,
     step: (machine: BrokerMachine, chance: Chance) => Promise<unknown>,
   ): Promise<void> {
-    for (const chance = this.chance.fork(); !this.#isStopped; ) {
-      await new Promise<void>(resolve => this.timeline.after(chance.exponential(THINK_MS), resolve))
+    for (const chance = this.#run.chance.fork(); !this.#isStopped; ) {
+      await new Promise<void>(resolve => this.#run.timeline.after(chance.exponential(THINK_MS), resolve))
       await step.call(this, machine, chance)
     }
   }
@@ -76,7 +77,7 @@ class SchemasRun extends BrokerRun {
       )
         return
     this.#invariants.removed(subject)
-    this.coverage.add('subjectsRemoved')
+    this.#run.coverage.add('subjectsRemoved')
   }
 
   async #register(machine: BrokerMachine, subject: string, doc: number): Promise<SchemaVersion | null> {
@@ -87,7 +88,7 @@ class SchemasRun extends BrokerRun {
     const version = await this.#ask(machine, registry =>
       registry.register({ subject, content, normalize: false }),
     )
-    if (version !== null) this.coverage.add('schemasRegistered')
+    if (version !== null) this.#run.coverage.add('schemasRegistered')
     return version
   }
 
@@ -97,7 +98,7 @@ class SchemasRun extends BrokerRun {
       check((await registry.current()).subjects)
       return true
     })
-    if (isRead) this.coverage.add('registriesRead')
+    if (isRead) this.#run.coverage.add('registriesRead')
     return isRead === true
   }
 
@@ -110,32 +111,32 @@ class SchemasRun extends BrokerRun {
     const failed = (error: unknown): void => {
       const code = error instanceof DmqError ? error.code : null
       if (code !== 'REGISTRY_UNAVAILABLE' && code !== 'COMMIT_TIMEOUT') return reject(error)
-      this.coverage.add(code === 'COMMIT_TIMEOUT' ? 'registrationsInDoubt' : 'registriesUnavailable')
+      this.#run.coverage.add(code === 'COMMIT_TIMEOUT' ? 'registrationsInDoubt' : 'registriesUnavailable')
       resolve(null)
     }
     const forget = life.onEnd(() => resolve(null))
     life.enter('call', () => work(registry).then(resolve, failed))
-    this.timeline.after(GIVE_UP_MS, () => resolve(null))
+    this.#run.timeline.after(GIVE_UP_MS, () => resolve(null))
     return promise.finally(forget)
   }
 
-  protected override async peace(): Promise<void> {
+  stopFaults(): void {
     this.#isStopped = true
-    const liveness = new BrokerLiveness(this)
-    await liveness.comeRight()
-    await liveness.disksHeal()
-    const lacking = new Set(this.world.machines)
+  }
+
+  async settle(): Promise<void> {
+    const lacking = new Set(this.#run.world.machines)
     for (const machine of lacking)
       (async () => {
         const version = await this.#register(machine, `last-${machine.id}`, 0)
         if (version !== null && (await this.#read(machine))) lacking.delete(machine)
-      })().catch(error => this.witness.fail(error))
+      })().catch(error => this.#run.witness.fail(error))
     for (
-      const end = this.timeline.now + PEACE_MS;
+      const end = this.#run.timeline.now + PEACE_MS;
       lacking.size > 0;
-      await this.advance(this.timeline.now + THINK_MS)
+      await this.#run.advance(this.#run.timeline.now + THINK_MS)
     )
-      if (this.timeline.now > end)
+      if (this.#run.timeline.now > end)
         violated('S4', `in peace, brokers ${Array.from(lacking, ({ id }) => id)} register no schema`)
   }
 }

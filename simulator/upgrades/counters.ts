@@ -1,0 +1,5 @@
+/** Events that a batch of runs with upgrades must have had. Without them it proves nothing. */
+export const UPGRADE_COUNTERS = {
+  producerIdsExchanged: 'must',
+  levelsRaisedInFaults: 'must',
+} as const satisfies Record<string, 'must' | 'may'>
