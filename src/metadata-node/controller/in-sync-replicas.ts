@@ -3,7 +3,7 @@ import type { Broker } from '../../shared/metadata/broker.ts'
 import { type NamedPartition, rowOf } from '../../shared/metadata/commands/named-partition.ts'
 import type { IsrChange, IsrRemoval } from '../../shared/metadata/commands/update-isr.ts'
 import type { Rejection } from '../../shared/metadata/decision.ts'
-import { LEADERS_SEE_FETCHES } from '../../shared/metadata/features.ts'
+import { LEADERS_SEE_FETCHES, supports } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { bitOf, membersOf } from '../../shared/metadata/replication.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
@@ -177,7 +177,7 @@ export class InSyncReplicas {
 
   #leaveTo(leader: number, { topicId, id }: Partition, { topic, brokerId }: IsrReport): IsrReportResult {
     const { image } = this.#parts.metadata
-    if (image.cluster.features['metadata.version']! >= LEADERS_SEE_FETCHES)
+    if (supports(image.cluster, LEADERS_SEE_FETCHES))
       return held(`broker ${leader} leads it, and takes it in with leaderEpoch and partitionEpoch`)
     const brokerEpoch = image.broker(brokerId)?.brokerEpoch ?? 0
     this.#hints.add(leader, { topic, topicId, partition: id, brokerId, brokerEpoch })

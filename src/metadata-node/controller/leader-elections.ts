@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { Rejection } from '../../shared/metadata/decision.ts'
-import { ELECTIONS_NAME_LEADERS } from '../../shared/metadata/features.ts'
+import { ELECTIONS_NAME_LEADERS, supports } from '../../shared/metadata/features.ts'
 import type { Image, TopicPartition } from '../../shared/metadata/image.ts'
 import type { MetadataState } from '../node/metadata-state.ts'
 import type { NameChecks } from './brokers/name-checks.ts'
@@ -62,9 +62,7 @@ export class LeaderElections {
   ): Promise<ElectionResult[]> {
     const { proposer, metadata } = this.#parts
     const all = partitions ?? this.#all(electionType)
-    const knowsBest =
-      electionType === 'UNCLEAN' &&
-      metadata.image.cluster.features['metadata.version']! >= ELECTIONS_NAME_LEADERS
+    const knowsBest = electionType === 'UNCLEAN' && supports(metadata.image.cluster, ELECTIONS_NAME_LEADERS)
     const best = knowsBest ? await longestLogs(all) : new Map<string, number>()
 
     const command = (some: readonly TopicPartitionName[]) =>

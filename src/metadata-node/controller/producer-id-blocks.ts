@@ -1,5 +1,5 @@
 import type { Clock } from '../../shared/io/clock.ts'
-import { PRODUCER_IDS_ARE_UNIQUE } from '../../shared/metadata/features.ts'
+import { PRODUCER_IDS_ARE_UNIQUE, supports } from '../../shared/metadata/features.ts'
 import { firstProducerIdAt } from '../../shared/metadata/producer-id-ranges.ts'
 import type { ProducerIdBlock } from '../../shared/protocol/rest/producer-id-schemas.ts'
 import type { Consensus } from '../consensus/consensus.ts'
@@ -49,8 +49,7 @@ export class ProducerIdBlocks {
     const { recoveryEpoch } = consensus.status()
     const afterRecovery = recoveryEpoch === 0 ? 0 : firstProducerIdAt(1_000 * recoveryEpoch)
     // Storage nodes of earlier releases refuse write tickets with such long ids.
-    const unique =
-      features['metadata.version']! >= PRODUCER_IDS_ARE_UNIQUE ? firstProducerIdAt(clock.epoch()) : 0
+    const unique = supports({ features }, PRODUCER_IDS_ARE_UNIQUE) ? firstProducerIdAt(clock.epoch()) : 0
     return Math.max(nextProducerId, afterRecovery, unique)
   }
 }

@@ -6,7 +6,7 @@ import type { Disk } from '../../shared/io/disk.ts'
 import { FreeSpaceWatch } from '../../shared/io/free-space-watch.ts'
 import type { Network, Target } from '../../shared/io/network.ts'
 import type { CommandType } from '../../shared/metadata/command.ts'
-import { VOTERS_JOIN_BY_THEMSELVES } from '../../shared/metadata/features.ts'
+import { supports, VOTERS_JOIN_BY_THEMSELVES } from '../../shared/metadata/features.ts'
 import { Consensus, type ConsensusEvents } from '../consensus/consensus.ts'
 import { decodeEnvelope } from '../consensus/message-codec.ts'
 import { PeerAdmission } from '../consensus/peer-admission.ts'
@@ -118,8 +118,7 @@ export class MetadataNode {
       this.#peers.setTargets(targetsOf(members, options))
       events.members?.(members)
     }
-    const mayReplaceDisks = (): boolean =>
-      metadata.image.cluster.features['metadata.version']! >= VOTERS_JOIN_BY_THEMSELVES
+    const mayReplaceDisks = (): boolean => supports(metadata.image.cluster, VOTERS_JOIN_BY_THEMSELVES)
     this.consensus = new Consensus({ ...options.raft, mayReplaceDisks }, restored, {
       log,
       store,

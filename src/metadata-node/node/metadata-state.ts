@@ -5,7 +5,7 @@ import type { Change } from '../../shared/metadata/change.ts'
 import { ChangeRing } from '../../shared/metadata/change-ring.ts'
 import { type Command, decodeCommand } from '../../shared/metadata/command.ts'
 import { momentOf } from '../../shared/metadata/decision.ts'
-import { EVENTS_ARE_AUDITED } from '../../shared/metadata/features.ts'
+import { EVENTS_ARE_AUDITED, supports } from '../../shared/metadata/features.ts'
 import { type FirstResult, IdempotencyKeys } from '../../shared/metadata/idempotency.ts'
 import { Image } from '../../shared/metadata/image.ts'
 import { type Applied, applyOnce } from '../../shared/metadata/metadata.ts'
@@ -105,11 +105,7 @@ export class MetadataState implements StateMachine {
   #tell(command: Command, changes: readonly Change[], affected: Affected, version: number): void {
     if (command.type === 'CommitTierCommand') return
     // Logins are in the audit log. Here any user could push all else out with them.
-    if (
-      command.type === 'ChangeTokensCommand' &&
-      this.image.cluster.features['metadata.version']! >= EVENTS_ARE_AUDITED
-    )
-      return
+    if (command.type === 'ChangeTokensCommand' && supports(this.image.cluster, EVENTS_ARE_AUDITED)) return
     const moment = momentOf(this.image, command.time, version)
     try {
       this.#history.add(entryOf(this.image, command, changes, affected, moment))

@@ -1,6 +1,6 @@
 import { DmqError } from '../../shared/base/errors.ts'
 import { fingerprint } from '../../shared/io/fingerprint.ts'
-import { KEYS_AND_TICKETS_HAVE_OWNERS } from '../../shared/metadata/features.ts'
+import { KEYS_AND_TICKETS_HAVE_OWNERS, supports } from '../../shared/metadata/features.ts'
 import { type Idempotency, ownedKey } from '../../shared/metadata/idempotency.ts'
 import type { Call } from '../../shared/rest/endpoint.ts'
 import { isAnonymous } from '../../shared/security/caller.ts'
@@ -44,7 +44,7 @@ function idempotencyOf({ metadata, clock }: Context, call: Call, key: string): I
   const request = requestOf(call)
   const isShared =
     isAnonymous(call.caller) ||
-    metadata.image.cluster.features['metadata.version']! < KEYS_AND_TICKETS_HAVE_OWNERS ||
+    !supports(metadata.image.cluster, KEYS_AND_TICKETS_HAVE_OWNERS) ||
     // The first try came before the level was raised.
     metadata.firstResult(key, clock.epoch())?.request === request
   return { key: isShared ? key : ownedKey(fingerprint(call.caller.principal), key), request }

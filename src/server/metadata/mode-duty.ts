@@ -1,7 +1,7 @@
 import type { Controller } from '../../metadata-node/controller/controller.ts'
 import { ownWrite } from '../../metadata-node/controller/proposer.ts'
 import type { MetadataState } from '../../metadata-node/node/metadata-state.ts'
-import { CALLERS_ARE_KNOWN } from '../../shared/metadata/features.ts'
+import { CALLERS_ARE_KNOWN, supports } from '../../shared/metadata/features.ts'
 import { settingsOf } from '../../shared/security/mode.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 
@@ -18,7 +18,7 @@ export function modeDuty(
   let isWriting = false
   return () => {
     const duties = controller.dutiesOrNull
-    const isPossible = metadata.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
+    const isPossible = supports(metadata.image.cluster, CALLERS_ARE_KNOWN)
     if (duties === null || isWriting || !isPossible || !nodeSecurity.isAheadOfMetadata) return
 
     try {

@@ -1,7 +1,7 @@
 // What a recovery and a clone change in the metadata, before their first voter starts.
 
 import { beforeItsLevel, type Command } from '../../shared/metadata/command.ts'
-import { CLONES_KEEP_THEIR_TIERS } from '../../shared/metadata/features.ts'
+import { CLONES_KEEP_THEIR_TIERS, levelOf } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { hasTiers } from '../../shared/metadata/tier-config.ts'
 import { forgetBrokers } from './forget-brokers.ts'
@@ -38,7 +38,7 @@ export function* recoveryCommands(
 }
 
 function atLeast({ cluster }: Image, level: number): Record<string, number> {
-  return { 'metadata.version': Math.max(level, cluster.features['metadata.version']!) }
+  return { 'metadata.version': Math.max(level, levelOf(cluster)) }
 }
 
 /** Returns the best form of a command that all releases in the cluster know, if there is one. */

@@ -9,7 +9,7 @@ import type { Dial } from '../../shared/io/tls/node-dialer.ts'
 import { nodeDialer } from '../../shared/io/tls/node-dialer.ts'
 import { namesOf } from '../../shared/io/tls/peer.ts'
 import type { World } from '../../shared/io/world.ts'
-import { EVENTS_ARE_AUDITED } from '../../shared/metadata/features.ts'
+import { EVENTS_ARE_AUDITED, supports } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import type { CertificateView } from '../../shared/protocol/rest/security-schemas.ts'
 import type { AuditLine } from '../../shared/security/audit.ts'
@@ -79,7 +79,7 @@ export class NodeSecurity {
       tell: auditLogger(log),
       auditLog: {
         node: `${node.kind}-${node.id}`,
-        exists: () => image().cluster.features['metadata.version']! >= EVENTS_ARE_AUDITED,
+        exists: () => supports(image().cluster, EVENTS_ARE_AUDITED),
       },
       userOfCertificate: mapperOf(options),
       takesForeignCertificates: takesForeignCertificates(options),

@@ -1,7 +1,7 @@
 // The one place where the rooms of a storage node are put together.
 
 import type { HttpClient } from '../../shared/io/http-client.ts'
-import { PRODUCER_IDS_ARE_GIVEN, PRODUCER_IDS_ARE_UNIQUE } from '../../shared/metadata/features.ts'
+import { PRODUCER_IDS_ARE_GIVEN, PRODUCER_IDS_ARE_UNIQUE, supports } from '../../shared/metadata/features.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
 import { AUDIT_TOPIC } from '../../shared/security/audit-event.ts'
 import { Broker } from '../../storage-node/broker/broker.ts'
@@ -251,9 +251,8 @@ export class AssembledNode {
     this.broker.metadataChanged()
     this.registry.metadataChanged()
     this.context.recentVersions.note(image.version, this.#parts.world.clock.epoch())
-    const level = image.cluster.features['metadata.version']!
-    if (serves && level >= PRODUCER_IDS_ARE_GIVEN) producerIds.stockUp()
-    if (serves && level >= PRODUCER_IDS_ARE_UNIQUE) producerIds.requireUnique()
+    if (serves && supports(image.cluster, PRODUCER_IDS_ARE_GIVEN)) producerIds.stockUp()
+    if (serves && supports(image.cluster, PRODUCER_IDS_ARE_UNIQUE)) producerIds.requireUnique()
   }
 
   /** Other brokers lead before this one stops serving. `afterHandOver` runs in between. */

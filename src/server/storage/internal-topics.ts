@@ -1,6 +1,6 @@
 import { countHosts, hostIdOf, type OnHost } from '../../shared/base/hosts.ts'
 import type { Service } from '../../shared/io/services.ts'
-import { RECORDS_ARE_HELD } from '../../shared/metadata/features.ts'
+import { RECORDS_ARE_HELD, supports } from '../../shared/metadata/features.ts'
 import {
   INTERNAL_REPLICAS,
   internalMinIsr,
@@ -37,7 +37,7 @@ export async function createInternalTopic(
   { image, controller }: StorageNode,
   configured: readonly Pick<Service, 'id' | 'hostId'>[],
 ): Promise<void> {
-  if (image.cluster.features['metadata.version']! < RECORDS_ARE_HELD) return
+  if (!supports(image.cluster, RECORDS_ARE_HELD)) return
 
   const all = image.brokers()
   const expected = configured.map(({ id, hostId }) => image.broker(id) ?? { brokerId: id, hostId })

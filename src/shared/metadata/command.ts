@@ -36,6 +36,7 @@ import {
   CLONES_KEEP_THEIR_TIERS,
   DAMAGE_IS_PER_PARTITION,
   LEVELS_OF_COMMANDS,
+  levelOf,
   MISSING_DISKS_ARE_KEPT,
   MOVES_HAVE_A_RATE,
   RECOVERY_ASKS_REPLICAS,
@@ -128,7 +129,7 @@ export function decide(image: Image, command: Command, moment: Moment): Decision
 /** Refuses a command that would end nodes of older releases, until `metadata.version` allows it. Null: it is allowed. */
 export function beforeItsLevel({ cluster }: Image, command: Pick<Command, 'type'>): Rejection | null {
   const least = leastLevel(command)
-  const level = cluster.features['metadata.version']!
+  const level = levelOf(cluster)
   if (level >= least) return null
   return reject(
     'FEATURE_UPDATE_FAILED',

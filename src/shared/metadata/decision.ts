@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../base/errors.ts'
 import type { Change } from './change.ts'
+import { levelOf } from './features.ts'
 import type { Image } from './image.ts'
 
 /** Reason why a command is refused. Nothing changes. */
@@ -33,7 +34,7 @@ export type Moment = { readonly version: number; readonly time: number; readonly
 
 /** Returns the moment of a command that is applied to the image. Time never runs back. */
 export function momentOf(image: Image, time: number, version = image.version + 1): Moment {
-  return { version, time: Math.max(image.time, time), level: image.cluster.features['metadata.version']! }
+  return { version, time: Math.max(image.time, time), level: levelOf(image.cluster) }
 }
 
 export function reject(rejected: ErrorCode, message: string, details?: Rejection['details']): Rejection {

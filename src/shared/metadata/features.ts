@@ -122,3 +122,15 @@ export function supportsAll(levels: unknown): boolean {
     return range === undefined ? typeof level !== 'number' : !(level > range.max)
   })
 }
+
+type WithLevels = { readonly features: FeatureLevels }
+
+/** Returns the level of `metadata.version` that is in force. */
+export function levelOf({ features }: WithLevels): number {
+  return features['metadata.version']!
+}
+
+/** True if all nodes of a cluster have what came with this level of `metadata.version`. */
+export function supports(cluster: WithLevels, level: number): boolean {
+  return levelOf(cluster) >= level
+}

@@ -1,5 +1,5 @@
 import type { ClusterRow } from './cluster-row.ts'
-import { MIN_ISR_IS_A_DEFAULT } from './features.ts'
+import { MIN_ISR_IS_A_DEFAULT, supports } from './features.ts'
 
 /**
  * `min.insync.replicas`: how many members the ISR of a partition must have for a write with acks=all. The first of these
@@ -54,8 +54,8 @@ function minIsrValue(setting: MinIsrSetting, replicas: number): number {
   return replicas >= SAFE_REPLICAS ? 2 : 1
 }
 
-function isMinIsrADefault({ features }: ClusterSettings): boolean {
-  return features['metadata.version']! >= MIN_ISR_IS_A_DEFAULT
+function isMinIsrADefault(cluster: ClusterSettings): boolean {
+  return supports(cluster, MIN_ISR_IS_A_DEFAULT)
 }
 
 /** Returns the configs that a new topic stores besides those of its creator. Only levels without a default by replicas need any. */

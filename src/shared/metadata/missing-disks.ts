@@ -1,7 +1,7 @@
 import type { Broker, ByTopic, MissingDisk } from './broker.ts'
 import type { Change } from './change.ts'
 import { STARTING } from './commands/register-broker.ts'
-import { MISSING_DISKS_ARE_KEPT } from './features.ts'
+import { MISSING_DISKS_ARE_KEPT, supports } from './features.ts'
 import type { Image } from './image.ts'
 import { bitOf } from './leadership.ts'
 import type { Partition } from './table/partition-table.ts'
@@ -27,7 +27,7 @@ export type DiskProof = {
  * metadata: the metadata has gone back. Brokers that keep no records have no journal.
  */
 export function lacksDisk(image: Image, before: Broker, { previousBrokerEpoch }: DiskProof): boolean {
-  if (image.cluster.features['metadata.version']! < MISSING_DISKS_ARE_KEPT) return false
+  if (!supports(image.cluster, MISSING_DISKS_ARE_KEPT)) return false
   return before.resources.journalFrames !== undefined && (previousBrokerEpoch ?? 0) < before.brokerEpoch
 }
 

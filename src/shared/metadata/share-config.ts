@@ -1,6 +1,12 @@
 import type { ClusterRow } from './cluster-row.ts'
 import { type ConfigRule, OTHER_TOPIC } from './config-rule.ts'
-import { FEATURES, LATE_ACCEPTANCES_COUNT, QUEUES_HAVE_LIMITS, TOPICS_ARE_QUEUES } from './features.ts'
+import {
+  FEATURES,
+  LATE_ACCEPTANCES_COUNT,
+  levelOf,
+  QUEUES_HAVE_LIMITS,
+  TOPICS_ARE_QUEUES,
+} from './features.ts'
 
 const since = TOPICS_ARE_QUEUES
 const HOUR_MS = 3_600_000
@@ -208,7 +214,7 @@ export function shareRulesOf(cluster: ClusterRow, group: string): ShareRules {
   if (parsed === undefined) {
     const defaults = shareDefaultsOf(cluster)
     const rulesOf = (config: Readonly<Record<string, string>>): ShareRules =>
-      shareRulesFrom({ ...defaults, ...config }, cluster.features['metadata.version'])
+      shareRulesFrom({ ...defaults, ...config }, levelOf(cluster))
     const groups = (cluster.ownConfigs ?? []).filter(({ kind }) => kind === 'group')
     parsed = { usual: rulesOf({}), own: new Map(groups.map(({ name, config }) => [name, rulesOf(config)])) }
     PARSED.set(cluster, parsed)

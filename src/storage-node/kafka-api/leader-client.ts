@@ -1,5 +1,5 @@
 import type { Client } from '../../shared/io/request-client.ts'
-import { CALLERS_ARE_KNOWN } from '../../shared/metadata/features.ts'
+import { CALLERS_ARE_KNOWN, supports } from '../../shared/metadata/features.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../shared/protocol/kafka/apis/api.ts'
 import { fetch } from '../../shared/protocol/kafka/apis/fetch.ts'
 import { produce } from '../../shared/protocol/kafka/apis/produce.ts'
@@ -93,7 +93,7 @@ export class LeaderClient {
     request: RequestOf<A>,
   ): Promise<ResponseOf<A> | null> {
     const { clusterView } = this.broker
-    const knowsCallers = clusterView.image.cluster.features['metadata.version']! >= CALLERS_ARE_KNOWN
+    const knowsCallers = supports(clusterView.image.cluster, CALLERS_ARE_KNOWN)
     const response = (await (api.key === produce.key && brokerId === clusterView.brokerId && knowsCallers
       ? this.#api.produceHere(request as never, version, this.#clientOf(this.#caller))
       : this.#forward(brokerId, api, version, request, knowsCallers))) as ResponseOf<A> | null

@@ -21,6 +21,7 @@ import {
   FULL_DISKS_YIELD,
   JOURNAL_LENGTHS_ARE_KEPT,
   MISSING_DISKS_ARE_KEPT,
+  supports,
 } from '../../../shared/metadata/features.ts'
 import { returningDisk } from '../../../shared/metadata/missing-disks.ts'
 import { storageHealthIn } from '../../../shared/protocol/rest/storage-health.ts'
@@ -153,8 +154,8 @@ export class BrokerLifecycle {
 
   /** Drops the proof of a broker with damage while the cluster is below the level at which damage is reported for each partition. */
   #inForce({ replacesEpoch: _, ...proof }: RecoveryProof): RecoveryProof {
-    const { features } = this.#parts.metadata.image.cluster
-    const isTold = features['metadata.version']! >= DAMAGE_IS_PER_PARTITION
+    const { cluster } = this.#parts.metadata.image
+    const isTold = supports(cluster, DAMAGE_IS_PER_PARTITION)
     return proof.damaged === undefined || isTold ? proof : { previousBrokerEpoch: null }
   }
 
@@ -163,7 +164,7 @@ export class BrokerLifecycle {
     before: Broker | undefined,
     { replacesEpoch }: RecoveryProof,
   ): Pick<RegisterBrokerCommand, 'replacesEpoch' | 'lastJournalFrames'> {
-    if (this.#parts.metadata.image.cluster.features['metadata.version']! < MISSING_DISKS_ARE_KEPT) return {}
+    if (!supports(this.#parts.metadata.image.cluster, MISSING_DISKS_ARE_KEPT)) return {}
     const lastJournalFrames = before && this.sessions.resourcesOf(before).journalFrames
     return {
       ...(replacesEpoch === undefined ? {} : { replacesEpoch }),
@@ -252,11 +253,7 @@ export class BrokerLifecycle {
     const { proposer, metadata } = this.#parts
     const told = storageHealthIn(health)
     const fault = told?.fault ?? null
-    if (
-      told === null ||
-      hasFault(broker, fault) ||
-      metadata.image.cluster.features['metadata.version']! < FULL_DISKS_YIELD
-    )
+    if (told === null || hasFault(broker, fault) || !supports(metadata.image.cluster, FULL_DISKS_YIELD))
       return
     const { brokerId, brokerEpoch } = broker
     await proposer
@@ -409,8 +406,7 @@ export class BrokerLifecycle {
 
   #journalLength(broker: Broker): { readonly journalFrames?: number } {
     const { journalFrames } = this.sessions.resourcesOf(broker)
-    const isKept =
-      this.#parts.metadata.image.cluster.features['metadata.version']! >= JOURNAL_LENGTHS_ARE_KEPT
+    const isKept = supports(this.#parts.metadata.image.cluster, JOURNAL_LENGTHS_ARE_KEPT)
     return journalFrames === undefined || !isKept ? {} : { journalFrames }
   }
 

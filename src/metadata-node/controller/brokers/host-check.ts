@@ -1,12 +1,12 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { hostIdOf, type OnHost } from '../../../shared/base/hosts.ts'
-import { BROKERS_SHARE_HOSTS } from '../../../shared/metadata/features.ts'
+import { BROKERS_SHARE_HOSTS, levelOf } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 
 /** Refuses a registration whose host placement would not see. Two copies of a partition could then lie on one machine. */
 export function checkHost(image: Image, { brokerId, hostId }: OnHost): void {
   if (hostId === undefined) return
-  const level = image.cluster.features['metadata.version']!
+  const level = levelOf(image.cluster)
   if (level < BROKERS_SHARE_HOSTS)
     throw new DmqError(
       'INVALID_REQUEST',

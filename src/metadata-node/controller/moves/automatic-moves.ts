@@ -7,7 +7,7 @@ import {
   movesAreRedirected,
   type ReplicasChange,
 } from '../../../shared/metadata/commands/alter-replicas.ts'
-import { REBALANCE_IS_KEPT } from '../../../shared/metadata/features.ts'
+import { REBALANCE_IS_KEPT, supports } from '../../../shared/metadata/features.ts'
 import type { Image, TopicPartition } from '../../../shared/metadata/image.ts'
 import { removingReplicas } from '../../../shared/metadata/reassignment.ts'
 import type { ReassignmentCause } from '../../../shared/metadata/replication.ts'
@@ -110,7 +110,7 @@ export class AutomaticMoves {
 
   /** True if a rebalance would outlive this controller. */
   get rebalanceIsKept(): boolean {
-    return this.#parts.metadata.image.cluster.features['metadata.version']! >= REBALANCE_IS_KEPT
+    return supports(this.#parts.metadata.image.cluster, REBALANCE_IS_KEPT)
   }
 
   /** Start of the rebalance in epoch milliseconds; null: none is under way. */

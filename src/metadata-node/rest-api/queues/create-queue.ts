@@ -1,6 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import { writesBy } from '../../../shared/protocol/rest/needs.ts'
@@ -25,7 +25,7 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
   const { metadata } = context
   const { topics, proposer } = context.controller.duties
   const { name, from } = call.body
-  if (metadata.image.cluster.features['metadata.version']! < TOPICS_ARE_QUEUES)
+  if (!supports(metadata.image.cluster, TOPICS_ARE_QUEUES))
     throw new DmqError(
       'INVALID_REQUEST',
       `queues need metadata.version ${TOPICS_ARE_QUEUES}. Run: dmq features upgrade`,

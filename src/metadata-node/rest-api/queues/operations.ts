@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { JOBS_CAN_BE_REMOVED } from '../../../shared/metadata/features.ts'
+import { JOBS_CAN_BE_REMOVED, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
@@ -48,10 +48,7 @@ export const handleRedriveQueue = metadataEndpoint(routes.redriveQueue, async (c
   const access = context.security.accessOf(call.caller)
   const { filter, drop = false } = call.body
   // A coordinator of an earlier release would redrive all dead jobs.
-  if (
-    (filter !== undefined || drop) &&
-    context.metadata.image.cluster.features['metadata.version']! < JOBS_CAN_BE_REMOVED
-  )
+  if ((filter !== undefined || drop) && !supports(context.metadata.image.cluster, JOBS_CAN_BE_REMOVED))
     throw new DmqError(
       'INVALID_REQUEST',
       `a filter for dead jobs needs metadata.version ${JOBS_CAN_BE_REMOVED}. Run: dmq features upgrade`,

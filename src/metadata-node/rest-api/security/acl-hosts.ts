@@ -1,12 +1,12 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { NETWORKS_ARE_MATCHED } from '../../../shared/metadata/features.ts'
+import { levelOf, NETWORKS_ARE_MATCHED } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import type { Acl } from '../../../shared/security/acl.ts'
 import { hostFault, isNetwork } from '../../../shared/security/acl-host.ts'
 
 /** Throws INVALID_REQUEST for a rule that would be stored and listed, and do nothing. */
 export function assertHostsCanMatch({ cluster }: Image, acls: readonly Acl[]): void {
-  const level = cluster.features['metadata.version']!
+  const level = levelOf(cluster)
   for (const { host } of acls) {
     const fault = hostFault(host)
     if (fault !== null) throw new DmqError('INVALID_REQUEST', fault)

@@ -3,7 +3,7 @@
 import { isCloneId } from '../../../shared/base/clone-id.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
-import { BUCKETS_ARE_TIED, TOPICS_HAVE_TIERS } from '../../../shared/metadata/features.ts'
+import { BUCKETS_ARE_TIED, levelOf, TOPICS_HAVE_TIERS } from '../../../shared/metadata/features.ts'
 import { isTiered } from '../../../shared/metadata/tier-config.ts'
 import { TIERED } from '../../../shared/metadata/topic-config.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
@@ -62,7 +62,7 @@ export async function checkBuckets(
   validateOnly: boolean,
 ): Promise<void> {
   const { metadata, controller } = context
-  const level = metadata.image.cluster.features['metadata.version']!
+  const level = levelOf(metadata.image.cluster)
   const switchesOn =
     config[TIERED]?.trim().toLowerCase() === 'true' && !isTiered(metadata.image.topic(topic)?.config ?? {})
   const checked = switchesOn && level >= TOPICS_HAVE_TIERS ? await checkBrokers(context) : null

@@ -1,7 +1,13 @@
 import { remedied } from '../../base/errors.ts'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
-import { ALL_MOVES_KEEP_COPIES, MOVES_ARE_REDIRECTED, MOVES_KEEP_COPIES } from '../features.ts'
+import {
+  ALL_MOVES_KEEP_COPIES,
+  levelOf,
+  MOVES_ARE_REDIRECTED,
+  MOVES_KEEP_COPIES,
+  supports,
+} from '../features.ts'
 import type { Image } from '../image.ts'
 import {
   beginMove,
@@ -159,8 +165,8 @@ function isRedirected(image: Image, moving: Reassignment, cause: ReassignmentCau
   return cause === 'MANUAL' || (cause === 'RECOVERY' && !moving.target.every(image.isActive))
 }
 
-export function movesAreRedirected({ cluster: { features } }: Image): boolean {
-  return features['metadata.version']! >= MOVES_ARE_REDIRECTED
+export function movesAreRedirected({ cluster }: Image): boolean {
+  return supports(cluster, MOVES_ARE_REDIRECTED)
 }
 
 /** Returns message and details for a request that a move under way does not allow. */
@@ -214,7 +220,7 @@ function lossOfCopies(
   kept: readonly number[],
   { cause, replacesAbsent }: { readonly cause: ReassignmentCause; readonly replacesAbsent: boolean },
 ): string | null {
-  const level = image.cluster.features['metadata.version']!
+  const level = levelOf(image.cluster)
   if (level < (cause === 'MANUAL' ? MOVES_KEEP_COPIES : ALL_MOVES_KEEP_COPIES)) return null
 
   // An eligible replica is a whole copy too. But the controller must be able to replace one that stays away.

@@ -2,6 +2,7 @@ import type { Change } from '../change.ts'
 import { CLUSTER_CONFIG, checkClusterConfig } from '../cluster-config.ts'
 import type { Moment } from '../decision.ts'
 import { type Decision, reject } from '../decision.ts'
+import { levelOf } from '../features.ts'
 import type { Image } from '../image.ts'
 import { type ClusterSettings, MIN_INSYNC, minIsrSetting } from '../min-isr.ts'
 import { underRules } from '../replication.ts'
@@ -19,10 +20,10 @@ export function decide(image: Image, command: ChangeClusterConfigCommand, moment
   const { config: before = {}, ...others } = cluster
   const after: Record<string, string> = { ...before }
   for (const [name, given] of Object.entries(command.config)) {
-    const checked = checkClusterConfig(name, given, cluster.features['metadata.version']!)
+    const checked = checkClusterConfig(name, given, levelOf(cluster))
     if ('fault' in checked) return reject('INVALID_CONFIG', checked.fault)
     const { since = 1 } = CLUSTER_CONFIG[name]!
-    if (since > cluster.features['metadata.version']!)
+    if (since > levelOf(cluster))
       return reject('INVALID_CONFIG', `${name} can be set from metadata.version ${since} on`)
     if (checked.value === null) delete after[name]
     else after[name] = checked.value

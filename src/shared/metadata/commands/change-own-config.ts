@@ -1,5 +1,5 @@
 import { type Decision, reject } from '../decision.ts'
-import { TOPICS_ARE_QUEUES } from '../features.ts'
+import { levelOf, supports, TOPICS_ARE_QUEUES } from '../features.ts'
 import type { Image } from '../image.ts'
 import { type ConfigOwner, checkOwnConfig, ownConfigOf } from '../own-config.ts'
 import { queueLimitFault, queueLimitIn } from '../queue-limits.ts'
@@ -23,7 +23,7 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   const before = ownConfigOf(cluster, { kind, name }) ?? {}
   const after: Record<string, string> = { ...before }
   for (const [key, given] of Object.entries(config)) {
-    const checked = checkOwnConfig(kind, key, given, cluster.features['metadata.version']!)
+    const checked = checkOwnConfig(kind, key, given, levelOf(cluster))
     if ('fault' in checked) return reject('INVALID_CONFIG', checked.fault)
     if (checked.value === null) delete after[key]
     else after[key] = checked.value
@@ -42,7 +42,7 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   const { ownConfigs = [], ...others } = cluster
   const rest = ownConfigs.filter(one => one.kind !== kind || one.name !== name)
   const all = entries.length === 0 ? rest : [...rest, { kind, name, config: Object.fromEntries(entries) }]
-  const hasQueues = cluster.features['metadata.version']! >= TOPICS_ARE_QUEUES
+  const hasQueues = supports(cluster, TOPICS_ARE_QUEUES)
   const grows = JSON.stringify(after).length > JSON.stringify(before).length
   if (all.length > OWNERS_MAX && hasQueues && grows && JSON.stringify(all).length > LENGTH_MAX)
     return reject(

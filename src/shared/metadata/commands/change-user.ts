@@ -8,7 +8,7 @@ import { hasSecret, userNameFault } from '../../security/user.ts'
 import { canonical } from '../canonical.ts'
 import type { Decision, Moment, Rejection } from '../decision.ts'
 import { reject } from '../decision.ts'
-import { ACCESS_CAN_BE_REVOKED } from '../features.ts'
+import { ACCESS_CAN_BE_REVOKED, supports } from '../features.ts'
 import type { Image } from '../image.ts'
 import * as changeAcls from './change-acls.ts'
 import { rowsToAdd } from './change-revocations.ts'
@@ -82,7 +82,7 @@ function deletionRows(
   { name, action }: ChangeUserCommand,
   exists: boolean,
 ): SecurityChange[] {
-  if (cluster.features['metadata.version']! < ACCESS_CAN_BE_REVOKED) return []
+  if (!supports(cluster, ACCESS_CAN_BE_REVOKED)) return []
   const deletion = { type: 'deletedUser', id: name } as const
   const known = security.revocationOf(deletion)
   if (action === 'delete') return rowsToAdd(security, [deletion])

@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts'
 import { counted } from '../../base/counted.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
+import { levelOf } from '../features.ts'
 import type { Image } from '../image.ts'
 import { newReplication, REPLICATION_FACTOR_MAX } from '../replication.ts'
 import { scheduleTopicFault } from '../schedule-topic.ts'
@@ -45,12 +46,7 @@ export function decide(image: Image, command: CreateTopicCommand, { time }: Mome
   if (badAssignment !== null) return badAssignment
 
   const replicationFactor = assignments[0]!.length
-  const checked = checkConfig(
-    image.cluster.features['metadata.version']!,
-    {},
-    command.config,
-    replicationFactor,
-  )
+  const checked = checkConfig(levelOf(image.cluster), {}, command.config, replicationFactor)
   if ('rejected' in checked) return checked
   const topic = { name, id, config: checked.config, replicationFactor, createdAt: time, modifiedAt: time }
   const unfit =

@@ -1,11 +1,11 @@
-import { MOVES_WAIT_THEIR_TURN } from '../features.ts'
+import { MOVES_WAIT_THEIR_TURN, supports } from '../features.ts'
 import type { Image } from '../image.ts'
 import { awaitedReplicas, isMoving } from '../reassignment.ts'
 import type { Replication } from '../replication.ts'
 
 /** Returns whether moves wait when more are wanted than may go on at a time. Older releases begin them all. */
-export function movesWaitTheirTurn({ cluster: { features } }: Image): boolean {
-  return features['metadata.version']! >= MOVES_WAIT_THEIR_TURN
+export function movesWaitTheirTurn({ cluster }: Image): boolean {
+  return supports(cluster, MOVES_WAIT_THEIR_TURN)
 }
 
 /** Free slots for moves: how many more partitions may be moved at this moment. */

@@ -1,5 +1,5 @@
 import { type Rejection, reject } from '../decision.ts'
-import { CHANGES_SAY_WHAT_THEY_MEAN } from '../features.ts'
+import { CHANGES_SAY_WHAT_THEY_MEAN, supports } from '../features.ts'
 import type { Image } from '../image.ts'
 import { unknownTopic } from './delete-topic.ts'
 
@@ -16,6 +16,6 @@ export function rowOf(image: Image, { topic: name, topicId, partition }: NamedPa
 }
 
 /** Returns whether commands check topic ids and partition epochs. Older releases do not, so it begins with a feature level, on all nodes. */
-export function changesSayWhatTheyMean({ cluster: { features } }: Image): boolean {
-  return features['metadata.version']! >= CHANGES_SAY_WHAT_THEY_MEAN
+export function changesSayWhatTheyMean({ cluster }: Image): boolean {
+  return supports(cluster, CHANGES_SAY_WHAT_THEY_MEAN)
 }

@@ -6,6 +6,7 @@ import {
   LOST_LEADERS_ARE_FORGOTTEN,
   MISSING_DISKS_ARE_KEPT,
   RECOVERIES_OUTLAST_MOVES,
+  supports,
 } from '../features.ts'
 import type { Image } from '../image.ts'
 import { bitOf } from '../leadership.ts'
@@ -92,7 +93,7 @@ export function partitionRegained(
 
 /** Below the level, whoever led last leads again, with whatever records. */
 export function lossOfAll({ cluster }: Image): Loss {
-  return cluster.features['metadata.version']! >= LOST_LEADERS_ARE_FORGOTTEN ? 'all' : 'some'
+  return supports(cluster, LOST_LEADERS_ARE_FORGOTTEN) ? 'all' : 'some'
 }
 
 /**
@@ -143,7 +144,7 @@ function withoutTarget(image: Image, partition: Partition, brokerId: number, rul
   if (!keepsData(partition, [...original, brokerId])) return beginMove(partition, rest, reassignment)
 
   const holders = membersOf(replicas, isr | elr)
-  const keepsCopies = image.cluster.features['metadata.version']! >= ALL_MOVES_KEEP_COPIES
+  const keepsCopies = supports(image.cluster, ALL_MOVES_KEEP_COPIES)
   if (!keepsCopies || copiesLost(holders, original, minIsrOf(partition, rules)).length === 0)
     return cancelMove(partition)
 

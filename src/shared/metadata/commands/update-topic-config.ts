@@ -1,7 +1,7 @@
 import { counted } from '../../base/counted.ts'
 import type { Change } from '../change.ts'
 import { type Decision, type Moment, type Rejection, reject } from '../decision.ts'
-import { TOPICS_TAKE_KAFKAS_VALUES } from '../features.ts'
+import { levelOf, TOPICS_TAKE_KAFKAS_VALUES } from '../features.ts'
 import type { Image } from '../image.ts'
 import { underRules } from '../replication.ts'
 import { scheduleTopicFault } from '../schedule-topic.ts'
@@ -27,12 +27,7 @@ export function decide(image: Image, command: UpdateTopicConfigCommand, moment: 
   const topic = image.topic(command.topicName)
   if (topic === undefined) return unknownTopic(command.topicName)
 
-  const checked = checkConfig(
-    image.cluster.features['metadata.version']!,
-    topic.config,
-    command.config,
-    topic.replicationFactor,
-  )
+  const checked = checkConfig(levelOf(image.cluster), topic.config, command.config, topic.replicationFactor)
   if ('rejected' in checked) return checked
   if (sameConfig(topic.config, checked.config)) return { changes: [] }
   const changed = { ...topic, config: checked.config, modifiedAt: moment.time }

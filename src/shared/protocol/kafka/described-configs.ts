@@ -1,6 +1,7 @@
 import { brokerNameOf } from '../../metadata/cluster-config.ts'
 import type { ClusterRow } from '../../metadata/cluster-row.ts'
 import type { ConfigRule } from '../../metadata/config-rule.ts'
+import { levelOf } from '../../metadata/features.ts'
 import type { Image } from '../../metadata/image.ts'
 import { MIN_INSYNC, minIsrFor } from '../../metadata/min-isr.ts'
 import { ownConfigOf } from '../../metadata/own-config.ts'
@@ -15,7 +16,7 @@ export function configsOf(
   replicas: number,
 ): DescribedConfig[] {
   // Kafka describes its internal configs only where they are set.
-  const shown = topicConfigAt(cluster.features['metadata.version']!).filter(
+  const shown = topicConfigAt(levelOf(cluster)).filter(
     ([name]) => !/^(internal|dmq|confluent)\./.test(name) || name in config,
   )
   return shown.map(([name, rule]) => {

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../shared/base/errors.ts'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 import { sleep } from '../../../shared/io/clock.ts'
-import { COMPACTION_KEEPS_PRODUCERS } from '../../../shared/metadata/features.ts'
+import { COMPACTION_KEEPS_PRODUCERS, supports } from '../../../shared/metadata/features.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
@@ -223,8 +223,7 @@ export class Compactor {
   #rulesFor({ lastStableOffset, log }: HeldPartition, config: Topic['config']): CompactionRules {
     const { clusterView, limits, rewriter, room } = this.#parts
     const now = this.#now
-    const keepsProducers =
-      clusterView.image.cluster.features['metadata.version']! >= COMPACTION_KEEPS_PRODUCERS
+    const keepsProducers = supports(clusterView.image.cluster, COMPACTION_KEEPS_PRODUCERS)
     const lagMs = Math.max(
       keepsProducers ? 0 : limits.repeatedMs,
       configNumber(config, 'min.compaction.lag.ms'),

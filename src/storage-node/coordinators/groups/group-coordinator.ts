@@ -1,7 +1,7 @@
 import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { Clock } from '../../../shared/io/clock.ts'
 import { clusterNumber } from '../../../shared/metadata/cluster-config.ts'
-import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -77,8 +77,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
         initialDelayMs,
         topics,
         shareEvents: shareStore,
-        hasShareGroups: () =>
-          broker.clusterView.image.cluster.features['metadata.version']! >= TOPICS_ARE_QUEUES,
+        hasShareGroups: () => supports(broker.clusterView.image.cluster, TOPICS_ARE_QUEUES),
         isCurrent: offset => isCurrent(broker.clusterView.image, offset),
         retentionMs: () =>
           MINUTE_MS * clusterNumber(broker.clusterView.image.cluster.config, 'offsets.retention.minutes'),

@@ -1,7 +1,7 @@
 import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { digestOf } from '../../../shared/io/fingerprint.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
-import { SCHEDULES_KEEP_STATE } from '../../../shared/metadata/features.ts'
+import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { APPEND_TIME, BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import {
@@ -194,7 +194,7 @@ export class ScheduleLeader {
 
   /** False below the level at which all nodes know the leader's own records, and the headers of a run. */
   get keepsState(): boolean {
-    return this.#broker.clusterView.image.cluster.features['metadata.version']! >= SCHEDULES_KEEP_STATE
+    return supports(this.#broker.clusterView.image.cluster, SCHEDULES_KEEP_STATE)
   }
 
   /** A copy of the schedule must take its batches. */

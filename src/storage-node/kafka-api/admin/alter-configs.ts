@@ -1,6 +1,6 @@
 import { CLUSTER_CONFIG } from '../../../shared/metadata/cluster-config.ts'
 import type { ConfigRule } from '../../../shared/metadata/config-rule.ts'
-import { TOPICS_TAKE_KAFKAS_VALUES } from '../../../shared/metadata/features.ts'
+import { supports, TOPICS_TAKE_KAFKAS_VALUES } from '../../../shared/metadata/features.ts'
 import { newTopicConfig } from '../../../shared/metadata/min-isr.ts'
 import { TOPIC_CONFIG } from '../../../shared/metadata/topic-config.ts'
 import {
@@ -53,8 +53,7 @@ export const handleIncrementalAlterConfigs = handler(
     throttleTimeMs: 0,
     responses: await altered(context, resources, validateOnly, ({ configs: named }, { config, inForce }) => {
       // Kafka's tool for moves sets these at any level. They have no effect, so older levels may leave them out.
-      const takesAll =
-        context.broker.clusterView.image.cluster.features['metadata.version']! >= TOPICS_TAKE_KAFKAS_VALUES
+      const takesAll = supports(context.broker.clusterView.image.cluster, TOPICS_TAKE_KAFKAS_VALUES)
       const configs = named.filter(each => takesAll || !namesMovedReplicas(each))
 
       // Tools delete every config that they may have set: deleting one that is not set is no error.

@@ -1,6 +1,7 @@
 import {
   FEATURES,
   RECORDS_ARE_HELD,
+  supports,
   TOPICS_ARE_QUEUES,
   TRANSACTIONS_HAVE_EPOCHS,
 } from '../../../shared/metadata/features.ts'
@@ -25,7 +26,7 @@ const KAFKA_FEATURES = [
 /** Levels of features, as ApiVersions tells them. */
 export function featuresOf({ cluster, version }: Image) {
   const ours = Object.entries(FEATURES).map(([name, range]) => ({ name: `${PREFIX}${name}`, ...range }))
-  const inForce = KAFKA_FEATURES.filter(({ from }) => cluster.features['metadata.version']! >= from)
+  const inForce = KAFKA_FEATURES.filter(({ from }) => supports(cluster, from))
 
   return {
     supportedFeatures: [

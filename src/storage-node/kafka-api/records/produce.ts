@@ -1,4 +1,5 @@
 import { counted } from '../../../shared/base/counted.ts'
+import { levelOf } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { INTERNAL_TOPICS } from '../../../shared/metadata/internal-topics.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
@@ -251,7 +252,7 @@ function append(
  * If it became leader, the other replicas would cut their logs to its empty one.
  */
 function levelFault({ cluster }: Image, least = 1): string | null {
-  const level = cluster.features['metadata.version']!
+  const level = levelOf(cluster)
   if (level >= least) return null
   return `records need metadata.version ${least}, and ${level} is in force: upgrade all nodes, then run dmq features upgrade`
 }

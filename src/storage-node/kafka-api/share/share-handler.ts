@@ -1,4 +1,4 @@
-import { TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { AnyApi, ApiError, ResponseOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { refusal } from '../admin/controller-change.ts'
 import { handler, type KafkaHandler } from '../handler.ts'
@@ -17,7 +17,7 @@ export function shareHandler<A extends AnyApi>(...parts: Parameters<typeof handl
   return {
     ...served,
     answer: (context, request, call) =>
-      context.broker.clusterView.image.cluster.features['metadata.version']! >= TOPICS_ARE_QUEUES
+      supports(context.broker.clusterView.image.cluster, TOPICS_ARE_QUEUES)
         ? served.answer(context, request, call)
         : (served.api.refuse(request, TOO_EARLY, call.version) as ResponseOf<A>),
   }

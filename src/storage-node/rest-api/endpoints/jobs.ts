@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { QUEUES_HAVE_LIMITS, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { QUEUES_HAVE_LIMITS, supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
@@ -116,7 +116,7 @@ function bytesOf({ key, value, headers }: DeliveredJob): number {
 function topicOf(context: StorageContext, group: string, given: string | undefined): Topic {
   requireServing(context)
   const { node } = context
-  if (node.image.cluster.features['metadata.version']! < TOPICS_ARE_QUEUES)
+  if (!supports(node.image.cluster, TOPICS_ARE_QUEUES))
     throw new DmqError(
       'INVALID_REQUEST',
       `queues need metadata.version ${TOPICS_ARE_QUEUES}. Run: dmq features upgrade`,

@@ -1,6 +1,6 @@
 import { delayIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { SCHEDULES_KEEP_STATE } from '../../../shared/metadata/features.ts'
+import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
@@ -28,7 +28,7 @@ type Named = Call<{ readonly topic: string }, unknown, { readonly name: string; 
 export const handleListRepeats = storageEndpoint(routes.listRepeats, async (context, call) => {
   const { name, after = -1, limit = LIMIT } = call.query
   const schedule = scheduleOf(context, call.params.topic)
-  const isKnown = context.node.image.cluster.features['metadata.version']! >= SCHEDULES_KEEP_STATE
+  const isKnown = supports(context.node.image.cluster, SCHEDULES_KEEP_STATE)
   if (!isKnown) return { count: 0, repeats: [], next: null }
   const list = await listOf(context, schedule, { name, after, limit })
   const read = onTopic('READ', schedule.name)

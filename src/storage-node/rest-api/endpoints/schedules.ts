@@ -1,6 +1,6 @@
 import { delayIn, dueTimeIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { SCHEDULES_KEEP_STATE } from '../../../shared/metadata/features.ts'
+import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
@@ -89,8 +89,7 @@ export const handleMoveScheduledJob = storageEndpoint(
 
 /** A leader of an earlier release would ignore the version. */
 function versionOf({ node }: StorageContext, header: unknown): number {
-  if (header === undefined || node.image.cluster.features['metadata.version']! < SCHEDULES_KEEP_STATE)
-    return -1
+  if (header === undefined || !supports(node.image.cluster, SCHEDULES_KEEP_STATE)) return -1
   if (/^\d{1,15}$/.test(`${header}`)) return Number(header)
   throw new DmqError(
     'INVALID_REQUEST',

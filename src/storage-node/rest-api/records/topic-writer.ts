@@ -1,4 +1,4 @@
-import { PRODUCER_IDS_ARE_UNIQUE } from '../../../shared/metadata/features.ts'
+import { PRODUCER_IDS_ARE_UNIQUE, supports } from '../../../shared/metadata/features.ts'
 import { isUniqueProducerId } from '../../../shared/metadata/producer-id-ranges.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import { errorNameOf } from '../../../shared/protocol/kafka/error-codes.ts'
@@ -88,7 +88,7 @@ export class TopicWriter {
   factsOf(topic: string): TopicFacts {
     const { image } = this.#client.broker.clusterView
     const { partitions, batchBytes } = this.#rulesOf(topic)
-    const hasTags = image.cluster.features['metadata.version']! >= PRODUCER_IDS_ARE_UNIQUE
+    const hasTags = supports(image.cluster, PRODUCER_IDS_ARE_UNIQUE)
     return { partitions, batchBytes, topicTag: hasTags ? topicTagOf(image.topic(topic)!.id) : null }
   }
 
