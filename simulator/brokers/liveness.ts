@@ -250,7 +250,9 @@ export class BrokerLiveness {
     for (;;) {
       const image = operator.image
       const partitions =
-        image === null ? [] : image.topicNames.flatMap(name => image.partitionsOf(image.topic(name)!))
+        image?.topicNames.flatMap(name =>
+          records.spared.has(name) ? [] : image.partitionsOf(image.topic(name)!),
+        ) ?? []
       const lacking = partitions.filter(partition => !acknowledged.has(keyOf(partition)))
       if (image !== null && lacking.length === 0) return
       if (timeline.now > end) violated('B7', `in peace, ${lacking.map(keyOf)} take no records`)
