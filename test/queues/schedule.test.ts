@@ -9,7 +9,6 @@ import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts
 import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import { partitionOfKey } from '../../src/shared/protocol/kafka/partitioner.ts'
 import { RESERVED_ID } from '../../src/shared/protocol/kafka/scheduled-record.ts'
-import { MOVE_RESULTS } from '../../src/shared/protocol/peers/job-codes.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { RawTransactions } from '../kafka/raw-transactions.ts'
 import { headersOf, sharedScene, valuesOf } from './delivery-scene.ts'
@@ -253,8 +252,8 @@ describe('scheduled records', () => {
     const move = { topicId: nodes.image.topic(name)!.id, id: Buffer.from('id'), dueAt: earliest + DAY_MS }
     await until('it is moved', async () => {
       return (
-        (await broker.peers.ask(broker.clusterView.brokerId, messages.moveScheduledJob, move))?.result ===
-        MOVE_RESULTS.indexOf('moved')
+        (await broker.peerClient.ask(broker.clusterView.brokerId, messages.moveScheduledJob, move))
+          ?.result === 'moved'
       )
     })
     const [moved] = (await show(name, 'id=id')).jobs

@@ -74,7 +74,10 @@ function layoutOf(fields: Fields, prefix = ''): string[] {
       if (inner.parts.fields !== undefined) return layoutOf(inner.parts.fields, at)
       const writer = new WireWriter()
       inner.codec(0, true).write(writer, inner.initial)
-      return `${at}${inner === field ? '' : 'item '}${typeof inner.initial} of ${Buffer.concat(writer.finish()).length}`
+      const { words } = inner.parts
+      const type = `${inner === field ? '' : 'item '}${words === undefined ? typeof inner.initial : 'number'}`
+      const codes = words?.map((word, code) => `${at}code ${code} ${word}`) ?? []
+      return [`${at}${type} of ${Buffer.concat(writer.finish()).length}`, ...codes]
     }),
   )
 }

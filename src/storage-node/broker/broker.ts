@@ -2,6 +2,7 @@ import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
 import type { Hello, Session, SessionDialer, SessionEvents } from '../../shared/io/session.ts'
+import { supports } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
 import { membersOf } from '../../shared/metadata/replication.ts'
 import type { Partition } from '../../shared/metadata/table/partition-table.ts'
@@ -83,8 +84,7 @@ export type Led = {
 
 /** Entry point of this room: the replicas on this storage node, the callers that write and read them, and everything that copies them. */
 export class Broker {
-  /** Requests between storage nodes, beside the copying of records. */
-  readonly peers: Peers
+  readonly #peers: Peers
   readonly peerClient: PeerClient
   readonly lostRecords: LostRecords
   readonly doubts: Doubts
@@ -128,9 +128,10 @@ export class Broker {
     const damaged = (held: HeldPartition, reason: string): void => this.#damaged(held, reason)
     const hasSpace = (): boolean => this.writeFault === null
     const waitForMetadata = (isMet: () => boolean, ms: number) => this.waitForMetadata(isMet, ms)
-    this.peers = new Peers({
+    this.#peers = new Peers({
       clock,
       dialer: parts.dialer,
+      supports: level => supports(clusterView.image.cluster, level),
       requestsMax: limits.peerRequestsMax,
       hello: brokerId => this.#hello(brokerId),
       url: brokerId => this.#urlOf(brokerId),
@@ -140,7 +141,7 @@ export class Broker {
       clock,
       expiryClock,
       waitForMetadata,
-      peers: this.peers,
+      peers: this.#peers,
       held: (topicId, id) => this.#replicas.of(topicId, id),
     })
     this.tiers = tiers
@@ -157,17 +158,17 @@ export class Broker {
     this.peerClient = new PeerClient({
       clock,
       clusterView,
-      peers: this.peers,
+      peers: this.#peers,
       requestsMax: limits.peerRequestsMax,
     })
-    const peerRecords = new PeerRecords(this.peers, this.#replicas.of, limits.repairBytes, clock)
+    const peerRecords = new PeerRecords(this.#peers, this.#replicas.of, limits.repairBytes, clock)
     const { rewrites } = parts.records
     this.#repairer = new Repairer({ ...parts, rewrites, hasSpace, peerRecords, held: this.#replicas.of })
     this.lostRecords = new LostRecords({ ...parts, rewrites, peerRecords })
     const all = () => this.#replicas.all
     this.doubts = new Doubts({ ...parts, rewrites, hasSpace, peerRecords, held: all })
 
-    const compactedEnds = new CompactedEnds({ clusterView, peers: this.peers, held: this.#replicas.of })
+    const compactedEnds = new CompactedEnds({ clusterView, peers: this.#peers, held: this.#replicas.of })
     const room = (): number => parts.space?.roomForCompaction ?? Number.POSITIVE_INFINITY
     this.compactor = new Compactor({ ...parts, limits, room, compactedEnds, clock: expiryClock, held: all })
     this.retention = new Retention({
@@ -180,6 +181,11 @@ export class Broker {
       unfinishedFrom: parts.jobs?.unfinishedFrom ?? (async () => () => 0),
     })
     this.#upkeep = this.#upkeepLater()
+  }
+
+  /** Takes the requests of other storage nodes, beside the copying of records. {@link peerClient} sends them. */
+  get peers(): Pick<Peers, 'serve'> {
+    return this.#peers
   }
 
   get limits(): BrokerLimits {
@@ -363,7 +369,7 @@ export class Broker {
       respond: (name, body) =>
         name === REPLICA_FETCH
           ? session.respond(body as Buffer)
-          : this.peers.respond(brokerId, number, name, body as Buffer),
+          : this.#peers.respond(brokerId, number, name, body as Buffer),
       closed: () => {
         this.#followers.delete(session)
         session.close()
@@ -419,7 +425,7 @@ export class Broker {
     this.doubts.stop()
     for (const limit of Object.values(this.#moveLimits)) limit.stop()
 
-    this.peers.stop('this storage node is stopping')
+    this.#peers.stop('this storage node is stopping')
     for (const fetcher of this.#fetchers.values()) fetcher.stop('this storage node is stopping')
     for (const session of this.#followers) session.end('this storage node is stopping')
 

@@ -93,6 +93,20 @@ export class PeerClient {
   }
 
   /**
+   * Sends a request once, and takes none of the slots of {@link askOnce}: for what a commit itself needs, what is answered at once,
+   * and what waits for something else. The caller has a rule of its own for failures. Null: there is no such node, or no response.
+   */
+  ask<Request, Response>(
+    brokerId: number | 'noLeader' | 'noPartition' | null,
+    message: PeerMessage<Request, Response>,
+    request: NoInfer<Request>,
+  ): Promise<Response | null> {
+    return typeof brokerId === 'number'
+      ? this.#parts.peers.ask(brokerId, message, request)
+      : Promise.resolve(null)
+  }
+
+  /**
    * Sends a request once, whose response may wait for a commit. Such requests may use half of the in-flight slots to a peer. The
    * commit itself needs a slot, so two nodes that filled each other's slots would deadlock.
    */

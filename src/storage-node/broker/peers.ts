@@ -17,6 +17,8 @@ type Handler = {
 export type PeersParts = {
   readonly clock: Clock
   readonly dialer: SessionDialer
+  /** True if the cluster has this level of `metadata.version`. */
+  readonly supports: (level: number) => boolean
   /** Most requests to one node that are under way. */
   readonly requestsMax: number
   /** This process, as it introduces itself to a storage node. */
@@ -25,7 +27,10 @@ export type PeersParts = {
   readonly url: (brokerId: number) => string | null
 }
 
-/** Sends and serves the messages between storage nodes, each once. `peer-client.ts` finds the right node, and retries. */
+/**
+ * Sends and serves the messages between storage nodes, each once. Other rooms send through `peer-client.ts`, which finds the right node
+ * and retries. Repairs and compaction ask here: they name each replica themselves, and a silent one is a result for them.
+ */
 export class Peers {
   readonly #parts: PeersParts
   readonly #handlers = new Map<string, Handler>()
@@ -47,12 +52,13 @@ export class Peers {
     this.#handlers.set(message.name, { message, handle } as Handler)
   }
 
-  /** Asks a storage node, which may be this one. Null: there is no response, or none that can be read. The request may still take effect. */
+  /** Asks a storage node, which may be this one. Null: the cluster's level is too low for the message, or there is no response that can be read. The request may still take effect. */
   async ask<Request, Response>(
     brokerId: number,
     message: PeerMessage<Request, Response>,
     request: NoInfer<Request>,
   ): Promise<Response | null> {
+    if (message.since !== undefined && !this.#parts.supports(message.since)) return null
     const isLocal = brokerId === this.#parts.hello(brokerId).brokerId
     if (isLocal && message.needsNoLocalEncoding)
       return ((await this.#handlers.get(message.name)?.handle(request)) as Response | undefined) ?? null

@@ -113,7 +113,7 @@ export class Delivery {
     if (coordinator === 'noPartition') return { refused: 'unknownGroup' }
     if (coordinator === 'noLeader') return NOT_READY
 
-    const answer = await broker.peers.ask(coordinator, messages.loadShare, {
+    const answer = await broker.peerClient.ask(coordinator, messages.loadShare, {
       ...key,
       leaderEpoch,
       start: start ?? -1,

@@ -53,13 +53,13 @@ export class StateWriter {
 
   /** Repeats the request until its outcome is known: a later one could not name its versions. */
   async #send(all: readonly Write[]): Promise<void> {
-    const { peers, peerClient } = this.#broker
+    const { peerClient } = this.#broker
     await peerClient.retry(async () => {
       const open = all.filter(({ share }) => !share.isOver)
       if (open.length === 0) return 'abandoned'
       const coordinator = peerClient.coordinatorOf(open[0]!.share.key.group)
       if (typeof coordinator !== 'number') return UNKNOWN
-      const response = await peers.ask(coordinator, messages.writeShares, {
+      const response = await peerClient.ask(coordinator, messages.writeShares, {
         writes: open.map(({ write }) => write),
       })
       if (response?.errorCode !== KAFKA_ERRORS.NONE) return UNKNOWN

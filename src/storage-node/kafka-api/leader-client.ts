@@ -110,11 +110,11 @@ export class LeaderClient {
     request: RequestOf<A>,
     knowsCallers: boolean,
   ): Promise<ResponseOf<A> | null> {
-    const { peers } = this.broker
+    const { peerClient } = this.broker
     const encoded = encodeRequest(api, version, request, {}, new WireWriter())
     const parts = await (knowsCallers
-      ? peers.ask(brokerId, messages.forwardKafkaAs, { caller: this.#caller, request: encoded })
-      : peers.ask(brokerId, messages.forwardKafka, [encoded]))
+      ? peerClient.ask(brokerId, messages.forwardKafkaAs, { caller: this.#caller, request: encoded })
+      : peerClient.ask(brokerId, messages.forwardKafka, [encoded]))
     const answer = Buffer.concat(parts ?? [])
     return answer.length === 0 ? null : readResponse(new WireReader(answer, LENGTH_BYTES), api, version)
   }

@@ -112,7 +112,7 @@ export class Follower {
         `${SCHEMAS_TOPIC} holds more than ${sizeText(2 * this.#parts.bytesMax)} of schemas; raise --memory`,
       )
     const { offset } = copy
-    const asking = this.#broker.peers.ask(leader, messages.readSchemas, {
+    const asking = this.#broker.peerClient.ask(leader, messages.readSchemas, {
       topicId: copy.topicId!,
       offset,
       waitMs: copy.isLoaded ? WAIT_MS : 0,

@@ -84,10 +84,12 @@ export class LeaderLog {
   }
 
   #epochsAt(brokerIds: readonly number[], topicId: string): Promise<(number | null)[]> {
-    const { clusterView, clock, peers } = this.#broker
+    const { clusterView, clock, peerClient } = this.#broker
     const others = brokerIds.filter(id => id !== clusterView.brokerId && clusterView.image.isActive(id))
     return Promise.all(
-      others.map(id => within(peers.ask(id, messages.schemasEpoch, { topicId }), WITNESS_MS, clock, null)),
+      others.map(id =>
+        within(peerClient.ask(id, messages.schemasEpoch, { topicId }), WITNESS_MS, clock, null),
+      ),
     )
   }
 

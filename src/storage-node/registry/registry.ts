@@ -101,7 +101,7 @@ export class Registry {
       }
       const leader = leaderOf(broker)
       if (leader === null) throw unavailable(`${SCHEMAS_TOPIC} has no leader`)
-      const response = await broker.peers
+      const response = await broker.peerClient
         .ask(leader, messages.changeSchemas, { name, argument })
         .catch(error =>
           error instanceof DmqError && error.code === 'COMMIT_TIMEOUT' ? null : Promise.reject(error),

@@ -17,8 +17,13 @@ export type Codec<T> = { read(reader: WireReader): T; write(writer: WireWriter, 
 type Shape = { readonly version: number; readonly flexible: boolean; readonly nullable: boolean }
 type Make<T> = (shape: Shape) => Codec<T>
 
-/** The fields inside a list, a struct, or a struct that may be missing. */
-type Parts = { readonly item?: Fields[string]; readonly fields?: Fields; readonly present?: Fields[string] }
+/** The fields inside a list, a struct, or a struct that may be missing, or the words of {@link oneOf}. */
+type Parts = {
+  readonly item?: Fields[string]
+  readonly fields?: Fields
+  readonly present?: Fields[string]
+  readonly words?: readonly string[]
+}
 
 export class Field<T> {
   readonly make: Make<T>
@@ -130,6 +135,20 @@ export const bool = new Field<boolean>(
   () => ({ read: reader => reader.i8() !== 0, write: (writer, value) => writer.i8(Number(value)) }),
   false,
 )
+
+/** One of these words, sent as its index in one byte. So a new word goes to the end, and needs a new level. */
+export function oneOf<const Word extends string>(words: readonly Word[]): Field<Word> {
+  const codec: Codec<Word> = {
+    read(reader) {
+      const index = reader.i8()
+      const word = words[index]
+      if (word === undefined) throw new MalformedMessage(`${index} is none of the ${words.length} codes`)
+      return word
+    },
+    write: (writer, word) => writer.i8(words.indexOf(word)),
+  }
+  return new Field(() => codec, words[0]!, { parts: { words } })
+}
 
 /** A UUID, as text with hyphens. All zeros: there is none. */
 export const NO_UUID = '00000000-0000-0000-0000-000000000000'

@@ -1,4 +1,4 @@
-// The numbers that stand for words in the messages about jobs. They are on the wire, so new ones go to the ends of their lists.
+// The words in the messages about jobs. Their indexes are on the wire, so new ones go to the ends of their lists.
 
 /** What a worker says of a job. */
 export const OUTCOMES = ['accept', 'release', 'giveBack', 'reject', 'renew'] as const

@@ -1,6 +1,15 @@
 // From the node that a worker asks over HTTP to the leaders of the partitions.
 
-import { bool, bytes, i8, i32, i64, list, optional, struct, text, uuid } from '../kafka/fields.ts'
+import { JOBS_CAN_BE_REMOVED, QUEUES_HAVE_LIMITS, SCHEDULES_KEEP_STATE } from '../../metadata/features.ts'
+import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
+import {
+  ACKNOWLEDGE_RESULTS,
+  CHANGE_RESULTS,
+  FINISHED_RESULTS,
+  JOB_ACTIONS,
+  OUTCOMES,
+  REOPEN_RESULTS,
+} from './job-codes.ts'
 import { binaryMessage, type ResponseIn } from './message.ts'
 
 const queue = { group: text, topicId: uuid }
@@ -84,7 +93,7 @@ export const acquireJobs = binaryMessage({
   },
 })
 
-/** `type` and `results` are indexes into the lists of `job-codes.ts`. `delayMs` -1: none is given. */
+/** `delayMs` -1: none is given. */
 export const acknowledgeJobs = binaryMessage({
   name: 'jobs-acknowledge',
   version: 0,
@@ -98,13 +107,13 @@ export const acknowledgeJobs = binaryMessage({
         offset: i64,
         stateEpoch: i64,
         lock: i64,
-        type: i8,
+        type: oneOf(OUTCOMES),
         delayMs: i32,
         reason: text,
       }),
     ),
   },
-  response: { results: list(i8) },
+  response: { results: list(oneOf(ACKNOWLEDGE_RESULTS)) },
 })
 
 /** Gives back what a worker holds, or only what one call has got for it. The response lists the partitions where that is done. */
@@ -125,33 +134,36 @@ export const reopenJobs = binaryMessage({
     group: text,
     jobs: list(struct({ topicId: uuid, partition: i32, offset: i64, leaderEpoch: i32 })),
   },
-  response: { results: list(i8) },
+  response: { results: list(oneOf(REOPEN_RESULTS)) },
 })
 
 const positions = list(struct({ topicId: uuid, partition: i32, offset: i64 }))
 
-/** Retries or removes single jobs. `action` and `results` are indexes into the lists of `job-codes.ts`. From level 18 on. */
+/** Retries or removes single jobs. */
 export const changeJobs = binaryMessage({
   name: 'jobs-change',
   version: 0,
+  since: JOBS_CAN_BE_REMOVED,
   isIdempotent: true,
-  request: { group: text, action: i8, jobs: positions },
-  response: { results: list(i8) },
+  request: { group: text, action: oneOf(JOB_ACTIONS), jobs: positions },
+  response: { results: list(oneOf(CHANGE_RESULTS)) },
 })
 
-/** Asks whether a group has finished these jobs. From level 18 on. */
+/** Asks whether a group has finished these jobs. */
 export const checkFinished = binaryMessage({
   name: 'jobs-finished',
   version: 0,
+  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: { group: text, jobs: positions },
-  response: { results: list(i8) },
+  response: { results: list(oneOf(FINISHED_RESULTS)) },
 })
 
-/** Hands out no job for `holdMs`; -1 ends a hold. The response lists the partitions where that is done. From level 18 on. */
+/** Hands out no job for `holdMs`; -1 ends a hold. The response lists the partitions where that is done. */
 export const holdJobs = binaryMessage({
   name: 'jobs-hold',
   version: 0,
+  since: QUEUES_HAVE_LIMITS,
   isIdempotent: true,
   request: { ...queue, holdMs: i32, partitions: list(i32) },
   response: { partitions: list(i32) },

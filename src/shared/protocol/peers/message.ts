@@ -2,7 +2,7 @@
 //
 // A session carries only the name of a message and its body, and in a rolling upgrade the other node may be of another release.
 // So a message can grow only by tagged fields, or by optional ones in JSON. Any other change is a new message, which is sent
-// from its level of `metadata.version` on. `test/releases/` records the fields of each release.
+// from the level that `since` names. `test/releases/` records the fields of each release.
 
 import Type, { type Static, type TSchema } from 'typebox'
 import { Check } from 'typebox/value'
@@ -23,6 +23,8 @@ type Declaration = {
   readonly name: string
   /** Of its fields. For an API of Kafka it is Kafka's version. */
   readonly version: number
+  /** The level of `metadata.version` from which on all nodes know it. It is not sent before. Left out: it may always be sent. */
+  readonly since?: number
   /** Whether a request that got no response may be sent again: to carry it out twice does no harm. */
   readonly isIdempotent: boolean
 }

@@ -1,10 +1,12 @@
 // To the leader of a schedule.
 
 import Type, { type Static } from 'typebox'
-import { bool, bytes, i8, i32, i64, list, optional, struct, text, uuid } from '../kafka/fields.ts'
+import { SCHEDULES_KEEP_STATE } from '../../metadata/features.ts'
+import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import { Nullable } from '../rest/fields.ts'
 import { Content } from '../rest/record-schemas.ts'
 import { RepeatList } from '../rest/schedule-schemas.ts'
+import { MOVE_RESULTS, PUT_RESULTS } from './job-codes.ts'
 import { binaryMessage, jsonMessage, type ResponseIn } from './message.ts'
 
 const content = bytes.nullable()
@@ -47,28 +49,29 @@ export const showSchedule = binaryMessage({
   },
 })
 
-/** Gives a delayed job another time. `result` is an index into `MOVE_RESULTS`. A version is an end offset of the schedule; -1: any. */
+/** Gives a delayed job another time. A version is an end offset of the schedule; -1: any. */
 export const moveScheduledJob = binaryMessage({
   name: 'schedule-move',
   version: 0,
   isIdempotent: true,
   request: { topicId: uuid, id: bytes, dueAt: i64, version: i64.or(-1).tagged(0, 0).omissible() },
-  response: { result: i8, version: i64.tagged(0, 0) },
+  response: { result: oneOf(MOVE_RESULTS), version: i64.tagged(0, 0) },
 })
 
 export type ShownSchedule = NonNullable<ResponseIn<typeof showSchedule>['schedule']>
 
-/** Stores the jobs whose ids are free. `forMs` -1: until the job is finished. `results` are indexes into `PUT_RESULTS`. From level 18 on. */
+/** Stores the jobs whose ids are free. `forMs` -1: until the job is finished. */
 export const putUniqueJobs = binaryMessage({
   name: 'schedule-put',
   version: 0,
+  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: {
     topicId: uuid,
     queue: text.nullable(),
     jobs: list(struct({ id: bytes, value: bytes, headers, sendId: text, forMs: i64 })),
   },
-  response: { results: list(i8) },
+  response: { results: list(oneOf(PUT_RESULTS)) },
 })
 
 const Timing = Type.Union([
@@ -80,10 +83,11 @@ const Timing = Type.Union([
 const RepeatResult = Type.Enum(['changed', 'unchanged', 'missing', 'stale', 'noRoom', 'unknown'])
 export type RepeatResult = Static<typeof RepeatResult>
 
-/** Defines or stops a repeating job, or lets it run now. The response has the present version. From level 18 on. */
+/** Defines or stops a repeating job, or lets it run now. The response has the present version. */
 export const changeRepeat = jsonMessage({
   name: 'schedule-repeat',
   version: 0,
+  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: Type.Object({
     topicId: Type.String(),
@@ -105,10 +109,11 @@ export const changeRepeat = jsonMessage({
   response: Type.Object({ result: RepeatResult, version: Type.Integer() }),
 })
 
-/** Null: not now. From level 18 on. */
+/** Null: not now. */
 export const listRepeats = jsonMessage({
   name: 'schedule-repeats',
   version: 0,
+  since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: Type.Object({
     topicId: Type.String(),

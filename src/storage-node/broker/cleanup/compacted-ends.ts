@@ -5,7 +5,7 @@ import type { Peers } from '../peers.ts'
 
 export type CompactedEndsParts = {
   readonly clusterView: ClusterView
-  readonly peers: Peers
+  readonly peers: Pick<Peers, 'serve' | 'ask'>
   /** Returns the replica of a partition; undefined: there is none here. */
   readonly held: (topicId: string, partition: number) => HeldPartition | undefined
 }

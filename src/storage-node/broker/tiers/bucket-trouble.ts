@@ -8,14 +8,11 @@ export type BucketTrouble = { readonly error: DmqError; readonly isLoading: bool
 
 /** Asks the leader of a partition whether the bucket keeps its readers waiting. Null: it does not, or the leader does not say. */
 export async function bucketTroubleOf(
-  { peers, peerClient, clusterView }: Pick<Broker, 'peers' | 'peerClient' | 'clusterView'>,
+  { peerClient, clusterView }: Pick<Broker, 'peerClient' | 'clusterView'>,
   { topicId, partition }: TopicIdPartition,
 ): Promise<BucketTrouble | null> {
   const leader = peerClient.leaderOf({ topicId, partition })
-  const told =
-    typeof leader === 'number'
-      ? await peers.ask(leader, messages.bucketTrouble, { topicId, partition })
-      : null
+  const told = await peerClient.ask(leader, messages.bucketTrouble, { topicId, partition })
   if (told === null) return null
 
   const name = `${clusterView.image.topicById(topicId)?.name}-${partition}`

@@ -53,7 +53,7 @@ export class CoordinatorRequests {
       name,
       partitions: some.map(({ partition }) => partition),
     }))
-    const answer = await this.#broker.peers.ask(coordinator, messages.verifyTransaction, {
+    const answer = await this.#broker.peerClient.ask(coordinator, messages.verifyTransaction, {
       transactionalId: '',
       producerId: -1,
       producerEpoch: -1,

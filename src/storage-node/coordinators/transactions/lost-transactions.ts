@@ -134,7 +134,7 @@ export class LostTransactions {
     const producerIdFilters = [...new Set(unended.map(({ producerId }) => producerId))]
     const request = { stateFilters: UNFINISHED, producerIdFilters, durationFilter: -1 }
     const answers = await Promise.all(
-      coordinators.map(id => this.#parts.broker.peers.ask(id!, messages.listTransactions, request)),
+      coordinators.map(id => this.#parts.broker.peerClient.ask(id, messages.listTransactions, request)),
     )
     if (answers.some(answer => answer?.errorCode !== KAFKA_ERRORS.NONE)) return null
     return new Set(answers.flatMap(answer => answer!.transactionStates.map(({ producerId }) => producerId)))
@@ -142,9 +142,9 @@ export class LostTransactions {
 
   /** Resolves with whether the transaction was committed; null: no coordinator knows. */
   async #outcomeOf({ producerId, producerEpoch }: LostTransaction): Promise<boolean | null> {
-    const { peers } = this.#parts.broker
+    const { peerClient } = this.#parts.broker
     const asked = this.#coordinators.map(id =>
-      id === null ? null : peers.ask(id, messages.transactionOutcome, { producerId, producerEpoch }),
+      peerClient.ask(id, messages.transactionOutcome, { producerId, producerEpoch }),
     )
     return (await Promise.all(asked)).find(answer => answer?.isKnown)?.isCommitted ?? null
   }

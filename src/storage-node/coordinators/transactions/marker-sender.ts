@@ -54,7 +54,7 @@ export class MarkerSender {
       partitionIndexes: some.map(({ partition }) => partition),
     }))
     const request = { ...marker, transactionResult: marker.isCommitted, topics }
-    const answer = await this.#broker.peers.ask(leader, messages.writeMarkers, { markers: [request] })
+    const answer = await this.#broker.peerClient.ask(leader, messages.writeMarkers, { markers: [request] })
 
     if (answer === null) return targets
     return answer.markers.flatMap(({ topics }) =>

@@ -115,14 +115,14 @@ export class CoordinatorSide {
     message: PeerMessage<Item[], (Result | null)[]>,
     items: NoInfer<Item>[],
   ): Promise<(Result | null)[]> {
-    const { peerClient, peers, clock } = this.#broker
+    const { peerClient, clock } = this.#broker
     const results = new Map<Item, Result | null>()
     const asking = Array.from(
       Map.groupBy(items, item => peerClient.leaderOf(item)),
       async ([leader, own]) => {
         if (typeof leader !== 'number') return
         const response = await within(
-          peers.ask(leader, message, own),
+          peerClient.ask(leader, message, own),
           timeoutOf(clock, LEADER_TIMEOUT_MS),
           clock,
           null,

@@ -187,9 +187,7 @@ export class Queues {
     )
     const request = { group, topicId, worker: '', request: '', wakes: -1 }
     const answers = await Promise.all(
-      Array.from(leaders, leader =>
-        typeof leader !== 'number' ? null : this.#broker.peers.ask(leader, messages.pollJobs, request),
-      ),
+      Array.from(leaders, leader => this.#broker.peerClient.ask(leader, messages.pollJobs, request)),
     )
     return answers.flatMap(answer => answer?.partitions ?? []).length >= rows.length
   }

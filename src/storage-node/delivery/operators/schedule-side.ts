@@ -33,10 +33,8 @@ export async function scheduleOf(broker: Broker, topics: readonly string[]): Pro
   if (target === undefined) return null
   const { id: topicId, name: topic, rows } = image.topic(scheduleNameOf(target))!
   const { leader } = image.partition(rows[0]!)
-  const asking =
-    leader === null ? null : broker.peers.ask(leader, messages.showSchedule, { topicId, id: null, limit: 0 })
-  const shown =
-    asking && (await within(asking, timeoutOf(broker.clock, LEADER_MS_MAX), broker.clock, null))?.schedule
+  const asking = broker.peerClient.ask(leader, messages.showSchedule, { topicId, id: null, limit: 0 })
+  const shown = (await within(asking, timeoutOf(broker.clock, LEADER_MS_MAX), broker.clock, null))?.schedule
   if (shown == null) return { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 }
   const { count, nextDueAt, lateMs, fault, refused, repeating, nextRunAt, skipping, takenIds, isFull } = shown
   return {

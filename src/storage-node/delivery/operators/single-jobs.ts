@@ -1,11 +1,5 @@
 /** What the leader of a partition does with single jobs, for operators and for the leader of a schedule. */
 
-import {
-  CHANGE_RESULTS,
-  FINISHED_RESULTS,
-  JOB_ACTIONS,
-  REOPEN_RESULTS,
-} from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { keyHash, recordOf } from '../acquisition.ts'
@@ -32,16 +26,16 @@ export function serveSingleJobs(delivery: Delivery): void {
         return each
       },
     )
-    return { results: results.map(result => REOPEN_RESULTS.indexOf(result)) }
+    return { results }
   })
 
   peers.serve(messages.changeJobs, async ({ group, action, jobs: items }) => {
     const results = await inShares<JobPosition, ChangeResult>(
       delivery,
       { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
-      (share, own) => own.map(({ offset }) => change(share, JOB_ACTIONS[action]!, offset)),
+      (share, own) => own.map(({ offset }) => change(share, action, offset)),
     )
-    return { results: results.map(result => CHANGE_RESULTS.indexOf(result)) }
+    return { results }
   })
 
   peers.serve(messages.checkFinished, async ({ group, jobs: items }) => {
@@ -50,7 +44,7 @@ export function serveSingleJobs(delivery: Delivery): void {
       { group, items, ifGone: 'finished', ifNotBegun: 'unfinished' },
       (share, own) => own.map(({ offset }) => (isFinished(share, offset) ? 'finished' : 'unfinished')),
     )
-    return { results: results.map(result => FINISHED_RESULTS.indexOf(result)) }
+    return { results }
   })
 }
 

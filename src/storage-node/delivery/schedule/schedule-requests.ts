@@ -3,7 +3,7 @@
 import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
 import { contentBytes, detached } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm, dueOf, movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import { MOVE_RESULTS, PUT_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { RepeatResult, ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
@@ -38,7 +38,7 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
     // The clock of the node that asks may be ahead, and a record whose time is beyond the limit is no job.
     const dueAt = Math.min(request.dueAt, Math.floor(broker.expiryClock.epoch()) + DELAY_MS_MAX)
     const result = scheduler === null ? UNKNOWN : await move(scheduler, { ...request, dueAt })
-    return { result: MOVE_RESULTS.indexOf(result), version: scheduler?.schedule.held.highWatermark ?? 0 }
+    return { result, version: scheduler?.schedule.held.highWatermark ?? 0 }
   })
   const roomOf = (): number => schedules.room
   broker.peers.serve(messages.putUniqueJobs, async ({ topicId, queue, jobs }) => {
@@ -47,7 +47,7 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
       state: { sendId, forMs: forMs < 0 ? null : forMs, queue: queue ?? undefined },
     }))
     const results = await (await schedulerOf(topicId))?.unique.put(all, roomOf)
-    return { results: jobs.map((_, i) => PUT_RESULTS.indexOf(results?.[i] ?? UNKNOWN)) }
+    return { results: jobs.map((_, i) => results?.[i] ?? UNKNOWN) }
   })
   broker.peers.serve(messages.changeRepeat, async request => {
     const scheduler = await schedulerOf(request.topicId)

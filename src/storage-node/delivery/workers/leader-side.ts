@@ -1,6 +1,5 @@
 import { within } from '../../../shared/io/clock.ts'
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
-import { ACKNOWLEDGE_RESULTS, OUTCOMES } from '../../../shared/protocol/peers/job-codes.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -90,7 +89,7 @@ export class LeaderSide {
     this.#waking.add(name)
     queueMicrotask(() => {
       this.#waking.delete(name)
-      void this.#delivery.broker.peers.ask(brokerId, messages.wakeWorkers, { group, topicId })
+      void this.#delivery.broker.peerClient.ask(brokerId, messages.wakeWorkers, { group, topicId })
     })
   }
 
@@ -153,11 +152,11 @@ export class LeaderSide {
       { group, items: jobs, ifGone: 'lockLost' },
       (share, own) =>
         own.map(({ type, delayMs, reason, ...claim }) => {
-          const outcome = { type: OUTCOMES[type]!, delayMs: delayMs < 0 ? undefined : delayMs, reason }
+          const outcome = { type, delayMs: delayMs < 0 ? undefined : delayMs, reason }
           return acknowledgeClaim(share.partition, claim, outcome, share.now)
         }),
     )
-    return { results: results.map(result => ACKNOWLEDGE_RESULTS.indexOf(result)) }
+    return { results }
   }
 
   async #giveBack(

@@ -1,5 +1,5 @@
 import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
-import {
+import type {
   ACKNOWLEDGE_RESULTS,
   CHANGE_RESULTS,
   FINISHED_RESULTS,
@@ -43,7 +43,7 @@ export class Leaders {
     return this.#client.askLeaders(all, {
       message: messages.acknowledgeJobs,
       requestOf: own => ({ group, jobs: own.map(wireFormOf) }),
-      resultsOf: ({ results }) => results.map(code => ACKNOWLEDGE_RESULTS[code]!),
+      resultsOf: ({ results }) => results,
       ifDeleted: 'lockLost',
       isPartial,
     })
@@ -72,7 +72,7 @@ export class Leaders {
     return this.#client.askLeaders(all, {
       message: messages.reopenJobs,
       requestOf: jobs => ({ group, jobs }),
-      resultsOf: ({ results }) => results.map(code => REOPEN_RESULTS[code]!),
+      resultsOf: ({ results }) => results,
       ifDeleted: 'deleted',
     })
   }
@@ -80,8 +80,8 @@ export class Leaders {
   change(group: string, action: JobAction, all: readonly JobPosition[]): Promise<ChangeResult[]> {
     return this.#client.askLeaders(all, {
       message: messages.changeJobs,
-      requestOf: jobs => ({ group, action: JOB_ACTIONS.indexOf(action), jobs }),
-      resultsOf: ({ results }) => results.map(code => CHANGE_RESULTS[code]!),
+      requestOf: jobs => ({ group, action, jobs }),
+      resultsOf: ({ results }) => results,
       ifDeleted: 'changed',
     })
   }
@@ -91,7 +91,7 @@ export class Leaders {
     return this.#client.askLeaders(all, {
       message: messages.checkFinished,
       requestOf: jobs => ({ group, jobs }),
-      resultsOf: ({ results }) => results.map(code => FINISHED_RESULTS[code]!),
+      resultsOf: ({ results }) => results,
       ifDeleted: 'finished',
       timeoutMs: 0,
       isPartial: true,
@@ -135,5 +135,5 @@ function wireFormOf({
   delayMs = -1,
   reason = '',
 }: Acknowledgement) {
-  return { topicId, partition, offset, stateEpoch, lock, type: OUTCOMES.indexOf(type), delayMs, reason }
+  return { topicId, partition, offset, stateEpoch, lock, type, delayMs, reason }
 }

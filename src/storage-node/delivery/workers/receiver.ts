@@ -201,7 +201,7 @@ export class Receiver {
     let hasLeft = false
     const looking = Array.from(leaders, async brokerId => {
       if (brokerId === null) return []
-      const asking = this.#broker.peers.ask(brokerId, messages.pollJobs, {
+      const asking = this.#broker.peerClient.ask(brokerId, messages.pollJobs, {
         group,
         topicId,
         worker,

@@ -1,9 +1,10 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { QUEUES_HAVE_LIMITS, supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type {
   AcknowledgeAnswer,
   AcknowledgeBody,
@@ -167,7 +168,7 @@ function acknowledgementsIn(
   for (const { receipt, counts, delayMs, reason, holdsQueue } of release) {
     add(receipt, counts === false ? 'giveBack' : 'release', delayMs, reason)
     if (holdsQueue !== true) continue
-    requireLevel(context, QUEUES_HAVE_LIMITS, 'holdsQueue needs')
+    requireLevel(context, messages.holdJobs, 'holdsQueue needs')
     if (delayMs === undefined)
       throw new DmqError('INVALID_REQUEST', 'holdsQueue needs delayMs: for how long the queue is held')
     all.set(receipt, { ...all.get(receipt)!, holdsQueue })

@@ -1,9 +1,9 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import { JOBS_CAN_BE_REMOVED } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { ChangedJob, FoundJob, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -41,7 +41,7 @@ async function act(
   action: JobAction,
 ): Promise<ChangedJob> {
   const topics = await topicsOf(context, nameIn(params.groupId, query), caller)
-  requireLevel(context, JOBS_CAN_BE_REMOVED, `to ${action} a single job needs`)
+  requireLevel(context, messages.changeJobs, `to ${action} a single job needs`)
   const { name, config } = topics.topic
   if (config[COPY_OF])
     throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)

@@ -81,7 +81,7 @@ async function change(
   told: object = {},
 ): Promise<'changed' | 'unchanged' | 'missing'> {
   const schedule = scheduleOf(context, params.topic)
-  requireLevel(context, SCHEDULES_KEEP_STATE, 'repeating jobs need')
+  requireLevel(context, messages.changeRepeat, 'repeating jobs need')
   const response = await context.peers.askLeader(
     { topicId: schedule.id, partition: 0 },
     messages.changeRepeat,

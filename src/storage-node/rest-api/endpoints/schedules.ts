@@ -4,7 +4,6 @@ import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/feature
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
-import { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { SCHEDULE_VERSION } from '../../../shared/protocol/rest/move-job.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
@@ -68,11 +67,10 @@ export const handleMoveScheduledJob = storageEndpoint(
       { topicId: topic.id, partition: 0 },
       messages.moveScheduledJob,
       request,
-      found => (MOVE_RESULTS[found.result] === UNKNOWN ? UNKNOWN : found),
+      found => (found.result === UNKNOWN ? UNKNOWN : found),
     )
     if (response === UNKNOWN) throw notServed(topic, 'COMMIT_TIMEOUT')
-    const { version } = response
-    const result = MOVE_RESULTS[response.result]
+    const { version, result } = response
     if (result === 'changed')
       throw new DmqError(
         'VERSION_CHANGED',

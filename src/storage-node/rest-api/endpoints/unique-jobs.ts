@@ -1,10 +1,8 @@
 import { DELAY_MS_MAX, delayIn } from '../../../shared/base/due-time.ts'
 import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
-import { SCHEDULES_KEEP_STATE } from '../../../shared/metadata/features.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import { contentBytes, type Header } from '../../../shared/protocol/kafka/records.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import { PUT_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -23,7 +21,7 @@ let sends = 0
 
 export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async (context, call) => {
   const schedule = scheduleOf(context, call.params.topic)
-  requireLevel(context, SCHEDULES_KEEP_STATE, 'unique jobs need')
+  requireLevel(context, messages.putUniqueJobs, 'unique jobs need')
   const client = context.client.as(call.caller)
   const { peers, node } = context
   await awaitQuota(client, produce, call, brokerId => brokerId === node.brokerId)
@@ -49,7 +47,7 @@ export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async
   const outcomes = await peers.askLeaders(puts, {
     message: messages.putUniqueJobs,
     requestOf: jobs => ({ topicId: schedule.id, queue, jobs }),
-    resultsOf: ({ results }) => results.map(code => PUT_RESULTS[code]!),
+    resultsOf: ({ results }) => results,
     ifDeleted: UNKNOWN,
   })
   const faults = {

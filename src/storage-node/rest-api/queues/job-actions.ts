@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
@@ -117,7 +117,7 @@ export class JobActions {
       { topicId: source.id, partition: 0 },
       messages.moveScheduledJob,
       { topicId: source.id, id: Buffer.from(job.id!), dueAt },
-      ({ result }) => MOVE_RESULTS[result]!,
+      ({ result }) => result,
     )
     if (result === UNKNOWN) throw this.#unknownOutcome()
     return result

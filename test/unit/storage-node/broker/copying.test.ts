@@ -265,9 +265,9 @@ test('storage nodes ask each other so much at a time as a session takes, and the
     underWay -= 1
     return body
   })
-  const { peers } = brokers.broker(1)
+  const { peerClient } = brokers.broker(1)
   const numbers = Array.from({ length: 300 }, (_, i) => `${i}`)
-  const answers = await Promise.all(numbers.map(text => peers.ask(2, echo, [Buffer.from(text)])))
+  const answers = await Promise.all(numbers.map(text => peerClient.ask(2, echo, [Buffer.from(text)])))
   assert.deepEqual(answers.map(String), numbers)
   assert.ok(most > 1 && most < 64, `${most} at a time`)
 })
@@ -278,6 +278,6 @@ test('a broker that is stopping ends a session that begins: its records are bein
   await brokers.start(2)
   brokers.broker(2).peers.serve(echo, async body => body)
   const stopped = brokers.broker(2).stop()
-  assert.equal(await brokers.broker(1).peers.ask(2, echo, [Buffer.from('anybody?')]), null)
+  assert.equal(await brokers.broker(1).peerClient.ask(2, echo, [Buffer.from('anybody?')]), null)
   await stopped
 })

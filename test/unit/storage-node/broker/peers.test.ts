@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DmqError } from '../../../../src/shared/base/errors.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
+import { NO_UUID } from '../../../../src/shared/protocol/kafka/fields.ts'
 import * as messages from '../../../../src/shared/protocol/peers/messages.ts'
 import { Peers } from '../../../../src/storage-node/broker/peers.ts'
 
@@ -13,6 +14,7 @@ function peersWith(body: Buffer | string) {
     clock: nodeClock,
     dialer,
     requestsMax: 1,
+    supports: (level: number) => level <= 17,
     hello: () => ({ brokerId: 1 }),
     url: () => '',
   } as any)
@@ -52,4 +54,31 @@ test('peers: both JSON forms of release 0.4 are written and read, and keep the d
   assert.deepEqual(await peersWith('{"response":["t"]}').ask(2, messages.listQueueTopics, { group: 'q' }), [
     't',
   ])
+})
+
+test('peers: a message is not sent below its level', async () => {
+  const peers = peersWith(Buffer.concat(messages.reopenJobs.response.encode({ results: ['deleted'] })))
+  assert.deepEqual(await peers.ask(2, messages.reopenJobs, { group: 'g', jobs: [] }), {
+    results: ['deleted'],
+  })
+  assert.equal(await peers.ask(2, messages.checkFinished, { group: 'g', jobs: [] }), null)
+})
+
+test('peers: results have the codes of release 0.5, and an unknown code counts as no response', async () => {
+  const resultsOf = async (message: any, ...codes: number[]) => {
+    const peers = peersWith(Buffer.from([codes.length + 1, ...codes, 0]))
+    return (
+      (await peers.ask(
+        2,
+        { ...message, since: 0 },
+        { group: 'g', action: 'retry', topicId: NO_UUID, queue: null, jobs: [] },
+      )) as any
+    )?.results.join()
+  }
+  assert.equal(await resultsOf(messages.acknowledgeJobs, 0, 1, 2), 'applied,lockLost,unknown')
+  assert.equal(await resultsOf(messages.reopenJobs, 0, 1, 2), 'reopened,deleted,unknown')
+  assert.equal(await resultsOf(messages.changeJobs, 0, 1, 2), 'changed,tooMany,unknown')
+  assert.equal(await resultsOf(messages.checkFinished, 0, 1, 2), 'finished,unfinished,unknown')
+  assert.equal(await resultsOf(messages.putUniqueJobs, 0, 1, 2, 3), 'stored,duplicate,noRoom,unknown')
+  assert.equal(await resultsOf(messages.acknowledgeJobs, 0, 3), undefined)
 })

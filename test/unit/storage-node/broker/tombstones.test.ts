@@ -50,7 +50,8 @@ async function write(brokers: Brokers, ids: readonly number[], record: Said = { 
 }
 
 function endsOf(brokers: Brokers, brokerId: number): CompactedEnds {
-  const { clusterView, peers } = brokers.broker(brokerId)
+  const { clusterView, peers: served, peerClient } = brokers.broker(brokerId)
+  const peers = { serve: served.serve.bind(served), ask: peerClient.ask.bind(peerClient) }
   return new CompactedEnds({ clusterView, peers, held: () => brokers.held(brokerId) })
 }
 

@@ -24,7 +24,7 @@ const ACCEPT = { topicId: 'id', partition: 0, offset: 0, stateEpoch: 0, lock: 1,
 const ASKER = { group: 'g', topicId: 'id', worker: 'w' }
 
 test('a node that is behind with its metadata does not say that the jobs of a new topic are lost', async () => {
-  const { clock, known, leaders } = node(undefined, async () => ({ results: [0] }))
+  const { clock, known, leaders } = node(undefined, async () => ({ results: ['applied'] }))
   const lost = leaders.acknowledge('g', [ACCEPT])
   await clock.pass(500)
   known.leader = 1

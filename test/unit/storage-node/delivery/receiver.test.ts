@@ -14,8 +14,8 @@ test('a worker that loses its permission while its jobs are locked gets none, an
   const broker = {
     clock: nodeClock,
     clusterView: { brokerId: 1, incarnationId: 'one', image },
-    peers: { serve() {}, ask: async () => ({ partitions: [offer] }) },
-    peerClient: { askOnce },
+    peers: { serve() {} },
+    peerClient: { askOnce, ask: async () => ({ partitions: [offer] }) },
   }
   const receiver = new Receiver(broker as never, { giveBack: () => givenBack++ } as never)
   const asked = {

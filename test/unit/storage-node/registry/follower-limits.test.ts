@@ -25,7 +25,7 @@ function catchUp(bytesMax: number, end = 2) {
     }
   }
   const image = { topic: () => ({ id: 'topic', rows: [0] }), partition: () => ({ leader: 1 }) }
-  const broker = { clusterView: { image, serves: true }, clock: new FakeClock(), peers: { ask } }
+  const broker = { clusterView: { image, serves: true }, clock: new FakeClock(), peerClient: { ask } }
   return new Follower({ broker, bytesMax, onBug: assert.ifError } as never).catchUp()
 }
 

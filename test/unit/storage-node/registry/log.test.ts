@@ -45,7 +45,7 @@ test('a copy is read anew if compaction has removed a tombstone that it has not 
     const records = offset < topic.end ? topic.records : []
     return { ...topic, records, next: topic.end }
   }
-  const parts = { broker: brokerWith({ peers: { ask } }), bytesMax: 2 ** 20, onBug: assert.ifError }
+  const parts = { broker: brokerWith({ peerClient: { ask } }), bytesMax: 2 ** 20, onBug: assert.ifError }
   const follower = new Follower(parts as any)
   const counts = async () => {
     const { subjects } = await follower.catchUp()

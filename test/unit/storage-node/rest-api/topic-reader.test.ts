@@ -74,8 +74,7 @@ test('a reader is told when the leader cannot read its records', async () => {
     broker: {
       clock,
       clusterView: { image: { topic: () => ({ id: 'x' }) } },
-      peerClient: { leaderOf: () => 101 },
-      peers: { ask: async () => null },
+      peerClient: { leaderOf: () => 101, ask: async () => null },
     },
     leaderOf: () => 101,
     heldMs: () => 0,

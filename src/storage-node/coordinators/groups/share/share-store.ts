@@ -106,10 +106,10 @@ export class ShareStore {
 
   async replaced(keys: readonly SharePartitionKey[]): Promise<void> {
     if (keys.length === 0) return
-    const { peers, clock } = this.#broker
+    const { peerClient, clock } = this.#broker
     const byLeader = Map.groupBy(keys, key => this.#partitionOf(key)?.leader ?? null)
     const reminding = Array.from(byLeader, ([leader, partitions]) =>
-      leader === null ? null : peers.ask(leader, messages.remindOfShares, { partitions }),
+      peerClient.ask(leader, messages.remindOfShares, { partitions }),
     )
     await within<unknown>(Promise.all(reminding), REMIND_MS_MAX, clock, null)
   }
