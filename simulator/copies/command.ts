@@ -101,7 +101,7 @@ export class Command implements Caller {
     }
     const http = new VirtualHttp(wire, this)
     const send = ({ body, ...request }: HttpRequest) => {
-      if (request.method === 'PATCH') this.onPromote()
+      if (request.method === 'PATCH' && request.url.includes('/topics/')) this.onPromote()
       // A socket would copy the bytes. The sender uses their memory again.
       return http.send({
         ...request,
