@@ -2,7 +2,12 @@ import type { Command } from '../../src/shared/metadata/command.ts'
 import type { TierCommit } from '../../src/shared/metadata/commands/commit-tier.ts'
 import type { Image } from '../../src/shared/metadata/image.ts'
 import { isAdopted, type SegmentRef, type TierRow } from '../../src/shared/metadata/tier.ts'
-import { baseOffsetOf, batchBytes, lastOffsetOf } from '../../src/shared/protocol/kafka/record-batch.ts'
+import {
+  baseOffsetOf,
+  batchBytes,
+  headerOf,
+  lastOffsetOf,
+} from '../../src/shared/protocol/kafka/record-batch.ts'
 import type { HeldPartition } from '../../src/storage-node/broker/held-partition.ts'
 import { isUnreadable, type ReadResult } from '../../src/storage-node/broker/partition-reads.ts'
 import { decodeFooter, type Footer } from '../../src/storage-node/tiers/footer.ts'
@@ -25,6 +30,8 @@ type Tier = {
   listed: Footer[]
   /** By offset. */
   records: StoredRecord[]
+  /** By offset. A copy has offsets without a record, which have the epoch of their batch all the same. */
+  epochs: number[]
   /** Somebody has asked for the deletion of the records before it. Infinite: retention deletes too. */
   mayStartAt: number
   /** The highest start that a row has had. A recovery may forget it. */
@@ -64,6 +71,7 @@ export class TierInvariants {
       row: null,
       listed: [],
       records: [],
+      epochs: [],
       mayStartAt: 0,
       expiredBefore: 0,
       leaderEpoch: 0,
@@ -129,7 +137,7 @@ export class TierInvariants {
   }
 
   #checkNew(key: string, { key: name, span, aborted }: Footer, start: number): void {
-    const [{ records, expiredBefore }, committed] = [this.#of(key), this.#records.committedOf(key)]
+    const [{ records, epochs, expiredBefore }, committed] = [this.#of(key), this.#records.committedOf(key)]
     const object = this.#bucket.written.get(name)!
     for (let at = 0; at < span.bytes; at += batchBytes(object, at)) {
       const batch = object.subarray(at, at + batchBytes(object, at))
@@ -139,6 +147,7 @@ export class TierInvariants {
         if (!same(record, records[offset] ?? record))
           violated('R2', `${name} has ${show(record)} at ${offset}, and ${show(records[offset])} was tiered`)
         records[offset] = record
+        epochs[offset] = headerOf(batch).leaderEpoch
         if (committed === null) continue
         if (!same(record, committed[offset]?.record))
           violated('R2', `${name} has ${show(record)} at ${offset}, which is not committed`)
@@ -169,7 +178,7 @@ export class TierInvariants {
     const topic = this.#image?.topicById(held.topicId)
     if (topic === undefined) return
     const [key, { start, localStart }] = [keyOf(held), held]
-    const { row, records, mayStartAt, expiredBefore, leaderEpoch } = this.#of(key)
+    const { row, records, epochs, mayStartAt, expiredBefore, leaderEpoch } = this.#of(key)
     const name = `the replica of ${key} on broker ${held.replica.brokerId}`
     const expires = 'retention.bytes' in topic.config || 'retention.ms' in topic.config
     if (start > mayStartAt && !expires)
@@ -185,7 +194,7 @@ export class TierInvariants {
     const last = records.length - 1
     const mustAgree =
       held.isLeader && held.leaderEpoch >= leaderEpoch && last >= Math.max(start, expiredBefore)
-    if (mustAgree && (held.end <= last || held.epochAt(last) !== records[last]!.epoch))
+    if (mustAgree && (held.end <= last || held.epochAt(last) !== epochs[last]))
       violated('R2', `${name} leads without the tiered record ${last}`)
   }
 
