@@ -32,7 +32,12 @@ export function spawnDmq(
   cwd = '.',
   program = main,
 ): Started {
-  const child = spawn(process.execPath, [program, ...args], { env: { ...process.env, ...env }, cwd })
+  // Only this clone is built: an older release runs from its sources.
+  const compiled = program === main ? {} : { DMQ_COMPILED: '0' }
+  const child = spawn(process.execPath, [program, ...args], {
+    env: { ...process.env, ...compiled, ...env },
+    cwd,
+  })
   endWithUs(child)
   // A command that refuses its input does not read it to the end.
   child.stdin.on('error', () => {})
