@@ -138,7 +138,8 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'share.partition.max.record.locks': 'The most records of a partition that are acquired at a time.',
   'share.record.lock.duration.ms':
     'A record that is not acknowledged or renewed within this time is delivered again.',
-  'share.release.backoff.max.ms': 'The longest exponential backoff.',
+  'share.release.backoff.max.ms':
+    'The longest exponential backoff. If it is not set, it is never below the first backoff.',
   'share.release.backoff.mode':
     'How long a released record waits: not at all, for a fixed time, or twice as long each time.',
   'share.release.backoff.ms': 'The first backoff. Up to 20 % of jitter is added to each.',

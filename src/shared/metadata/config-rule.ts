@@ -26,7 +26,13 @@ type ChoiceRule = Rule & {
 type ReplicasRule = Rule & { readonly type: 'replicas'; readonly list: true }
 type WordRule = Rule & { readonly type: 'word' }
 /** `expected` says in words what the pattern takes. */
-type PatternRule = Rule & { readonly type: 'pattern'; readonly pattern: RegExp; readonly expected: string }
+type PatternRule = Rule & {
+  readonly type: 'pattern'
+  readonly pattern: RegExp
+  readonly expected: string
+  /** Values that only later levels of `metadata.version` take. */
+  readonly laterForm?: { readonly pattern: RegExp; readonly since: number }
+}
 export type ConfigRule = IntegerRule | ShareRule | ChoiceRule | ReplicasRule | WordRule | PatternRule
 
 export const INT32_MAX = 2 ** 31 - 1
@@ -48,10 +54,15 @@ export function checkedValue(key: string, value: string, rule: ConfigRule, level
   const text = level >= TOPICS_TAKE_KAFKAS_VALUES ? value.trim() : value
   const written = writtenForm(text, rule, level)
   if (written === null) return { fault: `${key} is ${JSON.stringify(value)}; expected ${expectedBy(rule)}` }
-  const since = (rule.type === 'choice' && rule.choicesSince?.[written]) || 1
+  const since = firstLevelOf(written, rule)
   return level < since
     ? { fault: `${key} can be ${written} from metadata.version ${since} on (dmq features upgrade)` }
     : { value: written }
+}
+
+function firstLevelOf(value: string, rule: ConfigRule): number {
+  if (rule.type === 'choice') return rule.choicesSince?.[value] ?? 1
+  return rule.type === 'pattern' && rule.laterForm?.pattern.test(value) ? rule.laterForm.since : 1
 }
 
 /** Null: the rule does not take the text. */

@@ -5,6 +5,7 @@ import {
   LATE_ACCEPTANCES_COUNT,
   levelOf,
   QUEUES_HAVE_LIMITS,
+  RATES_TAKE_LONG_NUMBERS,
   TOPICS_ARE_QUEUES,
 } from './features.ts'
 
@@ -21,7 +22,7 @@ export const BACKOFF_MS_MAX = DAY_MS
 const DURATION = String.raw`P(?=\d|T\d)(?:(\d{1,9})D)?(?:T(?=\d)(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?`
 const OFFSET_RESET = new RegExp(`^(?:earliest|latest|by_duration:${DURATION})$`, 'i')
 
-const RATE = /^(?:([1-9]\d{0,6})\/([1-9]\d{0,3})?(ms|s|m|h|d))?$/
+const RATE = /^(?:([1-9]\d{0,6})\/([1-9]\d{0,3}|[1-9]\d{4,8}(?=m?s))?(ms|s|m|h|d))?$/
 const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: HOUR_MS, d: DAY_MS }
 /** Unless a queue has its own burst, the jobs of this long may begin at once. */
 const BURST_MS = 100
@@ -50,6 +51,7 @@ export const SHARE_CONFIG = {
     type: 'pattern',
     pattern: RATE,
     expected: 'a number of jobs and a time in ms, s, m, h or d, such as 100/1m or 5/s',
+    laterForm: { pattern: /\/\d{5}/, since: RATES_TAKE_LONG_NUMBERS },
     default: '',
     since: QUEUES_HAVE_LIMITS,
   },
@@ -118,6 +120,8 @@ export function shareRulesFrom(
   level: number = FEATURES['metadata.version'].max,
 ): ShareRules {
   const text = (name: keyof typeof SHARE_CONFIG): string => config[name] ?? SHARE_CONFIG[name].default
+  const firstMs = Number(text('share.release.backoff.ms'))
+  const maxMs = Number(text('share.release.backoff.max.ms'))
   return {
     startsAt: startIn(text('share.auto.offset.reset')),
     readsCommitted: text('share.isolation.level') === 'read_committed',
@@ -127,8 +131,9 @@ export function shareRulesFrom(
     deliveriesMax: Number(text('share.delivery.count.limit')),
     backoff: {
       mode: text('share.release.backoff.mode') as Backoff['mode'],
-      firstMs: Number(text('share.release.backoff.ms')),
-      maxMs: Number(text('share.release.backoff.max.ms')),
+      firstMs,
+      // The default must not cut a first backoff that was given.
+      maxMs: 'share.release.backoff.max.ms' in config ? maxMs : Math.max(maxMs, firstMs),
     },
     isOrdered: text('dmq.share.order') === 'key',
     runningPerKey: text('dmq.share.order') === 'key' ? 1 : Number(text('dmq.share.max.running.per.key')),

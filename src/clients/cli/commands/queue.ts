@@ -86,7 +86,11 @@ function create(group: Command): void {
       ]),
     )
     .option('--backoff-first <duration>', 'the first retry delay (default: 2s)', duration)
-    .option('--backoff-max <duration>', 'the maximum retry delay (default: 1m)', duration)
+    .option(
+      '--backoff-max <duration>',
+      'the maximum retry delay (default: 1m, or the first if that is longer)',
+      duration,
+    )
     .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
     .option('--rate <jobs/time>', "rate limit for all workers together, such as 100/1m or 5/s; '' removes it")
     .option(
