@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { request } from 'node:https'
 import { test } from 'node:test'
 import { pemIn, SecureCluster } from '../../harness/secure-cluster.ts'
 import { until, within } from '../../harness/until.ts'
@@ -88,6 +90,23 @@ test('a stream with TLS: needs a login, judges each call, and ends with that log
   assert.equal((await failureOf(queue.send(1))).code, 'UNAUTHENTICATED')
   await within('the node closes the stream', stream.closed())
   assert.equal(stream.responses.get(late)?.status ?? SEND_PLAINLY, SEND_PLAINLY)
+})
+
+test('a plain receive that waits ends with its login', async () => {
+  await using cluster = await SecureCluster.start(1, 1)
+  await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1 })
+  const { password } = await cluster.user('worker', { work: ['mails'] })
+  const url = `${cluster.nodes.storage[0]!.url.replace('http:', 'https:')}/api/v1/storage/queues/mails/receive`
+  const headers = { 'content-type': 'application/json' }
+  const waiting = request(url, { method: 'POST', auth: `worker:${password}`, ca: cluster.ca, headers })
+  const ended = once(waiting, 'response').then(
+    ([response]) => response.statusCode,
+    error => error.code,
+  )
+  waiting.end('{"waitMs":60000}')
+  await until('it is let in', async () => /"principal":"User:worker"/.test(cluster.nodes.storage[0]!.output))
+  await cluster.change('DELETE', '/security/users/worker')
+  assert.equal(await within('it ends', ended), 'ECONNRESET')
 })
 
 test('a stream: counts against the quota of its user', async () => {

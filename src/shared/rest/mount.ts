@@ -27,7 +27,12 @@ export function mount<Context extends Guard>(
       method,
       url: `${prefix}${path}`,
       schema: bodyType === undefined ? schema : { ...schema, consumes: [bodyType] },
-      config: { needs, mayBePassedOn, isOfRegistry: endpoint.isOfRegistry === true },
+      config: {
+        needs,
+        mayBePassedOn,
+        usesRecords: endpoint.audit === 'use',
+        isOfRegistry: endpoint.isOfRegistry === true,
+      },
       preValidation: (request, _, done) => {
         judge(context.security, endpoint, request)
         done()

@@ -33,6 +33,8 @@ declare module 'fastify' {
     /** Absent for pages of the documentation, and where there is no such endpoint. */
     needs?: Needs
     mayBePassedOn?: boolean
+    /** It reads or writes records or jobs. */
+    usesRecords?: boolean
   }
 }
 
@@ -65,8 +67,8 @@ export function identifyCallers(app: FastifyInstance, parts: CallersParts): void
       if (lack === 'login' && request.routeOptions.config.needs === 'tls') return done()
       if (lack !== null) return done(lack === 'tls' ? tlsNeeded() : loginNeeded())
       security.audit.served(caller)
-      // An answer may go on for hours.
-      if (request.method === 'GET')
+      // These may wait, or go on for hours. Other requests may change the caller's own login, and must get their response.
+      if (request.method === 'GET' || request.routeOptions.config.usesRecords)
         reply.raw.once(
           'close',
           security.serving(caller, () => cutOff(request.raw.socket, caller, parts.onClosing)),
