@@ -5,7 +5,7 @@ import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { jsonIn, textIn } from './attempt.ts'
 import { checkedName, shown } from './checks.ts'
-import { invalid, type QueueError } from './errors.ts'
+import { invalid, QueueError } from './errors.ts'
 import type { Shared } from './queue.ts'
 import type { DeadFilter, JobCounts, JobInfo, WhichJob } from './types.ts'
 
@@ -24,10 +24,14 @@ export class SingleJobs<Value> {
   }
 
   async find(which: WhichJob): Promise<JobInfo<Value> | null> {
-    const [job] = (
-      await this.#call(requestOf(routes.findJobAtStorage, { params: this.#params, query: positionOf(which) }))
-    ).jobs
-    return job === undefined ? null : infoOf(job)
+    const request = requestOf(routes.findJobAtStorage, { params: this.#params, query: positionOf(which) })
+    const { jobs, searchedBackTo } = await this.#call(request)
+    if (jobs.length > 0) return infoOf(jobs[0]!)
+    if (searchedBackTo === null) return null
+    throw new QueueError(
+      'SEARCH_INCOMPLETE',
+      `the queue ${this.#params.groupId} has no job ${shown(which)} since ${new Date(searchedBackTo).toISOString()}. Older records were not searched: name it by its partition and offset`,
+    )
   }
 
   async retry(which: WhichJob): Promise<boolean> {

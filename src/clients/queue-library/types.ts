@@ -91,11 +91,11 @@ export interface Queue<Value> {
   stopRepeating(name: string): Promise<boolean>
   /** Runs a repeating job now, beside its usual times. */
   runNow(name: string): Promise<void>
-  /** Finds a job. Of several with one id, a scheduled one comes first, then the newest unfinished one, then a dead one. Null: there is none. */
+  /** Finds a job. Of several with one id, a scheduled one comes first, then the newest unfinished one, then a dead one. Null: there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
   job(which: WhichJob): Promise<JobInfo<Value> | null>
   /** Runs a job now that is dead, in a backoff, or scheduled. Resolves with false if it is in another state. */
   retry(which: WhichJob): Promise<boolean>
-  /** Finishes a job without running it; the signal of a running one aborts. Resolves with false if it is done, or there is none. */
+  /** Finishes a job without running it; the signal of a running one aborts. Resolves with false if it is done, or there is none. Fails with `SEARCH_INCOMPLETE` if it cannot tell. */
   remove(which: WhichJob): Promise<boolean>
   /** Yields the dead jobs, the newest first. A value of over 1 KiB is left out; `job` has it. */
   deadJobs(filter?: DeadFilter): AsyncIterable<JobInfo<Value>>

@@ -168,6 +168,12 @@ export const ERRORS = {
     'The leader of a schedule has no room for another unique or repeating job.',
   ),
   AMBIGUOUS_JOB: row(409, -1, false, 'Several unfinished or dead jobs have this id. Name one by its offset.'),
+  SEARCH_INCOMPLETE: row(
+    409,
+    -1,
+    false,
+    'The search for a job ended before the oldest record, so the job may exist. Name it by its offset.',
+  ),
   TOO_MANY_REMOVED: row(
     409,
     -1,

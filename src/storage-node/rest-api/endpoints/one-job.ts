@@ -68,18 +68,21 @@ function onlyOf(
   all: readonly Found[],
   { id, partition = 0, offset }: WhichJob,
   queue: string,
-  { searchedBackTo }: JobFinder,
+  { searchedBackTo, mayHaveMissed }: JobFinder,
 ): Found {
   if (all.length === 1) return all[0]!
   const name =
     id === undefined ? `at ${partition}:${offset}` : `with the id ${JSON.stringify(id.slice(0, 200))}`
-  if (all.length === 0) {
-    const how =
-      searchedBackTo === null
-        ? ''
-        : ` since ${timeText(searchedBackTo)}. Older records were not searched: name it by its partition and offset`
-    throw new DmqError('UNKNOWN_JOB', `the queue ${queue} has no job ${name}${how}`)
-  }
+  if (all.length === 0 && mayHaveMissed)
+    throw new DmqError(
+      'SEARCH_INCOMPLETE',
+      `the queue ${queue} has no job ${name} since ${timeText(searchedBackTo!)}. Older records were not searched, and nothing was done: name it by its partition and offset`,
+    )
+  if (all.length === 0)
+    throw new DmqError(
+      'UNKNOWN_JOB',
+      `the queue ${queue} has no ${searchedBackTo === null ? '' : 'unfinished or dead '}job ${name}`,
+    )
   const jobs = all.map(({ job: { state, partition, offset } }) => ({ state, partition, offset }))
   const listed = jobs.map(({ state, partition, offset }) =>
     offset === null ? 'one is scheduled' : `${partition}:${offset} is ${state}`,

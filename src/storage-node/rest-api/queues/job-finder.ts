@@ -52,6 +52,8 @@ const NOTHING_KNOWN = {
 export class JobFinder {
   /** Older records were not looked at. Null: all were. */
   searchedBackTo: number | null = null
+  /** True: among them may be an unfinished or a dead job. */
+  mayHaveMissed = false
   taken: Pick<FoundJobs, 'isIdTaken' | 'takenUntil'> = { isIdTaken: false, takenUntil: null }
   readonly #records: RecordAccess
   readonly #topics: QueueTopics
@@ -81,6 +83,7 @@ export class JobFinder {
     if (unfinished !== null) return [unfinished]
     const isMeant = (letter: Letter): boolean => letter.partition === partition && letter.offset === offset
     const dead = await this.#dead(isMeant, before, 1)
+    this.mayHaveMissed = this.searchedBackTo !== null
     return dead.length > 0 || record === undefined ? dead.slice(0, 1) : [this.#done(record)]
   }
 
@@ -114,6 +117,7 @@ export class JobFinder {
     const isListed = ({ job }: Found): boolean =>
       found.some(one => one.job.partition === job.partition && one.job.offset === job.offset)
     found.push(...dead.filter(one => !isListed(one)))
+    this.mayHaveMissed = this.searchedBackTo !== null
     if (found.length > 0) return found
     return (await this.#search(whole, hasId, 1)).map(record => this.#done(record))
   }

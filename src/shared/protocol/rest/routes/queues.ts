@@ -183,7 +183,7 @@ function changingJob<const Verb extends string>(verb: Verb, summary: string) {
     schema: {
       summary,
       description:
-        'It needs the permissions of a redrive, and for a scheduled job WRITE on the schedule. It fails with AMBIGUOUS_JOB if several jobs with the id are unfinished or dead.',
+        'It needs the permissions of a redrive, and for a scheduled job WRITE on the schedule. It fails with AMBIGUOUS_JOB if several jobs with the id are unfinished or dead, and with SEARCH_INCOMPLETE if it cannot tell whether there is one.',
       params: QueueParams,
       querystring: NameQuery,
       body: WhichJob,

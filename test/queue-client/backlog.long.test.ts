@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { failureOf, Scene } from './scene.ts'
+
+test('a job behind more records than a search reads is not taken for missing', async () => {
+  await using scene = await Scene.start()
+  const queue = scene.connect().queue(await scene.newQueue())
+  const id = await queue.send('withdrawn')
+  for (let i = 0; i < 30; i++)
+    await queue.sendMany(Array.from({ length: 10 }, () => ({ value: 'x'.repeat(1_000_000) })))
+  for (const call of ['job', 'retry', 'remove'] as const) {
+    const { code, message } = await failureOf(queue[call](id))
+    assert.equal(code, 'SEARCH_INCOMPLETE')
+    assert.match(message, /not searched.*partition and offset/)
+  }
+  assert.equal(await queue.remove({ partition: 0, offset: 0 }), true)
+})
