@@ -1,6 +1,6 @@
 import { delayIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
+import { CRON_NAMES_WEEKS, SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
@@ -12,6 +12,7 @@ import type { Call } from '../../../shared/rest/endpoint.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { detailOf, resourceOf } from '../../../shared/security/audit-event.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { longStepIn } from '../../delivery/schedule/times/cron.ts'
 import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../delivery/schedule/times/run-times.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireLevel } from '../queues/level.ts'
@@ -42,6 +43,7 @@ export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (co
   const { name, queue, overlap = 'skip' } = call.body
   const schedule = scheduleOf(context, call.params.topic)
   const timing = timingOf(call.body, context.clock.epoch())
+  if ('cron' in timing) await checkPattern(context, schedule, name, timing.cron)
   const record = ownJobsOf(context, schedule)({ ...call.body, id: name }, AT_ONCE)
   if ('code' in record)
     throw new DmqError(
@@ -124,6 +126,21 @@ async function listOf(
   )
   if (list === UNKNOWN) throw notServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
   return list
+}
+
+async function checkPattern(
+  context: StorageContext,
+  schedule: Topic,
+  name: string,
+  cron: string,
+): Promise<void> {
+  if (/[#?]/.test(cron)) requireLevel(context, { since: CRON_NAMES_WEEKS }, 'cron patterns with # or ? need')
+  const fault = longStepIn(cron)
+  if (fault === null) return
+  requireLevel(context, messages.changeRepeat, 'repeating jobs need')
+  // Release 0.5 took such patterns, and a program declares its own again at each start.
+  const [stored] = (await listOf(context, schedule, { name, after: -1, limit: 1 })).repeats
+  if (stored?.cron !== cron) throw new DmqError('INVALID_REQUEST', fault)
 }
 
 function timingOf({ cron, zone, every }: RepeatBody, now: number): Timing {

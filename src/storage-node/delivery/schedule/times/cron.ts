@@ -32,6 +32,8 @@ const FIELDS: readonly Field[] = [
 
 /** Stands for the last day of a month among the days. Added to a weekday, it stands for the last such day of a month. */
 const LAST = 100
+/** Added n times to a weekday, it stands for the nth such day of a month. */
+const NTH = 10
 
 export type Cron = {
   readonly minutes: ReadonlySet<number>
@@ -50,8 +52,7 @@ export type Cron = {
 export function cronIn(given: string): Cron | string {
   const wrong = (why: string): string =>
     `the cron pattern ${JSON.stringify(given.slice(0, 100))} ${why}. Expected minute, hour, day, month and weekday, such as "30 2 * * mon-fri", or @daily`
-  const text = given.trim().toLowerCase()
-  const parts = (Object.hasOwn(ALIASES, text) ? ALIASES[text]! : text).split(/\s+/)
+  const parts = partsOf(given)
   if (parts.length === 6)
     return wrong(
       'has 6 fields, and there is none for seconds: leave out the first, or give an interval such as every 10s',
@@ -80,6 +81,25 @@ export function cronIn(given: string): Cron | string {
   }
 }
 
+/** Quartz and BullMQ write `?` for any day or weekday. */
+function partsOf(pattern: string): string[] {
+  const text = pattern.trim().toLowerCase()
+  const parts = (Object.hasOwn(ALIASES, text) ? ALIASES[text]! : text).split(/\s+/)
+  return parts.map((part, i) => (part === '?' && /day/.test(FIELDS[i]?.name ?? '') ? '*' : part))
+}
+
+/** Says why a valid pattern would run more often than it seems to: a step begins anew where its field does. Null: it would not. */
+export function longStepIn(pattern: string): string | null {
+  for (const [i, part] of partsOf(pattern).entries()) {
+    const { name, min, max, words } = FIELDS[i]!
+    const count = words?.length ?? max - min + 1
+    const step = Math.max(...part.split(',').map(item => Number(item.split('/')[1] ?? 1)))
+    if (step > count)
+      return `the cron pattern ${JSON.stringify(pattern.slice(0, 100))} has a step of ${step} for the ${name}, which has only ${count} values, so it would run more often than that. Give an interval, such as every "90m"`
+  }
+  return null
+}
+
 function valuesIn(text: string, field: Field): Set<number> | string {
   const values = new Set<number>()
   for (const item of text.split(',')) {
@@ -102,6 +122,9 @@ function itemIn(item: string, { name, min, max, words = [] }: Field): number[] |
   }
   if (name === 'day' && item === 'l') return [LAST]
   if (name === 'weekday' && /^[0-7]l$/.test(item)) return [LAST + Number(item[0])]
+  const [, weekday, nth] = (name === 'weekday' && /^(\w+)#([1-5])$/.exec(item)) || []
+  if (weekday !== undefined)
+    return numberOf(weekday) >= 0 ? [NTH * Number(nth) + (numberOf(weekday) % 7)] : null
 
   const [, from, to, stepText] = /^(\*|\w+)(?:(?<!\*)-(\w+))?(?:\/([1-9]\d?))?$/.exec(item) ?? []
   if (from === undefined) return null
@@ -132,6 +155,10 @@ function matchesDay({ days, months, weekdays, takesEitherDay }: Cron, date: Date
   const endsWithin = (count: number): boolean =>
     new Date(date.getTime() + count * DAY_MS).getUTCMonth() !== month
   const isDay = days.has(date.getUTCDate()) || (days.has(LAST) && endsWithin(1))
-  const isWeekday = weekdays.has(date.getUTCDay()) || (weekdays.has(LAST + date.getUTCDay()) && endsWithin(7))
+  const weekday = date.getUTCDay()
+  const isWeekday =
+    weekdays.has(weekday) ||
+    weekdays.has(NTH * Math.ceil(date.getUTCDate() / 7) + weekday) ||
+    (weekdays.has(LAST + weekday) && endsWithin(7))
   return takesEitherDay ? isDay || isWeekday : isDay && isWeekday
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { unlessInstalled } from '../../../../../harness/installed.ts'
+import { longStepIn } from '../../../../../src/storage-node/delivery/schedule/times/cron.ts'
 import {
   nextRunAfter,
   runsFrom,
@@ -42,10 +43,19 @@ test('names, ranges, steps, last days and aliases; a day and a weekday mean eith
   assert.deepEqual(next('0 9 * FEB-mar Sat-sun'), ['2027-02-06', '2027-02-07'])
   assert.deepEqual(next('0 0 L * *'), ['2027-01-31', '2027-02-28'])
   assert.deepEqual(next('0 0 * * 5L'), ['2027-01-29', '2027-02-26'])
+  assert.deepEqual(next('0 0 ? * MON#1'), ['2027-01-04', '2027-02-01'])
+  assert.deepEqual(next('0 0 * * 7#5,2#2', 3), ['2027-01-12', '2027-01-31', '2027-02-09'])
+  assert.deepEqual(next('0 0 4 * ?'), ['2027-01-04', '2027-02-04'])
   assert.deepEqual(next('0 0 5/10 * *'), ['2027-01-05', '2027-01-15'])
   assert.deepEqual(next('0 0 4 * 7'), ['2027-01-03', '2027-01-04'])
   assert.deepEqual(next(' @Weekly '), ['2027-01-03', '2027-01-10'])
   assert.deepEqual(runs('0 0 29 2 *', 'UTC', '2096-03-01T00:00Z', 1), ['2104-02-29T00:00'])
+})
+
+test('a step may be as long as its field, and no longer', () => {
+  for (const cron of ['*/60 */24 */31 */12 *', '0 0 * * */7', '@daily']) assert.equal(longStepIn(cron), null)
+  for (const cron of ['*/61 * * * *', '0 1,*/25 * * *', '0 0 */32 * *', '0 0 1 */13 *', '0 0 * * */8'])
+    assert.match(longStepIn(cron)!, /has a step of/)
 })
 
 test('an interval runs at its multiples since 1970', () => {
@@ -59,7 +69,9 @@ test('a bad pattern or zone gets an error that shows a right one', () => {
     ['60 * * * *', 'UTC', /"60" for the minute.*0 to 59/],
     ['0 22-2 * * *', 'UTC', /"22-2" for the hour.*rising ranges/],
     ['*/0 * * * *', 'UTC', /"\*\/0" for the minute/],
-    ['0 0 ? * mon', 'UTC', /"\?" for the day/],
+    ['0 ? * * mon', 'UTC', /"\?" for the hour/],
+    ['0 0 * * mon#6', 'UTC', /"mon#6" for the weekday/],
+    ['0 0 * * jan#1', 'UTC', /"jan#1" for the weekday/],
     ['0 0 */2 * mon', 'UTC', /Crons differ/],
     ['0 0 30 2 *', 'UTC', /never matches.*"0 0 L 2 \*"/],
     ['* 2 * 3 0L', 'Europe/Berlin', /never matches/],
@@ -103,6 +115,7 @@ const PATTERNS = [
     '0 2 * * 0',
     '0 0 L * *',
     '0 12 * * 5L',
+    '0 12 * * mon#2',
     '30 2 1,9 * mon',
   ],
 ]
