@@ -93,6 +93,18 @@ describe('unique jobs', () => {
     assert.equal((await served(() => ask('GET', atSchedule(queue)))).takenIds, 0)
   })
 
+  test('untilDone: a job that is removed while it runs frees its id at once', async () => {
+    const queue = await newQueue({ lockMs: HOUR_MS })
+    const send = () => isStored(queue, 1, { id: 'sync', unique: 'untilDone' })
+    await send()
+    const receive = `${cluster.urls[0]}/api/v1/storage/queues/${queue.name}/receive`
+    await until(
+      'it runs',
+      async () => (await served(() => ask('POST', receive, { waitMs: 1_000 }))).records.length === 1,
+    )
+    assert.deepEqual([await send(), await queue.remove('sync'), await send()], [false, true, true])
+  })
+
   test('a cancel, and a send without unique, free an id; a new leader knows the others', async () => {
     const queue = await newQueue()
     const send = (id: string) => isStored(queue, 1, { id, unique: '1h' })
@@ -206,6 +218,19 @@ describe('repeating jobs', () => {
     assert.equal(new Set(jobs.map(({ runId }) => runId)).size, 5)
   })
 
+  test('a run is skipped while the last usual one is unfinished, though an extra one is finished', async () => {
+    const queue = await newQueue()
+    const lies = (offset: number) =>
+      until(`run ${offset} is in the queue`, () => queue.job({ partition: 0, offset }))
+    await queue.repeat('alone', 1, { every: '7d' })
+    await cluster.advance(7 * DAY_MS)
+    await lies(0)
+    await queue.runNow('alone')
+    await queue.remove(await lies(1))
+    await cluster.advance(7 * DAY_MS)
+    assert.equal((await queue.repeats())[0]!.skipped, 1)
+  })
+
   test('a purge keeps them, and stopRepeating ends them; a late original undoes nothing', async () => {
     const [name, relay] = [await scene.newQueue(), await scene.relay()]
     const queue = scene.connect({ urls: relay.url }).queue(name)
@@ -239,6 +264,7 @@ describe('repeating jobs', () => {
     const queue = await newQueue()
     for (const [options, expected] of [
       [{ cron: '* * *' }, /3 fields.*30 2 \* \* mon-fri/],
+      [{ cron: '*/90 * * * *' }, /step of 90 for the minute.*every "90m"/],
       [{ cron: '@daily', zone: 'CEST' }, /Europe\/Berlin/],
       [{ every: '10ms' }, /from a second to a year, such as "5m"/],
       [{ every: '1h', zone: 'UTC' }, /no time zone/],

@@ -482,7 +482,8 @@ export class SharePartition {
   isFinished(offset: number): boolean {
     const { progress, jobs, deaths } = this.state
     if (offset >= progress.nextOffset) return progress.removed.includes(offset)
-    return (jobs.get(offset)?.state ?? 'dead') === 'dead' || deaths.has(offset)
+    const job = jobs.get(offset)
+    return job === undefined || job.state === 'dead' || isFinal(job.cause) || deaths.has(offset)
   }
 
   /** Ends the backoff of a job. It keeps its attempts, and its position among those with its key. */

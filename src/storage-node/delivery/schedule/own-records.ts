@@ -27,6 +27,8 @@ export type RepeatState = OfQueue & {
   readonly overlap: 'skip' | 'allow'
   readonly nextAt: number
   readonly last?: (Delivered & { readonly dueAt: number }) | undefined
+  /** Runs before the last that may be unfinished, since extra runs followed them. */
+  readonly earlier?: readonly Delivered[] | undefined
   /** Runs that were left out since the last one was unfinished: all of them, and those since the last delivery. */
   readonly skipped: number
   readonly skippedInARow: number

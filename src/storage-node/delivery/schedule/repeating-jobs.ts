@@ -13,19 +13,17 @@ import {
   stateIn,
   withState,
 } from './own-records.ts'
+import { afterDefinition, afterDelivery, afterSkip, type Settings, withExtraRun } from './repeat-rules.ts'
 import { idHash, type ScheduleLeader } from './schedule-leader.ts'
-import { nextRunAfter } from './times/run-times.ts'
 
 /** A list looks at all of them for each page. */
 export const REPEATS_MAX = 100_000
 /** The leader remembers the last change of this many names. */
 const CHANGES_KEPT = 100_000
 const SKIPPING_NAMED = 10
-/** A pattern that this node cannot follow, since its zone data are older than those of an earlier leader, is tried again after this. */
-const UNKNOWN_ZONE_MS = 3_600_000
 const READ_AT_ONCE = 100
 
-export type Definition = Pick<RepeatState, 'timing' | 'overlap' | 'queue'> & {
+export type Definition = Settings & {
   readonly record: Omit<KeyAndValue, 'key'>
 }
 export type Repeat = { readonly record: ReadRecord; readonly state: RepeatState }
@@ -62,7 +60,7 @@ export class RepeatingJobs {
     return [...this.#skipping]
   }
 
-  /** An unchanged definition writes nothing. A new value keeps the pending time, and a new timing counts from now. */
+  /** An unchanged definition writes nothing. */
   define(
     name: string,
     { record, ...settings }: Definition,
@@ -72,18 +70,15 @@ export class RepeatingJobs {
     const key = repeatKeyOf(name)
     return this.#change(name, version, known => {
       if (known === null && (roomOf() <= 0 || this.#schedule.repeats.size >= REPEATS_MAX)) return 'noRoom'
-      const keepsTime = isDeepStrictEqual(known?.state.timing, settings.timing)
-      const nextAt = keepsTime ? known!.state.nextAt : nextRunAfter(settings.timing, this.#schedule.now)
-      if (typeof nextAt === 'string') throw new DmqError('INVALID_REQUEST', nextAt)
+      const state = afterDefinition(known?.state ?? null, settings, this.#schedule.now)
+      if (typeof state === 'string') throw new DmqError('INVALID_REQUEST', state)
       const isUnchanged =
-        keepsTime &&
-        known!.state.overlap === settings.overlap &&
-        known!.state.queue === settings.queue &&
-        isDeepStrictEqual(deliveredForm(known!.record), deliveredForm({ ...record, key }))
-      if (isUnchanged) return 'unchanged'
-      const state = { skipped: 0, skippedInARow: 0, ...known?.state, ...settings, nextAt }
-      const extra = state.extra && { ...state.extra, isPending: keepsTime && state.extra.isPending }
-      return { record: withState({ ...record, key }, { ...state, extra }) }
+        known !== null &&
+        isDeepStrictEqual(known.state.timing, settings.timing) &&
+        known.state.overlap === settings.overlap &&
+        known.state.queue === settings.queue &&
+        isDeepStrictEqual(deliveredForm(known.record), deliveredForm({ ...record, key }))
+      return isUnchanged ? 'unchanged' : { record: withState({ ...record, key }, state) }
     })
   }
 
@@ -91,15 +86,12 @@ export class RepeatingJobs {
     return this.#change(name, version, known => (known === null ? 'missing' : { record: null }))
   }
 
-  /** Makes a run due now, even if the last one is unfinished. The usual times go on after it. */
   runNow(name: string, requestId: string, version: number | undefined): Promise<RepeatResult> {
     return this.#change(name, version, known => {
       if (known === null) return 'missing'
       const { record, state } = known
       if (state.extra?.requestId === requestId) return 'unchanged'
-      // Its time makes its run id, so it must be another than that of the last run.
-      const nextAt = Math.min(state.nextAt, Math.max(this.#schedule.now, (state.last?.dueAt ?? 0) + 1))
-      return { record: withState(record, { ...state, nextAt, extra: { requestId, isPending: true } }) }
+      return { record: withState(record, withExtraRun(state, requestId, this.#schedule.now)) }
     })
   }
 
@@ -187,30 +179,16 @@ export class RepeatingJobs {
     return before().length === 0 && schedule.committed()
   }
 
-  /** Returns the record that follows a run. Missed times are left out. `position` null: the run was skipped. */
+  /** Returns the record that follows a run. `position` null: the run was skipped. */
   afterRun({ record, state }: Repeat, position: Delivered | null): KeyAndValue {
     const { now } = this.#schedule
     const name = repeatNameIn(record.key!).toString()
-    const next = nextRunAfter(state.timing, Math.max(now, state.nextAt))
-    const nextAt = typeof next === 'number' ? next : now + UNKNOWN_ZONE_MS
     if (position !== null) {
       this.#skipping.delete(name)
-      const extra = state.extra && { ...state.extra, isPending: false }
-      return withState(record, {
-        ...state,
-        nextAt,
-        extra,
-        skippedInARow: 0,
-        last: { ...position, dueAt: state.nextAt },
-      })
+      return withState(record, afterDelivery(state, position, now))
     }
     this.skipped += 1
     if (this.#skipping.size < SKIPPING_NAMED) this.#skipping.add(name)
-    return withState(record, {
-      ...state,
-      nextAt,
-      skipped: state.skipped + 1,
-      skippedInARow: state.skippedInARow + 1,
-    })
+    return withState(record, afterSkip(state, now))
   }
 }

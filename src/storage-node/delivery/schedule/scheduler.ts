@@ -15,6 +15,7 @@ import type { FinishedResult } from '../workers/leaders.ts'
 import { checkFinished } from './finished-jobs.ts'
 import type { Delivered, RepeatState, UniqueState } from './own-records.ts'
 import { repeatNameIn, stateIn } from './own-records.ts'
+import { runsToAwait } from './repeat-rules.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { idHash } from './schedule-leader.ts'
@@ -184,7 +185,7 @@ export class Scheduler {
     this.#sending = new Set(current.map(({ offset }) => offset))
     const results = await this.#writer.write(
       target,
-      current.filter(job => (lastRuns.get(job) ?? 'finished') === 'finished').map(({ record }) => record),
+      current.filter(job => !lastRuns.has(job)).map(({ record }) => record),
     )
     let fault = isDamaged ? 'some records of the schedule are damaged, and wait for their repair' : null
     const successors: KeyAndValue[] = []
@@ -214,15 +215,20 @@ export class Scheduler {
     return due
   }
 
-  /** Resolves with whether their last runs are finished, for those of the jobs that are skipped if they are not. */
+  /** Resolves with the repeating jobs that wait for a run which is unfinished, or of which that is unknown. */
   async #lastRunsOf(jobs: readonly Read[]): Promise<Map<Read, FinishedResult>> {
-    const runs = jobs.flatMap(job => {
-      const { last, queue, overlap, extra } = job.repeat ?? {}
-      return last === undefined || overlap === 'allow' || extra?.isPending ? [] : { ...last, queue, job }
-    })
+    const runs = jobs.flatMap(job =>
+      job.repeat === null
+        ? []
+        : runsToAwait(job.repeat).map(run => ({ ...run, queue: job.repeat!.queue, job })),
+    )
     if (runs.length === 0) return new Map()
     const results = await checkFinished(this.#broker, this.schedule.held.topicId, runs)
-    return new Map(runs.map(run => [run.job, results.get(run)!]))
+    const worst = new Map<Read, FinishedResult>()
+    for (const run of runs)
+      if (worst.get(run.job) !== 'unfinished' && results.get(run) !== 'finished')
+        worst.set(run.job, results.get(run)!)
+    return worst
   }
 
   /** `position` null: it is a run that was skipped. */

@@ -1,0 +1,73 @@
+/** How the state of a repeating job changes. Times are epoch milliseconds. */
+
+import { isDeepStrictEqual } from 'node:util'
+import { assert } from '../../../shared/base/assert.ts'
+import type { Delivered, RepeatState } from './own-records.ts'
+import { nextRunAfter } from './times/run-times.ts'
+
+/** A pattern that this node cannot follow, since its zone data are older than those of an earlier leader, is tried again after this. */
+const UNKNOWN_ZONE_MS = 3_600_000
+/** The state must stay small. The oldest runs are kept, since a hung one is among them. */
+const EARLIER_RUNS_MAX = 8
+
+export type Settings = Pick<RepeatState, 'timing' | 'overlap' | 'queue'>
+
+/** A new timing counts from now, but a run that is already due still comes. A text says why the timing has no run. */
+export function afterDefinition(
+  known: RepeatState | null,
+  settings: Settings,
+  now: number,
+): RepeatState | string {
+  const keepsTiming = known !== null && isDeepStrictEqual(known.timing, settings.timing)
+  const nextAt = keepsTiming ? known.nextAt : nextRunAfter(settings.timing, now)
+  if (typeof nextAt === 'string') return nextAt
+  if (known === null) return { skipped: 0, skippedInARow: 0, ...settings, nextAt }
+  if (keepsTiming || known.nextAt <= now || known.extra?.isPending) return { ...known, ...settings }
+  return { ...known, ...settings, nextAt }
+}
+
+/** Makes a run due now, even if the last one is unfinished. The usual times go on after it. */
+export function withExtraRun(state: RepeatState, requestId: string, now: number): RepeatState {
+  // Its time makes its run id, so it must be another than that of the last run.
+  const nextAt = Math.min(state.nextAt, Math.max(now, (state.last?.dueAt ?? 0) + 1))
+  return { ...state, nextAt, extra: { requestId, isPending: true } }
+}
+
+/** The runs that must be finished, or else the one that is due is skipped. */
+export function runsToAwait(state: RepeatState): Delivered[] {
+  return state.overlap === 'allow' || state.extra?.isPending ? [] : runsIn(state)
+}
+
+function runsIn({ earlier = [], last }: RepeatState): Delivered[] {
+  return last === undefined ? [] : [...earlier, { partition: last.partition, offset: last.offset }]
+}
+
+export function afterDelivery(state: RepeatState, position: Delivered, now: number): RepeatState {
+  // An extra run has not waited for those before it, so the next usual one must.
+  const hasPassedOthers = state.overlap === 'skip' && state.extra?.isPending
+  return {
+    ...state,
+    nextAt: followingTime(state, now),
+    extra: state.extra && { ...state.extra, isPending: false },
+    skippedInARow: 0,
+    last: { ...position, dueAt: state.nextAt },
+    earlier: hasPassedOthers ? runsIn(state).slice(0, EARLIER_RUNS_MAX) : undefined,
+  }
+}
+
+export function afterSkip(state: RepeatState, now: number): RepeatState {
+  assert(runsToAwait(state).length > 0, 'a run is skipped only for one that it waits for')
+  const { skipped, skippedInARow } = state
+  return {
+    ...state,
+    nextAt: followingTime(state, now),
+    skipped: skipped + 1,
+    skippedInARow: skippedInARow + 1,
+  }
+}
+
+/** Missed times are left out. */
+function followingTime({ timing, nextAt }: RepeatState, now: number): number {
+  const next = nextRunAfter(timing, Math.max(now, nextAt))
+  return typeof next === 'number' ? next : now + UNKNOWN_ZONE_MS
+}
