@@ -19,6 +19,7 @@ export const OPEN_CALLS_MAX = 64
 export const SEND_PLAINLY = 421
 
 const LENGTHS_BYTES = 8
+const SMALL_BYTES = 512
 
 /** `path` follows the route's prefix, and has the query. An id alone says that nobody waits for that call any more. */
 export type CallHead = readonly [id: number, route?: string, path?: string, prefer?: string | null]
@@ -54,8 +55,20 @@ export class FrameReader {
     return this.#length > 0
   }
 
+  /** The bytes of a frame that is not whole yet, and of those behind it. */
+  get bytes(): number {
+    return this.#length
+  }
+
   push(chunk: Buffer): void {
-    this.#pieces.push(chunk)
+    const last = this.#pieces.at(-1)
+    // A buffer costs far more than a few bytes, and a slow client may send them one by one.
+    if (last !== undefined && last.length + chunk.length <= SMALL_BYTES) {
+      const joined = Buffer.allocUnsafeSlow(last.length + chunk.length)
+      joined.set(last)
+      joined.set(chunk, last.length)
+      this.#pieces[this.#pieces.length - 1] = joined
+    } else this.#pieces.push(chunk)
     this.#length += chunk.length
   }
 

@@ -15,6 +15,7 @@ import { type CallersParts, callerOfStream, cutOff } from '../rights/callers.ts'
 import type { Guard } from '../rights/key-proof.ts'
 import { ServedStream, type StreamLogin, type StreamParts } from './served-stream.ts'
 import { StreamedEndpoint } from './streamed-endpoint.ts'
+import { UnfinishedFrames } from './unfinished-frames.ts'
 
 export type CallStreamsParts = CallersParts &
   Pick<AppOptions, 'metadataVersion' | 'onBug' | 'ownHosts' | 'requests'> &
@@ -35,7 +36,7 @@ export function serveCallStreams<Context extends Guard>(
   const endpoints = new Map(
     streamed.map(one => [one.name, new StreamedEndpoint(one, context, app, requests)]),
   )
-  const streamParts: StreamParts = { ...parts, endpoints }
+  const streamParts: StreamParts = { ...parts, endpoints, unfinished: new UnfinishedFrames() }
 
   const accept = async (request: IncomingMessage, socket: Socket, head: Buffer): Promise<void> => {
     const fault = foreignPageFault(request, parts.ownHosts) ?? protocolFault(request)

@@ -16,6 +16,7 @@ import {
 import type { Caller } from '../../security/caller.ts'
 import type { Guard } from '../rights/key-proof.ts'
 import type { StreamedEndpoint } from './streamed-endpoint.ts'
+import type { UnfinishedFrames } from './unfinished-frames.ts'
 
 /** Longer than a receive may wait. Clients close a stream that they do not use before. */
 const IDLE_MS = 100_000
@@ -25,6 +26,7 @@ type Served = Pick<StreamedEndpoint<Guard>, 'measures' | 'enter'>
 export type StreamParts = Pick<AppOptions, 'metadataVersion' | 'onBug'> & {
   readonly clock: Pick<Clock, 'monotonic'>
   readonly endpoints: ReadonlyMap<unknown, Served>
+  readonly unfinished: UnfinishedFrames
   readonly onClosing?: OnClosing | undefined
 }
 
@@ -71,12 +73,25 @@ export class ServedStream {
     socket.on('data', take).on('drain', () => this.#read())
     socket.once('end', () => socket.destroy())
     socket.once('close', () => {
+      parts.unfinished.hold(this, 0)
       for (const call of this.#open.values()) call.end()
     })
     if (head.length > 0) take(head)
   }
 
+  evict(): void {
+    this.#close({
+      reason: 'idle',
+      text: 'its stream has held an unfinished call longest, and others need the memory',
+    })
+  }
+
   #read(): void {
+    this.#takeFrames()
+    if (!this.#socket.destroyed) this.#parts.unfinished.hold(this, this.#reader.bytes)
+  }
+
+  #takeFrames(): void {
     const socket = this.#socket
     try {
       while (!socket.writableNeedDrain && !socket.destroyed) {

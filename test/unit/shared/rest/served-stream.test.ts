@@ -6,6 +6,7 @@ import { until } from '../../../../harness/until.ts'
 import { nodeClock } from '../../../../src/shared/io/node-clock.ts'
 import { frameOf, SEND_PLAINLY } from '../../../../src/shared/protocol/rest/call-frames.ts'
 import { ServedStream } from '../../../../src/shared/rest/stream/served-stream.ts'
+import { UnfinishedFrames } from '../../../../src/shared/rest/stream/unfinished-frames.ts'
 
 test('stream: is not read while its client reads no responses, and answers every call afterwards', async t => {
   const server = createServer().listen(0, '127.0.0.1')
@@ -16,7 +17,13 @@ test('stream: is not read while its client reads no responses, and answers every
     for (const socket of [client, served]) socket.destroy()
     server.close()
   })
-  const parts = { clock: nodeClock, endpoints: new Map(), metadataVersion: () => 0, onBug: assert.ifError }
+  const parts = {
+    clock: nodeClock,
+    endpoints: new Map(),
+    unfinished: new UnfinishedFrames(),
+    metadataVersion: () => 0,
+    onBug: assert.ifError,
+  }
   new ServedStream(served, Buffer.alloc(0), { caller: null as never, holds: () => true }, parts)
 
   const calls = Buffer.concat(Array(20_000).fill(frameOf([0, 'none', '/'])))
