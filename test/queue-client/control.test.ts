@@ -284,6 +284,25 @@ describe('a worker', () => {
     assert.throws(() => scene.connect().work([urgent], () => {}), /queues of its connection/)
   })
 
+  test('of several queues reports one that is deleted, goes on with the others, and takes it up when it is back', async () => {
+    const connection = scene.connect()
+    const [legacy, bulk] = [
+      connection.queue(await scene.newQueue()),
+      connection.queue(await scene.newQueue()),
+    ]
+    const [runs, errors] = [[] as string[], [] as string[]]
+    connection.work([legacy, bulk], ({ queue }) => runs.push(queue), {
+      onError: error => errors.push(`${error}`),
+    })
+    await served(() => metadata('DELETE', `/queues/${legacy.name}`))
+    await until('it is reported', async () => errors.some(text => text.includes(legacy.name)))
+    await bulk.send(1)
+    await cluster.drained(bulk.name, PATIENTLY)
+    await (await connection.createQueue(legacy.name)).send(2)
+    await cluster.drained(legacy.name, PATIENTLY)
+    assert.deepEqual(runs, [bulk.name, legacy.name])
+  })
+
   test('with prefetch holds more jobs than it runs, and gives them back uncounted when it stops', async () => {
     const queue = await newQueue()
     await sendAll(queue, [1, 2, 3, 4, 5, 6])

@@ -12,6 +12,13 @@ const WAIT_MS = 5_000
 const TROUBLE_MS = 3_000
 /** Pauses after a refusal, such as of the login. Somebody may fix its cause, so the worker goes on asking. */
 const REFUSED_MS = { first: 100, max: 10_000 }
+/** Refusals that are about one queue. The other queues of its worker go on. */
+const OF_ONE_QUEUE = [
+  'UNKNOWN_GROUP',
+  'UNKNOWN_TOPIC',
+  'GROUP_AUTHORIZATION_FAILED',
+  'TOPIC_AUTHORIZATION_FAILED',
+]
 
 type Parts = {
   readonly nodes: Nodes
@@ -30,10 +37,15 @@ type Parts = {
 
 /** The jobs of each queue. */
 type Received = readonly (readonly ReceivedJob[])[]
+type Answer = AcknowledgeAnswer & { readonly received: Received }
+type Asked = { max: number; requestId: string; waitMs: number; isRepeat?: boolean }
+type OneQueue = Parts['queues'][number]
 
 /** Receives jobs for one worker, one request at a time. */
 export class Intake {
   readonly #parts: Parts
+  /** The queues that were refused, each with the time until which it is left out. */
+  readonly #refused = new Map<OneQueue, number>()
   #requests = 0
   /** True: the last request got jobs, so the next will probably not have to wait. */
   #isFlowing = false
@@ -102,13 +114,38 @@ export class Intake {
     return []
   }
 
-  async #ask(asked: {
-    max: number
-    requestId: string
-    waitMs: number
-    isRepeat?: boolean
-  }): Promise<AcknowledgeAnswer & { readonly received: Received }> {
-    const { nodes, queues, worker, lockMs } = this.#parts
+  async #ask(asked: Asked): Promise<Answer> {
+    const all = this.#parts.queues
+    const served = all.filter(queue => (this.#refused.get(queue) ?? 0) <= performance.now())
+    const queues = served.length > 0 ? served : all
+    try {
+      return await this.#askFor(queues, asked)
+    } catch (error) {
+      if (all.length === 1 || !isOfOneQueue(error)) throw error
+      return this.#askEach(asked, error)
+    }
+  }
+
+  /** Finds out which queues are refused. Throws if all are. */
+  async #askEach(asked: Asked, first: unknown): Promise<Answer> {
+    const { queues, report } = this.#parts
+    let answer: Answer | null = null
+    for (const queue of queues) {
+      try {
+        answer = await this.#askFor([queue], { ...asked, waitMs: 0 })
+        if (answer.received.some(jobs => jobs.length > 0)) break
+      } catch (error) {
+        if (!isOfOneQueue(error)) throw error
+        if (!this.#refused.has(queue)) report(queueErrorOf(error))
+        this.#refused.set(queue, performance.now() + REFUSED_MS.max)
+      }
+    }
+    if (answer === null) throw first
+    return answer
+  }
+
+  async #askFor(queues: readonly OneQueue[], asked: Asked): Promise<Answer> {
+    const { nodes, worker, lockMs } = this.#parts
     const { name: groupId, topic } = queues[0]!
     const attempt = { answerMs: asked.waitMs + ANSWER_MS, signal: this.#hangUp.signal }
     const { body } = await (queues.length === 1
@@ -124,9 +161,10 @@ export class Intake {
         ))
     this.hasAnswered = true
     this.trouble = null
-    return 'queues' in body
-      ? { lost: [], received: body.queues.map(({ records }) => records) }
-      : { ...body, received: [body.records] }
+    for (const queue of queues) this.#refused.delete(queue)
+    const jobs = 'queues' in body ? body.queues.map(({ records }) => records) : [body.records]
+    const received = this.#parts.queues.map(queue => jobs[queues.indexOf(queue)] ?? [])
+    return 'queues' in body ? { lost: [], received } : { ...body, received }
   }
 
   /** Hangs up on a request that waits. A prompt one may end: its jobs can then go back at once, by their receipts. */
@@ -138,4 +176,8 @@ export class Intake {
   hangUp(): void {
     this.#hangUp.abort()
   }
+}
+
+function isOfOneQueue(error: unknown): boolean {
+  return OF_ONE_QUEUE.includes((error as QueueError).code)
 }
