@@ -276,6 +276,7 @@ export class Broker {
     this.retention.metadataChanged()
     this.tiers.metadataChanged()
     this.#isrs.metadataChanged()
+    this.#peers.dropFenced(brokerId => this.clusterView.image.broker(brokerId)?.status === 'OFFLINE')
     if (this.clusterView.serves) {
       this.#served?.resolve()
       this.#served = null

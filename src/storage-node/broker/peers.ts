@@ -36,6 +36,7 @@ export class Peers {
   readonly #handlers = new Map<string, Handler>()
   /** Sessions by the id of the other node. Null: it was not reached. */
   readonly #sessions = new Map<number, Promise<Session | null>>()
+  readonly #fenced = new Set<number>()
   readonly #queues = new Map<number, Semaphore>()
   /** The newest session of each node that has asked something here. */
   readonly #newest = new Map<number, number>()
@@ -140,6 +141,16 @@ export class Peers {
     } catch (error) {
       if (error instanceof DmqError) return { status: 200, body: message.encodeError(error) }
       throw error
+    }
+  }
+
+  /** Ends the requests to nodes that were fenced since the last call. Their callers then ask the new leaders, and do not wait for a timeout. */
+  dropFenced(isFenced: (brokerId: number) => boolean): void {
+    for (const brokerId of this.#fenced) if (!isFenced(brokerId)) this.#fenced.delete(brokerId)
+    for (const [brokerId, session] of this.#sessions) {
+      if (!isFenced(brokerId) || this.#fenced.has(brokerId)) continue
+      this.#fenced.add(brokerId)
+      void session.then(open => open?.close('the node is fenced'))
     }
   }
 

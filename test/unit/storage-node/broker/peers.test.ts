@@ -7,8 +7,10 @@ import * as messages from '../../../../src/shared/protocol/peers/messages.ts'
 import { Peers } from '../../../../src/storage-node/broker/peers.ts'
 
 /** Node 1, whose peers all respond with these bytes. */
-function peersWith(body: Buffer | string) {
-  const session = { request: async () => ({ status: 200, body: Buffer.from(body) }) }
+function peersWith(
+  body: Buffer | string,
+  session: object = { request: async () => ({ status: 200, body: Buffer.from(body) }) },
+) {
   const dialer = { dial: (_url: string, _hello: object, { opened }: any) => opened(session) }
   return new Peers({
     clock: nodeClock,
@@ -81,4 +83,18 @@ test('peers: results have the codes of release 0.5, and an unknown code counts a
   assert.equal(await resultsOf(messages.checkFinished, 0, 1, 2), 'finished,unfinished,unknown')
   assert.equal(await resultsOf(messages.putUniqueJobs, 0, 1, 2, 3), 'stored,duplicate,noRoom,unknown')
   assert.equal(await resultsOf(messages.acknowledgeJobs, 0, 3), undefined)
+})
+
+test('peers: the session with a node is closed once for each time that it is fenced', async () => {
+  let closes = 0
+  const session = { request: async () => ({ status: 404 }), close: () => closes++ }
+  const peers = peersWith('', session)
+  await peers.ask(2, messages.checkQueue, { group: 'q' })
+  const counts = []
+  for (const isFenced of [false, true, true, false, true]) {
+    peers.dropFenced(() => isFenced)
+    await Promise.resolve()
+    counts.push(closes)
+  }
+  assert.deepEqual(counts, [0, 1, 1, 1, 2])
 })
