@@ -22,6 +22,8 @@ export type ClusterView = {
   readonly clockAheadMs: number
   /** True: this node's copy of the metadata has the registration of this very process, which may lead. Older metadata says nothing about it. */
   readonly serves: boolean
+  /** True: this node reaches no controller, so {@link image} may be out of date. */
+  readonly lacksController: boolean
   readonly changedPartitions: ChangedPartitions
   readonly controller: Pick<ControllerRequests, 'alterPartitions'>
 }

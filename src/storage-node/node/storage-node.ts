@@ -160,6 +160,10 @@ export class StorageNode {
     return this.#heartbeats.clockAheadMs
   }
 
+  get lacksController(): boolean {
+    return this.#controllerUrl() === null
+  }
+
   get brokerId(): number {
     return this.#options.brokerId
   }

@@ -6,6 +6,7 @@ import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import { handOutMs } from '../../queues/job.ts'
+import { requireInTouch } from './cut-off.ts'
 import type { Leaders } from './leaders.ts'
 import type { LeaderPlan, PartitionOffer } from './receive-plan.ts'
 import { planInOrder } from './receive-plan.ts'
@@ -164,6 +165,9 @@ export class Receiver {
         mayWait: leftMs > 0,
         mayRetry,
       })
+      const findsNone = step !== 'retryNow' && step !== 'waitForJobs'
+      if (findsNone && this.#broker.clusterView.lacksController && !this.#isStopped)
+        await Promise.all(queues.map(queue => requireInTouch(this.#broker, queue)))
       switch (step) {
         case 'retryNow':
           await nextTurn(clock)

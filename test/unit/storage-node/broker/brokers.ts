@@ -58,7 +58,7 @@ export class Brokers {
   goesBack = false
   /** Has the list of kept logs, in a folder for each broker. */
   readonly keptLists = new MemoryDisk()
-  /** {@link Place.clockAheadMs} */
+  /** {@link ClusterView.clockAheadMs} */
   clockAheadMs = 0
   /** For brokers that start from now on. */
   limits: Partial<BrokerLimits> = {}
@@ -159,6 +159,7 @@ export class Brokers {
         takeGoneBack: () => this.goesBack,
       } as unknown as ClusterView['changedPartitions'],
       clockAheadMs: this.clockAheadMs,
+      lacksController: false,
       get recoveryEpoch() {
         return recoveryEpoch()
       },
