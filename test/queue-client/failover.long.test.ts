@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster } from '../../harness/cluster.ts'
+import { ask } from '../../harness/http.ts'
 import { answers } from '../../harness/node-process.ts'
 import { until } from '../../harness/until.ts'
 import { connect } from '../../src/clients/queue-library/index.ts'
+import { served } from '../queues/queue-scene.ts'
+import { metricAt } from './raw-stream.ts'
 import { failureOf, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 test('failover: while each broker is killed in turn, every job is stored once and runs once', async () => {
@@ -39,6 +42,29 @@ test('failover: while each broker is killed in turn, every job is stored once an
     seen.toSorted((a, b) => a - b),
     Array.from({ length: sent }, (_, i) => i),
   )
+})
+
+test('failover: a queue that is empty says so without a controller, unless the node is cut off from the other brokers too', async () => {
+  await using cluster = await Cluster.start({ metadata: 1, storage: 2 })
+  const { url } = cluster.storage[0]!
+  await using connection = connect({ urls: url, timeoutMs: PATIENTLY.withinMs })
+  await connection.createQueue('mails', { replicationFactor: 2 })
+  const receive = () => served(() => ask('POST', `${url}/api/v1/storage/queues/mails/receive`, {}))
+  await receive()
+  const errors: string[] = []
+  const worker = connection.queue('mails').work(() => {}, { onError: error => errors.push(`${error}`) })
+  const streams = () => metricAt(url, 'dmq_http_call_streams')
+  await until('the worker has a stream', async () => (await streams()) === 1)
+  await cluster.metadata[0]!.end('SIGKILL')
+  await until('it is not ready', async () => (await ask('GET', `${url}/health/ready`)).status === 503)
+  assert.deepEqual((await receive()).records, [])
+
+  await cluster.storage[1]!.end('SIGKILL')
+  await until('the worker is refused', async () =>
+    errors.some(text => /is cut off from the cluster/.test(text)),
+  )
+  assert.equal(worker.status().isConnected, false)
+  await until('its stream is closed', async () => (await streams()) === 0)
 })
 
 test('failover: a node that does not know the cluster yet says so, and not that the queue is missing', async () => {

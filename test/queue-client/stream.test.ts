@@ -65,6 +65,20 @@ test('frames: are read whole, wherever the bytes are cut', () => {
   }
 })
 
+test('frames: past the budget for unfinished ones, the stream with the oldest is closed', async () => {
+  const part = frameOf([1, 'writeRecords', '/records/x'], ' '.repeat(CALL_BYTES_MAX - 100)).subarray(0, -1)
+  const open = async () => {
+    const stream = await RawStream.open(url)
+    stream.socket.write(part)
+    return stream
+  }
+  const all = []
+  for (let i = 0; i < 140; i++) all.push(await open())
+  await until('128 are left', async () => (await streams()) === 128)
+  await within('the first is closed', all[0]!.closed())
+  for (const stream of all) stream[Symbol.dispose]()
+})
+
 test('stream: carries the calls of senders and workers, which count as requests; a large call goes plainly', async t => {
   const calls = t.mock.method(CallStream.prototype, 'call')
   const name = await scene.newQueue()
@@ -112,15 +126,35 @@ test('stream: a job whose response is lost with it is stored once, and a new str
   assert.deepEqual((await valuesIn(name)).sort(), sent.sort())
 })
 
-test('stream: a silent call ends alone, unless nothing else came either', async () => {
-  const socket: any = Object.assign(new Duplex({ read() {}, write: (_, __, done) => done() }), {
+function mockSocket(written = (_frame: Buffer) => {}): any {
+  const write = (frame: Buffer, _: unknown, done: () => void) => {
+    written(frame)
+    done()
+  }
+  const socket: any = Object.assign(new Duplex({ read() {}, write }), {
     bytesRead: 0,
     setNoDelay: () => socket,
     setTimeout: () => socket,
     unref() {},
   })
+  return socket
+}
+
+test('stream: a call waits while the node responds to pings, and ends after two that it does not', async () => {
+  let [pings, silences] = [0, 0]
+  const socket = mockSocket(frame => {
+    if (frame.includes('ping') && ++pings <= 5) socket.bytesRead += 1
+  })
+  const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), 6)
+  const call = stream.call({ route: { name: 'receiveJobs' }, path: '/' } as any, PATIENTLY.withinMs)
+  await assert.rejects(call, /silent for 6 ms/)
+  assert.deepEqual([pings, silences, stream.isOver], [7, 1, true])
+})
+
+test('stream: a silent call ends alone, unless nothing else came either', async () => {
+  const socket = mockSocket()
   let silences = 0
-  const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1))
+  const stream = new CallStream(socket, Buffer.alloc(0), () => (silences += 1), PATIENTLY.withinMs)
   const call = (timeoutMs: number) =>
     stream.call({ route: { name: 'receiveJobs' }, path: '/' } as any, timeoutMs)
 

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { clearTimeout, setTimeout } from 'node:timers'
+import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timers'
 import { bodyIn } from '../../shared/base/body-text.ts'
 import {
   FrameReader,
@@ -14,6 +14,10 @@ import { AbortWatch } from './abort-watch.ts'
 const RESPONSE_BYTES_MAX = 2 ** 29
 /** An unused stream closes before its node would close it. */
 const IDLE_MS = 30_000
+/** No call has this id. A node responds at once to a route that it does not know. */
+const PING = frameOf([0, 'ping'])
+/** A node that stays silent for so many periods, and so through two pings, is gone. */
+const QUIET_PERIODS = 3
 
 type OpenCall = {
   readonly id: number
@@ -33,8 +37,11 @@ export class CallStream {
   #calls = 0
   #isRetired = false
 
-  /** `head`: the bytes that came with the upgrade. `onSilence`: a call has waited in vain, and nothing else came either. */
-  constructor(socket: Socket, head: Buffer, onSilence: () => void) {
+  /**
+   * `head`: the bytes that came with the upgrade. `onSilence`: a call has waited in vain, and nothing else came either.
+   * `silenceMs`: the stream ends if calls are open, and the node responds to no ping for so long.
+   */
+  constructor(socket: Socket, head: Buffer, onSilence: () => void, silenceMs: number) {
     this.#socket = socket
     this.#onSilence = onSilence
     let cause: unknown = Object.assign(new Error('the connection was closed'), { code: 'ECONNRESET' })
@@ -46,7 +53,24 @@ export class CallStream {
     socket.once('close', () => {
       for (const call of this.#open.values()) this.#end(call).reject(cause)
     })
+    this.#watch(silenceMs)
     if (head.length > 0) this.#read(head)
+  }
+
+  /** It counts periods and not time, so a pause of this process is not held against the node. */
+  #watch(silenceMs: number): void {
+    const socket = this.#socket
+    let bytesRead = -1
+    let quiet = 0
+    const timer = setInterval(() => {
+      quiet = this.#open.size > 0 && socket.bytesRead === bytesRead ? quiet + 1 : 0
+      bytesRead = socket.bytesRead
+      if (quiet === QUIET_PERIODS) {
+        this.#onSilence()
+        socket.destroy(new Error(`silent for ${silenceMs} ms`))
+      } else if (quiet > 0) socket.write(PING)
+    }, silenceMs / QUIET_PERIODS).unref()
+    socket.once('close', () => clearInterval(timer))
   }
 
   get isOver(): boolean {

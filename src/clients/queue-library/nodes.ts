@@ -23,6 +23,12 @@ import type { ConnectOptions } from './types.ts'
 export const ANSWER_MS = 10_000
 export const ANSWER_MS_MIN = 1_000
 const TIMEOUT_MS = 30_000
+/** On a stream, pings tell sooner: after this, or after a tenth of a longer timeout. */
+const STREAM_SILENCE_MS = 3_000
+/** A node that refuses only after this long has waited for a leader. */
+const WAITED_MS = 3_000
+/** A silent node is fenced within this time, and then the others have leaders again. */
+const FENCE_MS = 15_000
 const PAUSE_MS = { first: 25, max: 500 }
 
 type Attempt = { readonly answerMs?: number; readonly signal?: AbortSignal | undefined }
@@ -45,13 +51,16 @@ export class Nodes {
   /** The addresses whose last request got no answer, each with what became of it. */
   readonly #unanswered = new Map<string, string>()
   #hasAnswered = false
+  /** The last time that a node lacked a leader, and was not left for it. */
+  #doubt: { readonly url: string; readonly at: number } | null = null
 
   constructor(options: ConnectOptions) {
     this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS
     this.answerMs = Math.round(Math.min(ANSWER_MS, Math.max(ANSWER_MS_MIN, this.timeoutMs / 3)))
     this.#login = loginOf(options, this.timeoutMs)
     this.#given = urlsOf(options)
-    this.#transport = new Transport(checked('tls', options.tls ?? {}), options.stream ?? true)
+    const silenceMs = Math.min(TIMEOUT_MS, Math.max(STREAM_SILENCE_MS, Math.round(this.timeoutMs / 10)))
+    this.#transport = new Transport(checked('tls', options.tls ?? {}), options.stream ?? true, silenceMs)
     // Processes with one configuration spread over the nodes.
     const first = Math.floor(Math.random() * this.#given.length)
     this.#urls = [...this.#given.slice(first), ...this.#given.slice(0, first)]
@@ -152,6 +161,18 @@ export class Nodes {
     if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
   }
 
+  /**
+   * Notes that a node has waited in vain for a leader. The first time it is kept: that leader has probably fallen silent, and may be
+   * the next in the list. `askedAt`: by `performance.now()`; requests that waited side by side count once.
+   */
+  lackedLeader(askedAt: number, url = this.#urls[0]!): void {
+    const now = performance.now()
+    const before = this.#doubt
+    const isAgain = before?.url === url && now - before.at < FENCE_MS
+    if (now - askedAt < WAITED_MS || (isAgain && askedAt >= before.at)) this.moveOn(url)
+    else if (!isAgain) this.#doubt = { url, at: now }
+  }
+
   async #exchange<R extends Route>(
     url: string,
     request: RestRequest<R>,
@@ -159,13 +180,15 @@ export class Nodes {
   ): Promise<Success<R>> {
     const http = { send: (sent: Sent) => this.#send({ node: url, request, sent }, signal) }
     const headers = await this.#login()
+    const askedAt = performance.now()
     try {
       return await exchange({ http, url, headers, timeoutMs: answerMs }, request)
     } catch (error) {
       const failure = withAdvice(asFailure(error), url)
       if (signal?.aborted) throw failure
       if (failure.answer === null) this.#unanswered.set(url, failure.message)
-      if (failure.answer === null || failure.answer.status >= 500) this.moveOn(url)
+      if (failure.answer === null || failure.details?.isCutOff === true) this.moveOn(url)
+      else if (failure.answer.status >= 500) this.lackedLeader(askedAt, url)
       throw failure
     }
   }

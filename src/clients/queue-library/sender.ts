@@ -145,10 +145,11 @@ export class Sender {
     const { signal } = write.hangUp
     const began = performance.now()
     let failures = 0
+    let askedAt = began
     const outcome = await this.#writer.write(body, {
       ask: async request => {
         if (!request.isIdempotent || signal.aborted) throw noTicket()
-        const askedAt = performance.now()
+        askedAt = performance.now()
         try {
           return await nodes.ask(request, { answerMs: nodes.answerMs, signal })
         } catch (error) {
@@ -157,7 +158,7 @@ export class Sender {
           throw error
         }
       },
-      moveOn: () => nodes.moveOn(),
+      moveOn: () => nodes.lackedLeader(askedAt),
       mayBeStored: is => {
         write.mayBeStored = is
       },

@@ -16,6 +16,7 @@ export type StreamsParts = {
   /** Makes a request on a connection of its own. */
   readonly request: (url: string, headers: Readonly<Record<string, string>>) => ClientRequest
   readonly onSilence: () => void
+  readonly silenceMs: number
 }
 
 /**
@@ -66,7 +67,7 @@ export class Streams {
     asking.on('error', () => {})
     asking.once('upgrade', ({ headers }, socket, head) => {
       if (headers.upgrade !== CALL_STREAM.protocol || this.#isClosed) return void socket.destroy()
-      const stream = new CallStream(socket, head, this.#parts.onSilence)
+      const stream = new CallStream(socket, head, this.#parts.onSilence, this.#parts.silenceMs)
       const close = (): void => stream.close()
       this.#closers.add(close)
       socket.once('close', () => this.#closers.delete(close))

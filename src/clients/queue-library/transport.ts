@@ -23,7 +23,8 @@ export class Transport {
   readonly #secure: SecureAgent
   readonly #streams: Streams | null
 
-  constructor({ ca, cert, key }: TlsOptions, usesStreams: boolean) {
+  /** `silenceMs`: a node that responds to no ping on a stream for so long is gone. */
+  constructor({ ca, cert, key }: TlsOptions, usesStreams: boolean, silenceMs: number) {
     const pem = (given: TlsOptions['ca']) => (typeof given === 'object' ? Buffer.from(given) : given)
     const tls = { ca: pem(ca), cert: pem(cert), key: pem(key) }
     this.#secure = new SecureAgent({ ...SOCKETS, ...tls })
@@ -31,6 +32,7 @@ export class Transport {
       request: (url, headers) =>
         request(url, { headers, agent: url.startsWith('https:') ? new SecureAgent(tls) : new Agent() }),
       onSilence: () => this.#dropIdleSockets(),
+      silenceMs,
     }
     this.#streams = usesStreams ? new Streams(parts) : null
   }
@@ -41,8 +43,9 @@ export class Transport {
     const stream = this.#streams?.for(node, login, request)
     if (stream != null) {
       const answer = await stream.call(request, sent.timeoutMs, signal)
+      // Behind a proxy, only a new connection gets to another node.
+      if (answer.status === SEND_PLAINLY || answer.status >= 500) stream.retire()
       if (answer.status !== SEND_PLAINLY) return answer
-      stream.retire()
     }
     const answer = await this.#sendPlainly(sent, signal)
     if (answer.status === 200) this.#streams?.served(node, login, request)
