@@ -319,6 +319,27 @@ groups:
         annotations:
           summary: A job of the queue {{ $labels.queue }} is available, and older than 15 minutes.
           runbook: dmq explain group {{ $labels.queue }} says whether workers are missing, or a limit is reached.
+      - alert: DmqQueueJobHangs
+        expr: max by (queue) (dmq_queue_oldest_running_seconds) > 900 and on (queue) (dmq_queue_limited == 1 or dmq_queue_skipping_jobs > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A job of the queue {{ $labels.queue }} has run for over 15 minutes, and others wait or are skipped.
+          runbook: dmq queue jobs {{ $labels.queue }} --state running names its worker. Restart that, and give the handler a timeout.
+      - alert: DmqQueueKeyBlocked
+        expr: max by (queue) (dmq_queue_oldest_blocked_seconds) > 900 unless on (queue) dmq_queue_paused == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A job of the queue {{ $labels.queue }} waits for its key, and is older than 15 minutes.
+          runbook: dmq explain group {{ $labels.queue }} names the oldest unfinished job, and what it is doing.
+      - alert: DmqQueueRunsSkipped
+        expr: max by (queue) (dmq_queue_skipping_jobs) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: A repeating job of the queue {{ $labels.queue }} has been skipped for an hour.
+          runbook: dmq queue repeats {{ $labels.queue }} counts the skipped runs. The run before them is unfinished.
       - alert: DmqQueueJobsDead
         expr: max by (queue) (dmq_queue_jobs{state="dead"}) > 0
         for: 1m
@@ -347,6 +368,13 @@ groups:
         annotations:
           summary: Jobs in the schedule {{ $labels.topic }} are due, and not delivered.
           runbook: dmq queue scheduled, with the name of its queue, says why.
+      - alert: DmqScheduleNearlyFull
+        expr: dmq_schedule_room < 40000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The schedules at {{ $labels.instance }} have room for only {{ $value }} more jobs and ids.
+          runbook: dmq_schedule_jobs and dmq_schedule_taken_ids show who takes it. Shorten the times of unique jobs, or raise --memory.
   - name: dmq-process
     rules:
       - alert: DmqEventLoopBlocked

@@ -303,6 +303,22 @@ describe('a worker', () => {
     assert.deepEqual(runs, [bulk.name, legacy.name])
   })
 
+  test('whose handler hangs is seen by the ages of its job and of those behind it', async () => {
+    const queue = await newQueue({ order: 'key' })
+    const [id] = await queue.sendMany([1, 2].map(value => ({ value, key: 'a' })))
+    const hang = Promise.withResolvers<void>()
+    using _ = { [Symbol.dispose]: hang.resolve }
+    queue.work(() => hang.promise, { concurrency: 2 })
+    await isIn(queue, id!, 'running')
+    await until('the second is blocked', async () => (await queue.counts()).blocked === 1)
+    await cluster.advance(HOUR_MS)
+    const { oldestRunningMs, oldestBlockedMs } = await served(() => metadata('GET', `/queues/${queue.name}`))
+    assert.equal(Math.round(oldestRunningMs / HOUR_MS), 1)
+    assert.ok(oldestBlockedMs >= HOUR_MS, `${oldestBlockedMs}`)
+    const { findings } = await served(() => metadata('GET', `/explain/group/${queue.name}`))
+    assert.match(JSON.stringify(findings), /JOB_RUNS_LONG.*1 job blocked/)
+  })
+
   test('with prefetch holds more jobs than it runs, and gives them back uncounted when it stops', async () => {
     const queue = await newQueue()
     await sendAll(queue, [1, 2, 3, 4, 5, 6])

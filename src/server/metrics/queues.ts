@@ -30,6 +30,21 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     'Age of the oldest job that a worker could get; 0: there is none.',
     ({ oldestAvailableMs }) => oldestAvailableMs / 1_000,
   )
+  ofEach(
+    'dmq_queue_oldest_running_seconds',
+    'Time for which the oldest attempt has been running; 0: there is none.',
+    ({ oldestRunningMs = 0 }) => oldestRunningMs / 1_000,
+  )
+  ofEach(
+    'dmq_queue_oldest_blocked_seconds',
+    'Age of the oldest job that waits for another with its key; 0: there is none.',
+    ({ oldestBlockedMs = 0 }) => oldestBlockedMs / 1_000,
+  )
+  ofEach(
+    'dmq_queue_skipping_jobs',
+    'Repeating jobs whose last run was skipped; 10 at most are counted.',
+    ({ schedule }) => schedule?.skipping?.length ?? 0,
+  )
   ofEach('dmq_queue_paused', '1: the queue is paused.', ({ isPaused }) => Number(isPaused))
   ofEach(
     'dmq_queue_limited',

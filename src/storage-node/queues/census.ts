@@ -30,6 +30,9 @@ export class Census {
   isolated = 0
   /** The lowest offset of an available job. */
   firstAvailable: number | null = null
+  firstBlocked: number | null = null
+  /** How long the oldest attempt has been running. */
+  oldestRunningMs = 0
   /** The most jobs that wait for one, and the offset of that one. */
   longestLine: { readonly offset: number; readonly jobs: number } | null = null
   readonly #state: ShareState
@@ -46,6 +49,9 @@ export class Census {
         this.isolated += 1
       this.counts[standing] += 1
       if (standing === 'available') this.firstAvailable = Math.min(this.firstAvailable ?? offset, offset)
+      if (standing === 'blocked') this.firstBlocked = Math.min(this.firstBlocked ?? offset, offset)
+      if (standing === 'running' && job.state === 'acquired' && job.owner.since)
+        this.oldestRunningMs = Math.max(this.oldestRunningMs, Math.round(moment.now - job.owner.since))
     }
   }
 

@@ -12,7 +12,16 @@ import type { History } from '../../history/history.ts'
 import type { Round } from '../figures/round.ts'
 import { awayFinding } from './away.ts'
 import { explainPartition } from './explain-partition.ts'
-import { deadJobs, fullSchedule, lagging, lateSchedule, paused, unwrittenLetters } from './explain-queue.ts'
+import {
+  blockedForLong,
+  deadJobs,
+  fullSchedule,
+  hungJob,
+  lagging,
+  lateSchedule,
+  paused,
+  unwrittenLetters,
+} from './explain-queue.ts'
 import { type Finding, finding } from './finding.ts'
 import { sharedHosts } from './host-findings.ts'
 import { listenerFindings } from './listener-findings.ts'
@@ -261,7 +270,10 @@ function groupFindings({ round, now }: ClusterFacts): Ranked[] {
 
 function queueFindings({ round }: ClusterFacts): Ranked[] {
   return round.queues.flatMap(queue => {
+    const hung = hungJob(queue, QUEUE_LAG_MS)
     const risks = [
+      ...hung,
+      ...(queue.isPaused || hung.length > 0 ? [] : blockedForLong(queue, QUEUE_LAG_MS)),
       ...(queue.isPaused ? [] : lagging(queue, QUEUE_LAG_MS)),
       ...unwrittenLetters(queue, queue.letterFault),
       ...lateSchedule(queue),

@@ -47,6 +47,7 @@ export function explainQueue(
       .slice(0, PARTITIONS_TOLD)
       .flatMap(({ topic, partition }) => whyNoLeader(topic, partition))
       .filter(({ code }) => code !== 'HEALTHY'),
+    ...hungJob(queue),
     ...holds,
     ...(holds.length === 0 ? lagging(queue) : []),
     ...isolatedJobs(queue),
@@ -190,6 +191,28 @@ export function lagging(queue: QueueRow, lateMs = LATE_MS): Finding[] {
         })
   const what = `a queue is behind by ${durationText(oldestAvailableMs)}: ${name} has ${counted(available, 'available job')}`
   return [finding('QUEUE_LAGS', what, { because: [why] })]
+}
+
+/** A long job is no finding by itself, but only if others wait for it. */
+export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
+  const { name, oldestRunningMs = 0, limitedBy, available, blocked, schedule } = queue
+  const harms = [
+    ...(limitedBy === 'running' ? [`${counted(available, 'job')} behind its limit of running jobs`] : []),
+    ...(blocked > 0 ? [`${counted(blocked, 'job')} blocked by their keys`] : []),
+    ...(schedule?.skipping?.length
+      ? [`skipped runs of ${schedule.skipping.map(contentText).join(', ')}`]
+      : []),
+  ]
+  if (oldestRunningMs <= lateMs || harms.length === 0) return []
+  const what = `a job has run for ${durationText(oldestRunningMs)}: ${name} has ${harms.join(', and ')}`
+  const remedy = `${command('jobs', queue, ' --state running')} names its worker. If it hangs, restart that worker, and give the handler a timeout`
+  return [finding('JOB_RUNS_LONG', what, { remedy })]
+}
+
+export function blockedForLong({ name, blocked, oldestBlockedMs = 0 }: QueueRow, lateMs: number): Finding[] {
+  if (oldestBlockedMs <= lateMs) return []
+  const what = `jobs have waited for their keys for ${durationText(oldestBlockedMs)}: ${name} has ${counted(blocked, 'blocked job')}`
+  return [finding('KEY_BLOCKS', what)]
 }
 
 function isolatedJobs(queue: QueueView): Finding[] {

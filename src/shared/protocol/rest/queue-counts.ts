@@ -1,16 +1,19 @@
 import type { JobCounts, QueuePartition, QueueRow, ReasonCounts, Redriven } from './queue-schemas.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
+type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
+
 /** Returns the figures of a queue that has these partitions. */
 export function totalsOf(
   partitions: readonly QueuePartition[],
 ): JobCounts &
   Pick<
     QueueRow,
-    'topics' | 'isComplete' | 'letterFault' | 'limitedBy' | 'heldUntil' | 'finished' | 'failed'
+    'topics' | 'isComplete' | 'letterFault' | 'limitedBy' | 'heldUntil' | 'finished' | 'failed' | Age
   > {
   const sum = (name: keyof JobCounts | 'finished' | 'failed'): number =>
     partitions.reduce((all, one) => all + (one[name] ?? 0), 0)
+  const oldest = (name: Age): number => partitions.reduce((most, one) => Math.max(most, one[name] ?? 0), 0)
   return {
     topics: [...new Set(partitions.map(({ topic }) => topic))],
     isComplete: partitions.every(({ end }) => end !== null),
@@ -28,7 +31,9 @@ export function totalsOf(
       partitions.find(one => one.limitedBy === 'hold' || (one.limitedBy && one.available > 0))?.limitedBy ??
       null,
     heldUntil: partitions.reduce((last, one) => Math.max(last, one.heldUntil ?? 0), 0) || null,
-    oldestAvailableMs: partitions.reduce((most, one) => Math.max(most, one.oldestAvailableMs), 0),
+    oldestAvailableMs: oldest('oldestAvailableMs'),
+    oldestRunningMs: oldest('oldestRunningMs'),
+    oldestBlockedMs: oldest('oldestBlockedMs'),
   }
 }
 

@@ -108,6 +108,8 @@ const limitsAndTotals = {
   heldUntil: Type.Optional(Nullable(count('epoch milliseconds at which a hold ends'))),
   finished: Type.Optional(count('jobs that were accepted, since the last purge')),
   failed: Type.Optional(count('attempts that have failed, since the last purge')),
+  oldestRunningMs: Type.Optional(count('how long the oldest attempt has been running; 0: there is none')),
+  oldestBlockedMs: Type.Optional(count('the age of the oldest job that waits for its key; 0: there is none')),
 }
 
 export const QueuePartition = Type.Object({

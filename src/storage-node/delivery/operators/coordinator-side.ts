@@ -110,6 +110,17 @@ export class CoordinatorSide {
     return this.#askLeaders(messages.inspectLogs, items)
   }
 
+  /** Resolves with the age of the oldest blocked job of each partition that has one. */
+  async #blockedAges(shares: readonly Share[], censuses: readonly Census[]): Promise<Map<Share, number>> {
+    const blocked = shares.flatMap((share, i) => (censuses[i]!.firstBlocked === null ? [] : { share, i }))
+    const items = blocked.map(({ share, i }) => ({
+      ...positionOf(share),
+      firstAvailable: censuses[i]!.firstBlocked,
+    }))
+    const logs = await this.#askLeaders(messages.inspectLogs, items)
+    return new Map(blocked.map(({ share }, i) => [share, logs[i]?.ageMs ?? 0]))
+  }
+
   /** Asks once. Null: the partition has no leader that responds in time. */
   async #askLeaders<Item extends GroupPosition, Result>(
     message: PeerMessage<Item[], (Result | null)[]>,
@@ -143,7 +154,10 @@ export class CoordinatorSide {
     const censuses = shares.map(({ state }) => new Census(state, moment))
     const starts = shares.map(({ state }) => state.start)
     const workers = workersIn(shares, groups.group(group)?.members.keys() ?? [], moment.now)
-    const logs = await this.#logsOf(shares, censuses)
+    const [logs, blockedAges] = await Promise.all([
+      this.#logsOf(shares, censuses),
+      this.#blockedAges(shares, censuses),
+    ])
 
     const isCoordinatorFull = this.#groups.shareStore.roomOf(groups.group(group)) < JOB_BYTES
     const partitions = shares.map((share, i) => {
@@ -152,7 +166,8 @@ export class CoordinatorSide {
       const census = hasLostJobs
         ? new Census(share.state, this.#moment(group, log.start, shares.length))
         : censuses[i]!
-      return partitionOf(share, census, starts[i]!, log, isCoordinatorFull)
+      const oldestBlockedMs = blockedAges.get(share) ?? 0
+      return { ...partitionOf(share, census, starts[i]!, log, isCoordinatorFull), oldestBlockedMs }
     })
     check(group, await groups.committed())
     return {
@@ -306,6 +321,7 @@ function partitionOf(
     lag: Object.values(counts).reduce((sum, count) => sum + count),
     deleted: state.progress.deleted + deleted + deletedUnmet,
     oldestAvailableMs: counts.available === 0 ? 0 : (log?.ageMs ?? 0),
+    oldestRunningMs: census.oldestRunningMs,
     start: next === null ? (log?.next ?? null) : Math.max(start, log?.start ?? 0),
     end: log?.end ?? null,
     unfinished: state.jobs.size,

@@ -142,6 +142,18 @@ test('dead jobs are a finding, behind those of a queue that stands still', () =>
   assert.match(findings[0]!.remedy!, /dmq queue jobs mails --state dead.*dmq queue redrive mails/)
   const slow = { name: 'slow', oldestAvailableMs: 3_600_000, available: 1, running: 0 }
   assert.match(withQueues(mails, slow).verdict, /a queue is behind/)
+
+  const long = { name: 'long', oldestRunningMs: 3_600_000 }
+  assert.equal(withQueues(long).state, 'SERVED')
+  const skipping = { schedule: { skipping: ['hourly'], fault: null, lateMs: 0 } }
+  for (const harm of [{ blocked: 2 }, { limitedBy: 'running', available: 2 }, skipping]) {
+    assert.match(withQueues({ ...long, ...harm }).verdict, /a job has run for/)
+    assert.equal(withQueues({ ...long, ...harm, oldestRunningMs: 60_000 }).state, 'SERVED')
+  }
+  assert.match(
+    withQueues({ name: 'keyed', blocked: 2, oldestBlockedMs: 3_600_000 }).verdict,
+    /waited for their keys/,
+  )
 })
 
 test('an election has its pause from the last sign of life; a controller that is heard again makes none', () => {
