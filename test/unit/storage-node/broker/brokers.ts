@@ -52,7 +52,7 @@ export class Brokers {
   /** Awaited before the broker `to` gets an answer of another one. */
   answering: (to: number) => Promise<void> = async () => {}
   readonly strangers = new Strangers(Date.now, () => {})
-  /** {@link Place.recoveryEpoch} */
+  /** {@link ClusterView.recoveryEpoch} */
   recoveryEpoch = 0
   /** Set for the next change of the metadata if it goes back in time without a recovery. */
   goesBack = false

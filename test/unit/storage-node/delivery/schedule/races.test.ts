@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
+import { SCHEDULE_HEADERS } from '../../../../../src/shared/protocol/kafka/scheduled-record.ts'
+import { UNKNOWN } from '../../../../../src/storage-node/broker/peer-client.ts'
+import { BatchCache } from '../../../../../src/storage-node/delivery/batch-cache.ts'
+import { RepeatingJobs } from '../../../../../src/storage-node/delivery/schedule/repeating-jobs.ts'
+import { ScheduleLeader } from '../../../../../src/storage-node/delivery/schedule/schedule-leader.ts'
+import { UniqueJobs } from '../../../../../src/storage-node/delivery/schedule/unique-jobs.ts'
+import { Brokers, until } from '../../broker/brokers.ts'
+
+const roomOf = () => 100
+const value = Buffer.from('1')
+const headers = [{ name: SCHEDULE_HEADERS.delay, value: Buffer.from('0') }]
+const job = (sendId: string) => ({
+  record: { key: Buffer.from('id'), value, headers },
+  state: { sendId, forMs: 60_000 },
+})
+
+/** A schedule that broker 1 leads and broker 2 follows. Nothing delivers its jobs. */
+async function start(t: TestContext) {
+  const brokers = new Brokers()
+  t.after(() => brokers[Symbol.asyncDispose]())
+  brokers.createTopic('t')
+  for (const id of [1, 2]) await brokers.start(id)
+  const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), new BatchCache(nodeClock, 2 ** 20))
+  await schedule.loading
+  return { brokers, schedule, unique: new UniqueJobs(brokers.broker(1), schedule) }
+}
+
+test('of two unique sends that both have found their id free, one wins', async t => {
+  const { unique } = await start(t)
+  const results = await Promise.all(['a', 'b'].map(sendId => unique.put([job(sendId)], roomOf)))
+  assert.deepEqual(results.flat(), ['stored', UNKNOWN])
+  assert.deepEqual(await unique.put([job('b')], roomOf), ['duplicate'])
+})
+
+test('a leader that has been replaced, and has not heard of it, does not say that a job is a duplicate', async t => {
+  const { brokers, schedule, unique } = await start(t)
+  await unique.put([job('a')], roomOf)
+  await brokers.stop(2)
+  const { end } = schedule.held
+  let results: unknown
+  const putting = unique.put([job('b')], roomOf).then(all => (results = all))
+  await until(
+    () => 'it has responded, or asks its follower',
+    () => results !== undefined || schedule.held.end > end,
+  )
+  brokers.setStatus(1, 'OFFLINE')
+  assert.deepEqual(await putting, [UNKNOWN])
+})
+
+test('a repeating job is not written again while a run of it is on its way', async t => {
+  const { schedule } = await start(t)
+  const round = Promise.withResolvers<void>()
+  let isSending = false
+  const repeating = new RepeatingJobs(schedule, { isSending: () => isSending, roundEnd: round.promise })
+  const define = (text: string) =>
+    repeating.define(
+      'r',
+      { timing: { everyMs: 1_000 }, overlap: 'skip', record: { value: Buffer.from(text), headers: [] } },
+      undefined,
+      roomOf,
+    )
+  assert.equal(await define('first'), 'changed')
+
+  // The round begins while the change reads the record.
+  const { end } = schedule.held
+  const overtaken = define('second')
+  isSending = true
+  assert.deepEqual([await overtaken, schedule.held.end], [UNKNOWN, end])
+
+  const waiting = define('third')
+  await schedule.prove()
+  assert.equal(schedule.held.end, end + 1)
+  isSending = false
+  round.resolve()
+  assert.equal(await waiting, 'changed')
+})
