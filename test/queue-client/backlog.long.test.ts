@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ask } from '../../harness/http.ts'
+import { until } from '../../harness/until.ts'
+import { served } from '../queues/queue-scene.ts'
 import { failureOf, Scene } from './scene.ts'
 
 test('a job behind more records than a search reads is not taken for missing', async () => {
@@ -14,4 +17,13 @@ test('a job behind more records than a search reads is not taken for missing', a
     assert.match(message, /not searched.*partition and offset/)
   }
   assert.equal(await queue.remove({ partition: 0, offset: 0 }), true)
+
+  await queue.send('again', { id })
+  await until('it is in the queue', () => queue.job({ partition: 0, offset: 301 }))
+  assert.equal(await queue.remove(id), true)
+  assert.equal((await failureOf(queue.remove(id))).code, 'SEARCH_INCOMPLETE')
+
+  // Records that are done hide no job that could run.
+  await served(() => ask('POST', `${scene.cluster.restUrl}/api/v1/metadata/queues/${queue.name}/purge`, {}))
+  assert.deepEqual([await queue.job('none'), await queue.remove('none')], [null, false])
 })

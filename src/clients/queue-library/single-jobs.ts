@@ -1,4 +1,5 @@
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
+import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
 import type { LetterView } from '../../shared/protocol/rest/queue-schemas.ts'
 import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
@@ -24,13 +25,14 @@ export class SingleJobs<Value> {
   }
 
   async find(which: WhichJob): Promise<JobInfo<Value> | null> {
-    const request = requestOf(routes.findJobAtStorage, { params: this.#params, query: positionOf(which) })
-    const { jobs, searchedBackTo } = await this.#call(request)
-    if (jobs.length > 0) return infoOf(jobs[0]!)
-    if (searchedBackTo === null) return null
+    const query = positionOf(which)
+    const found = await this.#call(requestOf(routes.findJobAtStorage, { params: this.#params, query }))
+    if (found.jobs.length > 0) return infoOf(found.jobs[0]!)
+    // A node of 0.5 does not say which of its searches has ended early.
+    if (!(found.mayHaveMissed ?? found.searchedBackTo != null)) return null
     throw new QueueError(
       'SEARCH_INCOMPLETE',
-      `the queue ${this.#params.groupId} has no job ${shown(which)} since ${new Date(searchedBackTo).toISOString()}. Older records were not searched: name it by its partition and offset`,
+      `the queue ${this.#params.groupId} has no job ${shown(which)} since ${new Date(found.searchedBackTo!).toISOString()}. ${olderRecordsText('id' in query ? query.id : undefined)}`,
     )
   }
 

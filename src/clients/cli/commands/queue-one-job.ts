@@ -33,7 +33,7 @@ export function oneJobCommands(group: Command): void {
           : ` since ${timeText(found.searchedBackTo)}. Older records were not searched`
       const taken = found.isIdTaken ? '. A unique job has taken that id, and its record is gone' : ''
       throw new RequestFailed(
-        'UNKNOWN_JOB',
+        found.mayHaveMissed ? 'SEARCH_INCOMPLETE' : 'UNKNOWN_JOB',
         `the queue ${groupId} has no job ${JSON.stringify(command.args[1])}${how}${taken}`,
       )
     }),

@@ -48,6 +48,9 @@ export const FoundJobs = Type.Object({
       'an id may have several. Of those that are done, only the newest is told, and only if there is no other',
   }),
   searchedBackTo: Time('null: all was searched. Else older records were not'),
+  mayHaveMissed: Type.Optional(
+    Type.Boolean({ description: 'true: an unfinished or dead job may be among those older records' }),
+  ),
   isIdTaken: Type.Boolean({
     description:
       'true: a unique job with this id would be a duplicate, unless that waits for a job which is finished',

@@ -90,3 +90,9 @@ export function timingText({ cron, zone, everyMs }: Pick<RepeatView, 'cron' | 'z
   const [unit, ms] = units.find(([, length]) => everyMs % length === 0)!
   return `every ${everyMs / ms}${unit}`
 }
+
+/** Says what to do after a search for one job has ended early. `id` is left out if the job was named by its offset. */
+export function olderRecordsText(id: string | undefined): string {
+  const advice = id === undefined ? 'list the dead jobs to find it' : 'name it by its partition and offset'
+  return `Older records were not searched: ${advice}`
+}

@@ -6,6 +6,7 @@ import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { ChangedJob, FoundJob, WhichJob } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { olderRecordsText } from '../../../shared/protocol/rest/queue-counts.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { CallOf } from '../../../shared/rest/endpoint.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
@@ -24,7 +25,12 @@ export const handleFindJob = storageEndpoint(
   async (context, { params, query, caller }) => {
     const finder = new JobFinder(context, await topicsOf(context, nameIn(params.groupId, query), caller))
     const jobs = (await finder.find(query)).map(found => visibleJob(context, caller, found))
-    return { jobs, searchedBackTo: finder.searchedBackTo, ...finder.taken }
+    return {
+      jobs,
+      searchedBackTo: finder.searchedBackTo,
+      mayHaveMissed: finder.mayHaveMissed,
+      ...finder.taken,
+    }
   },
 )
 
@@ -70,13 +76,15 @@ function onlyOf(
   queue: string,
   { searchedBackTo, mayHaveMissed }: JobFinder,
 ): Found {
-  if (all.length === 1) return all[0]!
+  // An id may be used again, so a job that is done says nothing of an older one.
+  const isUndecided = mayHaveMissed && all.every(({ job }) => job.state === 'done')
+  if (all.length === 1 && !isUndecided) return all[0]!
   const name =
     id === undefined ? `at ${partition}:${offset}` : `with the id ${JSON.stringify(id.slice(0, 200))}`
-  if (all.length === 0 && mayHaveMissed)
+  if (isUndecided)
     throw new DmqError(
       'SEARCH_INCOMPLETE',
-      `the queue ${queue} has no job ${name} since ${timeText(searchedBackTo!)}. Older records were not searched, and nothing was done: name it by its partition and offset`,
+      `the queue ${queue} has no unfinished or dead job ${name} since ${timeText(searchedBackTo!)}. ${olderRecordsText(id)}. Nothing was done`,
     )
   if (all.length === 0)
     throw new DmqError(
