@@ -63,13 +63,16 @@ export class FrameReader {
   push(chunk: Buffer): void {
     const last = this.#pieces.at(-1)
     // A buffer costs far more than a few bytes, and a slow client may send them one by one.
-    if (last !== undefined && last.length + chunk.length <= SMALL_BYTES) {
-      const joined = Buffer.allocUnsafeSlow(last.length + chunk.length)
-      joined.set(last)
-      joined.set(chunk, last.length)
-      this.#pieces[this.#pieces.length - 1] = joined
-    } else this.#pieces.push(chunk)
+    if (last !== undefined && last.length + chunk.length <= SMALL_BYTES)
+      this.#pieces[this.#pieces.length - 1] = copyOf(last, chunk)
+    else this.#pieces.push(chunk)
     this.#length += chunk.length
+  }
+
+  /** Lets go of the frames that were read, in whose buffer the beginning of the next one lies. */
+  compact(): void {
+    const [first] = this.#pieces
+    if (first !== undefined && first.byteOffset > first.length) this.#pieces[0] = copyOf(first)
   }
 
   /** Null: the next frame is not whole yet. Throws if the bytes are no frame, or a longer one than the limit. */
@@ -93,4 +96,12 @@ export class FrameReader {
       throw new Error('the head of a frame is not a list that begins with the id of a call')
     return { head, body: bytes.subarray(headEnd, end) }
   }
+}
+
+/** The copy is no part of a pool, all of which it would keep alive. */
+function copyOf(first: Buffer, second: Buffer = Buffer.alloc(0)): Buffer {
+  const copy = Buffer.allocUnsafeSlow(first.length + second.length)
+  copy.set(first)
+  copy.set(second, first.length)
+  return copy
 }

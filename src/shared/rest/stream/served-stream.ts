@@ -87,7 +87,11 @@ export class ServedStream {
   }
 
   #read(): void {
+    const { bytes } = this.#reader
     this.#takeFrames()
+    this.#reader.compact()
+    // A stream that has finished a frame holds a new one, and goes to the end of the line.
+    if (this.#reader.bytes < bytes) this.#parts.unfinished.hold(this, 0)
     if (!this.#socket.destroyed) this.#parts.unfinished.hold(this, this.#reader.bytes)
   }
 
