@@ -303,6 +303,17 @@ describe('a worker', () => {
     assert.deepEqual(runs, [bulk.name, legacy.name])
   })
 
+  test('of several queues reports one that is missing behind one that always has jobs', async () => {
+    const connection = scene.connect()
+    const busy = connection.queue(await scene.newQueue())
+    await sendAll(busy, [1, 2])
+    const errors: string[] = []
+    connection.work([busy, connection.queue('missing')], () => busy.send(3), {
+      onError: error => errors.push(`${error}`),
+    })
+    await until('it is reported', async () => errors.some(text => text.includes('missing')))
+  })
+
   test('whose handler hangs is seen by the ages of its job and of those behind it', async () => {
     const queue = await newQueue({ order: 'key' })
     const [id] = await queue.sendMany([1, 2].map(value => ({ value, key: 'a' })))

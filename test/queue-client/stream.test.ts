@@ -163,7 +163,10 @@ test('stream: a silent call ends alone, unless nothing else came either', async 
   await assert.rejects(silent, /silent for 1 ms/)
   assert.deepEqual([stream.isOver, silences], [false, 0])
 
-  await assert.rejects(call(1), /silent for 1 ms/)
+  const [unanswered, pong] = [call(1), frameOf([0, SEND_PLAINLY, {}])]
+  socket.bytesRead += pong.length
+  socket.emit('data', pong)
+  await assert.rejects(unanswered, /silent for 1 ms/)
   assert.deepEqual([stream.isOver, silences, socket.destroyed], [true, 1, false])
   socket.push(frameOf([1, 200, {}], '{"records":[]}'))
   assert.deepEqual([(await answered).body, socket.destroyed], [{ records: [] }, true])

@@ -35,6 +35,7 @@ export class CallStream {
   readonly #open = new Map<number, OpenCall>()
   readonly #aborts = new AbortWatch<OpenCall>((call, reason) => this.#giveUp(call, reason))
   #calls = 0
+  #pingBytes = 0
   #isRetired = false
 
   /**
@@ -77,6 +78,11 @@ export class CallStream {
     return this.#isRetired || this.#socket.destroyed
   }
 
+  /** A node that responds to nothing but pings is of no use. */
+  get #bytesForCalls(): number {
+    return this.#socket.bytesRead - this.#pingBytes
+  }
+
   get isFull(): boolean {
     return this.#open.size >= OPEN_CALLS_MAX
   }
@@ -90,9 +96,9 @@ export class CallStream {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted()
       const id = ++this.#calls
-      const { bytesRead } = this.#socket
+      const bytesRead = this.#bytesForCalls
       const silent = (): void => {
-        if (this.#socket.bytesRead === bytesRead) {
+        if (this.#bytesForCalls === bytesRead) {
           this.retire()
           this.#onSilence()
         }
@@ -121,6 +127,7 @@ export class CallStream {
     try {
       for (let frame = reader.next(); frame !== null; frame = reader.next()) {
         const [id, status, headers] = frame.head as ResponseHead
+        if (id === 0) this.#pingBytes += frameOf([id, status, headers], frame.body).length
         const call = this.#open.get(id)
         if (call !== undefined)
           this.#end(call).resolve({ status, headers, body: bodyIn(frame.body.toString()) })

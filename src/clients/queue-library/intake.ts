@@ -45,7 +45,9 @@ type OneQueue = Parts['queues'][number]
 export class Intake {
   readonly #parts: Parts
   /** The queues that were refused, each with the time until which it is left out. */
-  readonly #refused = new Map<OneQueue, number>()
+  readonly #refused = new Map<OneQueue, { readonly until: number; readonly failures: number }>()
+  /** The search for a refused queue goes on with this one. */
+  #nextSuspect = 0
   #requests = 0
   /** True: the last request got jobs, so the next will probably not have to wait. */
   #isFlowing = false
@@ -101,9 +103,8 @@ export class Intake {
         report(failure)
       }
       const { signal } = this.#hangUp
-      const refusedMs = Math.min(REFUSED_MS.max, REFUSED_MS.first * 2 ** (failures - 1))
       if (mayRetry(error)) await nodes.pauseAfter(failures, error, signal)
-      else await pause(refusedMs, null, { signal }).catch(() => {})
+      else await pause(refusedMs(failures), null, { signal }).catch(() => {})
       if (this.#isStopped) break
       try {
         return (await this.#ask({ max, requestId, waitMs: 0, isRepeat: true })).received
@@ -116,28 +117,32 @@ export class Intake {
 
   async #ask(asked: Asked): Promise<Answer> {
     const all = this.#parts.queues
-    const served = all.filter(queue => (this.#refused.get(queue) ?? 0) <= performance.now())
-    const queues = served.length > 0 ? served : all
+    const leftOutMs = (queue: OneQueue): number => (this.#refused.get(queue)?.until ?? 0) - performance.now()
+    const served = all.filter(queue => leftOutMs(queue) <= 0)
+    const waitMs = Math.ceil(Math.min(asked.waitMs, ...all.map(leftOutMs).filter(ms => ms > 0)))
     try {
-      return await this.#askFor(queues, asked)
+      return await this.#askFor(served.length > 0 ? served : all, { ...asked, waitMs })
     } catch (error) {
       if (all.length === 1 || !isOfOneQueue(error)) throw error
       return this.#askEach(asked, error)
     }
   }
 
-  /** Finds out which queues are refused. Throws if all are. */
+  /** Finds out which queues are refused, and stops at one that gives jobs. Throws if all are refused. */
   async #askEach(asked: Asked, first: unknown): Promise<Answer> {
     const { queues, report } = this.#parts
     let answer: Answer | null = null
-    for (const queue of queues) {
+    const inTurn = [...queues.slice(this.#nextSuspect), ...queues.slice(0, this.#nextSuspect)]
+    for (const queue of new Set([...this.#refused.keys(), ...inTurn])) {
+      if (!this.#refused.has(queue)) this.#nextSuspect = queues.indexOf(queue) + 1
       try {
         answer = await this.#askFor([queue], { ...asked, waitMs: 0 })
         if (answer.received.some(jobs => jobs.length > 0)) break
       } catch (error) {
         if (!isOfOneQueue(error)) throw error
-        if (!this.#refused.has(queue)) report(queueErrorOf(error))
-        this.#refused.set(queue, performance.now() + REFUSED_MS.max)
+        const failures = (this.#refused.get(queue)?.failures ?? 0) + 1
+        if (failures === 1) report(queueErrorOf(error))
+        this.#refused.set(queue, { until: performance.now() + refusedMs(failures), failures })
       }
     }
     if (answer === null) throw first
@@ -176,6 +181,10 @@ export class Intake {
   hangUp(): void {
     this.#hangUp.abort()
   }
+}
+
+function refusedMs(failures: number): number {
+  return Math.min(REFUSED_MS.max, REFUSED_MS.first * 2 ** (failures - 1))
 }
 
 function isOfOneQueue(error: unknown): boolean {

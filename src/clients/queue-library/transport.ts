@@ -67,6 +67,7 @@ export class Transport {
           ? {}
           : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
       const sent = request(url, { method, agent, signal, headers: { ...type, ...headers } }, response => {
+        const { socket } = response
         const chunks: Buffer[] = []
         response.on('data', chunk => {
           chunks.push(chunk)
@@ -78,6 +79,10 @@ export class Transport {
           resolve({ status: response.statusCode!, headers: response.headers, body })
           // A proxy refuses a large body before it has all of it.
           if (!sent.writableEnded) sent.destroy()
+          // A balancer of TCP chooses the node for each connection.
+          if (response.statusCode !== 503) return
+          socket.destroy()
+          this.#dropIdleSockets()
         })
       })
       const giveUp = (error: Error): void => {
