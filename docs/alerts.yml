@@ -320,26 +320,26 @@ groups:
           summary: A job of the queue {{ $labels.queue }} is available, and older than 15 minutes.
           runbook: dmq explain group {{ $labels.queue }} says whether workers are missing, or a limit is reached.
       - alert: DmqQueueJobHangs
-        expr: max by (queue) (dmq_queue_oldest_running_seconds) > 900 and on (queue) (dmq_queue_limited == 1 or dmq_queue_skipping_jobs > 0)
+        expr: max by (queue) (dmq_queue_oldest_running_seconds) > 900 and on (queue) (dmq_queue_at_max_running == 1 or dmq_queue_skipping_jobs > 0)
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A job of the queue {{ $labels.queue }} has run for over 15 minutes, and others wait or are skipped.
-          runbook: dmq queue jobs {{ $labels.queue }} --state running names its worker. Restart that, and give the handler a timeout.
+          runbook: dmq queue jobs {{ $labels.queue }} --state running names its worker. If the job hangs, restart that, and give the handler a timeout.
       - alert: DmqQueueKeyBlocked
-        expr: max by (queue) (dmq_queue_oldest_blocked_seconds) > 900 unless on (queue) dmq_queue_paused == 1
+        expr: max by (queue) (dmq_queue_oldest_blocked_seconds) > 900 unless on (queue) (dmq_queue_paused == 1 or dmq_queue_limited == 1)
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: A job of the queue {{ $labels.queue }} waits for its key, and is older than 15 minutes.
           runbook: dmq explain group {{ $labels.queue }} names the oldest unfinished job, and what it is doing.
       - alert: DmqQueueRunsSkipped
-        expr: max by (queue) (dmq_queue_skipping_jobs) > 0
-        for: 1h
+        expr: sum by (topic) (increase(dmq_schedule_skipped_runs_total[70m])) > 0
+        for: 2h
         labels: { severity: warning }
         annotations:
-          summary: A repeating job of the queue {{ $labels.queue }} has been skipped for an hour.
-          runbook: dmq queue repeats {{ $labels.queue }} counts the skipped runs. The run before them is unfinished.
+          summary: The schedule {{ $labels.topic }} has been skipping runs of repeating jobs for two hours.
+          runbook: dmq queue repeats, with the name of its queue, counts them. A run is skipped while the one before is unfinished.
       - alert: DmqQueueJobsDead
         expr: max by (queue) (dmq_queue_jobs{state="dead"}) > 0
         for: 1m

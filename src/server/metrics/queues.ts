@@ -45,6 +45,11 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
     'Repeating jobs whose last run was skipped; 10 at most are counted.',
     ({ schedule }) => schedule?.skipping?.length ?? 0,
   )
+  ofEach(
+    'dmq_queue_at_max_running',
+    '1: jobs are available, and as many run as the queue allows.',
+    ({ limitedBy }) => Number(limitedBy === 'running'),
+  )
   ofEach('dmq_queue_paused', '1: the queue is paused.', ({ isPaused }) => Number(isPaused))
   ofEach(
     'dmq_queue_limited',

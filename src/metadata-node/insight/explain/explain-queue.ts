@@ -209,9 +209,12 @@ export function hungJob(queue: QueueRow, lateMs = LATE_MS): Finding[] {
   return [finding('JOB_RUNS_LONG', what, { remedy })]
 }
 
-export function blockedForLong({ name, blocked, oldestBlockedMs = 0 }: QueueRow, lateMs: number): Finding[] {
-  if (oldestBlockedMs <= lateMs) return []
-  const what = `jobs have waited for their keys for ${durationText(oldestBlockedMs)}: ${name} has ${counted(blocked, 'blocked job')}`
+export function blockedForLong(
+  { name, blocked, limitedBy, oldestBlockedMs = 0 }: QueueRow,
+  lateMs: number,
+): Finding[] {
+  if (oldestBlockedMs <= lateMs || limitedBy) return []
+  const what = `a job that waits for its key is ${durationText(oldestBlockedMs)} old: ${name} has ${counted(blocked, 'blocked job')}`
   return [finding('KEY_BLOCKS', what)]
 }
 

@@ -152,7 +152,7 @@ test('dead jobs are a finding, behind those of a queue that stands still', () =>
   }
   assert.match(
     withQueues({ name: 'keyed', blocked: 2, oldestBlockedMs: 3_600_000 }).verdict,
-    /waited for their keys/,
+    /waits for its key/,
   )
 })
 
