@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test } from 'node:test'
 import { Kafka, logLevel } from 'kafkajs'
+import { targetAt } from '../../harness/copying.ts'
 import { ask } from '../../harness/http.ts'
 import { until, within } from '../../harness/until.ts'
+import { Later } from '../../src/clients/copy/patience.ts'
 import { type Cluster, startCluster } from '../../src/testing/index.ts'
 
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
@@ -167,4 +169,18 @@ test('a queue delivers jobs that are only in the bucket', async () => {
     body.records.map(({ offset }: { offset: number }) => offset),
     [0],
   )
+})
+
+test('a copy waits for the bucket of its target, and its topic stays tiered', async t => {
+  const target = targetAt(cluster.restUrl)
+  t.after(() => target.close())
+  const topic = { name: 'copied', origin: 'there', partitions: 1, replicationFactor: 1, config: TIERED }
+  const outage = await cluster.failBucket()
+  await assert.rejects(
+    target.ensure(topic, true),
+    error => error instanceof Later && /the bucket is down/.test(error.message),
+  )
+  await outage.heal()
+  await target.ensure(topic, true)
+  assert.equal((await target.topics()).get('copied')!.config['remote.storage.enable'], 'true')
 })

@@ -163,7 +163,8 @@ export class ClusterTarget implements Target {
       // A broker that was counted may be restarting.
       if (error.code === 'NOT_ENOUGH_BROKERS') throw new Later(error.message)
       // A bucket that only fails now must not cost the topic its tier: the disks may be too small.
-      if (isNew && isTiered(config) && error.message.includes(TIERED) && error.details?.hasBucket !== true) {
+      if (error.details?.hasBucket === true) throw new Later(error.message)
+      if (isNew && isTiered(config) && error.message.includes(TIERED)) {
         const { [TIERED]: _, ...untiered } = config
         await this.ensure({ ...topic, config: untiered }, isNew)
         return tell?.(
