@@ -110,8 +110,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a run begins while the last one is unfinished',
-    'storage-node/delivery/schedule/scheduler.ts',
-    "overlap === 'allow' ||",
+    'storage-node/delivery/schedule/repeat-rules.ts',
+    "state.overlap === 'allow' ||",
     'true ||',
   ),
   mutation(
