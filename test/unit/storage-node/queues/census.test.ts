@@ -11,7 +11,12 @@ const NOW = 1_000
 function standingsOf(jobs: readonly Partial<Job>[], order: string, logStart = 0): string[] {
   const state = new ShareState({
     progress: { ...NO_PROGRESS, nextOffset: jobs.length },
-    ranges: jobs.map((job, first) => ({ first, count: 1, job: { ...NEW_JOB, ...job } as Job, key: 7 })),
+    ranges: jobs.map((job, first) => ({
+      first,
+      count: 1,
+      job: { ...NEW_JOB, owner: {}, ...job } as Job,
+      key: 7,
+    })),
   })
   const census = new Census(state, {
     rules: shareRulesFrom({ 'dmq.share.order': order }),

@@ -38,7 +38,10 @@ test('of two unique sends that both have found their id free, one wins', async t
 test('a leader that has been replaced, and has not heard of it, does not say that a job is a duplicate', async t => {
   const { brokers, schedule, unique } = await start(t)
   await unique.put([job('a')], roomOf)
-  await brokers.stop(2)
+  // The follower hears no more of this leader, as after an election.
+  const cut = Promise.withResolvers<void>()
+  brokers.answering = () => cut.promise
+  using _ = { [Symbol.dispose]: cut.resolve }
   const { end } = schedule.held
   let results: unknown
   const putting = unique.put([job('b')], roomOf).then(all => (results = all))
