@@ -1,4 +1,5 @@
 import type { Chance } from '../../harness/chance.ts'
+import { countHosts } from '../../src/shared/base/hosts.ts'
 import { ownConfigOf } from '../../src/shared/metadata/own-config.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
 import { TAKES_DEAD_LETTERS } from '../../src/shared/metadata/topic-config.ts'
@@ -171,8 +172,21 @@ export class QueuesRun extends ClientsRun {
       await this.sleep(this.queuePlan.lettersAfterMs);
       this.truth.placesOf(LETTERS).length === 0;
       await this.sleep(500)
-    )
+    ) {
+      await this.#undrainUnless(topic.replicationFactor)
       await this.operator.ask('POST', '/topics', topic)
+    }
+  }
+
+  /** The brokers that are left may share a host. Then a new topic has no place, and an operator takes the drains back. */
+  async #undrainUnless(hosts: number): Promise<void> {
+    const brokers =
+      this.world.machines
+        .find(({ process }) => process?.broker)
+        ?.process?.broker?.clusterView.image.brokers() ?? []
+    const drained = brokers.filter(({ drain }) => drain !== null)
+    if (countHosts(brokers.filter(broker => !drained.includes(broker))) >= hosts) return
+    for (const { brokerId } of drained) await this.operator.ask('DELETE', `/brokers/${brokerId}/drain`)
   }
 
   #lookLater(): void {
