@@ -17,7 +17,8 @@ import { type Held, heldInCluster, heldInFolder } from './held.ts'
 const KEEP_ALL = { 'cleanup.policy': 'delete', 'retention.bytes': '-1' }
 /** In peace, the first run may ask for --skip-lost, the second for --skip-damaged. */
 const TRIES_IN_PEACE = 3
-const FOLLOW_IN_PEACE_MS = 15_000
+/** Its backlog may lie in a bucket, in objects of a record or two. */
+const FOLLOW_IN_PEACE = { ms: 15_000, msPerOffset: 30 }
 /** A coordinator that was deposed may show an old offset for this long. */
 const GROUP_READ_MS = 60_000
 
@@ -75,7 +76,9 @@ export class Job {
   async runInPeace(): Promise<void> {
     const kinds: Kind[] = this.#chance.happens(0.5) ? ['follow', 'finish'] : ['once', 'finish']
     for (const kind of this.isOver ? [] : kinds) {
-      const end = kind === 'follow' ? { end: { afterMs: FOLLOW_IN_PEACE_MS, isKilled: false } } : {}
+      const afterMs =
+        FOLLOW_IN_PEACE.ms + FOLLOW_IN_PEACE.msPerOffset * Math.max(0, ...this.#moment().goals.values())
+      const end = kind === 'follow' ? { end: { afterMs, isKilled: false } } : {}
       for (let left = TRIES_IN_PEACE, failure: string | null = ''; failure !== null; left--) {
         if (left === 0) violated('C4', `in peace, ${kind} to a ${this.#plan.to} fails: ${failure}`)
         failure = await this.#command(kind, { timeoutMs: 30_000, isInPeace: true, ...end })
