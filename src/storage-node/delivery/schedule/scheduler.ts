@@ -180,11 +180,14 @@ export class Scheduler {
     const hasMore = due.length >= ROUND_JOBS || jobs.length < due.length
     const lastRuns = await this.#lastRunsOf(jobs)
     if (!schedule.isOurs) return null
+    // It may have been deleted during these waits, and its rows may now be those of another topic.
+    const present = this.#target()
+    if (typeof present === 'string') return present
 
     const current = jobs.filter(job => this.#isCurrent(job))
     this.#sending = new Set(current.map(({ offset }) => offset))
     const results = await this.#writer.write(
-      target,
+      present,
       current.filter(job => !lastRuns.has(job)).map(({ record }) => record),
     )
     let fault = isDamaged ? 'some records of the schedule are damaged, and wait for their repair' : null

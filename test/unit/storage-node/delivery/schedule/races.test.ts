@@ -1,12 +1,17 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
+import { SCHEDULES_KEEP_STATE } from '../../../../../src/shared/metadata/features.ts'
+import { scheduleTopicConfig } from '../../../../../src/shared/metadata/schedule-topic.ts'
 import { SCHEDULE_HEADERS } from '../../../../../src/shared/protocol/kafka/scheduled-record.ts'
 import { UNKNOWN } from '../../../../../src/storage-node/broker/peer-client.ts'
 import { BatchCache } from '../../../../../src/storage-node/delivery/batch-cache.ts'
 import { RepeatingJobs } from '../../../../../src/storage-node/delivery/schedule/repeating-jobs.ts'
 import { ScheduleLeader } from '../../../../../src/storage-node/delivery/schedule/schedule-leader.ts'
+import { Scheduler } from '../../../../../src/storage-node/delivery/schedule/scheduler.ts'
+import { TargetWriter } from '../../../../../src/storage-node/delivery/schedule/target-writer.ts'
 import { UniqueJobs } from '../../../../../src/storage-node/delivery/schedule/unique-jobs.ts'
+import { Machine } from '../../../shared/metadata/machine.ts'
 import { Brokers, until } from '../../broker/brokers.ts'
 
 const roomOf = () => 100
@@ -19,9 +24,12 @@ const job = (sendId: string) => ({
 
 /** A schedule that broker 1 leads and broker 2 follows. Nothing delivers its jobs. */
 async function start(t: TestContext) {
-  const brokers = new Brokers()
+  const machine = new Machine()
+  machine.accept({ type: 'UpdateFeaturesCommand', levels: { 'metadata.version': SCHEDULES_KEEP_STATE } })
+  const brokers = new Brokers(machine.withBrokers(1, 2))
   t.after(() => brokers[Symbol.asyncDispose]())
-  brokers.createTopic('t')
+  brokers.createTopic('target')
+  brokers.createTopic('t', 1, scheduleTopicConfig('target'))
   for (const id of [1, 2]) await brokers.start(id)
   const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), new BatchCache(nodeClock, 2 ** 20))
   await schedule.loading
@@ -79,4 +87,23 @@ test('a repeating job is not written again while a run of it is on its way', asy
   isSending = false
   round.resolve()
   assert.equal(await waiting, 'changed')
+})
+
+test('a target that is deleted during a round is a fault of the schedule, which keeps its job', async t => {
+  const { brokers, schedule } = await start(t)
+  const writer = new TargetWriter(brokers.broker(1), () => assert.fail('there is no target'))
+  const scheduler = new Scheduler(brokers.broker(1), schedule, writer, () => {})
+  using _ = { [Symbol.dispose]: () => scheduler.stop() }
+  const prove = schedule.prove.bind(schedule)
+  t.mock.method(schedule, 'prove').mock.mockImplementationOnce(() => {
+    brokers.machine.accept({ type: 'DeleteTopicCommand', topicName: 'target' })
+    brokers.changed()
+    return prove()
+  })
+  schedule.appendAll([job('a').record])
+  await until(
+    () => 'the round is over',
+    () => scheduler.fault !== null,
+  )
+  assert.deepEqual([scheduler.fault, schedule.jobs.size], ['its target, the topic target, does not exist', 1])
 })
