@@ -94,7 +94,9 @@ function* partitionSteps(image: Image, view: Rows, topics: readonly Topic[], sin
   for (const topic of topics) {
     for (const row of topic.rows) {
       const partition = view.partition(row)
-      if (partition.modifiedAt >= since) rows.push(partitionRow(image, topic, partition))
+      // One that waits for a leader after a recovery keeps its time when it changes.
+      if (partition.modifiedAt >= since || partition.leader === null)
+        rows.push(partitionRow(image, topic, partition))
       looks += 1
       if (looks < STEP_LOOKS && rows.length < STEP_ROWS) continue
 
