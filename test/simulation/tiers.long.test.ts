@@ -8,7 +8,7 @@ const SEEDS: readonly [seed: number, beside: Feature[]][] = [
   [1, []],
   [2, ['clients']],
   [3, []],
-  [4, ['queues']],
+  [5, ['queues']],
 ]
 
 for (const [seed, beside] of SEEDS)
