@@ -118,17 +118,22 @@ export class ControlInvariants {
     const { windowMs, skewMs } = this.#rules
     let again = 0
     for (const [id, attempts] of Map.groupBy(this.attempts, one => one.id)) {
-      if (id === null || id === 'overlapping') continue
-      // A crash may deliver a run twice. Only one of its copies counts for its id.
+      if (id === null) continue
       const runs = [
         ...Map.groupBy(
           attempts.toSorted((a, b) => a.offset - b.offset),
           one => one.runId,
         ).values(),
       ]
-      for (const [i, [next]] of runs.entries()) {
+      for (const [i, run] of runs.entries()) {
+        const [next] = run
+        if (run.at(-1)!.offset !== next!.offset)
+          violated(
+            'Q13',
+            `the run ${next!.runId} is at the offsets ${next!.offset} and ${run.at(-1)!.offset}`,
+          )
         const before = runs[i - 1]
-        if (before === undefined) continue
+        if (before === undefined || id === 'overlapping') continue
         const freeAt = id.startsWith('window')
           ? before[0]!.writtenAt + windowMs
           : Math.min(...before.map(({ acceptedAt }) => acceptedAt))

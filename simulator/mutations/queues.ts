@@ -50,7 +50,7 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a round delivers jobs that are nearly due',
-    'storage-node/delivery/schedule/scheduler.ts',
+    'storage-node/delivery/schedule/due-jobs.ts',
     'job.due > now ||',
     'job.due > now + 500 ||',
   ),
@@ -74,9 +74,21 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'the tombstone of a delivered job cancels its successor',
-    'storage-node/delivery/schedule/scheduler.ts',
-    'if (!this.#isCurrent(job)) continue',
-    'if (false) continue',
+    'storage-node/delivery/schedule/rounds.ts',
+    'job === undefined || !this.#schedule.isCurrent(job)) continue',
+    'job === undefined) continue',
+  ),
+  mutation(
+    'a new leader of a schedule forgets the batches that were on their way',
+    'storage-node/delivery/schedule/schedule-leader.ts',
+    'this.pending.load(offset, record)',
+    'void offset',
+  ),
+  mutation(
+    'a batch whose response is lost is sent again',
+    'storage-node/delivery/schedule/batch-rules.ts',
+    "? 'failed' : 'inDoubt'",
+    "? 'failed' : 'failed'",
   ),
   mutation(
     'a partition without a leader fails the acknowledgements of all',
@@ -104,9 +116,9 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a repeating job gets its next time though its run was not written',
-    'storage-node/delivery/schedule/scheduler.ts',
-    "if (result === null || 'offset' in result) successors",
-    "if (result === null || 'offset' in result || job.repeat !== null) successors",
+    'storage-node/delivery/schedule/rounds.ts',
+    "if (outcome.kind !== 'inDoubt' || state === null) schedule.endBatch(batch, [])",
+    "if (outcome.kind === 'failed') this.#endDelivered(batch, own.filter(job => job.table === 'repeats'), 0)",
   ),
   mutation(
     'a run begins while the last one is unfinished',
@@ -116,9 +128,9 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a unique job frees its id when it is delivered',
-    'storage-node/delivery/schedule/scheduler.ts',
-    'const state = stateIn<UniqueState>(stored)',
-    'const state = null',
+    'storage-node/delivery/schedule/rounds.ts',
+    "if (state?.kind !== 'unique') return",
+    'if (true) return',
   ),
   mutation(
     'a job that is removed before it is met still runs',

@@ -67,9 +67,8 @@ function leftIn(run: QueuesRun, queue: Queue, partition: number): string | null 
 function checkAllFinished(run: QueuesRun, queue: Queue, partition: number): void {
   const { letters, queuePlan } = run
   const unfinished = queue.judges[partition]!.unfinished(value => letters.has(value))
-  // A scheduled job may be in the log twice.
   if (queue.group === JOBS && !queuePlan.resets)
-    queue.judges[partition]!.checkAcceptedAreNotDead(value => value.startsWith('job') && letters.has(value))
+    queue.judges[partition]!.checkAcceptedAreNotDead(value => letters.has(value))
   const { deleted } = storedOf(run, queue, partition)!.state.progress
   // The letter of a record that was deleted has no value.
   const excused = queue.group === JOBS && queuePlan.losesJobs ? deleted + (letters.get('') ?? 0) : 0

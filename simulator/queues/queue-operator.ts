@@ -98,8 +98,7 @@ export class QueueOperator {
     )
     if (results?.[0] !== 'reopened') return
     run.coverage.add('jobsRedriven')
-    // A scheduled job may be in the log twice, and the letter be that of the other one.
-    if (value.startsWith('job')) this.redriven.push({ partition, offset, letters: letters.get(value)!, at })
+    this.redriven.push({ partition, offset, letters: letters.get(value)!, at })
   }
 
   /** Null: there is no answer. */

@@ -92,6 +92,7 @@ export class Senders {
       for (const { record } of committed.slice(this.#seen.get(place.partition) ?? 0)) {
         const job = this.#scheduled.get(record.value)
         if (job === undefined) continue
+        if (this.#arrived.has(record.value)) violated('Q13', `"${record.value}" has reached its queue twice`)
         this.#arrived.add(record.value)
         if (job.comes === 'never') violated('Q4', `"${record.value}" was cancelled in time, and has come`)
         if (timeline.now < job.earliest)

@@ -229,7 +229,7 @@ describe('scheduled records', () => {
     const { broker, jobs } = nodes.running[0]!
     const { schedule } = jobs.schedules.of(nodes.leaderOf(name, 0)!)!
     const [{ epoch }, { dueAt }] = [broker.expiryClock, (await show(name, 'id=id')).jobs[0]]
-    const proofs = t.mock.method(schedule, 'prove')
+    const proofs = t.mock.method(schedule, 'beginBatch')
     let isSetBack = false
     t.mock.method(broker.expiryClock, 'epoch', () => epoch() - (isSetBack ? 2 * HOUR_MS : 0))
     // The scheduler calls this between reading the time and its first round.
@@ -334,8 +334,7 @@ describe('scheduled records', () => {
       scene.write('POST', '/topics', { topicName: 'absent', numPartitions: 1, replicationFactor: 1 }),
     )
     await until('all have arrived', async () => (await show(schedule)).count === 0)
-    // An append that takes too long is repeated.
-    assert(scene.cluster.nodes.leaderOf('absent', 0)!.highWatermark >= count)
+    assert.equal(await scene.cluster.nodes.leaderOf('absent', 0)!.countRecords(), count)
     assert.deepEqual(
       valuesOf(await scene.records('absent')),
       Array.from({ length: 1_000 }, (_, i) => `${i}`),

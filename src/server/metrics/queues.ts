@@ -105,7 +105,7 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
   ofEach(
     'dmq_schedule_refused_jobs',
     'Jobs of the schedule that its target refuses; 100 at most are counted.',
-    ({ refused }) => refused.length,
+    ({ rounds }) => rounds.refused.length,
   )
   ofEach(
     'dmq_schedule_taken_ids',

@@ -128,6 +128,7 @@ export class AssembledNode {
       createLetterTopic: name => createLetterTopic(name, node),
       onLetterFault: events.onLetterFault,
       send: (topic, partition, batch) => send({ client: this.kafka.client, topic, partition }, batch),
+      newProducerId: () => this.coordinators.producerIds.next(),
     })
     this.kafka = this.#newKafkaServer()
     this.context = this.#newContext()

@@ -338,6 +338,12 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return producerStatus(this.#producerState, producerId)
   }
 
+  firstOffsetOf(producerId: number, producerEpoch: number): number | null {
+    const producer = this.#producerState.producers.of(producerId)
+    const first = producer?.epoch === producerEpoch ? producer.batches[0] : undefined
+    return first?.firstSequence === 0 ? first.baseOffset : null
+  }
+
   openTransactionOf(producerId: number): OpenTransaction | undefined {
     return this.#producerState.transactions.open.get(producerId)
   }

@@ -118,6 +118,8 @@ export type LocalPartition = {
   whenDeleted(offset: number, done: Reached): void
 
   producerStatus(producerId: number): ProducerStatus
+  /** Returns where the batch lies with which a producer has begun its present epoch; null: none is remembered. */
+  firstOffsetOf(producerId: number, producerEpoch: number): number | null
   /** Undefined: the producer has no transaction open here. */
   openTransactionOf(producerId: number): OpenTransaction | undefined
   activeProducers(): ActiveProducer[]

@@ -4,6 +4,7 @@ import { Delivery, type DeliveryParts } from './delivery.ts'
 import { Queues } from './operators/queues.ts'
 import { serveSchedules } from './schedule/schedule-requests.ts'
 import { Schedules, type SchedulesParts } from './schedule/schedules.ts'
+import { serveTargets } from './schedule/target-side.ts'
 import { LeaderSide } from './workers/leader-side.ts'
 import { Leaders } from './workers/leaders.ts'
 import { Receiver } from './workers/receiver.ts'
@@ -14,6 +15,7 @@ export type JobsParts = Pick<DeliveryParts, 'createLetterTopic' | 'onLetterFault
   readonly budgets: DeliveryParts['budgets'] & SchedulesParts['budgets']
   /** Appends a batch at the leader of a partition, on any node. */
   readonly send: SchedulesParts['send']
+  readonly newProducerId: SchedulesParts['newProducerId']
 }
 
 /** Entry point of this room: the job system of a storage node. It answers the other nodes as soon as it is built. */
@@ -26,7 +28,7 @@ export class Jobs {
   readonly receiver: Receiver
   readonly queues: Queues
 
-  constructor({ groups, send, ...parts }: JobsParts) {
+  constructor({ groups, send, newProducerId, ...parts }: JobsParts) {
     const { broker, budgets } = parts
     this.delivery = new Delivery({
       ...parts,
@@ -35,8 +37,9 @@ export class Jobs {
         return 'message' in written ? written.message : null
       },
     })
-    this.schedules = new Schedules({ broker, budgets, send })
+    this.schedules = new Schedules({ broker, budgets, send, newProducerId })
     serveSchedules(broker, this.schedules)
+    serveTargets(broker)
     new LeaderSide(this.delivery).serve()
     this.leaders = new Leaders(broker.peerClient)
     this.receiver = new Receiver(broker, this.leaders)

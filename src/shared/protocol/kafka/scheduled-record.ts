@@ -18,10 +18,12 @@ export const SCHEDULE_HEADERS = {
   state: 'dmq-schedule-state',
 } as const
 
-/** The leader of a schedule commits a tombstone of this key before it delivers anything. */
+/** The leader of a schedule commits a tombstone of this key to prove that it still leads. */
 export const RESERVED_ID = Buffer.from('\0dmq-round')
 /** The key of the leader's list of the jobs that wait. */
 export const INDEX_ID = Buffer.from('\0dmq-index')
+/** The key of the batch that is on its way to a partition of the target is this, and the number of the partition. */
+export const BATCH_PREFIX = Buffer.from('\0dmq-batch:')
 /** The key of a repeating job is this, and its name. */
 export const REPEAT_PREFIX = Buffer.from('\0dmq-repeat:')
 

@@ -15,3 +15,5 @@ export const CHANGE_RESULTS = ['changed', 'tooMany', 'unknown'] as const
 export const FINISHED_RESULTS = ['finished', 'unfinished', 'unknown'] as const
 /** `duplicate`: its id is taken. `noRoom`: the schedules of the leader are full. */
 export const PUT_RESULTS = ['stored', 'duplicate', 'noRoom', 'unknown'] as const
+/** `fenced`: the batch is not in the partition, and never will be. `searching`: it does not lie before the offset of the response. */
+export const SETTLE_RESULTS = ['appended', 'fenced', 'searching', 'unknown'] as const

@@ -1,12 +1,12 @@
-// To the leader of a schedule.
+// To the leader of a schedule, and from there to the leaders of its target.
 
 import Type, { type Static } from 'typebox'
-import { SCHEDULES_KEEP_STATE } from '../../metadata/features.ts'
+import { SCHEDULES_DELIVER_ONCE, SCHEDULES_KEEP_STATE } from '../../metadata/features.ts'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import { Nullable } from '../rest/fields.ts'
 import { Content } from '../rest/record-schemas.ts'
 import { RepeatList } from '../rest/schedule-schemas.ts'
-import { MOVE_RESULTS, PUT_RESULTS } from './job-codes.ts'
+import { MOVE_RESULTS, PUT_RESULTS, SETTLE_RESULTS } from './job-codes.ts'
 import { binaryMessage, jsonMessage, type ResponseIn } from './message.ts'
 
 const content = bytes.nullable()
@@ -131,4 +131,24 @@ export const clearSchedule = jsonMessage({
   isIdempotent: true,
   request: Type.Object({ topicId: Type.String() }),
   response: Nullable(Type.Literal(true)),
+})
+
+/** Asks for the high watermark of a partition. -1: the node does not lead it. */
+export const showTargetEnd = binaryMessage({
+  name: 'schedule-target-end',
+  version: 0,
+  since: SCHEDULES_DELIVER_ONCE,
+  isIdempotent: true,
+  request: { topicId: uuid, partition: i32 },
+  response: { end: i64 },
+})
+
+/** Asks for the offset of the only batch of a producer's epoch. If the partition lacks it, that epoch is fenced. */
+export const settleBatch = binaryMessage({
+  name: 'schedule-settle',
+  version: 0,
+  since: SCHEDULES_DELIVER_ONCE,
+  isIdempotent: true,
+  request: { topicId: uuid, partition: i32, producerId: i64, producerEpoch: i32, fromOffset: i64 },
+  response: { result: oneOf(SETTLE_RESULTS), offset: i64 },
 })

@@ -17,12 +17,18 @@ export type Delivered = { readonly partition: number; readonly offset: number }
 type OfQueue = { readonly queue?: string | undefined }
 
 /** A job that waits, and takes its id. `sendId` tells a repeat of its send from a duplicate. `forMs` null: until it is finished. */
-export type UniqueState = OfQueue & { readonly sendId: string; readonly forMs: number | null }
+export type UniqueState = OfQueue & {
+  readonly kind: 'unique'
+  readonly sendId: string
+  readonly forMs: number | null
+}
 
 /** What stays of a unique job that was delivered. At `until` its id is free, or it is checked whether its job is finished. */
-export type MarkerState = UniqueState & Delivered & { readonly until: number }
+export type MarkerState = Omit<UniqueState, 'kind'> &
+  Delivered & { readonly kind: 'marker'; readonly until: number }
 
 export type RepeatState = OfQueue & {
+  readonly kind: 'repeat'
   readonly timing: Timing
   readonly overlap: 'skip' | 'allow'
   readonly nextAt: number
@@ -36,51 +42,92 @@ export type RepeatState = OfQueue & {
   readonly extra?: { readonly requestId: string; readonly isPending: boolean } | undefined
 }
 
+/** Names a batch that is on its way to the target. No other batch has this producer and epoch, and it cannot lie before `fromOffset`. */
+export type BatchState = {
+  readonly kind: 'batch'
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly fromOffset: number
+}
+
+export type OwnState = UniqueState | MarkerState | RepeatState | BatchState
+
+/** Of the JSON. A field that an older release may pass over needs no new one. */
+const VERSION = 1
 /** No record is larger than the job that it is made of by more than this. */
 export const STATE_BYTES_MAX = 2_048
 
-export type Kind = 'jobs' | 'markers' | 'repeats'
+/** The table of `ScheduleLeader` that has an id. */
+export type TableName = 'jobs' | 'markers' | 'repeats'
 
 /** Null: it has none. Before level 18 a client could write anything under that name. */
-export function stateIn<State>(record: KeyAndValue): State | null {
+export function stateIn(record: KeyAndValue): OwnState | null {
   const json = headerIn(record, SCHEDULE_HEADERS.state)
+  if (json === null) return null
   try {
-    const state = json && JSON.parse(json.toString())
-    return typeof state?.sendId === 'string' || typeof state?.nextAt === 'number' ? state : null
+    const { version, ...state } = JSON.parse(json.toString())
+    if (version !== undefined) return version === VERSION && isWhole(state) ? state : null
+    const old = { ...state, kind: kindAtLevel18(state) }
+    return isWhole(old) ? old : null
   } catch {
     return null
   }
 }
 
-export function withState(
-  { key, value, headers = [] }: KeyAndValue,
-  state: UniqueState | MarkerState | RepeatState,
-): KeyAndValue {
-  const others = headers.filter(({ name }) => name !== SCHEDULE_HEADERS.state)
-  return {
-    key,
-    value,
-    headers: [...others, { name: SCHEDULE_HEADERS.state, value: Buffer.from(JSON.stringify(state)) }],
+/** Null too if the record is of another kind. */
+export function stateOfKind<Kind extends OwnState['kind']>(
+  kind: Kind,
+  record: KeyAndValue,
+): Extract<OwnState, { kind: Kind }> | null {
+  const state = stateIn(record)
+  return state?.kind === kind ? (state as Extract<OwnState, { kind: Kind }>) : null
+}
+
+function kindAtLevel18(fields: object): OwnState['kind'] {
+  if ('nextAt' in fields) return 'repeat'
+  return 'until' in fields ? 'marker' : 'unique'
+}
+
+function isWhole(state: OwnState): boolean {
+  switch (state.kind) {
+    case 'unique':
+      return typeof state.sendId === 'string'
+    case 'marker':
+      return typeof state.sendId === 'string' && typeof state.until === 'number'
+    case 'repeat':
+      return typeof state.nextAt === 'number'
+    case 'batch':
+      return typeof state.producerId === 'number'
+    default:
+      return false
   }
 }
 
-const NO_VALUE = Buffer.alloc(0)
-
-export function markerOf(key: Buffer, state: MarkerState): KeyAndValue {
-  return withState({ key, value: NO_VALUE }, state)
+/** `namesKind` false: as release 0.5 writes it, which would carry the kind of a unique job over into its marker. */
+export function withState(
+  { key, value, headers = [] }: KeyAndValue,
+  state: OwnState,
+  namesKind: boolean,
+): KeyAndValue {
+  const json = JSON.stringify(namesKind ? { version: VERSION, ...state } : { ...state, kind: undefined })
+  const others = headers.filter(({ name }) => name !== SCHEDULE_HEADERS.state)
+  return { key, value, headers: [...others, { name: SCHEDULE_HEADERS.state, value: Buffer.from(json) }] }
 }
 
-/** Says what a stored record is, and when it is due. Null: a tombstone, or a record from before its topic was a schedule. */
+/** Of a marker. A null would be a tombstone. */
+export const NO_VALUE = Buffer.alloc(0)
+
+/** Says which table has a stored record, and when it is due. Null: none, as for a tombstone or a record from before its topic was a schedule. */
 export function meaningOf(
   record: KeyAndValue,
   appendedAt: number,
-): { readonly kind: Kind; readonly due: number } | null {
+): { readonly table: TableName; readonly due: number } | null {
   if (record.value === null) return null
-  const state = stateIn<Partial<MarkerState & RepeatState>>(record)
-  if (typeof state?.until === 'number') return { kind: 'markers', due: state.until }
-  if (state?.nextAt !== undefined && isRepeatKey(record.key!)) return { kind: 'repeats', due: state.nextAt }
+  const state = stateIn(record)
+  if (state?.kind === 'marker') return { table: 'markers', due: state.until }
+  if (state?.kind === 'repeat' && isRepeatKey(record.key!)) return { table: 'repeats', due: state.nextAt }
   const due = dueOf(record, appendedAt)
-  return typeof due === 'number' ? { kind: 'jobs', due } : null
+  return typeof due === 'number' ? { table: 'jobs', due } : null
 }
 
 export function repeatKeyOf(name: string): Buffer {

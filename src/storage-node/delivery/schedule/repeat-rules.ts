@@ -21,7 +21,7 @@ export function afterDefinition(
   const keepsTiming = known !== null && isDeepStrictEqual(known.timing, settings.timing)
   const nextAt = keepsTiming ? known.nextAt : nextRunAfter(settings.timing, now)
   if (typeof nextAt === 'string') return nextAt
-  if (known === null) return { skipped: 0, skippedInARow: 0, ...settings, nextAt }
+  if (known === null) return { kind: 'repeat', skipped: 0, skippedInARow: 0, ...settings, nextAt }
   if (keepsTiming || known.nextAt <= now || known.extra?.isPending) return { ...known, ...settings }
   return { ...known, ...settings, nextAt }
 }

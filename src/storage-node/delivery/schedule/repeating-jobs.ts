@@ -5,14 +5,7 @@ import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.t
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { DueJob } from '../../queues/due-table.ts'
-import {
-  type Delivered,
-  type RepeatState,
-  repeatKeyOf,
-  repeatNameIn,
-  stateIn,
-  withState,
-} from './own-records.ts'
+import { type Delivered, type RepeatState, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
 import { afterDefinition, afterDelivery, afterSkip, type Settings, withExtraRun } from './repeat-rules.ts'
 import { idHash, type ScheduleLeader } from './schedule-leader.ts'
 
@@ -33,23 +26,21 @@ type Decide = (
   known: Repeat | null,
 ) => Exclude<RepeatResult, 'changed'> | { readonly record: KeyAndValue | null }
 
-/** What the rounds of the scheduler are doing. */
-type Rounds = { isSending(offset: number): boolean; readonly roundEnd: Promise<void> }
-
 /** The repeating jobs of one schedule. Each is one record, which has its next time. The scheduler writes its successor with each run. */
 export class RepeatingJobs {
   /** Runs that were left out here, since the one before was unfinished. */
   skipped = 0
   readonly #schedule: ScheduleLeader
-  readonly #rounds: Rounds
+  readonly #roundEnd: () => Promise<unknown>
   /** By name: the offset of the last record that a client has asked for. Any other name has none after `#forgottenUpTo`. */
   readonly #changedAt = new Map<string, number>()
   #forgottenUpTo: number
   readonly #skipping = new Set<string>()
 
-  constructor(schedule: ScheduleLeader, rounds: Rounds) {
+  /** `roundEnd` resolves when the present round of the scheduler is over. */
+  constructor(schedule: ScheduleLeader, roundEnd: () => Promise<unknown>) {
     this.#schedule = schedule
-    this.#rounds = rounds
+    this.#roundEnd = roundEnd
     this.#forgottenUpTo = schedule.held.end - 1
   }
 
@@ -78,7 +69,7 @@ export class RepeatingJobs {
         known.state.overlap === settings.overlap &&
         known.state.queue === settings.queue &&
         isDeepStrictEqual(deliveredForm(known.record), deliveredForm({ ...record, key }))
-      return isUnchanged ? 'unchanged' : { record: withState({ ...record, key }, state) }
+      return isUnchanged ? 'unchanged' : { record: this.#schedule.withState({ ...record, key }, state) }
     })
   }
 
@@ -91,7 +82,7 @@ export class RepeatingJobs {
       if (known === null) return 'missing'
       const { record, state } = known
       if (state.extra?.requestId === requestId) return 'unchanged'
-      return { record: withState(record, withExtraRun(state, requestId, this.#schedule.now)) }
+      return { record: this.#schedule.withState(record, withExtraRun(state, requestId, this.#schedule.now)) }
     })
   }
 
@@ -102,16 +93,17 @@ export class RepeatingJobs {
     const id = idHash(key)
     let entry = schedule.repeats.get(id)
     // A round writes the next time only if the record is still the last. Written again now, the old time would run twice.
-    if (entry !== undefined && this.#rounds.isSending(entry.offset)) {
-      await this.#rounds.roundEnd
+    if (entry !== undefined && schedule.pending.hasJob(entry.offset)) {
+      await this.#roundEnd()
       entry = schedule.repeats.get(id)
     }
     const [known = null] = entry === undefined ? [] : await this.#read([entry])
     const isCurrent = schedule.repeats.get(id)?.offset === known?.record.offset
-    if (!isCurrent || !schedule.isWritable || this.#rounds.isSending(entry?.offset ?? -1)) return UNKNOWN
+    if (!isCurrent || !schedule.isWritable) return UNKNOWN
 
     const decision = decide(known)
     if (typeof decision === 'string') return (await schedule.confirm(false)) ? decision : UNKNOWN
+    if (schedule.pending.hasJob(entry?.offset ?? -1)) return UNKNOWN
     if (version !== undefined && (this.#changedAt.get(name) ?? this.#forgottenUpTo) >= version)
       return (await schedule.committed()) ? 'stale' : UNKNOWN
     this.#noteChange(name)
@@ -131,7 +123,7 @@ export class RepeatingJobs {
 
   async #read(entries: readonly DueJob[]): Promise<Repeat[]> {
     const records = await this.#schedule.recordsOf(entries)
-    return Array.from(records.values(), record => ({ record, state: stateIn<RepeatState>(record)! }))
+    return Array.from(records.values(), record => ({ record, state: stateOfKind('repeat', record)! }))
   }
 
   /** Yields those of a name, or all whose hashes follow `after`, in the order of these. Null ends it: one cannot be read now. */
@@ -152,7 +144,7 @@ export class RepeatingJobs {
       for (const { id, offset } of some) {
         const record = records.get(offset)
         if (record === undefined) return yield null
-        yield { record, state: stateIn<RepeatState>(record)!, hash: id[0] }
+        yield { record, state: stateOfKind('repeat', record)!, hash: id[0] }
       }
     }
   }
@@ -171,7 +163,7 @@ export class RepeatingJobs {
       const still = all.filter(
         ({ record }) =>
           schedule.repeats.get(idHash(record.key!))?.offset === record.offset &&
-          !this.#rounds.isSending(record.offset),
+          !schedule.pending.hasJob(record.offset),
       )
       if (!schedule.appendAll(still.map(({ record: { key, value, headers } }) => ({ key, value, headers }))))
         return false
@@ -185,10 +177,10 @@ export class RepeatingJobs {
     const name = repeatNameIn(record.key!).toString()
     if (position !== null) {
       this.#skipping.delete(name)
-      return withState(record, afterDelivery(state, position, now))
+      return this.#schedule.withState(record, afterDelivery(state, position, now))
     }
     this.skipped += 1
     if (this.#skipping.size < SKIPPING_NAMED) this.#skipping.add(name)
-    return withState(record, afterSkip(state, now))
+    return this.#schedule.withState(record, afterSkip(state, now))
   }
 }

@@ -1,7 +1,7 @@
 import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { digestOf } from '../../../shared/io/fingerprint.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
-import { SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
+import { SCHEDULES_KEEP_STATE, STATES_NAME_THEIR_KIND, supports } from '../../../shared/metadata/features.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { APPEND_TIME, BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import {
@@ -20,17 +20,29 @@ import type { BatchCache } from '../batch-cache.ts'
 import type { Access, Piece } from '../job-source.ts'
 import { JobSource } from '../job-source.ts'
 import type { OpenedBatch } from '../opened-batch.ts'
-import type { Kind } from './own-records.ts'
-import { meaningOf } from './own-records.ts'
+import { batchesOf, RECORD_OVERHEAD } from './batch-rules.ts'
+import { meaningOf, type OwnState, type TableName, withState } from './own-records.ts'
+import {
+  batchKeyOf,
+  batchRecordOf,
+  isBatchKey,
+  type PendingBatch,
+  PendingBatches,
+} from './pending-batches.ts'
 import { INDEXED_JOBS_MAX, indexIn, indexValue, offsetsIn, RECORDS_PER_INDEX } from './schedule-index.ts'
-import { batchesOf, RECORD_OVERHEAD } from './target-writer.ts'
 
 const RECORDS_PER_TURN = 2_000
 const REPAIR_MS = 1_000
-const KINDS: readonly Kind[] = ['jobs', 'markers', 'repeats']
+const PROOF: KeyAndValue = { key: RESERVED_ID, value: null }
+const TABLE_NAMES: readonly TableName[] = ['jobs', 'markers', 'repeats']
 
-/** What a record of a schedule does to its id. `due` null: it cancels the job. `kind` left out: a job. */
-export type Entry = { readonly id: IdHash; readonly due: number | null; readonly kind?: Kind | undefined }
+/** What a record of a schedule does to its id. `due` null: it cancels the job. `table` left out: a job. */
+export type Entry = {
+  readonly id: IdHash
+  readonly due: number | null
+  readonly table?: TableName | undefined
+}
+export type TableEntry = DueJob & { readonly table: TableName }
 
 export function idHash(key: Uint8Array): IdHash {
   const digest = digestOf(key)
@@ -53,6 +65,7 @@ export class ScheduleLeader {
   readonly markers = new DueTable()
   readonly repeats = new DueTable()
   readonly #tables = [this.jobs, this.markers, this.repeats]
+  readonly pending = new PendingBatches()
   readonly loading: Promise<void>
   isLoaded = false
   /** Called when a job may be due earlier than before. */
@@ -102,12 +115,17 @@ export class ScheduleLeader {
   }
 
   /** Returns the last record of an id, with its table. */
-  find(id: IdHash): (DueJob & { readonly kind: Kind }) | undefined {
-    for (const kind of KINDS) {
-      const found = this[kind].get(id)
-      if (found !== undefined) return { ...found, kind }
+  find(id: IdHash): TableEntry | undefined {
+    for (const table of TABLE_NAMES) {
+      const found = this[table].get(id)
+      if (found !== undefined) return { ...found, table }
     }
     return undefined
+  }
+
+  /** True if no later record has its id. */
+  isCurrent({ id, offset, table }: TableEntry): boolean {
+    return this[table].get(id)?.offset === offset
   }
 
   close(): void {
@@ -141,6 +159,7 @@ export class ScheduleLeader {
   #noteStored(opened: OpenedBatch, offset: number): void {
     const record = opened.recordAt(offset)
     if (record?.key) this.#note(offset, entryOf(record, record.timestamp))
+    if (record?.key && isBatchKey(record.key)) this.pending.load(offset, record)
   }
 
   /** Searches backwards, as far as an index can lie. */
@@ -186,7 +205,8 @@ export class ScheduleLeader {
     // Not within the append that has made it due.
     this.#broker.clock.afterPending(() => {
       if (!this.keepsState || !this.isWritable) return
-      const value = indexValue(Float64Array.from(this.#tables.values().flatMap(table => table.offsets())))
+      const offsets = this.#tables.values().flatMap(table => table.offsets())
+      const value = indexValue(Float64Array.from([...offsets, ...this.pending.offsets]))
       if (BATCH_HEADER_BYTES + RECORD_OVERHEAD + INDEX_ID.length + value.length <= this.batchBytesMax)
         this.append([{ key: INDEX_ID, value }])
     })
@@ -197,6 +217,11 @@ export class ScheduleLeader {
     return supports(this.#broker.clusterView.image.cluster, SCHEDULES_KEEP_STATE)
   }
 
+  /** Returns a record with this state, in the form that all nodes know. */
+  withState(record: KeyAndValue, state: OwnState): KeyAndValue {
+    return withState(record, state, supports(this.#broker.clusterView.image.cluster, STATES_NAME_THEIR_KIND))
+  }
+
   /** A copy of the schedule must take its batches. */
   get batchBytesMax(): number {
     const { image, brokerId } = this.#broker.clusterView
@@ -204,9 +229,9 @@ export class ScheduleLeader {
     return configNumber(topic === undefined ? {} : image.configOf(topic, brokerId), 'max.message.bytes')
   }
 
-  #note(offset: number, { id, due, kind = 'jobs' }: Entry): void {
+  #note(offset: number, { id, due, table: name = 'jobs' }: Entry): void {
     for (const table of this.#tables)
-      if (due !== null && table === this[kind]) table.set({ id, offset, due })
+      if (due !== null && table === this[name]) table.set({ id, offset, due })
       else if (table.size > 0) table.delete(id)
   }
 
@@ -239,9 +264,29 @@ export class ScheduleLeader {
 
   /** Does the same with any number of records. */
   appendAll(records: readonly KeyAndValue[]): boolean {
-    const isDone = batchesOf(records, this.batchBytesMax).every(batch => this.append(batch))
+    const isDone = batchesOf(records, this.batchBytesMax, record => record).every(batch => this.append(batch))
     if (records.length > 0) this.onJobs()
     return isDone
+  }
+
+  /**
+   * Stores that a batch is about to be sent, and resolves with whether it may be. That commit also proves that no other leader has
+   * taken a cancel of one of its jobs.
+   */
+  async beginBatch(batch: PendingBatch): Promise<boolean> {
+    const offset = this.#end
+    const record = batch.state === null ? PROOF : batchRecordOf(batch, batch.state)
+    if (!this.isWritable || !this.append([record])) return false
+    this.pending.add(batch, offset)
+    if ((await this.committed()) && this.isOurs) return true
+    this.endBatch(batch, [])
+    return false
+  }
+
+  /** `successors`: the records that follow its jobs. They come first, so a leader that lacks some of them still knows the batch. */
+  endBatch({ partition, state }: PendingBatch, successors: readonly KeyAndValue[]): void {
+    this.pending.delete(partition)
+    this.appendAll(state === null ? successors : [...successors, { key: batchKeyOf(partition), value: null }])
   }
 
   /** Resolves with whether a decision holds for ever: what it has appended is committed, or else this node still leads. */
@@ -280,7 +325,7 @@ export class ScheduleLeader {
   async prove(): Promise<number | null> {
     const end = this.#end
     if (!this.isWritable) return null
-    return this.append([{ key: RESERVED_ID, value: null }]) && (await this.committed()) ? end : null
+    return this.append([PROOF]) && (await this.committed()) ? end : null
   }
 
   /** Reads a committed record. `gone`: it was deleted. Null: it cannot be read now. */
@@ -295,5 +340,5 @@ export class ScheduleLeader {
 
 function entryOf(record: KeyAndValue, appendedAt: number): Entry {
   const meaning = meaningOf(record, appendedAt)
-  return { id: idHash(record.key!), due: meaning?.due ?? null, kind: meaning?.kind }
+  return { id: idHash(record.key!), due: meaning?.due ?? null, table: meaning?.table }
 }

@@ -11,8 +11,7 @@ import { bytesOf, contentOf } from '../../../shared/protocol/rest/record-line.ts
 import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import type { MarkerState } from './own-records.ts'
-import { repeatNameIn, stateIn } from './own-records.ts'
+import { repeatNameIn, stateOfKind } from './own-records.ts'
 import type { Repeat } from './repeating-jobs.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { idHash } from './schedule-leader.ts'
@@ -44,7 +43,7 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   broker.peers.serve(messages.putUniqueJobs, async ({ topicId, queue, jobs }) => {
     const all = jobs.map(({ id: key, value, headers, sendId, forMs }) => ({
       record: { key, value, headers: headers.map(header => ({ ...header, name: header.name.toString() })) },
-      state: { sendId, forMs: forMs < 0 ? null : forMs, queue: queue ?? undefined },
+      state: { kind: 'unique' as const, sendId, forMs: forMs < 0 ? null : forMs, queue: queue ?? undefined },
     }))
     const results = await (await schedulerOf(topicId))?.unique.put(all, roomOf)
     return { results: jobs.map((_, i) => results?.[i] ?? UNKNOWN) }
@@ -74,7 +73,8 @@ async function show(
 ): Promise<ShownSchedule | null> {
   const { schedule } = scheduler
   schedule.followStart()
-  const { lateMs, fault, refused } = scheduler
+  const { lateMs, fault } = scheduler
+  const { refused } = scheduler.rounds
   const { size: count, first } = schedule.jobs
   const wanted =
     id === null ? [...schedule.jobs.inOrder().take(limit)] : [schedule.jobs.get(idHash(id)) ?? []].flat()
@@ -118,7 +118,7 @@ async function show(
 
 async function takenUntil(schedule: ScheduleLeader, id: Buffer): Promise<number> {
   const [record] = (await schedule.recordsOf([schedule.markers.get(idHash(id)) ?? []].flat())).values()
-  const marker = record === undefined ? null : stateIn<MarkerState>(record)
+  const marker = record === undefined ? null : stateOfKind('marker', record)
   if (marker?.forMs === null) return 0
   return marker === null || marker.until <= schedule.now ? -1 : marker.until
 }
@@ -200,7 +200,7 @@ async function move(
   if (isChanged()) return UNKNOWN
   const record = await schedule.recordAt(job.offset)
   if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return UNKNOWN
-  if (record === 'gone' || scheduler.isSending(job.offset)) return 'missing'
+  if (record === 'gone' || schedule.pending.hasJob(job.offset)) return 'missing'
 
   if (!schedule.append([movedTo(record, dueAt)])) return UNKNOWN
   schedule.onJobs()

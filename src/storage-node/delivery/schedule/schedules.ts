@@ -6,14 +6,13 @@ import type { LocalPartition } from '../../broker/local-partition.ts'
 import { BatchCache } from '../batch-cache.ts'
 import { ScheduleLeader } from './schedule-leader.ts'
 import { Scheduler } from './scheduler.ts'
-import { type Send, TargetWriter } from './target-writer.ts'
+import type { TargetParts } from './target-writer.ts'
 
 /** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
 const LOAD_MS_MAX = 1_000
 
-export type SchedulesParts = {
+export type SchedulesParts = TargetParts & {
   readonly broker: Broker
-  readonly send: Send
   readonly budgets: {
     readonly scheduledMax: number
     readonly jobBatchBytes: number
@@ -28,18 +27,18 @@ export class Schedules {
   readonly #broker: Broker
   readonly #cache: BatchCache
   readonly #recordsPerIndex: number | undefined
-  readonly #writer: TargetWriter
+  readonly #target: TargetParts
   /** By the id of the topic. */
   readonly #schedulers = new Map<string, Scheduler>()
   #stopWatching: (() => void) | null = null
   #isStopped = false
 
-  constructor({ broker, send, budgets }: SchedulesParts) {
+  constructor({ broker, budgets, ...target }: SchedulesParts) {
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
     this.#recordsPerIndex = budgets.recordsPerIndex
     this.#cache = new BatchCache(broker.clock, budgets.jobBatchBytes)
-    this.#writer = new TargetWriter(broker, send)
+    this.#target = target
   }
 
   get all(): Iterable<Scheduler> {
@@ -63,7 +62,7 @@ export class Schedules {
     const scheduler: Scheduler = new Scheduler(
       this.#broker,
       new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex),
-      this.#writer,
+      this.#target,
       () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
     )
     this.#schedulers.set(held.topicId, scheduler)

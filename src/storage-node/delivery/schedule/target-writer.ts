@@ -1,102 +1,104 @@
+import { SCHEDULES_DELIVER_ONCE, supports } from '../../../shared/metadata/features.ts'
+import { isUniqueProducerId } from '../../../shared/metadata/producer-id-ranges.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import { configNumber } from '../../../shared/metadata/topic-config.ts'
-import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
-import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
-import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
-import { batchWith, contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { batchWith, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
-import type { Delivered } from './own-records.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { type Outcome, outcomeOf, type Response } from './batch-rules.ts'
+import type { BatchState } from './own-records.ts'
 
-const BATCH_BYTES = 256 * 1024
-/** The lengths, the time and the offset of a record take at most this. */
-export const RECORD_OVERHEAD = 32
-/** Errors that are about a record. Any other one says nothing of it, and may pass. */
-const REFUSALS: readonly number[] = [KAFKA_ERRORS.MESSAGE_TOO_LARGE, KAFKA_ERRORS.INVALID_RECORD]
+/** An epoch has 15 bits. Each batch takes an even one, and leaves the next for its fence. */
+const EPOCH_MAX = 32_000
+/** A search for a batch begins at an offset that its partition had this long before, at most. */
+const OFFSET_AGE_MS = 1_000
 
-/** Appends a batch with `acks=all`, once. Resolves with its offset when it is committed. */
-export type Send = (
-  topic: string,
-  partition: number,
-  batch: Buffer,
-) => Promise<{ readonly errorCode: number; readonly message: string } | { readonly baseOffset: number }>
-
-/** `isRefused` false: the record may be in its target or not, and can be sent again. */
-export type Failure = { readonly isRefused: boolean; readonly message: string }
-
-/** Appends due jobs to their topic. */
-export class TargetWriter {
-  readonly #broker: Broker
-  readonly #send: Send
-  #turn = 0
-
-  constructor(broker: Broker, send: Send) {
-    this.#broker = broker
-    this.#send = send
-  }
-
-  /** Resolves with what became of each record. Those of one partition keep their order. */
-  async write(
-    target: Topic,
-    records: readonly KeyAndValue[],
-  ): Promise<Map<KeyAndValue, Delivered | Failure>> {
-    const { image, brokerId } = this.#broker.clusterView
-    const bytesMax = Math.min(
-      BATCH_BYTES,
-      configNumber(image.configOf(target, brokerId), 'max.message.bytes'),
-    )
-    const led = [...target.rows.keys()].filter(one => image.partition(target.rows[one]!).leader !== null)
-    const anyPartition = led[this.#turn++ % led.length] ?? 0
-    const byPartition = Map.groupBy(records, ({ key }) =>
-      key === null ? anyPartition : partitionOfKey(key, target.rows.length),
-    )
-
-    const results = new Map<KeyAndValue, Delivered | Failure>()
-    const writing = Array.from(byPartition, ([partition, own]) =>
-      this.#writeInOrder(target.name, partition, batchesOf(own, bytesMax), results),
-    )
-    await Promise.all(writing)
-    return results
-  }
-
-  async #writeInOrder(
-    topic: string,
-    partition: number,
-    batches: KeyAndValue[][],
-    results: Map<KeyAndValue, Delivered | Failure>,
-  ): Promise<void> {
-    for (let records = batches.shift(); records !== undefined; records = batches.shift()) {
-      const batch = batchWith(records, { timestamp: Math.floor(this.#broker.expiryClock.epoch()) })
-      const result = await this.#send(topic, partition, batch)
-      if ('baseOffset' in result) {
-        for (const [i, record] of records.entries())
-          results.set(record, { partition, offset: result.baseOffset + i })
-        continue
-      }
-      const isRefused = REFUSALS.includes(result.errorCode)
-      // The halves are tried until the record that is refused stands alone.
-      if (isRefused && records.length > 1) {
-        batches.unshift(records.slice(0, records.length >> 1), records.slice(records.length >> 1))
-        continue
-      }
-      const failure = { isRefused, message: result.message }
-      const meant = isRefused ? records : [records, ...batches.splice(0)].flat()
-      for (const record of meant) results.set(record, failure)
-    }
-  }
+export type TargetParts = {
+  /** Appends a batch with `acks=all`, once. Resolves with its offset when it is committed. */
+  readonly send: (topic: string, partition: number, batch: Buffer) => Promise<Response>
+  /** Null: there is none now. */
+  readonly newProducerId: () => Promise<number | null>
 }
 
-/** Shares records out among batches of so many bytes. A longer record gets its own. */
-export function batchesOf(records: readonly KeyAndValue[], bytesMax: number): KeyAndValue[][] {
-  const batches: KeyAndValue[][] = []
-  let bytes = Number.POSITIVE_INFINITY
-  for (const record of records) {
-    const size = contentBytes(record) + RECORD_OVERHEAD
-    if (bytes + size > bytesMax) {
-      batches.push([])
-      bytes = BATCH_HEADER_BYTES
-    }
-    batches.at(-1)!.push(record)
-    bytes += size
+/** Talks to the leaders of the target for one schedule. Its batches to one partition must follow each other. */
+export class TargetWriter {
+  readonly #broker: Broker
+  readonly #parts: TargetParts
+  #producer: { readonly id: number; epoch: number } | null = null
+  /** By the id of the topic and the partition: a committed end, and when that was heard. */
+  readonly #ends = new Map<string, { readonly offset: number; readonly at: number }>()
+  /** How far the leaders have searched for a batch that is in doubt. */
+  readonly #searched = new WeakMap<BatchState, number>()
+
+  constructor(broker: Broker, parts: TargetParts) {
+    this.#broker = broker
+    this.#parts = parts
   }
-  return batches
+
+  /** Names the next batch to a partition. A text says why it can get none now. Null: batches have no names at the level in force. */
+  async nameBatch(target: Topic, partition: number): Promise<BatchState | string | null> {
+    if (!supports(this.#broker.clusterView.image.cluster, SCHEDULES_DELIVER_ONCE)) return null
+    const fromOffset = await this.#endOf(target, partition)
+    if (typeof fromOffset === 'string') return fromOffset
+    if (this.#producer === null || this.#producer.epoch > EPOCH_MAX) {
+      const id = await this.#parts.newProducerId()
+      if (id === null || !isUniqueProducerId(id)) return 'no controller has an id for this producer now'
+      this.#producer = { id, epoch: 0 }
+    }
+    const { id: producerId, epoch: producerEpoch } = this.#producer
+    this.#producer.epoch += 2
+    return { kind: 'batch', producerId, producerEpoch, fromOffset }
+  }
+
+  async #endOf({ id: topicId, name }: Topic, partition: number): Promise<number | string> {
+    const { clock, peerClient } = this.#broker
+    const known = this.#ends.get(`${topicId} ${partition}`)
+    if (known !== undefined && clock.monotonic() - known.at < OFFSET_AGE_MS) return known.offset
+    const request = { topicId, partition }
+    const response = await peerClient.ask(peerClient.leaderOf(request), messages.showTargetEnd, request)
+    if (response === null || response.end < 0) return `partition ${partition} of ${name} has no leader now`
+    return response.end
+  }
+
+  /** Sends a batch once. So a response that says that it was not appended holds for ever. */
+  async send(
+    target: Topic,
+    partition: number,
+    records: readonly KeyAndValue[],
+    state: BatchState | null,
+  ): Promise<Outcome> {
+    const { clock, expiryClock } = this.#broker
+    const timestamp = Math.floor(expiryClock.epoch())
+    const batch = batchWith(records, { timestamp, ...(state && { producer: state, baseSequence: 0 }) })
+    const outcome = outcomeOf(await this.#parts.send(target.name, partition, batch), records.length)
+    const key = `${target.id} ${partition}`
+    if (outcome.kind !== 'delivered') this.#ends.delete(key)
+    else this.#ends.set(key, { offset: outcome.baseOffset + records.length, at: clock.monotonic() })
+    return outcome
+  }
+
+  /** Asks what has become of a batch. If it is not in the target, the leader there sees to it that it never will be. */
+  async settle(
+    target: Topic | undefined,
+    partition: number,
+    state: BatchState,
+  ): Promise<Exclude<Outcome, { kind: 'refused' }>> {
+    if (target === undefined || partition >= target.rows.length)
+      return { kind: 'failed', message: 'its partition is deleted' }
+    const { peerClient } = this.#broker
+    const { producerId, producerEpoch } = state
+    const fromOffset = this.#searched.get(state) ?? state.fromOffset
+    const request = { topicId: target.id, partition, producerId, producerEpoch, fromOffset }
+    const leader = peerClient.leaderOf(request)
+    const response =
+      typeof leader === 'number' ? await peerClient.askOnce(leader, messages.settleBatch, request) : UNKNOWN
+    const { result, offset } = response === UNKNOWN ? { result: UNKNOWN, offset: -1 } : response
+    if (result === 'appended') return { kind: 'delivered', baseOffset: offset }
+    if (result === 'fenced') return { kind: 'failed', message: 'the batch has not arrived' }
+    if (result === 'searching') this.#searched.set(state, offset)
+    return {
+      kind: 'inDoubt',
+      message: `partition ${partition} of ${target.name} has no leader that can say whether the last jobs have arrived`,
+    }
+  }
 }

@@ -6,18 +6,10 @@ import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { DueJob } from '../../queues/due-table.ts'
 import { checkFinished } from './finished-jobs.ts'
-import {
-  type Delivered,
-  type MarkerState,
-  markerOf,
-  stateIn,
-  type UniqueState,
-  withState,
-} from './own-records.ts'
+import { type MarkerState, NO_VALUE, stateIn, stateOfKind, type UniqueState } from './own-records.ts'
 import { idHash, type ScheduleLeader } from './schedule-leader.ts'
+import { CHECK_MS, type IdVerdict, verdictOf } from './unique-rules.ts'
 
-/** The job of an id that is taken until it is finished is checked this often, so that its marker does not stay for ever. */
-const CHECK_MS = 3_600_000
 /** A marker that is due takes no id, only room. So many share a sweep. */
 const SWEEP = { everyMs: 1_000, markers: 4_000 }
 const UNANSWERED_RETRY_MS = 60_000
@@ -30,11 +22,6 @@ export type PutResult = (typeof PUT_RESULTS)[number]
 
 /** What the last record of an id says about a new job with it. `offset`: of that record. */
 type Holder = { readonly offset: number; readonly verdict: 'free' | Exclude<PutResult, 'noRoom'> }
-
-/** Returns the record that follows a unique job when it is delivered. */
-export function markerAfter(key: Buffer, state: UniqueState, position: Delivered, now: number): KeyAndValue {
-  return markerOf(key, { ...state, ...position, until: now + (state.forMs ?? CHECK_MS) })
-}
 
 /** The ids that unique jobs take in one schedule. An id is taken while its job waits there, and then by its marker. */
 export class UniqueJobs {
@@ -70,7 +57,7 @@ export class UniqueJobs {
       if (present !== undefined && present.offset !== holder?.offset) return UNKNOWN
       if (present !== undefined && holder!.verdict !== 'free') return holder!.verdict
       if (present === undefined && room-- <= 0) return 'noRoom'
-      stored.set(ids[i]!.join(), withState(record, state))
+      stored.set(ids[i]!.join(), schedule.withState(record, state))
       return 'stored'
     })
     if (results.every(result => result === UNKNOWN)) return results
@@ -87,13 +74,11 @@ export class UniqueJobs {
     const found = entries.filter(entry => entry !== undefined)
     if (found.length === 0) return []
     const records = await this.#schedule.recordsOf(found)
-    const states = new Map(
-      Array.from(records, ([offset, record]) => [offset, stateIn<UniqueState | MarkerState>(record)]),
-    )
+    const states = new Map(Array.from(records, ([offset, record]) => [offset, stateIn(record)]))
     const verdicts = await this.#judge(
       states
         .values()
-        .filter(state => state !== null && 'until' in state)
+        .filter(state => state?.kind === 'marker')
         .toArray(),
     )
     return entries.map((entry, i) => {
@@ -101,26 +86,20 @@ export class UniqueJobs {
       const { offset } = entry
       const state = states.get(offset)
       if (state === undefined) return { offset, verdict: UNKNOWN }
-      if (state?.sendId === jobs[i]!.state.sendId) return { offset, verdict: 'stored' }
+      if (state !== null && 'sendId' in state && state.sendId === jobs[i]!.state.sendId)
+        return { offset, verdict: 'stored' }
       return { offset, verdict: verdicts.get(state as MarkerState) ?? 'duplicate' }
     })
   }
 
-  /** Never guesses: a job whose leader does not answer may be finished or not. */
-  async #judge(markers: readonly MarkerState[]): Promise<Map<MarkerState, 'free' | 'duplicate' | 'unknown'>> {
+  async #judge(markers: readonly MarkerState[]): Promise<Map<MarkerState, IdVerdict>> {
     const { now, held } = this.#schedule
     const finished = await checkFinished(
       this.#broker,
       held.topicId,
       markers.filter(({ forMs }) => forMs === null),
     )
-    const verdicts = { finished: 'free', unfinished: 'duplicate', unknown: UNKNOWN } as const
-    return new Map(
-      markers.map(marker => [
-        marker,
-        verdicts[finished.get(marker) ?? (marker.until <= now ? 'finished' : 'unfinished')],
-      ]),
-    )
+    return new Map(markers.map(marker => [marker, verdictOf(marker, finished.get(marker), now)]))
   }
 
   /** To be called when there may be a first marker. */
@@ -148,7 +127,7 @@ export class UniqueJobs {
       const due = schedule.markers.inOrder().take(SWEEP.markers).filter(isDue).toArray()
       const records = await schedule.recordsOf(due)
       const states = new Map(
-        Array.from(records, ([offset, record]) => [offset, stateIn<MarkerState>(record)!]),
+        Array.from(records, ([offset, record]) => [offset, stateOfKind('marker', record)!]),
       )
       const verdicts = await this.#judge([...states.values()])
 
@@ -160,7 +139,9 @@ export class UniqueJobs {
         const verdict = state === undefined ? UNKNOWN : verdicts.get(state)!
         if (verdict === 'free') successors.push({ key: key!, value: null })
         else if (verdict === 'duplicate' && state!.forMs === null)
-          successors.push(markerAfter(key!, state!, state!, schedule.now))
+          successors.push(
+            schedule.withState({ key: key!, value: NO_VALUE }, { ...state!, until: schedule.now + CHECK_MS }),
+          )
         else schedule.markers.set({ id, offset, due: schedule.now + UNANSWERED_RETRY_MS })
       }
       if (!schedule.appendAll(successors)) return

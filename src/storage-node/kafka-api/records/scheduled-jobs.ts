@@ -22,9 +22,10 @@ import {
 } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { HEADERS_MAX } from '../../delivery/opened-batch.ts'
+import { RECORD_OVERHEAD } from '../../delivery/schedule/batch-rules.ts'
 import { isRepeatKey } from '../../delivery/schedule/own-records.ts'
+import { isBatchKey } from '../../delivery/schedule/pending-batches.ts'
 import { type Entry, idHash } from '../../delivery/schedule/schedule-leader.ts'
-import { RECORD_OVERHEAD } from '../../delivery/schedule/target-writer.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'
@@ -52,7 +53,12 @@ export function jobJudgeOf(image: Image, topic: Topic, brokerId: number): JobJud
   )
   return (record, now) => {
     if (record.key === null) return invalid('a record of a schedule needs a key: that is the id of its job')
-    if (record.key.equals(RESERVED_ID) || record.key.equals(INDEX_ID) || isRepeatKey(record.key))
+    if (
+      record.key.equals(RESERVED_ID) ||
+      record.key.equals(INDEX_ID) ||
+      isRepeatKey(record.key) ||
+      isBatchKey(record.key)
+    )
       return invalid('this key is reserved for the scheduler; choose another id')
     if (record.value === null) return null
     if (headerIn(record, SCHEDULE_HEADERS.state) !== null)

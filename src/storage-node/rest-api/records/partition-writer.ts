@@ -188,9 +188,13 @@ export async function send(
   const outcome = answer?.topics[0]?.partitions[0]
   if (outcome === undefined) return unavailable(`partition ${index} of ${topic} has no leader now`)
   const { errorCode, errorMessage, baseOffset } = outcome
-  return errorCode === KAFKA_ERRORS.NONE
-    ? { baseOffset }
-    : { errorCode, message: errorMessage ?? 'the record is refused' }
+  if (errorCode === KAFKA_ERRORS.NONE) return { baseOffset }
+  const message = errorMessage ?? 'the record is refused'
+  const recordErrors = outcome.recordErrors.map(({ batchIndex, batchIndexErrorMessage }) => ({
+    batchIndex,
+    batchIndexErrorMessage: batchIndexErrorMessage ?? message,
+  }))
+  return { errorCode, message, recordErrors }
 }
 
 function unavailable(message: string): Written {

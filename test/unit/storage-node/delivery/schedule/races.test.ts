@@ -9,7 +9,6 @@ import { BatchCache } from '../../../../../src/storage-node/delivery/batch-cache
 import { RepeatingJobs } from '../../../../../src/storage-node/delivery/schedule/repeating-jobs.ts'
 import { ScheduleLeader } from '../../../../../src/storage-node/delivery/schedule/schedule-leader.ts'
 import { Scheduler } from '../../../../../src/storage-node/delivery/schedule/scheduler.ts'
-import { TargetWriter } from '../../../../../src/storage-node/delivery/schedule/target-writer.ts'
 import { UniqueJobs } from '../../../../../src/storage-node/delivery/schedule/unique-jobs.ts'
 import { Machine } from '../../../shared/metadata/machine.ts'
 import { Brokers, until } from '../../broker/brokers.ts'
@@ -19,7 +18,7 @@ const value = Buffer.from('1')
 const headers = [{ name: SCHEDULE_HEADERS.delay, value: Buffer.from('0') }]
 const job = (sendId: string) => ({
   record: { key: Buffer.from('id'), value, headers },
-  state: { sendId, forMs: 60_000 },
+  state: { kind: 'unique' as const, sendId, forMs: 60_000 },
 })
 
 /** A schedule that broker 1 leads and broker 2 follows. Nothing delivers its jobs. */
@@ -65,7 +64,8 @@ test('a repeating job is not written again while a run of it is on its way', asy
   const { schedule } = await start(t)
   const round = Promise.withResolvers<void>()
   let isSending = false
-  const repeating = new RepeatingJobs(schedule, { isSending: () => isSending, roundEnd: round.promise })
+  t.mock.method(schedule.pending, 'hasJob', () => isSending)
+  const repeating = new RepeatingJobs(schedule, () => round.promise)
   const define = (text: string) =>
     repeating.define(
       'r',
@@ -91,14 +91,14 @@ test('a repeating job is not written again while a run of it is on its way', asy
 
 test('a target that is deleted during a round is a fault of the schedule, which keeps its job', async t => {
   const { brokers, schedule } = await start(t)
-  const writer = new TargetWriter(brokers.broker(1), () => assert.fail('there is no target'))
-  const scheduler = new Scheduler(brokers.broker(1), schedule, writer, () => {})
+  const none = () => assert.fail('there is no target')
+  const scheduler = new Scheduler(brokers.broker(1), schedule, { send: none, newProducerId: none }, () => {})
   using _ = { [Symbol.dispose]: () => scheduler.stop() }
-  const prove = schedule.prove.bind(schedule)
-  t.mock.method(schedule, 'prove').mock.mockImplementationOnce(() => {
+  const recordAt = schedule.recordAt.bind(schedule)
+  t.mock.method(schedule, 'recordAt').mock.mockImplementationOnce(offset => {
     brokers.machine.accept({ type: 'DeleteTopicCommand', topicName: 'target' })
     brokers.changed()
-    return prove()
+    return recordAt(offset)
   })
   schedule.appendAll([job('a').record])
   await until(

@@ -1,0 +1,99 @@
+/** Reads jobs of a schedule, and gives them the form that they have in its target. */
+
+import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
+import {
+  contentBytes,
+  detached,
+  type KeyAndValue,
+  type ReadRecord,
+} from '../../../shared/protocol/kafka/records.ts'
+import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { RECORD_OVERHEAD } from './batch-rules.ts'
+import { type OwnState, type RepeatState, repeatNameIn, stateIn } from './own-records.ts'
+import { idHash, type ScheduleLeader, type TableEntry } from './schedule-leader.ts'
+
+const ROUND_JOBS = 4_000
+const ROUND_BYTES = 4 * 1024 * 1024
+
+export type StoredJob = TableEntry & { readonly stored: ReadRecord; readonly state: OwnState | null }
+/** `record`: as the target gets it. */
+export type ReadyJob = StoredJob & { readonly record: KeyAndValue }
+
+export type DueJobs = {
+  /** In the order in which they are due. */
+  readonly jobs: readonly ReadyJob[]
+  readonly hasMore: boolean
+  readonly isDamaged: boolean
+}
+
+/** Reads as many as a round takes, of those that are due, committed and not on their way. `bytesMax`: of a batch in the target. */
+export async function readDueJobs(schedule: ScheduleLeader, now: number, bytesMax: number): Promise<DueJobs> {
+  const due = [...dueIn(schedule, 'repeats', now), ...dueIn(schedule, 'jobs', now)]
+  const jobs: ReadyJob[] = []
+  let bytes = 0
+  let isDamaged = false
+  for (const job of due.toSorted((a, b) => a.offset - b.offset)) {
+    const found = await schedule.recordAt(job.offset)
+    if (found === null) isDamaged = true
+    else if (found !== 'gone') {
+      const stored = detached(found)
+      const state = stateIn(stored)
+      const isRun = job.table === 'repeats' && state?.kind === 'repeat'
+      const record = isRun ? runOf(stored, state) : jobOf(schedule, stored, job, bytesMax)
+      jobs.push({ ...job, stored, state, record })
+      bytes += contentBytes(record)
+    } else if (schedule.isCurrent(job)) schedule[job.table].delete(job.id)
+    if (bytes >= ROUND_BYTES || !schedule.isOurs) break
+  }
+  jobs.sort((a, b) => a.due - b.due || a.offset - b.offset)
+  return { jobs, hasMore: due.length >= ROUND_JOBS || jobs.length < due.length, isDamaged }
+}
+
+function dueIn(schedule: ScheduleLeader, table: 'jobs' | 'repeats', now: number): TableEntry[] {
+  const { highWatermark } = schedule.held
+  const due: TableEntry[] = []
+  for (const job of schedule[table].inOrder()) {
+    if (job.due > now || due.length === ROUND_JOBS) break
+    if (job.offset < highWatermark && !schedule.pending.hasJob(job.offset)) due.push({ ...job, table })
+  }
+  return due
+}
+
+/** Reads the jobs at these offsets. One that was cancelled or replaced since is undefined. Null: some cannot be read now. */
+export async function readJobsAt(
+  schedule: ScheduleLeader,
+  offsets: readonly number[],
+): Promise<(StoredJob | undefined)[] | null> {
+  const jobs = new Map<number, StoredJob>()
+  for (const offset of Float64Array.from(offsets).sort()) {
+    const found = await schedule.recordAt(offset)
+    if (found === null) return null
+    if (found === 'gone') continue
+    const entry = schedule.find(idHash(found.key!))
+    if (entry?.offset === offset)
+      jobs.set(offset, { ...entry, stored: detached(found), state: stateIn(found) })
+  }
+  return offsets.map(offset => jobs.get(offset))
+}
+
+/** A job that was taken without the headers of its run in mind goes without them, if they would make it too large. */
+function jobOf(
+  schedule: ScheduleLeader,
+  stored: ReadRecord,
+  { id }: TableEntry,
+  bytesMax: number,
+): KeyAndValue {
+  const runId = `${stored.timestamp.toString(36)}-${stored.offset.toString(36)}-${id[0].toString(36)}`
+  const stamped = deliveredForm(stored, {
+    runId,
+    dueAt: Math.ceil(dueOf(stored, stored.timestamp) as number),
+  })
+  const fits = BATCH_HEADER_BYTES + RECORD_OVERHEAD + contentBytes(stamped) <= bytesMax
+  return schedule.keepsState && fits ? stamped : deliveredForm(stored)
+}
+
+/** The run of a repeating job has its name as its id. */
+function runOf(stored: ReadRecord, { nextAt: dueAt }: RepeatState): KeyAndValue {
+  const name = repeatNameIn(stored.key!)
+  return deliveredForm({ ...stored, key: name }, { runId: `${name}@${new Date(dueAt).toISOString()}`, dueAt })
+}

@@ -1,0 +1,237 @@
+import { assert } from '../../../shared/base/assert.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
+import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
+import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import type { Broker } from '../../broker/broker.ts'
+import type { FinishedResult } from '../workers/leaders.ts'
+import { afterRefusal, batchesOf } from './batch-rules.ts'
+import { type ReadyJob, readDueJobs, readJobsAt, type StoredJob } from './due-jobs.ts'
+import { checkFinished } from './finished-jobs.ts'
+import { type Delivered, NO_VALUE, repeatNameIn } from './own-records.ts'
+import type { PendingBatch } from './pending-batches.ts'
+import { runsToAwait } from './repeat-rules.ts'
+import type { RepeatingJobs } from './repeating-jobs.ts'
+import type { ScheduleLeader, TableEntry } from './schedule-leader.ts'
+import type { TargetWriter } from './target-writer.ts'
+import { markerAfter } from './unique-rules.ts'
+
+/** Consumers fetch a megabyte of a partition at a time. */
+const BATCH_BYTES = 900_000
+const REFUSED_RETRY_MS = 60_000
+const REFUSED_NAMED = 100
+const CANNOT_COMMIT = 'the schedule cannot commit: too few of its replicas are in sync, or a disk is full'
+const DAMAGED = 'some records of the schedule are damaged, and wait for their repair'
+/** Such a run is late, and not skipped. */
+const LAST_RUN_UNKNOWN = 'no leader says whether the last run of a repeating job is finished'
+
+export type RoundsParts = {
+  readonly broker: Broker
+  readonly schedule: ScheduleLeader
+  readonly writer: TargetWriter
+  readonly repeating: RepeatingJobs
+}
+
+/** Why jobs are not delivered; null: all are, or were refused. */
+type Fault = string | null
+
+/**
+ * Brings the due jobs of one schedule to its target. A batch takes three steps: commit a record that names it, append it to the
+ * target, and write what follows its jobs. That is a tombstone, the marker of a unique job, or the next time of a repeating one.
+ * A batch that has not got to the last step is settled before its jobs go into another, so each job arrives once.
+ */
+export class Rounds {
+  readonly #parts: RoundsParts
+  readonly #schedule: ScheduleLeader
+  /** Some of the jobs that the target has refused, by their offsets. All of them are tried again every minute. */
+  readonly #refused = new Map<
+    number,
+    { readonly job: TableEntry; readonly key: Buffer; readonly reason: string }
+  >()
+  /** Records without a key: each round brings them to the next partition. */
+  #turn = 0
+
+  constructor(parts: RoundsParts) {
+    this.#parts = parts
+    this.#schedule = parts.schedule
+  }
+
+  get refused(): { readonly key: Buffer; readonly reason: string }[] {
+    for (const [offset, { job }] of this.#refused)
+      if (!this.#schedule.isCurrent(job)) this.#refused.delete(offset)
+    return Array.from(this.#refused.values(), ({ key, reason }) => ({ key, reason }))
+  }
+
+  async run(): Promise<Fault> {
+    const schedule = this.#schedule
+    assert(schedule.isLoaded, 'a round begins after the load')
+    if (!schedule.isWritable) return CANNOT_COMMIT
+    const unsettled = await Promise.all(schedule.pending.all.map(batch => this.#settle(batch)))
+    const fault = await this.#deliverDue()
+    return unsettled.find(one => one !== null) ?? fault
+  }
+
+  async #settle(batch: PendingBatch): Promise<Fault> {
+    const { partition, state, jobOffsets } = batch
+    assert(state !== null, 'a batch that is only in memory ends in its own round')
+    const target = this.#parts.broker.clusterView.image.topic(this.#targetName)
+    if (target?.config[COPY_OF]) return null
+    const outcome = await this.#parts.writer.settle(target, partition, state)
+    if (outcome.kind === 'inDoubt') return outcome.message
+    if (outcome.kind === 'failed') this.#schedule.endBatch(batch, [])
+    else {
+      const jobs = await readJobsAt(this.#schedule, jobOffsets)
+      if (jobs === null) return DAMAGED
+      this.#endDelivered(batch, jobs, outcome.baseOffset)
+    }
+    return null
+  }
+
+  async #deliverDue(): Promise<Fault> {
+    const schedule = this.#schedule
+    const before = this.#target()
+    if (typeof before === 'string') return before
+    // The time is taken first. So each cancel that was acknowledged before a job was due lies before the record of its batch.
+    const { now } = schedule
+    const { jobs, hasMore, isDamaged } = await readDueJobs(schedule, now, this.#bytesMaxOf(before))
+    if (jobs.length === 0 && !(await schedule.committed())) return CANNOT_COMMIT
+    const lastRuns = await this.#lastRunsOf(jobs)
+    // It may have been deleted during these waits, and its rows may now be those of another topic.
+    const target = this.#target()
+    if (typeof target === 'string') return target
+
+    const skipped = jobs.filter(job => lastRuns.get(job) === 'unfinished' && schedule.isCurrent(job))
+    schedule.appendAll(skipped.map(job => this.#successorOf(job, null)))
+    const anyPartition = this.#anyPartitionOf(target)
+    const byPartition = Map.groupBy(
+      jobs.filter(job => !lastRuns.has(job)),
+      ({ record: { key } }) => (key === null ? anyPartition : partitionOfKey(key, target.rows.length)),
+    )
+    const faults = await Promise.all(
+      Array.from(byPartition, ([partition, own]) => this.#deliverTo(target, partition, own)),
+    )
+    if (lastRuns.values().some(result => result !== 'unfinished')) faults.push(LAST_RUN_UNKNOWN)
+    const fault = faults.find(one => one !== null) ?? null
+    if (fault !== null && hasMore) this.#putBehindOthers(jobs, now)
+    return fault ?? (isDamaged ? DAMAGED : null)
+  }
+
+  /** Those that are left fill the round, and would hold up the jobs for other partitions. So they go behind all that are due. */
+  #putBehindOthers(jobs: readonly ReadyJob[], now: number): void {
+    for (const { id, offset, table } of jobs) {
+      const entry = this.#schedule[table].get(id)
+      if (entry?.offset === offset && entry.due <= now)
+        this.#schedule[table].set({ id, offset, due: now + 1 })
+    }
+  }
+
+  /** Sends one batch after the other, so the jobs keep their order. */
+  async #deliverTo(target: Topic, partition: number, jobs: readonly ReadyJob[]): Promise<Fault> {
+    const { writer } = this.#parts
+    const schedule = this.#schedule
+    const notTaken = (why: string): string => `${target.name} does not take them now: ${why}`
+    if (schedule.pending.has(partition))
+      return notTaken(`earlier jobs are on their way to partition ${partition}`)
+    const bytesMax = Math.min(BATCH_BYTES, this.#bytesMaxOf(target), schedule.batchBytesMax)
+    const left = batchesOf(jobs, bytesMax, ({ record }) => record)
+    for (let next = left.shift(); next !== undefined; next = left.shift()) {
+      const state = await writer.nameBatch(target, partition)
+      if (typeof state === 'string') return notTaken(state)
+      const own = next.filter(job => schedule.isCurrent(job))
+      if (own.length === 0) continue
+      const batch = { partition, jobOffsets: own.map(({ offset }) => offset), state }
+      if (!(await schedule.beginBatch(batch))) return CANNOT_COMMIT
+
+      const records = own.map(({ record }) => record)
+      const outcome = await writer.send(target, partition, records, state)
+      if (outcome.kind === 'delivered') {
+        this.#endDelivered(batch, own, outcome.baseOffset)
+        continue
+      }
+      // A batch without a name cannot be settled, so its jobs may arrive twice.
+      if (outcome.kind !== 'inDoubt' || state === null) schedule.endBatch(batch, [])
+      if (outcome.kind !== 'refused') return notTaken(outcome.message)
+      for (const [i, reason] of outcome.reasons) this.#postponeRefused(own[i]!, reason)
+      left.unshift(...afterRefusal(own, outcome.reasons))
+    }
+    return null
+  }
+
+  #endDelivered(batch: PendingBatch, jobs: readonly (StoredJob | undefined)[], baseOffset: number): void {
+    const successors: KeyAndValue[] = []
+    for (const [i, job] of jobs.entries()) {
+      // A tombstone would cancel the newer job with this id.
+      if (job === undefined || !this.#schedule.isCurrent(job)) continue
+      successors.push(this.#successorOf(job, { partition: batch.partition, offset: baseOffset + i }))
+    }
+    this.#schedule.endBatch(batch, successors)
+  }
+
+  /** `position` null: it is a run that was skipped. */
+  #successorOf({ table, stored, state }: StoredJob, position: Delivered | null): KeyAndValue {
+    const schedule = this.#schedule
+    if (table === 'repeats' && state?.kind === 'repeat')
+      return this.#parts.repeating.afterRun({ record: stored, state }, position)
+    assert(position !== null, 'only the run of a repeating job is skipped')
+    if (state?.kind !== 'unique') return { key: stored.key, value: null }
+    return schedule.withState(
+      { key: stored.key, value: NO_VALUE },
+      markerAfter(state, position, schedule.now),
+    )
+  }
+
+  /** Resolves with the repeating jobs that wait for a run which is unfinished, or of which that is unknown. */
+  async #lastRunsOf(jobs: readonly ReadyJob[]): Promise<Map<ReadyJob, FinishedResult>> {
+    const runs = jobs.flatMap(job => {
+      const { table, state } = job
+      if (table !== 'repeats' || state?.kind !== 'repeat') return []
+      return runsToAwait(state).map(run => ({ ...run, queue: state.queue, job }))
+    })
+    if (runs.length === 0) return new Map()
+    const results = await checkFinished(this.#parts.broker, this.#schedule.held.topicId, runs)
+    const worst = new Map<ReadyJob, FinishedResult>()
+    for (const run of runs)
+      if (worst.get(run.job) !== 'unfinished' && results.get(run) !== 'finished')
+        worst.set(run.job, results.get(run)!)
+    return worst
+  }
+
+  #postponeRefused({ id, offset, table, stored }: ReadyJob, reason: string): void {
+    const job = { id, offset, table, due: this.#schedule.now + REFUSED_RETRY_MS }
+    if (!this.#schedule.isCurrent(job)) return
+    this.#schedule[table].set(job)
+    const key = Buffer.from(table === 'repeats' ? repeatNameIn(stored.key!) : stored.key!)
+    if (this.#refused.size < REFUSED_NAMED || this.refused.length < REFUSED_NAMED)
+      this.#refused.set(offset, { job, key, reason })
+  }
+
+  get #targetName(): string {
+    const topic = this.#parts.broker.clusterView.image.topicById(this.#schedule.held.topicId)
+    return scheduleTargetOf(topic ?? { config: {} }) ?? ''
+  }
+
+  /** A text says why there is none. */
+  #target(): Topic | string {
+    const name = this.#targetName
+    const target = this.#parts.broker.clusterView.image.topic(name)
+    if (target === undefined) return `its target, the topic ${name}, does not exist`
+    return target.config[COPY_OF]
+      ? `its target, ${name}, is being copied. Run: dmq topic promote ${name}`
+      : target
+  }
+
+  #bytesMaxOf(target: Topic): number {
+    const { image, brokerId } = this.#parts.broker.clusterView
+    return configNumber(image.configOf(target, brokerId), 'max.message.bytes')
+  }
+
+  #anyPartitionOf({ rows }: Topic): number {
+    const { image } = this.#parts.broker.clusterView
+    const usable = [...rows.keys()].filter(
+      partition =>
+        image.partition(rows[partition]!).leader !== null && !this.#schedule.pending.has(partition),
+    )
+    return usable[this.#turn++ % usable.length] ?? 0
+  }
+}
