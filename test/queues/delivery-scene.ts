@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { after, before } from 'node:test'
+import { after, before, type TestContext } from 'node:test'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { RawClient } from '../../harness/kafka/raw-client.ts'
 import { produceRequest } from '../../harness/kafka/requests.ts'
@@ -100,6 +100,18 @@ export class DeliveryScene extends QueueScene {
         .flatMap(topic => nodes.image.partitionsOf(topic))
       return all.every(({ isr, replicas }) => isr === 2 ** replicas.length - 1)
     })
+  }
+
+  /** Shrinks the memory for ids at the first node, so that a schedule has room for only so many more. */
+  leaveRoom(t: TestContext, name: string, ids: number): void {
+    const { nodes } = this.cluster
+    const { schedules } = nodes.running[0]!.jobs
+    const { schedule } = schedules.of(nodes.leaderOf(name, 0)!)!
+    const { jobsMax } = schedules
+    const shrunk = jobsMax - schedules.roomOf(schedule) + ids
+    // A mock of a property would remember each of its reads.
+    Object.assign(schedules, { jobsMax: shrunk })
+    t.after(() => Object.assign(schedules, { jobsMax }))
   }
 
   async accept(queue: string, jobs: readonly ReceivedJob[]): Promise<void> {

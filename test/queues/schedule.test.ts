@@ -181,8 +181,7 @@ describe('scheduled records', () => {
   test('beyond its memory a node refuses new ids, and still takes replacements and cancels', async t => {
     const { scene } = shared
     const schedule = await create('full')
-    const { schedules } = scene.cluster.nodes.running[0]!.jobs
-    t.mock.property(schedules, 'jobsMax', schedules.jobsMax - schedules.room + 2)
+    scene.leaveRoom(t, schedule, 2)
     const codeOf = async (...jobs: ReturnType<typeof job>[]) =>
       (await scene.produce(schedule, batch(jobs))).errorCode
     const later = (id: string) => job(id, 'v', after('1h'))
@@ -197,7 +196,6 @@ describe('scheduled records', () => {
   test('taken ids and repeating jobs share that memory; beyond it new ones are refused, and none is forgotten', async t => {
     const { scene } = shared
     await scene.create({ name: 'tight' })
-    const { schedules } = scene.cluster.nodes.running[0]!.jobs
     const at = '/schedules/tight.scheduled'
     const define = (name: string, value: string) =>
       ask('PUT', `${scene.cluster.storage[0]!.url}/api/v1/storage${at}/repeats`, {
@@ -213,7 +211,7 @@ describe('scheduled records', () => {
     assert.deepEqual(await send('a'), ['stored'])
     await scene.take('tight', 1)
     await until('its marker', async () => (await show('tight.scheduled')).takenIds === 1)
-    t.mock.property(schedules, 'jobsMax', schedules.jobsMax - schedules.room + 1)
+    scene.leaveRoom(t, 'tight.scheduled', 1)
     assert.equal((await define('first', '1')).status, 200)
     assert.equal((await define('second', '1')).body.error.code, 'SCHEDULE_FULL')
     assert.equal((await define('first', '2')).status, 200)

@@ -110,7 +110,7 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
   ofEach(
     'dmq_schedule_taken_ids',
     'Ids of unique jobs that were delivered, and are still taken.',
-    one => one.schedule.markers.size,
+    one => one.schedule.markers,
   )
   ofEach(
     'dmq_schedule_duplicates_total',

@@ -1,4 +1,3 @@
-import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { type FinishedResult, Leaders } from '../workers/leaders.ts'
@@ -7,13 +6,11 @@ import type { Delivered } from './own-records.ts'
 /** Asks the leaders of a schedule's target whether delivered jobs are finished. It is asked only when that matters, so acknowledgements cost nothing more. */
 export async function checkFinished<Job extends Delivered & { readonly queue?: string | undefined }>(
   { clusterView, peerClient }: Broker,
-  scheduleId: string,
+  targetName: string,
   jobs: readonly Job[],
 ): Promise<Map<Job, FinishedResult>> {
   const results = new Map<Job, FinishedResult>(jobs.map(job => [job, UNKNOWN]))
-  const target = clusterView.image.topic(
-    scheduleTargetOf(clusterView.image.topicById(scheduleId) ?? { config: {} }) ?? '',
-  )
+  const target = clusterView.image.topic(targetName)
   if (target === undefined) return results
   // The target may have been created again, with fewer partitions.
   for (const job of jobs) if (job.partition >= target.rows.length) results.set(job, 'finished')

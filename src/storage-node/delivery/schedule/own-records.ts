@@ -58,7 +58,7 @@ const VERSION = 1
 export const STATE_BYTES_MAX = 2_048
 
 /** The table of `ScheduleLeader` that has an id. */
-export type TableName = 'jobs' | 'markers' | 'repeats'
+export type TableName = 'jobs' | 'timedIds' | 'idsUntilDone' | 'repeats'
 
 /** Null: it has none. Before level 18 a client could write anything under that name. */
 export function stateIn(record: KeyAndValue): OwnState | null {
@@ -124,7 +124,8 @@ export function meaningOf(
 ): { readonly table: TableName; readonly due: number } | null {
   if (record.value === null) return null
   const state = stateIn(record)
-  if (state?.kind === 'marker') return { table: 'markers', due: state.until }
+  if (state?.kind === 'marker')
+    return { table: state.forMs === null ? 'idsUntilDone' : 'timedIds', due: state.until }
   if (state?.kind === 'repeat' && isRepeatKey(record.key!)) return { table: 'repeats', due: state.nextAt }
   const due = dueOf(record, appendedAt)
   return typeof due === 'number' ? { table: 'jobs', due } : null

@@ -1,5 +1,4 @@
 import { assert } from '../../../shared/base/assert.ts'
-import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { COPY_OF, configNumber } from '../../../shared/metadata/topic-config.ts'
 import { partitionOfKey } from '../../../shared/protocol/kafka/partitioner.ts'
@@ -75,7 +74,7 @@ export class Rounds {
   async #settle(batch: PendingBatch): Promise<Fault> {
     const { partition, state, jobOffsets } = batch
     assert(state !== null, 'a batch that is only in memory ends in its own round')
-    const target = this.#parts.broker.clusterView.image.topic(this.#targetName)
+    const target = this.#parts.broker.clusterView.image.topic(this.#schedule.targetName)
     if (target?.config[COPY_OF]) return null
     const outcome = await this.#parts.writer.settle(target, partition, state)
     if (outcome.kind === 'inDoubt') return outcome.message
@@ -189,7 +188,7 @@ export class Rounds {
       return runsToAwait(state).map(run => ({ ...run, queue: state.queue, job }))
     })
     if (runs.length === 0) return new Map()
-    const results = await checkFinished(this.#parts.broker, this.#schedule.held.topicId, runs)
+    const results = await checkFinished(this.#parts.broker, this.#schedule.targetName, runs)
     const worst = new Map<ReadyJob, FinishedResult>()
     for (const run of runs)
       if (worst.get(run.job) !== 'unfinished' && results.get(run) !== 'finished')
@@ -206,14 +205,9 @@ export class Rounds {
       this.#refused.set(offset, { job, key, reason })
   }
 
-  get #targetName(): string {
-    const topic = this.#parts.broker.clusterView.image.topicById(this.#schedule.held.topicId)
-    return scheduleTargetOf(topic ?? { config: {} }) ?? ''
-  }
-
   /** A text says why there is none. */
   #target(): Topic | string {
-    const name = this.#targetName
+    const name = this.#schedule.targetName
     const target = this.#parts.broker.clusterView.image.topic(name)
     if (target === undefined) return `its target, the topic ${name}, does not exist`
     return target.config[COPY_OF]

@@ -2,6 +2,7 @@ import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { digestOf } from '../../../shared/io/fingerprint.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { SCHEDULES_KEEP_STATE, STATES_NAME_THEIR_KIND, supports } from '../../../shared/metadata/features.ts'
+import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { APPEND_TIME, BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import {
@@ -34,7 +35,7 @@ import { INDEXED_JOBS_MAX, indexIn, indexValue, offsetsIn, RECORDS_PER_INDEX } f
 const RECORDS_PER_TURN = 2_000
 const REPAIR_MS = 1_000
 const PROOF: KeyAndValue = { key: RESERVED_ID, value: null }
-const TABLE_NAMES: readonly TableName[] = ['jobs', 'markers', 'repeats']
+const TABLE_NAMES: readonly TableName[] = ['jobs', 'timedIds', 'idsUntilDone', 'repeats']
 
 /** What a record of a schedule does to its id. `due` null: it cancels the job. `table` left out: a job. */
 export type Entry = {
@@ -60,11 +61,12 @@ export function idHash(key: Uint8Array): IdHash {
  */
 export class ScheduleLeader {
   readonly held: LocalPartition
-  /** An id is in one of the three at most. `own-records.ts` explains the last two. */
+  /** An id is in one of the four at most. The second and third have the markers of `own-records.ts`. */
   readonly jobs = new DueTable()
-  readonly markers = new DueTable()
+  readonly timedIds = new DueTable()
+  readonly idsUntilDone = new DueTable()
   readonly repeats = new DueTable()
-  readonly #tables = [this.jobs, this.markers, this.repeats]
+  readonly #tables = TABLE_NAMES.map(name => this[name])
   readonly pending = new PendingBatches()
   readonly loading: Promise<void>
   isLoaded = false
@@ -101,7 +103,17 @@ export class ScheduleLeader {
 
   /** The number of all ids. */
   get size(): number {
-    return this.jobs.size + this.markers.size + this.repeats.size
+    return this.jobs.size + this.markers + this.repeats.size
+  }
+
+  /** The number of ids whose jobs were delivered. */
+  get markers(): number {
+    return this.timedIds.size + this.idsUntilDone.size
+  }
+
+  get targetName(): string {
+    const topic = this.#broker.clusterView.image.topicById(this.held.topicId)
+    return scheduleTargetOf(topic ?? { config: {} }) ?? ''
   }
 
   /** True if a record that is appended now can be committed. */
@@ -124,7 +136,7 @@ export class ScheduleLeader {
   }
 
   /** True if no later record has its id. */
-  isCurrent({ id, offset, table }: TableEntry): boolean {
+  isCurrent({ id, offset, table }: Omit<TableEntry, 'due'>): boolean {
     return this[table].get(id)?.offset === offset
   }
 
@@ -214,12 +226,16 @@ export class ScheduleLeader {
 
   /** False below the level at which all nodes know the leader's own records, and the headers of a run. */
   get keepsState(): boolean {
-    return supports(this.#broker.clusterView.image.cluster, SCHEDULES_KEEP_STATE)
+    return this.supports(SCHEDULES_KEEP_STATE)
   }
 
   /** Returns a record with this state, in the form that all nodes know. */
   withState(record: KeyAndValue, state: OwnState): KeyAndValue {
-    return withState(record, state, supports(this.#broker.clusterView.image.cluster, STATES_NAME_THEIR_KIND))
+    return withState(record, state, this.supports(STATES_NAME_THEIR_KIND))
+  }
+
+  supports(level: number): boolean {
+    return supports(this.#broker.clusterView.image.cluster, level)
   }
 
   /** A copy of the schedule must take its batches. */

@@ -11,13 +11,14 @@ import { bytesOf, contentOf } from '../../../shared/protocol/rest/record-line.ts
 import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { repeatNameIn, stateOfKind } from './own-records.ts'
+import { repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
 import type { Repeat } from './repeating-jobs.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { idHash } from './schedule-leader.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
 import { runsFrom } from './times/run-times.ts'
+import type { PutResult, UniqueJob } from './unique-jobs.ts'
 
 /** A list ends when its jobs have so many bytes. */
 const LISTED_BYTES = 4 * 1024 * 1024
@@ -30,7 +31,9 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   }
   broker.peers.serve(messages.showSchedule, async request => {
     const scheduler = await schedulerOf(request.topicId)
-    return { schedule: scheduler && (await show(scheduler, request, schedules.room <= 0)) }
+    return {
+      schedule: scheduler && (await show(scheduler, request, schedules.roomOf(scheduler.schedule) === 0)),
+    }
   })
   broker.peers.serve(messages.moveScheduledJob, async request => {
     const scheduler = broker.writeFault === null ? await schedulerOf(request.topicId) : null
@@ -39,18 +42,35 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
     const result = scheduler === null ? UNKNOWN : await move(scheduler, { ...request, dueAt })
     return { result, version: scheduler?.schedule.held.highWatermark ?? 0 }
   })
-  const roomOf = (): number => schedules.room
-  broker.peers.serve(messages.putUniqueJobs, async ({ topicId, queue, jobs }) => {
+  /** Resolves with a function that tells the room of a schedule, when finished jobs have given theirs back. */
+  async function roomFor({ schedule }: Scheduler, keys: readonly Buffer[]): Promise<() => number> {
+    if (schedules.roomOf(schedule) < keys.length)
+      await schedules.makeRoom(schedule, keys.filter(key => schedule.find(idHash(key)) === undefined).length)
+    return () => schedules.roomOf(schedule)
+  }
+  async function put(topicId: string, jobs: readonly UniqueJob[]): Promise<{ results: PutResult[] }> {
+    const scheduler = await schedulerOf(topicId)
+    if (scheduler === null) return { results: jobs.map(() => UNKNOWN) }
+    const roomOf = await roomFor(
+      scheduler,
+      jobs.map(({ record }) => record.key),
+    )
+    return { results: await scheduler.unique.put(jobs, roomOf) }
+  }
+  broker.peers.serve(messages.putUniqueJobs, ({ topicId, queue, jobs }) => {
     const all = jobs.map(({ id: key, value, headers, sendId, forMs }) => ({
       record: { key, value, headers: headers.map(header => ({ ...header, name: header.name.toString() })) },
       state: { kind: 'unique' as const, sendId, forMs: forMs < 0 ? null : forMs, queue: queue ?? undefined },
     }))
-    const results = await (await schedulerOf(topicId))?.unique.put(all, roomOf)
-    return { results: jobs.map((_, i) => results?.[i] ?? UNKNOWN) }
+    return put(topicId, all)
   })
   broker.peers.serve(messages.changeRepeat, async request => {
     const scheduler = await schedulerOf(request.topicId)
     if (scheduler === null) return { result: UNKNOWN, version: 0 } as const
+    const roomOf = await roomFor(
+      scheduler,
+      request.change.action === 'define' ? [repeatKeyOf(request.name)] : [],
+    )
     return {
       result: await changeRepeat(scheduler, request, roomOf),
       version: scheduler.schedule.held.highWatermark,
@@ -110,14 +130,14 @@ async function show(
     repeating: schedule.repeats.size,
     nextRunAt: schedule.repeats.first?.due ?? -1,
     skipping: scheduler.repeating.skipping,
-    takenIds: schedule.markers.size,
+    takenIds: schedule.markers,
     isFull,
     takenUntil: id === null ? -1 : await takenUntil(schedule, id),
   }
 }
 
 async function takenUntil(schedule: ScheduleLeader, id: Buffer): Promise<number> {
-  const [record] = (await schedule.recordsOf([schedule.markers.get(idHash(id)) ?? []].flat())).values()
+  const [record] = (await schedule.recordsOf([schedule.find(idHash(id)) ?? []].flat())).values()
   const marker = record === undefined ? null : stateOfKind('marker', record)
   if (marker?.forMs === null) return 0
   return marker === null || marker.until <= schedule.now ? -1 : marker.until

@@ -1,6 +1,7 @@
 import type { Timer } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { Markers } from './markers.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
 import { Rounds } from './rounds.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
@@ -13,9 +14,18 @@ const RETRY_MS = 200
 /** Timers do not follow when the date is set. */
 const LOOK_MS = 1_000
 
+export type SchedulerParts = {
+  readonly broker: Broker
+  readonly target: TargetParts
+  /** Called when the table does not follow the log any more, as after the marker of a transaction. */
+  readonly renew: () => void
+  readonly isRoomShort: () => boolean
+}
+
 /** Runs one schedule: it begins a round whenever jobs are due. */
 export class Scheduler {
   readonly schedule: ScheduleLeader
+  readonly markers: Markers
   readonly unique: UniqueJobs
   readonly repeating: RepeatingJobs
   readonly rounds: Rounds
@@ -28,12 +38,12 @@ export class Scheduler {
   #running: Promise<void> = Promise.resolve()
   #queued: Promise<void> | null = null
 
-  /** `renew` is called when the table does not follow the log any more, as after the marker of a transaction. */
-  constructor(broker: Broker, schedule: ScheduleLeader, target: TargetParts, renew: () => void) {
+  constructor(schedule: ScheduleLeader, { broker, target, renew, isRoomShort }: SchedulerParts) {
     this.#renew = renew
     this.schedule = schedule
     this.#broker = broker
-    this.unique = new UniqueJobs(broker, schedule)
+    this.markers = new Markers(broker, schedule, isRoomShort)
+    this.unique = new UniqueJobs(schedule, this.markers)
     this.repeating = new RepeatingJobs(schedule, () => this.#roundEnd)
     const writer = new TargetWriter(broker, target)
     this.rounds = new Rounds({ broker, schedule, writer, repeating: this.repeating })
@@ -42,7 +52,7 @@ export class Scheduler {
 
   stop(): void {
     this.schedule.close()
-    this.unique.stop()
+    this.markers.stop()
     this.#timer?.timer.cancel()
   }
 
@@ -63,7 +73,7 @@ export class Scheduler {
   #scheduleNextRound(): void {
     const { expiryClock } = this.#broker
     if (!this.schedule.isOurs) return this.#renew()
-    this.unique.watch()
+    this.markers.watch()
     const due = this.#firstDue
     if (due === Number.POSITIVE_INFINITY || !this.schedule.isLoaded) return
     const ms = Math.min(LOOK_MS, Math.max(due - this.schedule.now, this.fault === null ? ROUND_MS : RETRY_MS))

@@ -1,4 +1,4 @@
-import { within } from '../../../shared/io/clock.ts'
+import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Broker } from '../../broker/broker.ts'
@@ -7,9 +7,13 @@ import { BatchCache } from '../batch-cache.ts'
 import { ScheduleLeader } from './schedule-leader.ts'
 import { Scheduler } from './scheduler.ts'
 import type { TargetParts } from './target-writer.ts'
+import { roomLeft } from './unique-rules.ts'
 
 /** A caller does not wait longer for a schedule that is being loaded. It is told so, and asks again. */
 const LOAD_MS_MAX = 1_000
+/** Nor longer than this for room. Then it is refused. */
+const MAKE_ROOM_MS = 2_000
+const QUICK_SEARCH_IDS = 1_000
 
 export type SchedulesParts = TargetParts & {
   readonly broker: Broker
@@ -22,7 +26,7 @@ export type SchedulesParts = TargetParts & {
 
 /** The schedules that this node leads. Each is loaded when the node begins to lead it. */
 export class Schedules {
-  /** New ids are refused when all schedules here have this many. Markers and repeating jobs count too. */
+  /** The most ids of a schedule that is alone here. Markers and repeating jobs count too. */
   readonly jobsMax: number
   readonly #broker: Broker
   readonly #cache: BatchCache
@@ -32,6 +36,8 @@ export class Schedules {
   readonly #schedulers = new Map<string, Scheduler>()
   #stopWatching: (() => void) | null = null
   #isStopped = false
+  #freeing: Promise<boolean> | null = null
+  #searchesAgainAt = Number.NEGATIVE_INFINITY
 
   constructor({ broker, budgets, ...target }: SchedulesParts) {
     this.jobsMax = budgets.scheduledMax
@@ -45,9 +51,38 @@ export class Schedules {
     return this.#schedulers.values()
   }
 
-  /** For how many more ids there is room. */
+  /** For how many more ids the node has room, beside its reserve. It may be negative. */
   get room(): number {
     return this.#schedulers.values().reduce((rest, { schedule }) => rest - schedule.size, this.jobsMax)
+  }
+
+  roomOf({ size }: ScheduleLeader): number {
+    return roomLeft(this.jobsMax, size, Math.max(0, this.jobsMax - this.room - size))
+  }
+
+  /** If a schedule lacks room for so many ids, all schedules here first give back that of their finished jobs. */
+  async makeRoom(schedule: ScheduleLeader, ids: number): Promise<void> {
+    const { clock } = this.#broker
+    const isNeeded = (): boolean => this.roomOf(schedule) < ids
+    const end = clock.monotonic() + timeoutOf(clock, MAKE_ROOM_MS)
+    while (isNeeded() && clock.monotonic() >= this.#searchesAgainAt && clock.monotonic() < end) {
+      this.#freeing ??= this.#free(isNeeded).finally(() => {
+        this.#freeing = null
+      })
+      if (!(await within(this.#freeing, end - clock.monotonic(), clock, false))) return
+    }
+  }
+
+  /** Resolves with whether that was enough. */
+  async #free(isNeeded: () => boolean): Promise<boolean> {
+    const { clock } = this.#broker
+    const began = clock.monotonic()
+    const ids = this.#schedulers.values().reduce((sum, { schedule }) => sum + schedule.idsUntilDone.size, 0)
+    for (const { markers } of [...this.#schedulers.values()]) await markers.free(isNeeded)
+    if (!isNeeded()) return true
+    // Senders that are refused must not keep the node searching.
+    if (ids > QUICK_SEARCH_IDS) this.#searchesAgainAt = clock.monotonic() + 4 * (clock.monotonic() - began)
+    return false
   }
 
   /** Returns the scheduler of a partition, which may still be loading. Null: it is no schedule that this node runs. */
@@ -59,12 +94,13 @@ export class Schedules {
     this.#schedulers.delete(held.topicId)
     if (!isWanted) return null
 
-    const scheduler: Scheduler = new Scheduler(
-      this.#broker,
-      new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex),
-      this.#target,
-      () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
-    )
+    const schedule = new ScheduleLeader(this.#broker, held, this.#cache, this.#recordsPerIndex)
+    const scheduler: Scheduler = new Scheduler(schedule, {
+      broker: this.#broker,
+      target: this.#target,
+      renew: () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
+      isRoomShort: () => this.room < this.jobsMax / 2,
+    })
     this.#schedulers.set(held.topicId, scheduler)
     this.#watchMetadata()
     return scheduler

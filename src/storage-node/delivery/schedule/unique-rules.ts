@@ -7,6 +7,9 @@ import type { Delivered, MarkerState, UniqueState } from './own-records.ts'
 /** The job of an id that is taken until it is finished is checked this often, so that its marker does not stay for ever. */
 export const CHECK_MS = 3_600_000
 
+/** Of its room, a schedule leaves this much to the others at its node. */
+const RESERVED_PART = 0.1
+
 /** Never a guess: a job whose leader does not answer may be finished or not. */
 export type IdVerdict = 'free' | 'duplicate' | 'unknown'
 
@@ -23,4 +26,13 @@ export function verdictOf(marker: MarkerState, finished: FinishedResult | undefi
   if (finished === undefined) return marker.until <= now ? 'free' : 'duplicate'
   if (finished === 'finished') return 'free'
   return finished === 'unfinished' ? 'duplicate' : 'unknown'
+}
+
+/**
+ * Returns for how many more ids a schedule has room. Alone at its node it may have `idsMax`. The ids of the others count a little
+ * less than its own, so none can take the last room, and all together have at most a ninth more.
+ */
+export function roomLeft(idsMax: number, own: number, others: number): number {
+  assert(own >= 0 && others >= 0, 'ids are counted')
+  return Math.max(0, Math.floor(idsMax - own - (1 - RESERVED_PART) * others))
 }

@@ -118,9 +118,10 @@ export async function withJobs(
     return { errorCode: faults[0]!.errorCode, message: faults[0]!.message, recordErrors }
   }
 
-  const { room } = schedules
   const isNew = ({ id, due }: Entry): boolean => due !== null && schedule.find(id) === undefined
-  if (entries.length > room && entries.filter(isNew).length > Math.max(0, room))
+  const newIds = entries.length > schedules.roomOf(schedule) ? entries.filter(isNew).length : 0
+  if (newIds > 0) await schedules.makeRoom(schedule, newIds)
+  if (newIds > schedules.roomOf(schedule))
     return {
       errorCode: KAFKA_ERRORS.POLICY_VIOLATION,
       message: `the schedules at this storage node have no room for more than ${schedules.jobsMax} jobs. Jobs can still be replaced and cancelled. Raise --memory for more`,

@@ -6,6 +6,7 @@ import { scheduleTopicConfig } from '../../../../../src/shared/metadata/schedule
 import { SCHEDULE_HEADERS } from '../../../../../src/shared/protocol/kafka/scheduled-record.ts'
 import { UNKNOWN } from '../../../../../src/storage-node/broker/peer-client.ts'
 import { BatchCache } from '../../../../../src/storage-node/delivery/batch-cache.ts'
+import { Markers } from '../../../../../src/storage-node/delivery/schedule/markers.ts'
 import { RepeatingJobs } from '../../../../../src/storage-node/delivery/schedule/repeating-jobs.ts'
 import { ScheduleLeader } from '../../../../../src/storage-node/delivery/schedule/schedule-leader.ts'
 import { Scheduler } from '../../../../../src/storage-node/delivery/schedule/scheduler.ts'
@@ -32,7 +33,11 @@ async function start(t: TestContext) {
   for (const id of [1, 2]) await brokers.start(id)
   const schedule = new ScheduleLeader(brokers.broker(1), brokers.held(1), new BatchCache(nodeClock, 2 ** 20))
   await schedule.loading
-  return { brokers, schedule, unique: new UniqueJobs(brokers.broker(1), schedule) }
+  return {
+    brokers,
+    schedule,
+    unique: new UniqueJobs(schedule, new Markers(brokers.broker(1), schedule, () => false)),
+  }
 }
 
 test('of two unique sends that both have found their id free, one wins', async t => {
@@ -92,7 +97,12 @@ test('a repeating job is not written again while a run of it is on its way', asy
 test('a target that is deleted during a round is a fault of the schedule, which keeps its job', async t => {
   const { brokers, schedule } = await start(t)
   const none = () => assert.fail('there is no target')
-  const scheduler = new Scheduler(brokers.broker(1), schedule, { send: none, newProducerId: none }, () => {})
+  const scheduler = new Scheduler(schedule, {
+    broker: brokers.broker(1),
+    target: { send: none, newProducerId: none },
+    renew() {},
+    isRoomShort: () => false,
+  })
   using _ = { [Symbol.dispose]: () => scheduler.stop() }
   const recordAt = schedule.recordAt.bind(schedule)
   t.mock.method(schedule, 'recordAt').mock.mockImplementationOnce(offset => {
