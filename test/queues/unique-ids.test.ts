@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
+import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
+import { redriveAll } from '../../src/shared/protocol/rest/queue-counts.ts'
 import { sharedScene } from './delivery-scene.ts'
 
 describe('the ids of unique jobs', () => {
@@ -72,5 +74,65 @@ describe('the ids of unique jobs', () => {
       await scene.advance(1_000)
       return (await show('short')).takenIds === 1
     })
+  })
+
+  async function kill(name: string, ...ids: string[]) {
+    const { scene } = shared
+    const { dead } = await scene.describe(name)
+    const jobs = await start(name, ...ids)
+    await scene.acknowledge(name, { reject: jobs.map(({ receipt }) => ({ receipt })) })
+    await until('they are dead', async () => (await scene.describe(name)).dead === dead! + ids.length)
+    return jobs.map(({ partition, offset }) => ({ partition, offset }))
+  }
+
+  const retry = async (name: string, position: object) => {
+    const url = `${shared.scene.cluster.storage[0]!.url}/api/v1/storage/queues/${name}/retry`
+    const { body } = await ask('POST', url, position)
+    return body.error?.code ?? body.isChanged
+  }
+
+  test('a dead job that is retried takes its id again, or is refused while a newer job has it', async () => {
+    const { scene } = shared
+    await scene.create({ name: 'retried' })
+    const [dead] = await kill('retried', 'a')
+    const newer = await start('retried', 'a')
+    assert.equal(await retry('retried', dead!), 'JOB_ID_TAKEN')
+    await scene.accept('retried', newer)
+    assert.equal(await retry('retried', dead!), true)
+    assert.deepEqual(await send('retried', 'a'), ['duplicate'])
+    await scene.accept('retried', await scene.take('retried', 1))
+    assert.deepEqual(await send('retried', 'a'), ['stored'])
+  })
+
+  test('a redrive brings back one job for each id, also as a new record, and counts the others', async () => {
+    const { scene } = shared
+    await scene.create({ name: 'redriven' })
+    await kill('redriven', 'gone')
+    await scene.cluster.nodes.leaderOf('redriven', 0)!.deleteBefore(1)
+    await kill('redriven', 'a', 'b')
+    await kill('redriven', 'a')
+    await start('redriven', 'b')
+    const { reopened, appended, idTaken } = await redriveAll(next =>
+      scene.write('POST', '/queues/redriven/redrive', { append: true, ...(next && { next }) }),
+    )
+    assert.deepEqual({ reopened, appended, idTaken }, { reopened: 1, appended: 1, idTaken: 2 })
+    assert.deepEqual(await send('redriven', 'a', 'gone'), ['duplicate', 'duplicate'])
+    await scene.accept('redriven', await scene.take('redriven', 2))
+    assert.deepEqual(await send('redriven', 'a', 'gone'), ['stored', 'stored'])
+  })
+
+  test('a dead job of another queue on the topic takes no id of this one', async () => {
+    const { scene } = shared
+    await scene.create({ name: 'first' })
+    await scene.create({ name: 'second', topic: 'first' })
+    await scene.accept('first', await start('first', 'a'))
+    const work = (action: string, body: object) => scene.atStorage('POST', `/queues/second/${action}`, body)
+    const [{ receipt, partition, offset }] = (
+      await work('receive', { topic: 'first', worker: 'w', waitMs: 60_000 })
+    ).records
+    await work('acknowledge', { reject: [{ receipt }] })
+    await until('it is dead', async () => (await scene.describe('second')).dead === 1)
+    assert.equal(await retry('second', { partition, offset }), true)
+    assert.deepEqual(await send('first', 'a'), ['stored'])
   })
 })

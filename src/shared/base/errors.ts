@@ -168,6 +168,7 @@ export const ERRORS = {
     'The leader of a schedule has no room for another unique or repeating job.',
   ),
   AMBIGUOUS_JOB: row(409, -1, false, 'Several unfinished or dead jobs have this id. Name one by its offset.'),
+  JOB_ID_TAKEN: row(409, -1, false, 'A dead unique job is not retried while a newer job has its id.'),
   SEARCH_INCOMPLETE: row(
     409,
     -1,

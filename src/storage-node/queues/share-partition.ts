@@ -478,12 +478,12 @@ export class SharePartition {
 
   // What operators do with single jobs.
 
-  /** True if the job at this offset of the log will not run again, unless it is redriven. One that was redriven stays finished. */
+  /** True if the job at this offset of the log will not run again, unless it is redriven. */
   isFinished(offset: number): boolean {
-    const { progress, jobs, deaths } = this.state
+    const { progress, jobs } = this.state
     if (offset >= progress.nextOffset) return progress.removed.includes(offset)
     const job = jobs.get(offset)
-    return job === undefined || job.state === 'dead' || isFinal(job.cause) || deaths.has(offset)
+    return job === undefined || job.state === 'dead' || isFinal(job.cause)
   }
 
   /** Ends the backoff of a job. It keeps its attempts, and its position among those with its key. */

@@ -177,12 +177,17 @@ export function reasonsText({ count, reasons }: Omit<ReasonCounts, 'next'>): str
   return count === 0 ? head : `${head}\n\n${table(['JOBS', 'LAST DIED', 'REASON'], rows)}`
 }
 
-export function redrivenText(queue: string, { reopened, appended, deleted, unusable }: Redriven): string {
+export function redrivenText(
+  queue: string,
+  { reopened, appended, deleted, unusable, idTaken = 0 }: Redriven,
+): string {
   const stay = (count: number): string => `${counted(count, 'job')} ${count === 1 ? 'stays' : 'stay'} dead`
   return [
     `${counted(reopened + appended, 'job')} redriven${appended === 0 ? '' : `, ${appended} of them as new records`}`,
     deleted > 0 &&
       `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
+    idTaken > 0 &&
+      `${stay(idTaken)}: they are unique, and newer jobs have their ids. Run this again when those are finished`,
     unusable > 0 &&
       `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --dead`,
   ]

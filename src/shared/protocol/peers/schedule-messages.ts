@@ -1,7 +1,11 @@
 // To the leader of a schedule, and from there to the leaders of its target.
 
 import Type, { type Static } from 'typebox'
-import { SCHEDULES_DELIVER_ONCE, SCHEDULES_KEEP_STATE } from '../../metadata/features.ts'
+import {
+  RETRIES_TAKE_THEIR_IDS,
+  SCHEDULES_DELIVER_ONCE,
+  SCHEDULES_KEEP_STATE,
+} from '../../metadata/features.ts'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import { Nullable } from '../rest/fields.ts'
 import { Content } from '../rest/record-schemas.ts'
@@ -70,6 +74,21 @@ export const putUniqueJobs = binaryMessage({
     topicId: uuid,
     queue: text.nullable(),
     jobs: list(struct({ id: bytes, value: bytes, headers, sendId: text, forMs: i64 })),
+  },
+  response: { results: list(oneOf(PUT_RESULTS)) },
+})
+
+/** Lets dead jobs take their ids again, before they are retried and once more after it. */
+export const retakeIds = binaryMessage({
+  name: 'schedule-retake',
+  version: 0,
+  since: RETRIES_TAKE_THEIR_IDS,
+  isIdempotent: true,
+  request: {
+    topicId: uuid,
+    queue: text.nullable(),
+    isReopened: bool,
+    jobs: list(struct({ id: bytes, sendId: text, position: struct({ partition: i32, offset: i64 }) })),
   },
   response: { results: list(oneOf(PUT_RESULTS)) },
 })

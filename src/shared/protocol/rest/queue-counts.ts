@@ -57,7 +57,8 @@ export async function redriveAll(
     const done = await step(sums.next)
     for (const name of ['reopened', 'appended', 'repeated', 'deleted', 'unusable'] as const)
       sums[name] += done[name]
-    if (done.dropped !== undefined) sums.dropped = (sums.dropped ?? 0) + done.dropped
+    for (const name of ['dropped', 'idTaken'] as const)
+      if (done[name] !== undefined) sums[name] = (sums[name] ?? 0) + done[name]
     sums.stalled = done.stalled
     sums.next = done.next
     onProgress({ ...sums })

@@ -376,6 +376,7 @@ export const Redriven = Type.Object({
   repeated: count('second letters of one death, which were dropped'),
   deleted: count('letters that stay dead: their records are deleted. `append` sends them'),
   unusable: count('letters that stay dead: their records are deleted, and they cannot be sent'),
+  idTaken: Type.Optional(count('unique jobs that stay dead: newer jobs have their ids')),
   stalled: Nullable(Type.String({ description: 'why the redrive has ended early' })),
   next: Nullable(RedrivePlace),
 })

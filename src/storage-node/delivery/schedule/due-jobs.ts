@@ -1,5 +1,6 @@
 /** Reads jobs of a schedule, and gives them the form that they have in its target. */
 
+import { RETRIES_TAKE_THEIR_IDS } from '../../../shared/metadata/features.ts'
 import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
 import {
   contentBytes,
@@ -10,6 +11,7 @@ import {
 import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { RECORD_OVERHEAD } from './batch-rules.ts'
 import { type OwnState, type RepeatState, repeatNameIn, stateIn } from './own-records.ts'
+import { runIdOf } from './run-id.ts'
 import { idHash, type ScheduleLeader, type TableEntry } from './schedule-leader.ts'
 
 const ROUND_JOBS = 4_000
@@ -39,7 +41,7 @@ export async function readDueJobs(schedule: ScheduleLeader, now: number, bytesMa
       const stored = detached(found)
       const state = stateIn(stored)
       const isRun = job.table === 'repeats' && state?.kind === 'repeat'
-      const record = isRun ? runOf(stored, state) : jobOf(schedule, stored, job, bytesMax)
+      const record = isRun ? runOf(stored, state) : jobOf(schedule, { ...job, stored, state }, bytesMax)
       jobs.push({ ...job, stored, state, record })
       bytes += contentBytes(record)
     } else if (schedule.isCurrent(job)) schedule[job.table].delete(job.id)
@@ -77,13 +79,10 @@ export async function readJobsAt(
 }
 
 /** A job that was taken without the headers of its run in mind goes without them, if they would make it too large. */
-function jobOf(
-  schedule: ScheduleLeader,
-  stored: ReadRecord,
-  { id }: TableEntry,
-  bytesMax: number,
-): KeyAndValue {
-  const runId = `${stored.timestamp.toString(36)}-${stored.offset.toString(36)}-${id[0].toString(36)}`
+function jobOf(schedule: ScheduleLeader, { id, stored, state }: StoredJob, bytesMax: number): KeyAndValue {
+  const isUntilDone =
+    state?.kind === 'unique' && state.forMs === null && schedule.supports(RETRIES_TAKE_THEIR_IDS)
+  const runId = runIdOf(stored, id[0], isUntilDone ? state : null)
   const stamped = deliveredForm(stored, {
     runId,
     dueAt: Math.ceil(dueOf(stored, stored.timestamp) as number),

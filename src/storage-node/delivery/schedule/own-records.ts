@@ -25,7 +25,12 @@ export type UniqueState = OfQueue & {
 
 /** What stays of a unique job that was delivered. At `until` its id is free, or it is checked whether its job is finished. */
 export type MarkerState = Omit<UniqueState, 'kind'> &
-  Delivered & { readonly kind: 'marker'; readonly until: number }
+  Delivered & {
+    readonly kind: 'marker'
+    readonly until: number
+    /** Its job is dead, and is about to be retried. Until then it does not count as finished. */
+    readonly reopensBy?: number | undefined
+  }
 
 export type RepeatState = OfQueue & {
   readonly kind: 'repeat'

@@ -11,7 +11,7 @@ import { bytesOf, contentOf } from '../../../shared/protocol/rest/record-line.ts
 import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
+import { NO_VALUE, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
 import type { Repeat } from './repeating-jobs.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { idHash } from './schedule-leader.ts'
@@ -19,6 +19,7 @@ import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
 import { runsFrom } from './times/run-times.ts'
 import type { PutResult, UniqueJob } from './unique-jobs.ts'
+import { markerOfRetry } from './unique-rules.ts'
 
 /** A list ends when its jobs have so many bytes. */
 const LISTED_BYTES = 4 * 1024 * 1024
@@ -61,6 +62,14 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
     const all = jobs.map(({ id: key, value, headers, sendId, forMs }) => ({
       record: { key, value, headers: headers.map(header => ({ ...header, name: header.name.toString() })) },
       state: { kind: 'unique' as const, sendId, forMs: forMs < 0 ? null : forMs, queue: queue ?? undefined },
+    }))
+    return put(topicId, all)
+  })
+  broker.peers.serve(messages.retakeIds, ({ topicId, queue, isReopened, jobs }) => {
+    const now = Math.floor(broker.expiryClock.epoch() - broker.clusterView.clockAheadMs)
+    const all = jobs.map(({ id: key, sendId, position }) => ({
+      record: { key, value: NO_VALUE },
+      state: markerOfRetry({ sendId, queue: queue ?? undefined }, position, isReopened, now),
     }))
     return put(topicId, all)
   })

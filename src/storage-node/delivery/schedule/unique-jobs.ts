@@ -5,10 +5,12 @@ import type { DueJob } from '../../queues/due-table.ts'
 import type { Markers } from './markers.ts'
 import { type MarkerState, stateIn, type UniqueState } from './own-records.ts'
 import { idHash, type ScheduleLeader } from './schedule-leader.ts'
+import { isSameJob } from './unique-rules.ts'
 
 export type UniqueJob = {
   readonly record: KeyAndValue & { readonly key: Buffer }
-  readonly state: UniqueState
+  /** A marker: the job is a dead one that is retried. */
+  readonly state: UniqueState | MarkerState
 }
 export type PutResult = (typeof PUT_RESULTS)[number]
 
@@ -53,7 +55,9 @@ export class UniqueJobs {
     if (results.every(result => result === UNKNOWN)) return results
     if (!schedule.appendAll([...stored.values()]) || !(await schedule.confirm(stored.size > 0)))
       return jobs.map(() => UNKNOWN)
-    this.duplicates += results.filter(result => result === 'duplicate').length
+    this.duplicates += jobs.filter(
+      ({ state }, i) => state.kind === 'unique' && results[i] === 'duplicate',
+    ).length
     return results
   }
 
@@ -76,8 +80,8 @@ export class UniqueJobs {
       const { offset } = entry
       const state = states.get(offset)
       if (state === undefined) return { offset, verdict: UNKNOWN }
-      if (state !== null && 'sendId' in state && state.sendId === jobs[i]!.state.sendId)
-        return { offset, verdict: 'stored' }
+      const { state: wanted } = jobs[i]!
+      if (isSameJob(state, wanted)) return { offset, verdict: wanted.kind === 'marker' ? 'free' : 'stored' }
       return { offset, verdict: verdicts.get(state as MarkerState) ?? 'duplicate' }
     })
   }

@@ -2,11 +2,13 @@
 
 import { assert } from '../../../shared/base/assert.ts'
 import type { FinishedResult } from '../workers/leaders.ts'
-import type { Delivered, MarkerState, UniqueState } from './own-records.ts'
+import type { Delivered, MarkerState, OwnState, UniqueState } from './own-records.ts'
 
 /** The job of an id that is taken until it is finished is checked this often, so that its marker does not stay for ever. */
 export const CHECK_MS = 3_600_000
 
+/** A retry of a dead job has this long between taking the id and making the job available. */
+const REOPEN_MS = 30_000
 /** Of its room, a schedule leaves this much to the others at its node. */
 const RESERVED_PART = 0.1
 
@@ -17,6 +19,25 @@ export function markerAfter(state: UniqueState, position: Delivered, now: number
   return { ...state, ...position, kind: 'marker', until: now + (state.forMs ?? CHECK_MS) }
 }
 
+/** Returns the marker of a dead job that is retried. `isReopened` false: it is still dead. */
+export function markerOfRetry(
+  state: Pick<UniqueState, 'sendId' | 'queue'>,
+  position: Delivered,
+  isReopened: boolean,
+  now: number,
+): MarkerState {
+  const marker = markerAfter({ kind: 'unique', ...state, forMs: null }, position, now)
+  return isReopened ? marker : { ...marker, reopensBy: now + REOPEN_MS }
+}
+
+/** True if the record that has an id is of the very job that wants it. A retry then writes its marker anew, and a send is a repeat. */
+export function isSameJob(holder: OwnState | null, wanted: UniqueState | MarkerState): boolean {
+  if (holder?.kind !== 'unique' && holder?.kind !== 'marker') return false
+  if (holder.sendId === wanted.sendId) return true
+  if (holder.kind !== 'marker' || wanted.kind !== 'marker') return false
+  return holder.partition === wanted.partition && holder.offset === wanted.offset
+}
+
 /** `finished`: what the queue says of its job; undefined: it was not asked, since the id is taken for a time. */
 export function verdictOf(marker: MarkerState, finished: FinishedResult | undefined, now: number): IdVerdict {
   assert(
@@ -24,7 +45,7 @@ export function verdictOf(marker: MarkerState, finished: FinishedResult | undefi
     'the queue is asked about untilDone, and only that',
   )
   if (finished === undefined) return marker.until <= now ? 'free' : 'duplicate'
-  if (finished === 'finished') return 'free'
+  if (finished === 'finished') return now < (marker.reopensBy ?? 0) ? 'unknown' : 'free'
   return finished === 'unfinished' ? 'duplicate' : 'unknown'
 }
 

@@ -10,7 +10,7 @@ import type { UniqueJob, UniqueResult } from '../../../shared/protocol/rest/sche
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { storageEndpoint } from '../context.ts'
 import { requireLevel } from '../queues/level.ts'
-import { type JobFault, noRoom, ownJobsOf } from '../queues/own-job.ts'
+import { type JobFault, noRoom, otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
 import { awaitQuota } from './quota.ts'
 import { scheduleOf } from './schedules.ts'
 
@@ -43,7 +43,7 @@ export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async
   client.countProduced(bytes)
 
   const puts = checked.filter(one => 'id' in one)
-  const queue = call.body.queue?.toWellFormed() ?? null
+  const queue = otherQueueOf(schedule, call.body.queue) ?? null
   const outcomes = await peers.askLeaders(puts, {
     message: messages.putUniqueJobs,
     requestOf: jobs => ({ topicId: schedule.id, queue, jobs }),

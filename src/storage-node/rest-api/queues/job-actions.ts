@@ -3,10 +3,12 @@ import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import type { JobAction, JobPosition } from '../../delivery/workers/leaders.ts'
+import type { JobAction, JobPosition, ReopenResult } from '../../delivery/workers/leaders.ts'
 import { REMOVED_MAX } from '../../queues/share-partition.ts'
 import type { RecordAccess } from '../record-access.ts'
+import { DeadIds } from './dead-ids.ts'
 import type { Found, QueueTopics } from './job-finder.ts'
+import { noRoom } from './own-job.ts'
 
 /** Time enough to write a cancel. */
 const CANCEL_MS = 60_000
@@ -76,15 +78,32 @@ export class JobActions {
     const { queue, topic } = this.#topics
     const { topicId, leaderEpoch } = found.letters[0]!.letter
     const isInPlace = topicId === topic.id && leaderEpoch !== null
-    const [result] = isInPlace
-      ? await this.#records.jobs.leaders.reopen(queue, [{ ...this.#positionOf(found), leaderEpoch }])
-      : ['deleted']
+    const result = isInPlace ? await this.#reopenWithId(found, leaderEpoch) : 'deleted'
     if (result === UNKNOWN) throw this.#unknownOutcome()
     if (result === 'reopened') return
     throw new DmqError(
       'UNKNOWN_JOB',
       `the record of this job is not in ${topic.name} any more. To send its dead letter as a new job: dmq queue redrive ${queue} --append --search ${found.job.partition}:${found.job.offset}`,
     )
+  }
+
+  async #reopenWithId(found: Found, leaderEpoch: number): Promise<ReopenResult> {
+    const { queue, schedule, topic } = this.#topics
+    const ids = new DeadIds(this.#records, queue)
+    const letters = found.letters.slice(0, 1)
+    const [taken] = await ids.take(letters)
+    if (taken === UNKNOWN) return UNKNOWN
+    if (taken === 'noRoom') throw noRoom(schedule ?? topic)
+    if (taken === 'duplicate')
+      throw new DmqError(
+        'JOB_ID_TAKEN',
+        'this job was sent as a unique one, and a newer job has taken its id. Retry it when that one is finished, or remove it',
+      )
+    const [result] = await this.#records.jobs.leaders.reopen(queue, [
+      { ...this.#positionOf(found), leaderEpoch },
+    ])
+    if (result !== UNKNOWN) await ids.confirm(letters)
+    return result!
   }
 
   async #dropLetters({ source, letters }: Found): Promise<void> {

@@ -61,3 +61,8 @@ export function noRoom({ name }: Topic): DmqError {
     `the leader of ${name} has no room for another id, and forgets none early. Give unique jobs a shorter time, stop repeating jobs, or raise its --memory`,
   )
 }
+
+/** A schedule stores no name for the queue that has the name of its target. */
+export function otherQueueOf(schedule: Topic, queue: string | undefined): string | undefined {
+  return queue === scheduleTargetOf(schedule) ? undefined : queue?.toWellFormed()
+}

@@ -10,8 +10,10 @@ import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import type { Delivered } from '../../delivery/schedule/own-records.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import type { RecordAccess } from '../record-access.ts'
+import { DeadIds } from './dead-ids.ts'
 import type { LetterTest } from './letter.ts'
 import { type Letter, letterIn, letterTestOf } from './letter.ts'
 import { repeatedIn } from './repeated-letters.ts'
@@ -143,6 +145,24 @@ export class Redrive {
   async #revive(all: readonly Taken[]): Promise<Taken[]> {
     const meant = all.filter(({ letter }) => this.#asked.topics.includes(letter.topic))
     this.#done.unusable += all.length - meant.length
+    const ids = new DeadIds(this.#records, this.#queue)
+    const results = await ids.take(meant)
+    const idTaken = results.filter(result => result === 'duplicate').length
+    if (idTaken > 0) this.#done.idTaken = (this.#done.idTaken ?? 0) + idTaken
+    if (results.includes(UNKNOWN) || results.includes('noRoom'))
+      this.#done.stalled = 'unique jobs cannot take their ids again: the schedule has no leader, or no room'
+
+    const withIds = meant.filter((_, i) => results[i] === 'stored')
+    const { revived, undecided } = await this.#bringBack(withIds)
+    const decided = withIds.filter(job => !undecided.has(job))
+    await ids.confirm(decided, job => revived.get(job) ?? job.letter)
+    return [...revived.keys()]
+  }
+
+  /** `revived`: with the positions that their jobs have now. */
+  async #bringBack(
+    meant: readonly Taken[],
+  ): Promise<{ revived: Map<Taken, Delivered>; undecided: Set<Taken> }> {
     const inPlace = meant.filter(
       ({ letter }) => letter.topicId === this.#topic(letter.topic)?.id && letter.leaderEpoch !== null,
     )
@@ -164,18 +184,21 @@ export class Redrive {
     const gone = meant.filter(one => !existing.has(one))
     const whole = gone.filter(({ letter }) => letter.omitted === null)
     this.#done.unusable += gone.length - whole.length
-    if (this.#asked.append === true) return [...reopened, ...(await this.#append(whole))]
-    this.#done.deleted += whole.length
-    return reopened
+    const appended = this.#asked.append === true ? await this.#append(whole) : []
+    if (this.#asked.append !== true) this.#done.deleted += whole.length
+    return {
+      revived: new Map([...reopened.map(job => [job, job.letter] as const), ...appended]),
+      undecided: new Set(inPlace.filter((_, i) => results[i] === UNKNOWN)),
+    }
   }
 
-  async #append(all: readonly Taken[]): Promise<Taken[]> {
-    const appended: Taken[] = []
+  async #append(all: readonly Taken[]): Promise<[Taken, Delivered][]> {
+    const appended: [Taken, Delivered][] = []
     for (const [topic, own] of Map.groupBy(all, ({ letter }) => letter.topic)) {
       if (this.#topic(topic) === undefined) throw new DmqError('UNKNOWN_TOPIC', `topic ${topic} was deleted`)
       const body = Buffer.from(own.map(job => `${JSON.stringify(recordIn(job))}\n`).join(''))
       for (const [i, result] of (await this.#records.writer.write(topic, body, THE_CLUSTER)).entries())
-        if (!('error' in result)) appended.push(own[i]!)
+        if (!('error' in result)) appended.push([own[i]!, result])
         else if ((PASSING_ERRORS as readonly string[]).includes(result.error.code))
           this.#done.stalled = `${topic} takes no records now: ${result.error.message}`
         else this.#done.unusable += 1

@@ -67,15 +67,16 @@ test('beyond the limit of removed jobs, those before them are met; if they canno
   }
 })
 
-test('a dead job is finished, and stays so when it is redriven; accepted jobs and failed attempts are counted', () => {
+test('a dead job is finished until it is redriven; accepted jobs and failed attempts are counted', () => {
   const scene = new Scene(2, LETTERS)
   scene.take('w', 2)
   assert.equal(scene.partition.isFinished(0), false)
   scene.say('w', 0, 'reject')
   scene.say('w', 1, 'accept')
   scene.partition.archive(0)
+  assert.equal(scene.partition.isFinished(0), true)
   scene.partition.reopen(0, 0)
   scene.failOver()
   const { finished, failed } = scene.partition.state.progress
-  assert.deepEqual([scene.partition.isFinished(0), finished, failed], [true, 1, 1])
+  assert.deepEqual([scene.partition.isFinished(0), finished, failed], [false, 1, 1])
 })

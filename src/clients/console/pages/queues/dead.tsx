@@ -241,10 +241,11 @@ function Purge(props: ActionProps): VNode {
   )
 }
 
-function outcomeOf({ reopened, appended, deleted, unusable, stalled, next }: Redriven): string {
+function outcomeOf({ reopened, appended, deleted, unusable, idTaken = 0, stalled, next }: Redriven): string {
   return [
     `${some(reopened + appended, 'job')} redriven${next === null ? '' : ' so far'}.`,
     deleted > 0 && `Still dead, since their records are deleted: ${count(deleted)}.`,
+    idTaken > 0 && `Still dead, since they are unique and newer jobs have their ids: ${count(idTaken)}.`,
     unusable > 0 &&
       `Still dead, since their dead letters have no copy that the topic accepts: ${count(unusable)}.`,
     stalled !== null && `It has ended early: ${printable(stalled)}.`,
