@@ -3,6 +3,7 @@ import { after, afterEach, before, describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { type Job, type Queue, Reject, type SendOptions } from '../../src/clients/queue-library/index.ts'
+import { outcomesQueryOf } from '../../src/shared/protocol/rest/repeat-calls.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { served } from '../queues/queue-scene.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
@@ -229,6 +230,99 @@ describe('repeating jobs', () => {
     await queue.remove(await lies(1))
     await cluster.advance(7 * DAY_MS)
     assert.equal((await queue.repeats())[0]!.skipped, 1)
+  })
+
+  test('a job that is stopped and defined again skips its runs while the one from before is unfinished', async () => {
+    const queue = await newQueue()
+    await queue.repeat('alone', 1, { every: '7d' })
+    await cluster.advance(7 * DAY_MS)
+    const first = await until('its run', () => queue.job({ partition: 0, offset: 0 }))
+    await queue.stopRepeating('alone')
+    await restart()
+    await queue.repeat('alone', 2, { every: '7d' })
+    await cluster.advance(7 * DAY_MS)
+    assert.equal((await queue.repeats())[0]!.skipped, 1)
+    await queue.remove(first)
+    await cluster.advance(7 * DAY_MS)
+    assert.equal((await until('the next run', () => queue.job({ partition: 0, offset: 1 }))).value, 2)
+  })
+
+  test('a pause outlasts a new definition and a restart, lets an extra run pass, and brings no missed run', async () => {
+    const queue = await newQueue()
+    const change = (verb: string) =>
+      served(() => ask('POST', atSchedule(queue, `/repeats/${verb}`), { name: 'weekly' }))
+    const jobs = runAll(queue)
+    await queue.repeat('weekly', 1, { every: '7d' })
+    assert.deepEqual(await change('pause'), { isPaused: true })
+    await restart()
+    assert.equal((await queue.repeat('weekly', 2, { every: '7d' })).isPaused, true)
+    await cluster.advance(30 * DAY_MS)
+    const { lateMs } = await served(() => ask('GET', atSchedule(queue)))
+    await queue.runNow('weekly')
+    await until('the extra run', async () => jobs.length > 0)
+    await cluster.advance(30 * DAY_MS)
+    await change('resume')
+    const [resumed] = await queue.repeats()
+    assert.deepEqual([lateMs, jobs.length, resumed!.isPaused, resumed!.skipped], [0, 1, false, 0])
+    assert.ok(resumed!.nextRuns[0]!.getTime() > jobs[0]!.dueAt + 30 * DAY_MS)
+    await cluster.advance(7 * DAY_MS)
+    await until('the usual run', async () => jobs.length === 2)
+    await queue.stopRepeating('weekly')
+    assert.equal(
+      (await ask('POST', atSchedule(queue, '/repeats/pause'), { name: 'weekly' })).body.error.code,
+      'UNKNOWN_JOB',
+    )
+  })
+
+  test('the last five runs are kept, and the queue tells how each has ended', async () => {
+    const queue = await newQueue()
+    await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
+    const reached = new Set<number>()
+    queue.work(({ offset }) => {
+      reached.add(offset)
+      if (offset === 4) throw new Reject('no report')
+      return offset === 5 ? new Promise(() => {}) : null
+    }, QUIETLY)
+    for (let offset = 0; offset < 6; offset++) {
+      await queue.runNow('r')
+      await until('it has run', async () => reached.has(offset))
+    }
+    await until('one is dead, and one runs', async () => {
+      const { dead, running } = await queue.counts()
+      return dead === 1 && running === 1 && (await queue.job({ partition: 0, offset: 4 }))?.state === 'dead'
+    })
+    const [{ lastRuns }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
+    const query = new URLSearchParams(outcomesQueryOf(lastRuns) as never)
+    const { jobs } = await served(() =>
+      ask('GET', `${cluster.restUrl}/api/v1/metadata/queues/${queue.name}/outcomes?${query}`),
+    )
+    assert.deepEqual(
+      jobs.map(({ outcome, reason }: any, i: number) => [lastRuns[i].offset, outcome, reason]),
+      [
+        [5, 'unfinished', null],
+        [4, 'dead', 'no report'],
+        [3, 'done', null],
+        [2, 'done', null],
+        [1, 'done', null],
+      ],
+    )
+  })
+
+  test('a queue neither sees, replaces, runs nor stops those of another queue on its topic', async () => {
+    const first = await newQueue()
+    const second = await scene.connect().createQueue(`${first.name}-audit`, { topic: first.name })
+    await first.repeat('nightly', 1, daily)
+    await second.repeat('own', 2, daily)
+    const refused = await failureOf(second.repeat('nightly', 2, daily))
+    assert.equal(refused.code, 'JOB_ID_TAKEN')
+    assert.match(refused.message, new RegExp(`the queue ${first.name} has a repeating job "nightly"`))
+    assert.equal((await failureOf(first.runNow('own'))).code, 'UNKNOWN_JOB')
+    assert.deepEqual(
+      [await second.stopRepeating('nightly'), await first.stopRepeating('own')],
+      [false, false],
+    )
+    const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
+    assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['own']])
   })
 
   test('a purge keeps them, and stopRepeating ends them; a late original undoes nothing', async () => {

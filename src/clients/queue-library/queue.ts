@@ -69,7 +69,7 @@ export class JobQueue<Value> implements Queue<Value> {
         () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, queue)),
       ),
     }
-    this.#repeats = new Repeats(shared, schedule, queue, noSchedule)
+    this.#repeats = new Repeats(shared, schedule, name, noSchedule)
     this.#jobs = new SingleJobs(shared, name)
   }
 

@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto'
+import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { atPresentVersion } from '../../shared/protocol/rest/move-job.ts'
+import { isOfQueue, unknownRepeat } from '../../shared/protocol/rest/repeat-calls.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../shared/protocol/rest/schedule-schemas.ts'
@@ -14,11 +16,11 @@ import type { RepeatingJob, RepeatOptions } from './types.ts'
 export class Repeats {
   readonly #shared: Shared
   readonly #params: { readonly topic: string }
-  readonly #queue: string | undefined
+  readonly #queue: string
   readonly #ifMissing: string
 
   /** `ifMissing`: the message for a schedule that does not exist. */
-  constructor(shared: Shared, schedule: string, queue: string | undefined, ifMissing: string) {
+  constructor(shared: Shared, schedule: string, queue: string, ifMissing: string) {
     this.#shared = shared
     this.#params = { topic: schedule }
     this.#queue = queue
@@ -35,7 +37,7 @@ export class Repeats {
       value,
       headers: listed(headers),
       every: every ?? everyMs,
-      queue: this.#queue,
+      queue: this.#params.topic === scheduleNameOf(this.#queue) ? undefined : this.#queue,
     }
     const defined = await this.#call(ask =>
       atPresentVersion(version =>
@@ -52,7 +54,7 @@ export class Repeats {
       const { body } = await this.#call(ask =>
         ask(requestOf(routes.listRepeats, { params: this.#params, query: { after } })),
       )
-      all.push(...body.repeats)
+      all.push(...body.repeats.filter(one => isOfQueue(this.#queue, one)))
       after = body.next ?? undefined
     } while (after !== undefined)
     return all.sort((a, b) => (a.name < b.name ? -1 : 1)).map(repeatingJobOf)
@@ -61,23 +63,32 @@ export class Repeats {
   async stop(name: string): Promise<boolean> {
     checkedName('the name', name)
     // Only one that exists is refused for its version. The request after that may be a repeat, which finds none.
-    return this.#call(ask =>
-      atPresentVersion(async version => {
-        const { body } = await ask(
-          requestOf(routes.stopRepeat, { params: this.#params, body: { name, version } }),
-        )
-        return body.wasRepeating || version > 0
-      }),
+    return this.#call(
+      async ask =>
+        !(await this.#isForeign(ask, name)) &&
+        atPresentVersion(async version => {
+          const { body } = await ask(
+            requestOf(routes.stopRepeat, { params: this.#params, body: { name, version } }),
+          )
+          return body.wasRepeating || version > 0
+        }),
     )
   }
 
   async runNow(name: string): Promise<void> {
     const body = { name: checkedName('the name', name), requestId: randomUUID() }
-    await this.#call(ask =>
-      atPresentVersion(version =>
+    await this.#call(async ask => {
+      if (await this.#isForeign(ask, name)) throw unknownRepeat(this.#queue, name)
+      await atPresentVersion(version =>
         ask(requestOf(routes.runRepeat, { params: this.#params, body: { ...body, version } })),
-      ),
-    )
+      )
+    })
+  }
+
+  /** True if another queue on the topic has a repeating job with this name. */
+  async #isForeign(ask: Ask, name: string): Promise<boolean> {
+    const { body } = await ask(requestOf(routes.listRepeats, { params: this.#params, query: { name } }))
+    return body.repeats.some(one => !isOfQueue(this.#queue, one))
   }
 
   async #call<T>(call: (ask: Ask) => Promise<T>): Promise<T> {
@@ -101,6 +112,7 @@ function repeatingJobOf({
   nextRuns,
   lastRun,
   skipped,
+  isPaused = false,
 }: RepeatView): RepeatingJob {
   return {
     name,
@@ -111,5 +123,6 @@ function repeatingJobOf({
     nextRuns: nextRuns.map(time => new Date(time)),
     lastRunAt: lastRun && new Date(lastRun.dueAt),
     skipped,
+    isPaused,
   }
 }

@@ -157,6 +157,8 @@ export type RepeatingJob = {
   readonly lastRunAt: Date | null
   /** Runs that were left out, since the one before was unfinished. */
   readonly skipped: number
+  /** True: an operator has paused it, and `nextRuns` come only after a resume. */
+  readonly isPaused: boolean
 }
 
 /** An id, or a position in the topic of the queue. A `Job` and a `JobInfo` will do. */

@@ -81,6 +81,8 @@ import {
 } from './queues/operations.ts'
 import {
   handleListRepeats,
+  handlePauseRepeat,
+  handleResumeRepeat,
   handleRunRepeat,
   handleShowSchedule,
   handleStopRepeat,
@@ -92,6 +94,7 @@ import {
   handleListJobs,
   handleListLetters,
   handleListQueues,
+  handleShowOutcomes,
 } from './queues/views.ts'
 import { handleAppend } from './raft/append.ts'
 import { handleAddMember, handleRemoveMember } from './raft/members.ts'
@@ -169,6 +172,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleDescribeQueue,
   handleListJobs,
   handleListLetters,
+  handleShowOutcomes,
   handleCountReasons,
   handleFindJob,
   handleRetryJob,
@@ -182,6 +186,8 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleListRepeats,
   handleStopRepeat,
   handleRunRepeat,
+  handlePauseRepeat,
+  handleResumeRepeat,
   handleListTransactions,
   handleDescribeTransaction,
   handleAbortTransaction,

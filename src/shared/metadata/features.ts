@@ -90,6 +90,7 @@ export const CRON_NAMES_WEEKS = 19
 export const SCHEDULES_DELIVER_ONCE = 19
 export const STATES_NAME_THEIR_KIND = 19
 export const RETRIES_TAKE_THEIR_IDS = 19
+export const REPEATS_CAN_BE_PAUSED = 19
 
 /** Commands that not every release knows, and the level of `metadata.version` from which on they may be in the log. */
 export const LEVELS_OF_COMMANDS: Readonly<Record<string, number>> = {

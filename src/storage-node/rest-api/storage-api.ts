@@ -35,7 +35,7 @@ import { handleDeleteKeptLogs, handleListKeptLogs } from './endpoints/kept-logs.
 import { handleLogEnds } from './endpoints/log-ends.ts'
 import { handleLedLogs } from './endpoints/logs.ts'
 import { handleReceiveMetadata } from './endpoints/metadata.ts'
-import { handleFindJob, handleRemoveJob, handleRetryJob } from './endpoints/one-job.ts'
+import { handleFindJob, handleRemoveJob, handleRetryJob, handleShowOutcomes } from './endpoints/one-job.ts'
 import { handleStoragePartition } from './endpoints/partition.ts'
 import { handleStoragePartitions } from './endpoints/partitions.ts'
 import { handlePing } from './endpoints/ping.ts'
@@ -57,6 +57,8 @@ import { handleDeleteRecords, handleReadRecords, handleWriteRecords } from './en
 import {
   handleDefineRepeat,
   handleListRepeats,
+  handlePauseRepeat,
+  handleResumeRepeat,
   handleRunRepeat,
   handleStopRepeat,
 } from './endpoints/repeats.ts'
@@ -102,6 +104,8 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleDefineRepeat,
   handleStopRepeat,
   handleRunRepeat,
+  handlePauseRepeat,
+  handleResumeRepeat,
   handleOpenQueue,
   handleListCoordinatedQueues,
   handleDescribeQueue,
@@ -109,6 +113,7 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleListLetters,
   handleCountReasons,
   handleFindJob,
+  handleShowOutcomes,
   handleRetryJob,
   handleRemoveJob,
   handleCreateQueue,

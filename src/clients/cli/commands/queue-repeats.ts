@@ -3,13 +3,17 @@ import { type Command, Option } from 'commander'
 import { printable } from '../../../shared/base/printable.ts'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
+import type { RestClient } from '../../../shared/protocol/rest/client.ts'
 import { atPresentVersion } from '../../../shared/protocol/rest/move-job.ts'
-import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import { OUTCOMES_MAX } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import { isOfQueue, outcomesQueryOf, unknownRepeat } from '../../../shared/protocol/rest/repeat-calls.ts'
+import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
-import { repeatsText } from '../queues/job-texts.ts'
+import { repeatsText, type ShownRepeat } from '../queues/job-texts.ts'
 import { inSchedule, onQueue, queueCommand, storageClient } from '../queues/queue-access.ts'
 import { type Header, isJson } from '../records/line-records.ts'
+import type { Session } from '../session.ts'
 import { headerOf } from './produce.ts'
 
 type RepeatFlags = {
@@ -75,7 +79,7 @@ export function repeatCommands(group: Command): void {
   queueCommand(
     group,
     'repeats',
-    'list the repeating jobs, with their next and their skipped runs',
+    'list the repeating jobs, with their next and skipped runs, and how the last one has ended',
     'reports',
   ).action(
     onQueue(async (session, queue) => {
@@ -86,11 +90,12 @@ export function repeatCommands(group: Command): void {
         const page = await inSchedule(session, queue, topic =>
           client.call(routes.listRepeats, { params: { topic }, query: { after } }),
         )
-        all.push(...page.repeats)
+        all.push(...page.repeats.filter(one => isOfQueue(queue, one)))
         after = page.next ?? undefined
       } while (after !== undefined)
       all.sort((a, b) => (a.name < b.name ? -1 : 1))
-      session.print(all, () => repeatsText(all))
+      const shown = await withOutcomes(client, queue, all)
+      session.print(shown, () => repeatsText(shown))
     }),
   )
 
@@ -100,10 +105,8 @@ export function repeatCommands(group: Command): void {
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
         const client = await storageClient(session)
         const body = { name: name!, requestId: randomUUID() }
-        await inSchedule(session, queue, topic =>
-          atPresentVersion(version =>
-            client.call(routes.runRepeat, { params: { topic }, body: { ...body, version } }),
-          ),
+        await changeRepeat(session, client, { queue, name: name! }, (topic, version) =>
+          client.call(routes.runRepeat, { params: { topic }, body: { ...body, version } }),
         )
         session.print({ due: name }, () => `a run of ${printable(name!)} is due now`)
       }),
@@ -119,21 +122,74 @@ export function repeatCommands(group: Command): void {
     .action(
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
         const client = await storageClient(session)
-        const wasRepeating = await inSchedule(session, queue, topic =>
-          atPresentVersion(async version => {
+        const wasRepeating = await changeRepeat(
+          session,
+          client,
+          { queue, name: name! },
+          async (topic, version) => {
             const answer = await client.call(routes.stopRepeat, {
               params: { topic },
               body: { name: name!, version },
             })
             return answer.wasRepeating || version > 0
-          }),
+          },
         )
-        if (!wasRepeating)
-          throw new RequestFailed(
-            'UNKNOWN_JOB',
-            `${queue} has no repeating job ${JSON.stringify(name)}. List them with: dmq queue repeats ${queue}`,
-          )
+        if (!wasRepeating) throw unknownRepeat(queue, name!)
         session.print({ stopped: name }, () => `${printable(name!)} repeats no more`)
       }),
     )
+
+  for (const [verb, route, description] of [
+    [
+      'pause',
+      routes.pauseRepeat,
+      'leave out the runs of a repeating job, also if an application defines it again',
+    ],
+    ['resume', routes.resumeRepeat, 'let a paused repeating job run again, from its next time on'],
+  ] as const)
+    queueCommand(group, `${verb}-repeating`, description, 'reports daily')
+      .argument('<name>')
+      .action(
+        onQueue(async (session, queue, _flags, { args: [, name] }) => {
+          const client = await storageClient(session)
+          const answer = await changeRepeat(session, client, { queue, name: name! }, (topic, version) =>
+            client.call(route, { params: { topic }, body: { name: name!, version } }),
+          )
+          session.print(answer, () => `the repeating job ${printable(name!)} is ${verb}d`)
+        }),
+      )
+}
+
+/** Leaves alone a repeating job of another queue on the topic. */
+function changeRepeat<T>(
+  session: Session,
+  client: RestClient,
+  { queue, name }: { readonly queue: string; readonly name: string },
+  change: (schedule: string, version: number) => Promise<T>,
+): Promise<T> {
+  return inSchedule(session, queue, async topic => {
+    const { repeats } = await client.call(routes.listRepeats, { params: { topic }, query: { name } })
+    if (repeats.some(one => !isOfQueue(queue, one))) throw unknownRepeat(queue, name)
+    return atPresentVersion(version => change(topic, version))
+  })
+}
+
+/** Who may only send is not told how runs have ended, and a node of 0.5 cannot tell. The list is worth having without that. */
+async function withOutcomes(
+  client: RestClient,
+  groupId: string,
+  all: readonly RepeatView[],
+): Promise<ShownRepeat[]> {
+  const shown: ShownRepeat[] = all.map(one => ({ ...one, lastOutcome: null }))
+  const begun = shown.filter(({ lastRun }) => lastRun !== null)
+  for (let i = 0; i < begun.length; i += OUTCOMES_MAX) {
+    const some = begun.slice(i, i + OUTCOMES_MAX)
+    const query = outcomesQueryOf(some.map(({ lastRun }) => lastRun!))
+    const answer = await client
+      .call(routes.showOutcomesAtStorage, { params: { groupId }, query })
+      .catch(asFailure)
+    if (answer instanceof RequestFailed) break
+    for (const [j, one] of some.entries()) one.lastOutcome = answer.jobs[j]!.outcome
+  }
+  return shown
 }

@@ -1,6 +1,6 @@
 import { durationText } from '../../../shared/base/duration.ts'
 import { timeText } from '../../../shared/base/time-text.ts'
-import type { FoundJob, FoundJobs } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { FoundJob, FoundJobs, Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import { sheet, table } from '../table.ts'
@@ -48,17 +48,21 @@ function jobText(
   return sheet(rows.filter(([, text]) => text !== null))
 }
 
-export function repeatsText(all: readonly RepeatView[]): string {
+/** `lastOutcome` null: it has had no run, or the cluster does not tell. */
+export type ShownRepeat = RepeatView & { lastOutcome: Outcomes['jobs'][number]['outcome'] | null }
+
+export function repeatsText(all: readonly ShownRepeat[]): string {
   if (all.length === 0) return 'there are no repeating jobs'
   return table(
-    ['NAME', 'WHEN', 'NEXT RUN', 'LAST RUN', 'SKIPPED', 'VALUE'],
+    ['NAME', 'WHEN', 'NEXT RUN', 'LAST RUN', 'SKIPPED', 'VALUE', 'LAST OUTCOME'],
     all.map(one => [
       one.name,
       timingText(one),
-      timeText(one.nextRuns[0]!),
+      one.isPaused ? 'paused' : timeText(one.nextRuns[0]!),
       timeText(one.lastRun?.dueAt ?? null),
       one.skipped,
       cell(one.job?.value),
+      one.lastOutcome,
     ]),
   )
 }

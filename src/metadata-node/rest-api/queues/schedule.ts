@@ -34,6 +34,18 @@ export const handleRunRepeat = metadataEndpoint(
     askLeader(context, params.topic, requestOf(routes.runRepeat, { params, body }), caller),
 )
 
+export const handlePauseRepeat = metadataEndpoint(
+  routes.relayedPauseRepeat,
+  (context, { params, body, caller }) =>
+    askLeader(context, params.topic, requestOf(routes.pauseRepeat, { params, body }), caller),
+)
+
+export const handleResumeRepeat = metadataEndpoint(
+  routes.relayedResumeRepeat,
+  (context, { params, body, caller }) =>
+    askLeader(context, params.topic, requestOf(routes.resumeRepeat, { params, body }), caller),
+)
+
 function askLeader<R extends Route>(
   context: Context,
   name: string,

@@ -74,6 +74,20 @@ export const handleFindJob = metadataEndpoint(routes.findJob, (context, { params
   )
 })
 
+export const handleShowOutcomes = metadataEndpoint(
+  routes.showOutcomes,
+  (context, { params, query, caller }) => {
+    const groupId = nameIn(params.groupId, query)
+    const { name: _, ...asked } = query
+    return askAbout(
+      context,
+      groupId,
+      requestOf(routes.showOutcomesAtStorage, { params: { groupId }, query: asked }),
+      caller,
+    )
+  },
+)
+
 /** `caller`: only what it may see is returned. Throws UNKNOWN_GROUP. */
 export function queueOf(context: Context, groupId: string, caller?: Caller): Promise<QueueView> {
   return askAbout(context, groupId, requestOf(routes.describeQueueAtStorage, { params: { groupId } }), caller)

@@ -2,6 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import {
+  REPEATS_CAN_BE_PAUSED,
   RETRIES_TAKE_THEIR_IDS,
   SCHEDULES_DELIVER_ONCE,
   SCHEDULES_KEEP_STATE,
@@ -102,6 +103,9 @@ const Timing = Type.Union([
 const RepeatResult = Type.Enum(['changed', 'unchanged', 'missing', 'stale', 'noRoom', 'unknown'])
 export type RepeatResult = Static<typeof RepeatResult>
 
+const namedRepeat = { topicId: Type.String(), name: Type.String(), version: Type.Optional(Type.Integer()) }
+const ChangedRepeat = Type.Object({ result: RepeatResult, version: Type.Integer() })
+
 /** Defines or stops a repeating job, or lets it run now. The response has the present version. */
 export const changeRepeat = jsonMessage({
   name: 'schedule-repeat',
@@ -109,9 +113,7 @@ export const changeRepeat = jsonMessage({
   since: SCHEDULES_KEEP_STATE,
   isIdempotent: true,
   request: Type.Object({
-    topicId: Type.String(),
-    name: Type.String(),
-    version: Type.Optional(Type.Integer()),
+    ...namedRepeat,
     change: Type.Union([
       Type.Object({
         action: Type.Literal('define'),
@@ -125,7 +127,17 @@ export const changeRepeat = jsonMessage({
       Type.Object({ action: Type.Literal('runNow'), requestId: Type.String() }),
     ]),
   }),
-  response: Type.Object({ result: RepeatResult, version: Type.Integer() }),
+  response: ChangedRepeat,
+})
+
+/** Pauses a repeating job, or resumes it. */
+export const pauseRepeat = jsonMessage({
+  name: 'schedule-pause',
+  version: 0,
+  since: REPEATS_CAN_BE_PAUSED,
+  isIdempotent: true,
+  request: Type.Object({ ...namedRepeat, change: Type.Object({ action: Type.Enum(['pause', 'resume']) }) }),
+  response: ChangedRepeat,
 })
 
 /** Null: not now. */

@@ -64,3 +64,38 @@ export const ChangedJob = Type.Object({
   isChanged: Type.Boolean({ description: 'false: there was nothing to do in that state' }),
 })
 export type ChangedJob = Static<typeof ChangedJob>
+
+export const OUTCOMES_MAX = 500
+
+export const OutcomesQuery = Type.Object(
+  {
+    ...NameQuery.properties,
+    jobs: Type.String({
+      pattern: `^\\d{1,7}:\\d{1,15}(,\\d{1,7}:\\d{1,15}){0,${OUTCOMES_MAX - 1}}$`,
+      description: `up to ${OUTCOMES_MAX} positions, such as 0:250,0:251`,
+    }),
+    since: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        description: 'epoch milliseconds before which none of them was sent. It shortens the search',
+      }),
+    ),
+  },
+  closed,
+)
+
+export const Outcomes = Type.Object({
+  jobs: Type.Array(
+    Type.Object({
+      outcome: Type.Enum(['unfinished', 'dead', 'done', 'unknown'], {
+        description:
+          'done: it was accepted, removed or purged. unknown: it is finished, and the search for its dead letter has ended early',
+      }),
+      reason: Nullable(
+        Type.String({ description: 'why it is dead. It needs READ on the dead-letter queue' }),
+      ),
+    }),
+    { description: 'in the order of the request' },
+  ),
+})
+export type Outcomes = Static<typeof Outcomes>

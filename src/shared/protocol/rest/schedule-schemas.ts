@@ -96,14 +96,21 @@ export const RunRepeatBody = Type.Object(
   closed,
 )
 
+const Run = Type.Object({ dueAt: Time, partition: Type.Integer(), offset: Type.Integer() })
+
 export const RepeatView = Type.Object({
   name: Type.String(),
   cron: Nullable(Type.String()),
   zone: Nullable(Type.String()),
   everyMs: Nullable(Type.Integer()),
   overlap: Overlap,
-  nextRuns: Type.Array(Time, { description: 'the next three' }),
-  lastRun: Nullable(Type.Object({ dueAt: Time, partition: Type.Integer(), offset: Type.Integer() })),
+  queue: Type.Optional(
+    Type.String({ description: 'that has defined it. All queues of a topic share its schedule' }),
+  ),
+  isPaused: Type.Optional(Type.Boolean()),
+  nextRuns: Type.Array(Time, { description: 'the next three. In a pause: those that a resume would bring' }),
+  lastRun: Nullable(Run),
+  lastRuns: Type.Optional(Type.Array(Run, { description: 'up to five, the newest first' })),
   skipped: Type.Integer({ description: 'runs that were left out, since the one before was unfinished' }),
   skippedInARow: Type.Integer({ description: 'those of them since the last run' }),
   job: Nullable(

@@ -45,7 +45,7 @@ export async function scheduleOf(broker: Broker, topics: readonly string[]): Pro
     fault,
     refused: refused.length,
     repeating,
-    nextRunAt: repeating === 0 ? null : nextRunAt,
+    nextRunAt: nextRunAt < 0 ? null : nextRunAt,
     skipping: [...skipping],
     takenIds,
     isFull,

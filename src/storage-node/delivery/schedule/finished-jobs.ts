@@ -3,8 +3,28 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { type FinishedResult, Leaders } from '../workers/leaders.ts'
 import type { Delivered } from './own-records.ts'
 
-/** Asks the leaders of a schedule's target whether delivered jobs are finished. It is asked only when that matters, so acknowledgements cost nothing more. */
-export async function checkFinished<Job extends Delivered & { readonly queue?: string | undefined }>(
+type Holder = { readonly queue?: string | undefined }
+
+/**
+ * Asks the leaders of a schedule's target whether all jobs of each item are finished. They are asked only when that matters, so
+ * acknowledgements cost nothing more.
+ */
+export async function checkFinished<Item extends Holder>(
+  broker: Broker,
+  targetName: string,
+  items: readonly Item[],
+  positionsOf: (item: Item) => readonly Delivered[],
+): Promise<Map<Item, FinishedResult>> {
+  const jobs = items.flatMap(item =>
+    positionsOf(item).map(position => ({ ...position, queue: item.queue, item })),
+  )
+  const worst = new Map<Item, FinishedResult>(items.map(item => [item, 'finished']))
+  for (const [{ item }, result] of await checkEach(broker, targetName, jobs))
+    if (worst.get(item) !== 'unfinished' && result !== 'finished') worst.set(item, result)
+  return worst
+}
+
+async function checkEach<Job extends Delivered & Holder>(
   { clusterView, peerClient }: Broker,
   targetName: string,
   jobs: readonly Job[],

@@ -5,7 +5,7 @@ import type { Broker } from '../../broker/broker.ts'
 import { checkFinished } from './finished-jobs.ts'
 import { type MarkerState, stateOfKind } from './own-records.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
-import { CHECK_MS, type IdVerdict, verdictOf } from './unique-rules.ts'
+import { CHECK_MS, type IdVerdict, positionsIn, verdictOf } from './unique-rules.ts'
 
 /** A marker that is due takes no id, only room. So many share a sweep. */
 const SWEEP = { everyMs: 1_000, markers: 4_000 }
@@ -33,7 +33,7 @@ export class Markers {
   async judge(markers: readonly MarkerState[]): Promise<Map<MarkerState, IdVerdict>> {
     const { now, targetName } = this.#schedule
     const untilDone = markers.filter(({ forMs }) => forMs === null)
-    const finished = await checkFinished(this.#broker, targetName, untilDone)
+    const finished = await checkFinished(this.#broker, targetName, untilDone, positionsIn)
     return new Map(markers.map(marker => [marker, verdictOf(marker, finished.get(marker), now)]))
   }
 

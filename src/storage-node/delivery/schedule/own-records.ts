@@ -30,15 +30,23 @@ export type MarkerState = Omit<UniqueState, 'kind'> &
     readonly until: number
     /** Its job is dead, and is about to be retried. Until then it does not count as finished. */
     readonly reopensBy?: number | undefined
+    /** It is what stays of a repeating job that was stopped, and these are its further runs that may be unfinished. */
+    readonly earlier?: readonly Delivered[] | undefined
   }
+
+type PastRun = Delivered & { readonly dueAt: number }
 
 export type RepeatState = OfQueue & {
   readonly kind: 'repeat'
   readonly timing: Timing
   readonly overlap: 'skip' | 'allow'
   readonly nextAt: number
-  readonly last?: (Delivered & { readonly dueAt: number }) | undefined
-  /** Runs before the last that may be unfinished, since extra runs followed them. */
+  /** True: only an extra run is ever due. */
+  readonly isPaused?: true | undefined
+  readonly last?: PastRun | undefined
+  /** A few runs before the last, the newest first. They are only shown. */
+  readonly previous?: readonly PastRun[] | undefined
+  /** Runs before the last that may be unfinished, since extra runs or a stop followed them. */
   readonly earlier?: readonly Delivered[] | undefined
   /** Runs that were left out since the last one was unfinished: all of them, and those since the last delivery. */
   readonly skipped: number
@@ -131,7 +139,11 @@ export function meaningOf(
   const state = stateIn(record)
   if (state?.kind === 'marker')
     return { table: state.forMs === null ? 'idsUntilDone' : 'timedIds', due: state.until }
-  if (state?.kind === 'repeat' && isRepeatKey(record.key!)) return { table: 'repeats', due: state.nextAt }
+  if (state?.kind === 'repeat' && isRepeatKey(record.key!))
+    return {
+      table: 'repeats',
+      due: state.isPaused && !state.extra?.isPending ? Number.POSITIVE_INFINITY : state.nextAt,
+    }
   const due = dueOf(record, appendedAt)
   return typeof due === 'number' ? { table: 'jobs', due } : null
 }

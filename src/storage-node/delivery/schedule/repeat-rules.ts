@@ -2,34 +2,68 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { assert } from '../../../shared/base/assert.ts'
-import type { Delivered, RepeatState } from './own-records.ts'
+import type { Delivered, MarkerState, RepeatState } from './own-records.ts'
 import { nextRunAfter } from './times/run-times.ts'
+import { markerAfter, positionsIn } from './unique-rules.ts'
 
 /** A pattern that this node cannot follow, since its zone data are older than those of an earlier leader, is tried again after this. */
 const UNKNOWN_ZONE_MS = 3_600_000
 /** The state must stay small. The oldest runs are kept, since a hung one is among them. */
 const EARLIER_RUNS_MAX = 8
+const PREVIOUS_RUNS_MAX = 4
 
 export type Settings = Pick<RepeatState, 'timing' | 'overlap' | 'queue'>
 
-/** A new timing counts from now, but a run that is already due still comes. A text says why the timing has no run. */
+/**
+ * A new timing counts from now, but a run that is already due still comes. A pause stays. A text says why the timing has no run.
+ * `before`: what the name has now, which is a marker after a stop.
+ */
 export function afterDefinition(
-  known: RepeatState | null,
+  before: RepeatState | MarkerState | null,
   settings: Settings,
   now: number,
 ): RepeatState | string {
+  const known = before?.kind === 'repeat' ? before : null
   const keepsTiming = known !== null && isDeepStrictEqual(known.timing, settings.timing)
   const nextAt = keepsTiming ? known.nextAt : nextRunAfter(settings.timing, now)
   if (typeof nextAt === 'string') return nextAt
-  if (known === null) return { kind: 'repeat', skipped: 0, skippedInARow: 0, ...settings, nextAt }
+  if (known === null) {
+    const fresh = { kind: 'repeat', skipped: 0, skippedInARow: 0, ...settings, nextAt } as const
+    return before?.kind === 'marker' && before.queue === settings.queue
+      ? { ...fresh, earlier: positionsIn(before) }
+      : fresh
+  }
   if (keepsTiming || known.nextAt <= now || known.extra?.isPending) return { ...known, ...settings }
   return { ...known, ...settings, nextAt }
+}
+
+/** Returns what stays of a job that is stopped: the runs that one with its name must not overlap. Null: it has had none. */
+export function afterStop(state: RepeatState, now: number): MarkerState | null {
+  const runs = runsIn(state)
+  const last = runs.pop()
+  if (last === undefined) return null
+  const marker = markerAfter({ kind: 'unique', sendId: '', forMs: null, queue: state.queue }, last, now)
+  return { ...marker, earlier: runs.slice(0, EARLIER_RUNS_MAX) }
+}
+
+/** Runs that fall into a pause are left out, and not counted. */
+export function afterPause(state: RepeatState, isPaused: boolean, now: number): RepeatState {
+  assert(isPaused !== (state.isPaused ?? false), 'a pause begins or ends')
+  return isPaused
+    ? { ...state, isPaused }
+    : { ...state, isPaused: undefined, nextAt: nextUnlessPaused(state, now) }
+}
+
+/** Returns when the next run would be due if the job were resumed now. */
+export function nextUnlessPaused(state: RepeatState, now: number): number {
+  const isMissed = state.isPaused && !state.extra?.isPending && state.nextAt <= now
+  return isMissed ? followingTime(state, now) : state.nextAt
 }
 
 /** Makes a run due now, even if the last one is unfinished. The usual times go on after it. */
 export function withExtraRun(state: RepeatState, requestId: string, now: number): RepeatState {
   // Its time makes its run id, so it must be another than that of the last run.
-  const nextAt = Math.min(state.nextAt, Math.max(now, (state.last?.dueAt ?? 0) + 1))
+  const nextAt = Math.min(nextUnlessPaused(state, now), Math.max(now, (state.last?.dueAt ?? 0) + 1))
   return { ...state, nextAt, extra: { requestId, isPending: true } }
 }
 
@@ -39,7 +73,7 @@ export function runsToAwait(state: RepeatState): Delivered[] {
 }
 
 function runsIn({ earlier = [], last }: RepeatState): Delivered[] {
-  return last === undefined ? [] : [...earlier, { partition: last.partition, offset: last.offset }]
+  return last === undefined ? [...earlier] : [...earlier, { partition: last.partition, offset: last.offset }]
 }
 
 export function afterDelivery(state: RepeatState, position: Delivered, now: number): RepeatState {
@@ -51,6 +85,7 @@ export function afterDelivery(state: RepeatState, position: Delivered, now: numb
     extra: state.extra && { ...state.extra, isPending: false },
     skippedInARow: 0,
     last: { ...position, dueAt: state.nextAt },
+    previous: state.last && [state.last, ...(state.previous ?? [])].slice(0, PREVIOUS_RUNS_MAX),
     earlier: hasPassedOthers ? runsIn(state).slice(0, EARLIER_RUNS_MAX) : undefined,
   }
 }

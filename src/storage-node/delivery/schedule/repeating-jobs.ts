@@ -1,12 +1,30 @@
 import { isDeepStrictEqual } from 'node:util'
 import { DmqError } from '../../../shared/base/errors.ts'
+import { STATES_NAME_THEIR_KIND } from '../../../shared/metadata/features.ts'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { DueJob } from '../../queues/due-table.ts'
-import { type Delivered, type RepeatState, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
-import { afterDefinition, afterDelivery, afterSkip, type Settings, withExtraRun } from './repeat-rules.ts'
+import {
+  type Delivered,
+  type MarkerState,
+  NO_VALUE,
+  type RepeatState,
+  repeatKeyOf,
+  repeatNameIn,
+  stateIn,
+  stateOfKind,
+} from './own-records.ts'
+import {
+  afterDefinition,
+  afterDelivery,
+  afterPause,
+  afterSkip,
+  afterStop,
+  type Settings,
+  withExtraRun,
+} from './repeat-rules.ts'
 import { idHash, type ScheduleLeader } from './schedule-leader.ts'
 
 /** A list looks at all of them for each page. */
@@ -21,10 +39,11 @@ export type Definition = Settings & {
 }
 export type Repeat = { readonly record: ReadRecord; readonly state: RepeatState }
 
-/** `null`: the change stops the job. */
+/** Returns the next record of the name, or why there is none. `stopped`: what a stop has left of it. */
 type Decide = (
   known: Repeat | null,
-) => Exclude<RepeatResult, 'changed'> | { readonly record: KeyAndValue | null }
+  stopped: MarkerState | null,
+) => Exclude<RepeatResult, 'changed'> | KeyAndValue
 
 /** The repeating jobs of one schedule. Each is one record, which has its next time. The scheduler writes its successor with each run. */
 export class RepeatingJobs {
@@ -59,22 +78,51 @@ export class RepeatingJobs {
     roomOf: () => number,
   ): Promise<RepeatResult> {
     const key = repeatKeyOf(name)
-    return this.#change(name, version, known => {
-      if (known === null && (roomOf() <= 0 || this.#schedule.repeats.size >= REPEATS_MAX)) return 'noRoom'
-      const state = afterDefinition(known?.state ?? null, settings, this.#schedule.now)
+    const schedule = this.#schedule
+    return this.#change(name, version, (known, stopped) => {
+      if (known === null && ((stopped === null && roomOf() <= 0) || schedule.repeats.size >= REPEATS_MAX))
+        return 'noRoom'
+      if (known !== null) this.#requireQueue(name, known.state, settings)
+      const state = afterDefinition(known?.state ?? stopped, settings, schedule.now)
       if (typeof state === 'string') throw new DmqError('INVALID_REQUEST', state)
       const isUnchanged =
         known !== null &&
         isDeepStrictEqual(known.state.timing, settings.timing) &&
         known.state.overlap === settings.overlap &&
-        known.state.queue === settings.queue &&
         isDeepStrictEqual(deliveredForm(known.record), deliveredForm({ ...record, key }))
-      return isUnchanged ? 'unchanged' : { record: this.#schedule.withState({ ...record, key }, state) }
+      return isUnchanged ? 'unchanged' : schedule.withState({ ...record, key }, state)
     })
   }
 
+  /** Queues on one topic share their schedule. */
+  #requireQueue(name: string, known: RepeatState, settings: Settings): void {
+    const { targetName } = this.#schedule
+    const owner = known.queue ?? targetName
+    if (owner === (settings.queue ?? targetName)) return
+    throw new DmqError(
+      'JOB_ID_TAKEN',
+      `the queue ${owner} has a repeating job ${JSON.stringify(name)}, and all queues of the topic ${targetName} share these names. Choose another name, or stop that one first`,
+    )
+  }
+
   stop(name: string, version: number | undefined): Promise<RepeatResult> {
-    return this.#change(name, version, known => (known === null ? 'missing' : { record: null }))
+    const schedule = this.#schedule
+    return this.#change(name, version, known => {
+      if (known === null) return 'missing'
+      const { key } = known.record
+      // A node of release 0.5 would judge the marker by its last run only.
+      const marker = schedule.supports(STATES_NAME_THEIR_KIND) ? afterStop(known.state, schedule.now) : null
+      return marker === null ? { key, value: null } : schedule.withState({ key, value: NO_VALUE }, marker)
+    })
+  }
+
+  pause(name: string, isPaused: boolean, version: number | undefined): Promise<RepeatResult> {
+    return this.#change(name, version, known => {
+      if (known === null) return 'missing'
+      if (isPaused === (known.state.isPaused ?? false)) return 'unchanged'
+      this.#skipping.delete(name)
+      return this.#schedule.withState(known.record, afterPause(known.state, isPaused, this.#schedule.now))
+    })
   }
 
   runNow(name: string, requestId: string, version: number | undefined): Promise<RepeatResult> {
@@ -82,34 +130,29 @@ export class RepeatingJobs {
       if (known === null) return 'missing'
       const { record, state } = known
       if (state.extra?.requestId === requestId) return 'unchanged'
-      return { record: this.#schedule.withState(record, withExtraRun(state, requestId, this.#schedule.now)) }
+      return this.#schedule.withState(record, withExtraRun(state, requestId, this.#schedule.now))
     })
   }
 
   /** `version`: an end of the log. If a client has changed this name since, the request may be a late original, and is refused. */
   async #change(name: string, version: number | undefined, decide: Decide): Promise<RepeatResult> {
     const schedule = this.#schedule
-    const key = repeatKeyOf(name)
-    const id = idHash(key)
-    let entry = schedule.repeats.get(id)
+    const id = idHash(repeatKeyOf(name))
     // A round writes the next time only if the record is still the last. Written again now, the old time would run twice.
-    if (entry !== undefined && schedule.pending.hasJob(entry.offset)) {
-      await this.#roundEnd()
-      entry = schedule.repeats.get(id)
-    }
-    const [known = null] = entry === undefined ? [] : await this.#read([entry])
-    const isCurrent = schedule.repeats.get(id)?.offset === known?.record.offset
-    if (!isCurrent || !schedule.isWritable) return UNKNOWN
+    if (schedule.pending.hasJob(schedule.find(id)?.offset ?? -1)) await this.#roundEnd()
+    const entry = schedule.find(id)
+    const [record] = entry === undefined ? [] : (await schedule.recordsOf([entry])).values()
+    if (schedule.find(id)?.offset !== record?.offset || !schedule.isWritable) return UNKNOWN
 
-    const decision = decide(known)
+    const state = record === undefined ? null : stateIn(record)
+    const known = state?.kind === 'repeat' ? { record: record!, state } : null
+    const decision = decide(known, state?.kind === 'marker' ? state : null)
     if (typeof decision === 'string') return (await schedule.confirm(false)) ? decision : UNKNOWN
     if (schedule.pending.hasJob(entry?.offset ?? -1)) return UNKNOWN
     if (version !== undefined && (this.#changedAt.get(name) ?? this.#forgottenUpTo) >= version)
       return (await schedule.committed()) ? 'stale' : UNKNOWN
     this.#noteChange(name)
-    return schedule.appendAll([decision.record ?? { key, value: null }]) && (await schedule.committed())
-      ? 'changed'
-      : UNKNOWN
+    return schedule.appendAll([decision]) && (await schedule.committed()) ? 'changed' : UNKNOWN
   }
 
   #noteChange(name: string): void {

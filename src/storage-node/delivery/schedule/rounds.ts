@@ -182,18 +182,17 @@ export class Rounds {
 
   /** Resolves with the repeating jobs that wait for a run which is unfinished, or of which that is unknown. */
   async #lastRunsOf(jobs: readonly ReadyJob[]): Promise<Map<ReadyJob, FinishedResult>> {
-    const runs = jobs.flatMap(job => {
-      const { table, state } = job
-      if (table !== 'repeats' || state?.kind !== 'repeat') return []
-      return runsToAwait(state).map(run => ({ ...run, queue: state.queue, job }))
-    })
-    if (runs.length === 0) return new Map()
-    const results = await checkFinished(this.#parts.broker, this.#schedule.targetName, runs)
-    const worst = new Map<ReadyJob, FinishedResult>()
-    for (const run of runs)
-      if (worst.get(run.job) !== 'unfinished' && results.get(run) !== 'finished')
-        worst.set(run.job, results.get(run)!)
-    return worst
+    const repeats = jobs.flatMap(job =>
+      job.table === 'repeats' && job.state?.kind === 'repeat' ? { ...job.state, job } : [],
+    )
+    if (repeats.length === 0) return new Map()
+    const results = await checkFinished(this.#parts.broker, this.#schedule.targetName, repeats, runsToAwait)
+    return new Map(
+      results
+        .entries()
+        .filter(([, result]) => result !== 'finished')
+        .map(([{ job }, result]) => [job, result]),
+    )
   }
 
   #postponeRefused({ id, offset, table, stored }: ReadyJob, reason: string): void {

@@ -12,6 +12,7 @@ import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/sched
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { NO_VALUE, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
+import { nextUnlessPaused } from './repeat-rules.ts'
 import type { Repeat } from './repeating-jobs.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { idHash } from './schedule-leader.ts'
@@ -85,6 +86,11 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
       version: scheduler.schedule.held.highWatermark,
     }
   })
+  broker.peers.serve(messages.pauseRepeat, async ({ topicId, name, version, change }) => {
+    const scheduler = await schedulerOf(topicId)
+    const result = await scheduler?.repeating.pause(name, change.action === 'pause', version)
+    return { result: result ?? UNKNOWN, version: scheduler?.schedule.held.highWatermark ?? 0 }
+  })
   broker.peers.serve(messages.listRepeats, async request => {
     const scheduler = await schedulerOf(request.topicId)
     return scheduler && listRepeats(scheduler, request)
@@ -105,6 +111,7 @@ async function show(
   const { lateMs, fault } = scheduler
   const { refused } = scheduler.rounds
   const { size: count, first } = schedule.jobs
+  const nextRunAt = schedule.repeats.first?.due ?? Number.POSITIVE_INFINITY
   const wanted =
     id === null ? [...schedule.jobs.inOrder().take(limit)] : [schedule.jobs.get(idHash(id)) ?? []].flat()
   if (wanted.some(({ offset }) => offset >= schedule.held.highWatermark) && !(await schedule.committed()))
@@ -137,7 +144,7 @@ async function show(
     refused,
     jobs,
     repeating: schedule.repeats.size,
-    nextRunAt: schedule.repeats.first?.due ?? -1,
+    nextRunAt: Number.isFinite(nextRunAt) ? nextRunAt : -1,
     skipping: scheduler.repeating.skipping,
     takenIds: schedule.markers,
     isFull,
@@ -178,15 +185,15 @@ async function listRepeats(
   for await (const found of repeating.list(name, after)) {
     if (found === null) return null
     if (list.repeats.length === limit || bytes >= LISTED_BYTES) return { ...list, next: lastHash }
-    list.repeats.push(repeatView(found))
+    list.repeats.push(repeatView(found, schedule))
     bytes += contentBytes(found.record)
     lastHash = found.hash
   }
   return list
 }
 
-function repeatView({ record, state }: Repeat): RepeatView {
-  const { timing, overlap, nextAt, last, skipped, skippedInARow } = state
+function repeatView({ record, state }: Repeat, { now, targetName }: ScheduleLeader): RepeatView {
+  const { timing, overlap, last, previous = [], skipped, skippedInARow, isPaused = false } = state
   const { key, value, headers = [] } = deliveredForm(record)
   return {
     name: repeatNameIn(record.key!).toString(),
@@ -195,8 +202,11 @@ function repeatView({ record, state }: Repeat): RepeatView {
     everyMs: null,
     ...timing,
     overlap,
-    nextRuns: runsFrom(timing, nextAt, RUNS_SHOWN),
+    nextRuns: runsFrom(timing, nextUnlessPaused(state, now), RUNS_SHOWN),
+    queue: state.queue ?? targetName,
+    isPaused,
     lastRun: last ?? null,
+    lastRuns: last === undefined ? [] : [last, ...previous],
     skipped,
     skippedInARow,
     job: {

@@ -19,6 +19,11 @@ export function markerAfter(state: UniqueState, position: Delivered, now: number
   return { ...state, ...position, kind: 'marker', until: now + (state.forMs ?? CHECK_MS) }
 }
 
+/** The jobs that must be finished before a marker goes. */
+export function positionsIn({ earlier = [], partition, offset }: MarkerState): Delivered[] {
+  return [...earlier, { partition, offset }]
+}
+
 /** Returns the marker of a dead job that is retried. `isReopened` false: it is still dead. */
 export function markerOfRetry(
   state: Pick<UniqueState, 'sendId' | 'queue'>,

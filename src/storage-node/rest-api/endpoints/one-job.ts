@@ -17,6 +17,7 @@ import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { JobActions } from '../queues/job-actions.ts'
 import { type Found, JobFinder, type QueueTopics } from '../queues/job-finder.ts'
+import { outcomesOf } from '../queues/job-outcomes.ts'
 import { requireLevel } from '../queues/level.ts'
 import { requireServing } from './serving.ts'
 
@@ -31,6 +32,20 @@ export const handleFindJob = storageEndpoint(
       mayHaveMissed: finder.mayHaveMissed,
       ...finder.taken,
     }
+  },
+)
+
+export const handleShowOutcomes = storageEndpoint(
+  routes.showOutcomesAtStorage,
+  async (context, { params, query, caller }) => {
+    const topics = await topicsOf(context, nameIn(params.groupId, query), caller)
+    const jobs = await outcomesOf(context, topics, query.jobs.split(','), query.since)
+    const read = onTopic('READ', topics.letters?.name ?? '')
+    if (jobs.every(({ reason }) => reason === null)) return { jobs }
+    if (!context.security.accessOf(caller).sees(read))
+      return { jobs: jobs.map(job => ({ ...job, reason: null })) }
+    context.security.audit.used(caller, read)
+    return { jobs }
   },
 )
 

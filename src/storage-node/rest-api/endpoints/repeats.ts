@@ -3,7 +3,7 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { CRON_NAMES_WEEKS, SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
-import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
+import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -11,19 +11,20 @@ import type { RepeatBody, RepeatList } from '../../../shared/protocol/rest/sched
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
 import { detailOf, resourceOf } from '../../../shared/security/audit-event.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
+import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { longStepIn } from '../../delivery/schedule/times/cron.ts'
 import { EVERY_MS_MIN, nextRunAfter, type Timing } from '../../delivery/schedule/times/run-times.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireLevel } from '../queues/level.ts'
-import { noRoom, ownJobsOf } from '../queues/own-job.ts'
+import { noRoom, otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
 import { notServed, scheduleOf } from './schedules.ts'
 
 const LIMIT = 1_000
 /** Stands in for the time of a run while its record is checked. */
 const AT_ONCE = { name: SCHEDULE_HEADERS.delay, value: Buffer.from('0') }
 
-type Change = RequestIn<typeof messages.changeRepeat>['change']
+type Change = RequestIn<typeof messages.changeRepeat | typeof messages.pauseRepeat>['change']
+type Changed = ResponseIn<typeof messages.changeRepeat>
 type Named = Call<{ readonly topic: string }, unknown, { readonly name: string; readonly version?: number }>
 
 export const handleListRepeats = storageEndpoint(routes.listRepeats, async (context, call) => {
@@ -40,8 +41,9 @@ export const handleListRepeats = storageEndpoint(routes.listRepeats, async (cont
 })
 
 export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (context, call) => {
-  const { name, queue, overlap = 'skip' } = call.body
+  const { name, overlap = 'skip' } = call.body
   const schedule = scheduleOf(context, call.params.topic)
+  const queue = otherQueueOf(schedule, call.body.queue)
   const timing = timingOf(call.body, context.clock.epoch())
   if ('cron' in timing) await checkPattern(context, schedule, name, timing.cron)
   const record = ownJobsOf(context, schedule)({ ...call.body, id: name }, AT_ONCE)
@@ -75,6 +77,17 @@ export const handleRunRepeat = storageEndpoint(routes.runRepeat, async (context,
   throw unknownRepeat(name, scheduleOf(context, call.params.topic))
 })
 
+function pausing(route: typeof routes.pauseRepeat | typeof routes.resumeRepeat, action: 'pause' | 'resume') {
+  return storageEndpoint(route, async (context, call) => {
+    requireLevel(context, messages.pauseRepeat, `to ${action} a repeating job needs`)
+    if ((await change(context, call, { action })) !== 'missing') return { isPaused: action === 'pause' }
+    throw unknownRepeat(call.body.name, scheduleOf(context, call.params.topic))
+  })
+}
+
+export const handlePauseRepeat = pausing(routes.pauseRepeat, 'pause')
+export const handleResumeRepeat = pausing(routes.resumeRepeat, 'resume')
+
 /** `told`: what the audit log says beside the name. */
 async function change(
   context: StorageContext,
@@ -84,12 +97,7 @@ async function change(
 ): Promise<'changed' | 'unchanged' | 'missing'> {
   const schedule = scheduleOf(context, params.topic)
   requireLevel(context, messages.changeRepeat, 'repeating jobs need')
-  const response = await context.peers.askLeader(
-    { topicId: schedule.id, partition: 0 },
-    messages.changeRepeat,
-    { topicId: schedule.id, name, version, change },
-    found => (found.result === UNKNOWN ? UNKNOWN : found),
-  )
+  const response = await askToChange(context, { topicId: schedule.id, name, version }, change)
   const result = response === UNKNOWN ? UNKNOWN : response.result
   if (result === 'changed' || result === UNKNOWN) {
     const facts = {
@@ -111,6 +119,18 @@ async function change(
     `the repeating job may have changed since version ${version} of ${schedule.name}, and nothing was done. Name version ${response.version}`,
     { version: response.version },
   )
+}
+
+function askToChange(
+  { peers }: StorageContext,
+  named: Omit<RequestIn<typeof messages.changeRepeat>, 'change'>,
+  change: Change,
+): Promise<Changed | Unknown> {
+  const schedule = { topicId: named.topicId, partition: 0 }
+  const decided = (found: Changed): Changed | Unknown => (found.result === UNKNOWN ? UNKNOWN : found)
+  return change.action === 'define' || change.action === 'stop' || change.action === 'runNow'
+    ? peers.askLeader(schedule, messages.changeRepeat, { ...named, change }, decided)
+    : peers.askLeader(schedule, messages.pauseRepeat, { ...named, change }, decided)
 }
 
 async function listOf(

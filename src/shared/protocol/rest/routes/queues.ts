@@ -3,7 +3,7 @@ import { onGroup } from '../../../security/acl.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, textIn } from '../needs.ts'
-import { ChangedJob, FindJobQuery, FoundJobs, WhichJob } from '../one-job-schemas.ts'
+import { ChangedJob, FindJobQuery, FoundJobs, Outcomes, OutcomesQuery, WhichJob } from '../one-job-schemas.ts'
 import {
   CoordinatedPurgeBody,
   CoordinatedRedriveBody,
@@ -172,6 +172,24 @@ const FIND = {
 } as const
 export const findJob = metadataRoute(FIND)
 export const findJobAtStorage = storageRoute(FIND)
+
+const OUTCOMES = {
+  name: 'showOutcomes',
+  method: 'GET',
+  path: '/queues/:groupId/outcomes',
+  needs: groupRight('DESCRIBE'),
+  nameInQuery: 'groupId',
+  audit: 'use',
+  schema: {
+    summary: 'Tells how several jobs have ended, such as the last runs of repeating jobs.',
+    description: 'It needs READ on the topic and on the dead-letter queue.',
+    params: QueueParams,
+    querystring: OutcomesQuery,
+    response: { 200: Outcomes },
+  },
+} as const
+export const showOutcomes = metadataRoute(OUTCOMES)
+export const showOutcomesAtStorage = storageRoute(OUTCOMES)
 
 function changingJob<const Verb extends string>(verb: Verb, summary: string) {
   return {

@@ -195,3 +195,27 @@ const RUN_REPEAT = {
 } as const
 export const runRepeat = storageRoute(RUN_REPEAT)
 export const relayedRunRepeat = metadataRoute(RUN_REPEAT)
+
+function pausing<const Verb extends string>(verb: Verb, summary: string) {
+  return {
+    ...OF_REPEATS,
+    name: `${verb}Repeat`,
+    method: 'POST',
+    path: `/schedules/:topic/repeats/${verb}`,
+    schema: {
+      summary,
+      params: RecordsParams,
+      body: StopRepeatBody,
+      response: { 200: Type.Object({ isPaused: Type.Boolean() }) },
+    },
+  } as const
+}
+const PAUSE_REPEAT = pausing(
+  'pause',
+  'Leaves out the runs of a repeating job until it is resumed, also if it is defined again.',
+)
+const RESUME_REPEAT = pausing('resume', 'Lets a paused repeating job run again, from its next time on.')
+export const pauseRepeat = storageRoute(PAUSE_REPEAT)
+export const relayedPauseRepeat = metadataRoute(PAUSE_REPEAT)
+export const resumeRepeat = storageRoute(RESUME_REPEAT)
+export const relayedResumeRepeat = metadataRoute(RESUME_REPEAT)

@@ -1,0 +1,27 @@
+/** What the library, the command line and the console do alike with repeating jobs. */
+
+import { RequestFailed } from './request-failed.ts'
+import type { RepeatView } from './schedule-schemas.ts'
+
+/** Queues on one topic share a schedule. A node of 0.5 does not say whose a repeating job is. */
+export function isOfQueue(queue: string, repeat: Pick<RepeatView, 'queue'>): boolean {
+  return (repeat.queue ?? queue) === queue
+}
+
+export function unknownRepeat(queue: string, name: string): RequestFailed {
+  return new RequestFailed(
+    'UNKNOWN_JOB',
+    `${queue} has no repeating job ${JSON.stringify(name)}. List them with: dmq queue repeats ${queue}`,
+  )
+}
+
+/** Returns the query that asks how these runs have ended. */
+export function outcomesQueryOf(runs: readonly NonNullable<RepeatView['lastRun']>[]): {
+  jobs: string
+  since: number
+} {
+  return {
+    jobs: runs.map(({ partition, offset }) => `${partition}:${offset}`).join(','),
+    since: Math.min(...runs.map(({ dueAt }) => dueAt)),
+  }
+}

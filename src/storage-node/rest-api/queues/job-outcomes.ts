@@ -1,0 +1,41 @@
+import type { Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
+import type { RecordAccess } from '../record-access.ts'
+import { isUnfinished, searchDead } from './dead-jobs.ts'
+import type { QueueTopics } from './job-finder.ts'
+import { type Letter, letterIn } from './letter.ts'
+
+/** The clocks of the nodes that wrote a job and its dead letter may differ. */
+const SKEW_MS = 600_000
+
+/** `positions`: each as `partition:offset`. It looks in the order in which jobs move, with one search of the dead-letter queue for all. */
+export async function outcomesOf(
+  records: RecordAccess,
+  { queue, topic, letters }: QueueTopics,
+  positions: readonly string[],
+  since = 0,
+): Promise<Outcomes['jobs']> {
+  const states = await records.jobs.queues.unfinished(queue, topic.name)
+  const jobs = positions.map(text => {
+    const [partition, offset] = text.split(':').map(Number) as [number, number]
+    const state = states[partition]
+    return { name: `${partition}:${offset}`, isOpen: state !== undefined && isUnfinished(state, offset) }
+  })
+  const wanted = new Set(jobs.filter(({ isOpen }) => !isOpen).map(({ name }) => name))
+  const nameOf = ({ partition, offset }: Letter): string => `${partition}:${offset}`
+  const reasons = new Map<string, string>()
+  let isWhole = true
+  if (letters !== null && wanted.size > 0) {
+    const isWanted = (letter: Letter): boolean => letter.topic === topic.name && wanted.has(nameOf(letter))
+    const search = await searchDead(records, { queue, letterTopic: letters.name, isWanted })
+    for await (const { headers } of search.read(() => since - SKEW_MS)) {
+      const letter = letterIn(queue, headers)!
+      if (!reasons.has(nameOf(letter))) reasons.set(nameOf(letter), letter.reason)
+    }
+    isWhole = search.backTo === null || search.backTo < since - SKEW_MS
+  }
+  return jobs.map(({ name, isOpen }) => {
+    if (isOpen) return { outcome: 'unfinished', reason: null }
+    const reason = reasons.get(name) ?? null
+    return { outcome: reason !== null ? 'dead' : isWhole ? 'done' : 'unknown', reason }
+  })
+}
