@@ -222,6 +222,45 @@ describe('limits', () => {
     await served(grow)
   })
 
+  test('a topic does not grow while a second queue on it has such a limit', async () => {
+    const [{ name }, other] = [await newQueue(), await newQueue()]
+    await scene.connect().createQueue(`${name}-audit`, { topic: name, maxRunning: 1 })
+    const grow = (topic: string) => metadata('POST', `/topics/${topic}/partitions`, { numPartitions: 4 })
+    assert.match(
+      (await grow(name)).body.error.message,
+      /max.running of the queue queue-\d+-audit needs a topic of one partition/,
+    )
+    await served(() => grow(other.name))
+    await served(() => metadata('POST', `/queues/${name}-audit/limits`, { maxRunning: 0 }))
+    await served(() => grow(name))
+  })
+
+  test('limits that an operator has pinned outlast createQueue, which sets the rest', async () => {
+    const start = () => scene.connect().createQueue('pinned', { rate: '100/s', maxRunning: 5, attempts: 7 })
+    const limit = (body: object) => served(() => metadata('POST', '/queues/pinned/limits', body))
+    const settings = async () => {
+      const { rate, maxRunning, attempts, areLimitsPinned } = (
+        await served(() => metadata('GET', '/queues/pinned'))
+      ).settings
+      return [rate, maxRunning, attempts, areLimitsPinned]
+    }
+    await scene.connect().createQueue('pinned', { rate: '100/s', maxRunning: 5 })
+    assert.deepEqual(await limit({ rate: '1/m', isPinned: true }), { isPinned: true })
+    await start()
+    assert.deepEqual(await settings(), ['1/m', 5, 7, true])
+    const created = await served(() =>
+      metadata('POST', '/queues', { name: 'pinned', rate: '100/s', maxRunning: 5 }),
+    )
+    assert.deepEqual(
+      [created.keptLimits, await limit({ maxRunning: 0 })],
+      [['dmq.share.rate'], { isPinned: true }],
+    )
+    await limit({ isPinned: false })
+    assert.deepEqual(await settings(), ['1/m', null, 7, false])
+    await start()
+    assert.deepEqual(await settings(), ['100/s', 5, 7, false])
+  })
+
   test('a handler holds all partitions of its queue, until the time is over or the queue is resumed', async () => {
     const queue = await newQueue({ partitions: 3 })
     await queue.sendMany(Array.from({ length: 9 }, (_, i) => ({ value: i, key: `${i}` })))

@@ -71,6 +71,7 @@ import { handleShowQuorum } from './overview/quorum.ts'
 import { handleListServers } from './overview/servers.ts'
 import { handleCreateQueue } from './queues/create-queue.ts'
 import { handleDeleteQueue } from './queues/delete-queue.ts'
+import { handleLimitQueue } from './queues/limits.ts'
 import {
   handlePauseQueue,
   handlePurgeQueue,
@@ -177,6 +178,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleFindJob,
   handleRetryJob,
   handleRemoveJob,
+  handleLimitQueue,
   handlePauseQueue,
   handleResumeQueue,
   handleRedriveQueue,

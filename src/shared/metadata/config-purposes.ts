@@ -117,6 +117,8 @@ const OF_BROKERS: Readonly<Record<string, string>> = {
 }
 
 const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
+  'dmq.share.limits.pinned':
+    'true: createQueue and dmq queue create leave the rate and the limits of running jobs as they are.',
   'dmq.share.max.running':
     'The most jobs that run at a time, in all workers together. It needs a topic of one partition. 0: no limit.',
   'dmq.share.max.running.per.key': 'The most jobs with one key that run at a time. 0: no limit.',

@@ -8,6 +8,15 @@ import { RETENTION_WAITS_FOR } from './topic-config.ts'
 
 type Config = Readonly<Record<string, string>>
 
+export const LIMITS_PINNED = 'dmq.share.limits.pinned'
+/** The configs of a group that a pin keeps, by the names of their settings. */
+export const LIMIT_CONFIGS = {
+  rate: 'dmq.share.rate',
+  burst: 'dmq.share.rate.burst',
+  maxRunning: 'dmq.share.max.running',
+  maxRunningPerKey: 'dmq.share.max.running.per.key',
+} as const
+
 /** Returns the first config of a group that limits its whole queue. Null: it has none. */
 export function queueLimitIn(config: Config): string | null {
   if (config['dmq.share.rate']) return 'dmq.share.rate'

@@ -3,6 +3,7 @@ import { type ConfigRule, OTHER_TOPIC } from './config-rule.ts'
 import {
   FEATURES,
   LATE_ACCEPTANCES_COUNT,
+  LIMITS_CAN_BE_PINNED,
   levelOf,
   QUEUES_HAVE_LIMITS,
   RATES_TAKE_LONG_NUMBERS,
@@ -43,6 +44,7 @@ function choice(...choices: string[]): ConfigRule {
 
 /** Configs of a share group: Kafka's, some with wider ranges, and those that begin with `dmq.`. */
 export const SHARE_CONFIG = {
+  'dmq.share.limits.pinned': { ...choice('false', 'true'), since: LIMITS_CAN_BE_PINNED },
   'dmq.share.max.running': limit(10_000),
   'dmq.share.max.running.per.key': limit(1_000),
   'dmq.share.order': choice('none', 'key'),
@@ -103,6 +105,7 @@ export type ShareRules = {
   /** The most jobs that run at a time; 0: only {@link locksMax} limits them. */
   readonly runningMax: number
   readonly rate: Rate | null
+  readonly areLimitsPinned: boolean
   readonly isPaused: boolean
   /** Null: a record that dies is dropped. */
   readonly letterTopic: string | null
@@ -139,6 +142,7 @@ export function shareRulesFrom(
     runningPerKey: text('dmq.share.order') === 'key' ? 1 : Number(text('dmq.share.max.running.per.key')),
     runningMax: Number(text('dmq.share.max.running')),
     rate: rateIn(text('dmq.share.rate'), Number(text('dmq.share.rate.burst'))),
+    areLimitsPinned: text('dmq.share.limits.pinned') === 'true',
     isPaused: text('dmq.share.paused') === 'true',
     letterTopic: text('errors.deadletterqueue.topic.name') || null,
     copiesRecords: text('errors.deadletterqueue.copy.record.enable') === 'true',

@@ -12,6 +12,7 @@ import { queuesText, queueText, STATES_MEAN, UNCHANGED } from '../queues/queue-t
 import { clusterOptions, inSession } from '../session.ts'
 import { noteSilent } from '../silent-brokers.ts'
 import { jobCommands } from './queue-jobs.ts'
+import { limitCommand, limitOptions } from './queue-limits.ts'
 import { listJobs, purge, redrive } from './queue-many-jobs.ts'
 import { oneJobCommands } from './queue-one-job.ts'
 import { repeatCommands } from './queue-repeats.ts'
@@ -30,6 +31,7 @@ export function queue(program: Command): void {
   scheduleCommands(group)
   repeatCommands(group)
   pause(group)
+  limitCommand(group)
   redrive(group)
   purge(group)
   remove(group)
@@ -42,7 +44,7 @@ type CreateFlags = Omit<CreateQueueBody, 'name'> & {
 }
 
 function create(group: Command): void {
-  queueCommand(
+  const command = queueCommand(
     group,
     'create',
     'create a queue, or change the given settings of an existing one',
@@ -92,18 +94,7 @@ function create(group: Command): void {
       duration,
     )
     .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
-    .option('--rate <jobs/time>', "rate limit for all workers together, such as 100/1m or 5/s; '' removes it")
-    .option(
-      '--burst <n>',
-      'how many jobs of the rate may begin at once (default: those of 100 ms)',
-      wholeNumber,
-    )
-    .option(
-      '--max-running <n>',
-      'global concurrency: the most jobs that run at a time; 0 removes the limit',
-      wholeNumber,
-    )
-    .option('--max-running-per-key <n>', 'the same for the jobs with one key', wholeNumber)
+  limitOptions(command)
     .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configText, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configText, {})
     .action(
@@ -141,9 +132,21 @@ function configText(text: string, before: Record<string, string>): Record<string
   return Object.fromEntries(entries.map(([key, value]) => [key, value ?? '']))
 }
 
-function createdText({ name, isNew, createdTopics, attempts, retryMs, letterTopic }: CreatedQueue): string {
+function createdText({
+  name,
+  isNew,
+  createdTopics,
+  attempts,
+  retryMs,
+  letterTopic,
+  keptLimits = [],
+}: CreatedQueue): string {
   const topics = createdTopics.length === 0 ? '' : `; new topics: ${createdTopics.join(', ')}`
-  const head = `queue ${name} ${isNew ? 'created' : 'exists, and has the settings that were given'}${topics}`
+  const kept =
+    keptLimits.length === 0
+      ? ''
+      : `, except ${keptLimits.join(' and ')}: its limits are pinned. Change them with: dmq queue limit ${name}`
+  const head = `queue ${name} ${isNew ? 'created' : `exists, and has the settings that were given${kept}`}${topics}`
   if (attempts === undefined || retryMs === undefined) return head
   const time = retryMs === 0 ? '' : ` over about ${durationText(retryMs)}`
   const end = letterTopic === null ? 'is dropped' : `goes to ${letterTopic}`

@@ -118,6 +118,7 @@ function settingsOf({ settings }: QueueView): [string, string | number][] {
     ['rate', rate && `${rate}, in bursts of ${burst}`],
     ['max running', maxRunning],
     ['max running per key', order === 'key' ? null : maxRunningPerKey],
+    ['limits', settings.areLimitsPinned ? 'pinned: createQueue leaves them alone' : null],
   ]
   const span = (ms: number): string => (ms < 2_000 ? `${ms} ms` : durationText(ms))
   const waits: Record<string, string> = {

@@ -15,7 +15,7 @@ import { askAll, askStorage } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { unkeyedWriteOf } from '../write.ts'
 import { planQueue, type QueuePlan } from './queue-plan.ts'
-import { QUEUE_MS_MAX, queueOf } from './views.ts'
+import { QUEUE_MS_MAX, topicsOf } from './views.ts'
 
 /**
  * A queue is several changes, and each of them is made only if it is missing. All are checked before the first, and the group
@@ -53,22 +53,12 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
   await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }))
 
   const createdTopics = plan.newTopics.map(({ topicName }) => topicName).sort()
-  const { topic, letterTopic, scheduleTopic } = plan
+  const { topic, letterTopic, scheduleTopic, keptLimits } = plan
   const rules = shareRulesOf(metadata.image.cluster, name)
   const retries = { attempts: rules.deliveriesMax, retryMs: retryMsOf(rules) }
   const created: CreatedQueue = { name, topic, letterTopic, scheduleTopic, isNew, createdTopics, ...retries }
-  return new Answer(isNew ? 201 : 200, created)
+  return new Answer(isNew ? 201 : 200, { ...created, ...(keptLimits.length > 0 && { keptLimits }) })
 })
-
-/** Resolves with none for a queue that is new. */
-async function topicsOf(context: Context, name: string): Promise<readonly string[]> {
-  try {
-    return (await queueOf(context, name)).topics
-  } catch (error) {
-    if (error instanceof DmqError && error.code === 'UNKNOWN_GROUP') return []
-    throw error
-  }
-}
 
 function needsOf(
   access: Access,

@@ -2,7 +2,12 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { letterPrefixOf } from '../../../shared/metadata/dead-letter-topic.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { checkOwnConfig, ownConfigOf } from '../../../shared/metadata/own-config.ts'
-import { queueLimitFault, queueLimitIn } from '../../../shared/metadata/queue-limits.ts'
+import {
+  LIMIT_CONFIGS,
+  LIMITS_PINNED,
+  queueLimitFault,
+  queueLimitIn,
+} from '../../../shared/metadata/queue-limits.ts'
 import {
   scheduleNameOf,
   scheduleTargetOf,
@@ -15,7 +20,7 @@ import {
   TAKES_DEAD_LETTERS,
 } from '../../../shared/metadata/topic-config.ts'
 import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
-import type { CreateQueueBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { CreateQueueBody, LimitsBody, QueueView } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { TopicRequest } from '../../controller/topics.ts'
 import { configTexts } from '../config-texts.ts'
 import { configOf } from '../topics/update-topic.ts'
@@ -36,6 +41,8 @@ export type QueuePlan = {
   readonly letterTopic: string | null
   readonly scheduleTopic: string
   readonly groupConfig: Config
+  /** Configs that were given with other values, and stay since they are pinned. */
+  readonly keptLimits: string[]
   readonly newTopics: readonly TopicRequest[]
   readonly changedTopics: readonly { readonly topicName: string; readonly config: Config }[]
 }
@@ -47,7 +54,11 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   checkTopic(image, name, topic, topics)
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const prefix = letterPrefixOf(image)
-  const after: Config = { ...usualConfig(name, prefix), ...before, ...givenConfig(body) }
+  const asked = changesIn(before, givenConfig(body))
+  const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
+  const keptLimits = pinned.filter(key => key in asked)
+  const changes = Object.entries(asked).filter(([key]) => !keptLimits.includes(key))
+  const after: Config = { ...usualConfig(name, prefix), ...before, ...Object.fromEntries(changes) }
   const letterTopic = after[LETTER_TOPIC] || null
   if (letterTopic === topic || letterTopic?.startsWith(prefix) === false)
     throw new DmqError(
@@ -98,6 +109,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
     letterTopic,
     scheduleTopic,
     groupConfig: changesIn(before, after),
+    keptLimits,
     newTopics: wanted.filter(({ topicName }) => image.topic(topicName) === undefined),
     changedTopics: wanted
       .map(({ topicName, config }) => ({
@@ -106,6 +118,20 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
       }))
       .filter(({ config }) => Object.keys(config).length > 0),
   }
+}
+
+/** Returns the configs that change. Throws if the queue, whose topics have so many partitions, cannot have them. */
+export function planLimits(
+  image: Image,
+  { name, topics, partitions }: QueueView,
+  { isPinned, ...limits }: LimitsBody,
+): Config {
+  const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
+  const changes = changesIn(before, givenConfig({ name, ...limits }))
+  if (Object.keys(changes).length > 0)
+    checkLimits(name, { ...before, ...changes }, topics.join(' and '), partitions.length)
+  if (isPinned === undefined || isPinned === (before[LIMITS_PINNED] === 'true')) return changes
+  return { ...changes, [LIMITS_PINNED]: `${isPinned}` }
 }
 
 function checkNames(name: string, topic: string): void {
@@ -185,10 +211,10 @@ function givenConfig(body: CreateQueueBody): Config {
     'share.release.backoff.ms': body.backoffMs,
     'share.release.backoff.max.ms': body.backoffMaxMs,
     'dmq.share.order': body.order,
-    'dmq.share.rate': body.rate,
-    'dmq.share.rate.burst': body.burst,
-    'dmq.share.max.running': body.maxRunning,
-    'dmq.share.max.running.per.key': body.maxRunningPerKey,
+    [LIMIT_CONFIGS.rate]: body.rate,
+    [LIMIT_CONFIGS.burst]: body.burst,
+    [LIMIT_CONFIGS.maxRunning]: body.maxRunning,
+    [LIMIT_CONFIGS.maxRunningPerKey]: body.maxRunningPerKey,
   }).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`] as const]))
   const twice = settings.find(([key]) => body.config?.[key] !== undefined)
   if (twice !== undefined)

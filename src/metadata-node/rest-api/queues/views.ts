@@ -1,3 +1,4 @@
+import { DmqError } from '../../../shared/base/errors.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueView } from '../../../shared/protocol/rest/queue-schemas.ts'
@@ -91,6 +92,16 @@ export const handleShowOutcomes = metadataEndpoint(
 /** `caller`: only what it may see is returned. Throws UNKNOWN_GROUP. */
 export function queueOf(context: Context, groupId: string, caller?: Caller): Promise<QueueView> {
   return askAbout(context, groupId, requestOf(routes.describeQueueAtStorage, { params: { groupId } }), caller)
+}
+
+/** Resolves with none for a queue that does not exist. */
+export async function topicsOf(context: Context, name: string): Promise<readonly string[]> {
+  try {
+    return (await queueOf(context, name)).topics
+  } catch (error) {
+    if (error instanceof DmqError && error.code === 'UNKNOWN_GROUP') return []
+    throw error
+  }
 }
 
 /** Asks the coordinator of a queue; with `caller`, in that one's name. */

@@ -4,6 +4,7 @@ import { renderPartition } from '../../../shared/protocol/rest/metadata-json.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { PartitionParams, PartitionView } from '../../../shared/protocol/rest/schemas.ts'
 import { awaitFreshness, type Context, metadataEndpoint, notModified } from '../context.ts'
+import { requireNoLimitedQueue } from '../queues/limits.ts'
 import { writeOf } from '../write.ts'
 import { topicText, unknownTopic } from './texts.ts'
 
@@ -11,6 +12,7 @@ export const handleCreatePartitions = metadataEndpoint(routes.createPartitions, 
   const { name: topicName } = call.params
   const { topics } = context.controller.duties
   const { validateOnly, ...size } = call.body
+  await requireNoLimitedQueue(context, topicName, size.numPartitions)
   await topics.createPartitions({ topicName, ...size }, validateOnly === true ? null : writeOf(context, call))
   return new TextParts(topicText(context.security.accessOf(call.caller), context.metadata.image, topicName))
 })

@@ -17,6 +17,26 @@ const From = oneOf(
   'latest: skip the existing records of the topic. Left out: earliest',
 )
 
+const limits = {
+  rate: Type.Optional(
+    Type.String({
+      maxLength: 100,
+      description: 'the most jobs that begin in a time, such as 100/1m. Empty: no limit',
+    }),
+  ),
+  burst: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      maximum: 1_000_000,
+      description: 'jobs of the rate that may begin at once. 0: those of 100 ms',
+    }),
+  ),
+  maxRunning: Type.Optional(
+    Type.Integer({ minimum: 0, maximum: 10_000, description: 'in all workers together. 0: no limit' }),
+  ),
+  maxRunningPerKey: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000, description: '0: no limit' })),
+}
+
 export const CreateQueueBody = Type.Object(
   {
     name: Type.String({ ...Name, description: '1 to 200 of a-z A-Z 0-9 . _ -' }),
@@ -32,29 +52,26 @@ export const CreateQueueBody = Type.Object(
     backoffMs: Type.Optional(Type.Integer({ minimum: 0, maximum: BACKOFF_MS_MAX })),
     backoffMaxMs: Type.Optional(Type.Integer({ minimum: 0, maximum: BACKOFF_MS_MAX })),
     order: Type.Optional(oneOf(['none', 'key'], 'key: one job at a time for each key')),
-    rate: Type.Optional(
-      Type.String({
-        maxLength: 100,
-        description: 'the most jobs that begin in a time, such as 100/1m. Empty: no limit',
-      }),
-    ),
-    burst: Type.Optional(
-      Type.Integer({
-        minimum: 0,
-        maximum: 1_000_000,
-        description: 'jobs of the rate that may begin at once. 0: those of 100 ms',
-      }),
-    ),
-    maxRunning: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 10_000, description: 'in all workers together. 0: no limit' }),
-    ),
-    maxRunningPerKey: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000, description: '0: no limit' })),
+    ...limits,
     config: Type.Optional(Config),
     topicConfig: Type.Optional(Config),
   },
   { ...closed, description: '`config` has configs of the share group, and `topicConfig` those of the topic' },
 )
 export type CreateQueueBody = Static<typeof CreateQueueBody>
+
+export const LimitsBody = Type.Object(
+  {
+    ...limits,
+    isPinned: Type.Optional(
+      Type.Boolean({
+        description: 'true: to create the queue again changes none of its limits. Left out: as it is',
+      }),
+    ),
+  },
+  { ...closed, description: 'limits that are left out stay' },
+)
+export type LimitsBody = Static<typeof LimitsBody>
 
 export const CreatedQueue = Type.Object({
   name: Type.String(),
@@ -63,6 +80,11 @@ export const CreatedQueue = Type.Object({
   scheduleTopic: Type.String(),
   isNew: Type.Boolean({ description: 'false: its share group was there already' }),
   createdTopics: Type.Array(Type.String()),
+  keptLimits: Type.Optional(
+    Type.Array(Type.String(), {
+      description: 'configs that were given and not changed, since the limits are pinned',
+    }),
+  ),
   attempts: Type.Optional(Type.Integer({ description: 'the most that a job gets' })),
   retryMs: Type.Optional(
     Type.Integer({
@@ -186,6 +208,7 @@ export const QueueView = Type.Object({
         burst: Type.Optional(Nullable(Type.Integer())),
         maxRunning: Type.Optional(Nullable(Type.Integer())),
         maxRunningPerKey: Type.Optional(Nullable(Type.Integer())),
+        areLimitsPinned: Type.Optional(Type.Boolean()),
       },
       { description: 'null: the caller may not see the configs of the group' },
     ),

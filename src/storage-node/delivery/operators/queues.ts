@@ -93,6 +93,7 @@ export class Queues {
         burst: rules.rate?.burst ?? null,
         maxRunning: rules.runningMax || null,
         maxRunningPerKey: rules.runningPerKey || null,
+        areLimitsPinned: rules.areLimitsPinned,
       },
     }
   }

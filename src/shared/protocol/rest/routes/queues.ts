@@ -16,6 +16,7 @@ import {
   JobsQuery,
   LetterList,
   LettersQuery,
+  LimitsBody,
   OpenedQueue,
   OpenQueueBody,
   PurgeBody,
@@ -247,6 +248,22 @@ export const resumeQueue = pausing(
   'resume',
   'Hands out the jobs of a queue again that is paused, or held by a handler.',
 )
+
+export const limitQueue = metadataRoute({
+  name: 'limitQueue',
+  method: 'POST',
+  path: '/queues/:groupId/limits',
+  needs: groupRight('ALTER_CONFIGS'),
+  nameInQuery: 'groupId',
+  isIdempotent: true,
+  schema: {
+    summary: 'Changes the rate and the limits of running jobs, and pins or unpins them.',
+    params: QueueParams,
+    querystring: NameQuery,
+    body: LimitsBody,
+    response: { 200: Type.Object({ isPinned: Type.Boolean() }) },
+  },
+})
 
 export const redriveQueue = metadataRoute({
   name: 'redriveQueue',

@@ -1,0 +1,58 @@
+import { randomUUID } from 'node:crypto'
+import { type Command, Option } from 'commander'
+import { printable } from '../../../shared/base/printable.ts'
+import type { LimitsBody } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { wholeNumber } from '../arguments.ts'
+import { onQueue, queueCommand } from '../queues/queue-access.ts'
+
+type LimitFlags = Omit<LimitsBody, 'isPinned'> & { readonly pin?: true; readonly unpin?: true }
+
+export function limitOptions(command: Command): Command {
+  return command
+    .option('--rate <jobs/time>', "rate limit for all workers together, such as 100/1m or 5/s; '' removes it")
+    .option(
+      '--burst <n>',
+      'how many jobs of the rate may begin at once (default: those of 100 ms)',
+      wholeNumber,
+    )
+    .option(
+      '--max-running <n>',
+      'global concurrency: the most jobs that run at a time; 0 removes the limit',
+      wholeNumber,
+    )
+    .option('--max-running-per-key <n>', 'the same for the jobs with one key', wholeNumber)
+}
+
+export function limitCommand(group: Command): void {
+  const command = queueCommand(
+    group,
+    'limit',
+    'change the rate limit and the concurrency limits of a queue',
+    'crm --rate 10/1m --pin',
+    'crm --unpin',
+  )
+  limitOptions(command)
+    .option('--pin', 'keep all its limits when an application calls createQueue with others')
+    .addOption(new Option('--unpin', 'let the next createQueue set them again').conflicts('pin'))
+    .action(
+      onQueue<LimitFlags>(async ({ client, print }, groupId, flags) => {
+        const { rate, burst, maxRunning, maxRunningPerKey, pin, unpin } = flags
+        const body = { rate, burst, maxRunning, maxRunningPerKey, isPinned: unpin ? false : pin }
+        if (Object.values(body).every(value => value === undefined))
+          command.error(
+            'error: give a limit, such as --rate 10/1m, or --pin or --unpin. dmq queue describe shows the present ones',
+          )
+        // With a key, a request that arrives after its own repeat does not undo a later command.
+        const { body: answer } = await client.exchange({
+          ...requestOf(routes.limitQueue, { params: { groupId }, body }),
+          headers: { 'idempotency-key': randomUUID() },
+        })
+        const lasting = answer.isPinned
+          ? 'They are pinned, so createQueue leaves them alone'
+          : 'An application that calls createQueue with other limits sets those; --pin prevents that'
+        print(answer, () => `queue ${printable(groupId)} has the limits that were given. ${lasting}`)
+      }),
+    )
+}

@@ -1,0 +1,50 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { queueLimitFault, queueLimitIn } from '../../../shared/metadata/queue-limits.ts'
+import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { askAll } from '../../node/storage-requests.ts'
+import { type Context, metadataEndpoint } from '../context.ts'
+import { writeOf } from '../write.ts'
+import { planLimits } from './queue-plan.ts'
+import { queueOf, topicsOf } from './views.ts'
+
+export const handleLimitQueue = metadataEndpoint(routes.limitQueue, async (context, call) => {
+  const { proposer } = context.controller.duties
+  const name = nameIn(call.params.groupId, call.query)
+  const queue = await queueOf(context, name)
+  const config = planLimits(context.metadata.image, queue, call.body)
+  await proposer.submit(writeOf(context, { ...call, query: {} }), () => ({
+    type: 'ChangeOwnConfigCommand',
+    kind: 'group',
+    name,
+    config,
+  }))
+  // Whoever lowers a limit in an incident counts on it from the response on.
+  const body = { version: context.metadata.image.version }
+  await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }))
+  return { isPinned: shareRulesOf(context.metadata.image.cluster, name).areLimitsPinned }
+})
+
+/**
+ * Throws if a queue with another name takes its jobs from this topic, and has a limit that needs one partition. Only the
+ * coordinators know which topic such a queue reads.
+ */
+export async function requireNoLimitedQueue(
+  context: Context,
+  topic: string,
+  partitions: number,
+): Promise<void> {
+  const { image } = context.metadata
+  if (image.topic(topic)?.rows.length !== 1) return
+  const limited = (image.cluster.ownConfigs ?? []).filter(
+    ({ kind, name, config }) =>
+      kind === 'group' && queueLimitIn(config) !== null && image.topic(name) === undefined,
+  )
+  for (const { name, config } of limited) {
+    const fault = queueLimitFault(name, config, topic, partitions)
+    if (fault !== null && (await topicsOf(context, name)).includes(topic))
+      throw new DmqError('INVALID_PARTITIONS', fault)
+  }
+}
