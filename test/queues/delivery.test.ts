@@ -7,6 +7,7 @@ import { batch, CODECS, record } from '../../harness/kafka/requests.ts'
 import { until } from '../../harness/until.ts'
 import type { GroupShard } from '../../src/storage-node/coordinators/groups/group-shard.ts'
 import { RawTransactions } from '../kafka/raw-transactions.ts'
+import { RawStream } from '../queue-client/raw-stream.ts'
 import { headersOf, receiptsOf, sharedScene, valuesOf } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -387,12 +388,37 @@ describe('jobs over HTTP', () => {
     assert.equal(job!.deliveryCount, 1)
   })
 
-  test('workers get nothing more while 32 MiB of their responses are not read', async () => {
+  test('a stream that does not read its responses stops no other worker of its queue', async () => {
+    const { scene } = shared
+    await scene.create({ name: 'clogged', partitions: 1 })
+    const large = 'x'.repeat(900_000)
+    using deaf = await RawStream.open(scene.cluster.storage[0]!.url)
+    deaf.socket.pause()
+    const asked = { worker: 'deaf', waitMs: 60_000, lockMs: HOUR_MS }
+    for (let i = 0; i < 200; i++) deaf.send('receiveJobs', '/queues/clogged/receive', asked)
+    for (let i = 0; i < 60; i++) await scene.send('clogged', [large])
+    await scene.send('clogged', ['last'])
+    const got = await until('the other worker gets the last job', async () => {
+      const jobs = await scene.receive('clogged', { max: 100, waitMs: 1_000 })
+      await scene.accept('clogged', jobs)
+      return jobs.find(({ value }) => value === 'last')
+    })
+    assert.equal(got.deliveryCount, 1)
+    assert.ok(
+      (await scene.describe('clogged')).running < 36,
+      'the deaf one holds less than the 32 MiB of its queue',
+    )
+  })
+
+  test('a queue gives single jobs while 32 MiB of its responses are not read, and none at 256', async () => {
     const { scene } = shared
     await scene.create({ name: 'unread', partitions: 1 })
-    await scene.send('unread', ['v'])
+    await scene.send('unread', ['u', 'v'])
+    const { unsent } = scene.cluster.nodes.running[0]!.jobs.receiver
     const response = new AbortController()
-    scene.cluster.nodes.running[0]!.jobs.receiver.sending('unread', 2 ** 25, response.signal)
+    unsent.add('unread', undefined, 2 ** 25, response.signal)
+    assert.deepEqual(valuesOf(await scene.receive('unread', { max: 2, waitMs: 60_000 })), ['u'])
+    unsent.add('unread', undefined, 2 ** 28, response.signal)
     assert.deepEqual(await scene.receive('unread'), [])
     response.abort()
     assert.deepEqual(valuesOf(await scene.take('unread', 1)), ['v'])

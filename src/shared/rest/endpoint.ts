@@ -22,6 +22,8 @@ export type Call<Params = unknown, Query = unknown, Body = unknown> = {
   readonly rawBody?: string | undefined
   /** Returns a signal that is aborted when the client is gone. Only calls over HTTP have it. */
   readonly left?: () => AbortSignal
+  /** Stands for the stream on which the call has come. Left out: it is a plain request. */
+  readonly stream?: object | undefined
   /** Tells the audit log what the call changes beside the subject of its request. Left out: it is not audited. */
   readonly alsoChanges?: (resources: Iterable<ChangedResource>) => void
   /** Sets a header of the answer. */

@@ -140,7 +140,15 @@ export class ServedStream {
     try {
       if (typeof path !== 'string') throw new DmqError('INVALID_REQUEST', 'the call has no path')
       const { caller } = this.#login
-      const returned = await endpoint.enter({ caller, headers, left: call.left, setHeader, path, body })
+      const returned = await endpoint.enter({
+        caller,
+        headers,
+        left: call.left,
+        stream: this,
+        setHeader,
+        path,
+        body,
+      })
       text = typeof returned === 'string' ? returned : JSON.stringify(returned)
     } catch (error) {
       const problem = problemOf(error)

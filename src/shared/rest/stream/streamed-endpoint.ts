@@ -9,7 +9,7 @@ import { judge } from '../rights/judge.ts'
 import type { Guard } from '../rights/key-proof.ts'
 
 /** What a stream knows of a call. */
-export type StreamedCall = Pick<Call, 'caller' | 'headers' | 'left' | 'setHeader'> & {
+export type StreamedCall = Pick<Call, 'caller' | 'headers' | 'left' | 'stream' | 'setHeader'> & {
   readonly path: string
   readonly body: Buffer
 }
@@ -49,7 +49,7 @@ export class StreamedEndpoint<Context extends Guard> {
   }
 
   /** Returns what the endpoint returns, and throws what it throws. */
-  enter({ caller, headers, left, setHeader, path, body }: StreamedCall): unknown {
+  enter({ caller, headers, left, stream, setHeader, path, body }: StreamedCall): unknown {
     const endpoint = this.#endpoint
     const queryAt = path.indexOf('?')
     const rawBody = endpoint.bodyType === undefined ? body.toString() : undefined
@@ -65,6 +65,7 @@ export class StreamedEndpoint<Context extends Guard> {
       rawBody,
       setHeader,
       left: left!,
+      stream,
     }
     judge(this.#context.security, endpoint, call)
     for (const check of this.#checks) {

@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { timeoutOf, within } from '../../../shared/io/clock.ts'
+import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
@@ -11,6 +11,7 @@ import type { Leaders } from './leaders.ts'
 import type { LeaderPlan, PartitionOffer } from './receive-plan.ts'
 import { planInOrder } from './receive-plan.ts'
 import { nextStep } from './receive-steps.ts'
+import { UnsentResponses } from './unsent-responses.ts'
 import { WaitingLine } from './waiting-line.ts'
 
 /** A leader that takes longer to say what it has is passed over. */
@@ -18,8 +19,8 @@ const POLL_TIMEOUT_MS = 1_000
 /** A wake may be lost, and a leader that is missing sends none. */
 const POLL_MS = 1_000
 const LEADERS_POLL_MS = 50
-/** The workers of a queue get nothing more at this node while they have not read so much. */
-const UNSENT_BYTES_MAX = 32 * 1024 * 1024
+/** How often a request checks whether its client has read the earlier responses. */
+const UNREAD_POLL_MS = 100
 
 export type Source = {
   readonly group: string
@@ -40,6 +41,8 @@ export type Receiving = {
   readonly isRepeat: boolean
   /** Aborted when the worker is gone. */
   readonly left: AbortSignal
+  /** The connection of the request, if that has others too. */
+  readonly stream?: object | undefined
   /** Throws if the worker may not have jobs any more. */
   readonly checkRights: () => void
   /** Begins with the first acquisition, so that both share a commit. If it fails, the jobs are given back. */
@@ -57,11 +60,10 @@ type Taken = {
 
 /** Gets jobs for workers from the leaders of all partitions. It waits without locking anything, so `max` is exact. */
 export class Receiver {
+  readonly unsent = new UnsentResponses()
   readonly #broker: Broker
   readonly #leaders: Leaders
   readonly #lines = new Map<string, WaitingLine>()
-  /** Bytes in responses that are not sent yet, by their group. */
-  readonly #unsent = new Map<string, number>()
   /** Each acquisition begins with another partition. */
   #turn = 0
   #calls = 0
@@ -86,18 +88,6 @@ export class Receiver {
   acknowledged(group: string, topicId: string): void {
     const line = this.#lines.get(`${topicId} ${group}`)
     if (line?.awaitsSuspects === true) line.wake()
-  }
-
-  /** Counts a response until `over` aborts. */
-  sending(group: string, bytes: number, over: AbortSignal): void {
-    const count = (more: number): void => {
-      const sum = (this.#unsent.get(group) ?? 0) + more
-      if (sum === 0) this.#unsent.delete(group)
-      else this.#unsent.set(group, sum)
-    }
-    if (over.aborted || bytes === 0) return
-    count(bytes)
-    over.addEventListener('abort', () => count(-bytes))
   }
 
   async receive(asked: Receiving & Source): Promise<DeliveredJob[]> {
@@ -142,11 +132,11 @@ export class Receiver {
       const hasLeft = polls.some(poll => poll.hasLeft)
       const mayRetry = clock.monotonic() < retryEnd && !this.#isStopped
       const awaitsLeaders = mayRetry && !isWhole && (asked.isRepeat || !isServed)
-      const isClogged = queues.some(({ group }) => (this.#unsent.get(group) ?? 0) >= UNSENT_BYTES_MAX)
+      const max = this.unsent.jobsFor(queues, asked.stream, asked.max)
       const wanted = polls.map(({ offers }, i) =>
         offers.filter(({ partition }) => queues[i]!.partitions?.includes(partition) ?? true),
       )
-      const plans = awaitsLeaders || isClogged || hasLeft ? [] : planInOrder(wanted, asked.max, this.#turn)
+      const plans = awaitsLeaders || max === 0 || hasLeft ? [] : planInOrder(wanted, max, this.#turn)
       const hasPlan = plans.some(plan => plan.length > 0)
       if (hasPlan) this.#turn += 1
       const jobs = await this.#acquireAll(queues, plans, beside)
@@ -176,12 +166,8 @@ export class Receiver {
           await WaitingLine.wait(lines, LEADERS_POLL_MS, LEADERS_POLL_MS, asked.left)
           break
         case 'waitForJobs':
-          await WaitingLine.wait(
-            lines,
-            leftMs,
-            isWhole && !isClogged ? POLL_MS : 2 * LEADERS_POLL_MS,
-            asked.left,
-          )
+          if (max === 0) await this.#untilRead(queues, lines, waitEnd)
+          else await WaitingLine.wait(lines, leftMs, isWhole ? POLL_MS : 2 * LEADERS_POLL_MS, asked.left)
           break
         case 'notServed':
           throw notServed(asked)
@@ -190,6 +176,16 @@ export class Receiver {
       }
     }
     return []
+  }
+
+  /** Waits until the client may have jobs again. It does so outside the lines, where it would take the turns of others. */
+  async #untilRead(queues: readonly Running[], lines: readonly WaitingLine[], end: number): Promise<void> {
+    const { clock } = this.#broker
+    const { stream, left } = queues[0]!
+    for (const line of lines) line.wakeNext()
+    const mayWait = (): boolean => !left.aborted && !this.#isStopped && clock.monotonic() < end
+    while (mayWait() && this.unsent.jobsFor(queues, stream, 1) === 0)
+      await sleep(clock, Math.min(UNREAD_POLL_MS, end - clock.monotonic()))
   }
 
   /** Asks all leaders what they have. `isWhole`: every partition has answered. */

@@ -79,6 +79,7 @@ async function receive(
       request: body.requestId?.toWellFormed() ?? '',
       isRepeat: body.isRepeat === true,
       left: left ?? new AbortController().signal,
+      stream: call.stream,
       checkRights: () => requireRights(context, caller, needs),
       beside,
     },
@@ -87,7 +88,7 @@ async function receive(
     const jobs = all[i] ?? []
     const bytes = jobs.reduce((sum, job) => sum + bytesOf(job), 0)
     client.countFetched(bytes)
-    if (left !== undefined) receiver.sending(group, bytes, left)
+    if (left !== undefined) receiver.unsent.add(group, call.stream, bytes, left)
     return jobs.map(job => receivedJob(group, topic.id, job))
   })
 }

@@ -1,0 +1,37 @@
+/** A stream gets no more jobs while it has not read so much. */
+const OF_STREAM = 8 * 1024 * 1024
+/** Beyond `tight`, a queue gives single jobs, and only to connections that have read everything. Beyond `full` it gives none. */
+const OF_QUEUE = { tight: 32 * 1024 * 1024, full: 256 * 1024 * 1024 }
+
+/** The jobs in responses that their clients have not read. It bounds their memory, so that a client which does not read stops only itself. */
+export class UnsentResponses {
+  /** Bytes, by the name of a group and by a stream. */
+  readonly #bytes = new Map<string | object, number>()
+
+  /** Counts a response until `over` aborts. `stream` is left out for a plain request: that has its connection to itself. */
+  add(group: string, stream: object | undefined, bytes: number, over: AbortSignal): void {
+    if (over.aborted || bytes === 0) return
+    const count = (more: number): void => {
+      this.#count(group, more)
+      if (stream !== undefined) this.#count(stream, more)
+    }
+    count(bytes)
+    over.addEventListener('abort', () => count(-bytes))
+  }
+
+  #count(owner: string | object, more: number): void {
+    const sum = (this.#bytes.get(owner) ?? 0) + more
+    if (sum === 0) this.#bytes.delete(owner)
+    else this.#bytes.set(owner, sum)
+  }
+
+  /** Returns how many jobs a request for these queues may get now, of the `max` that it wants. */
+  jobsFor(queues: readonly { readonly group: string }[], stream: object | undefined, max: number): number {
+    if (this.#bytes.size === 0) return max
+    const own = stream === undefined ? 0 : (this.#bytes.get(stream) ?? 0)
+    const most = Math.max(...queues.map(({ group }) => this.#bytes.get(group) ?? 0))
+    if (own >= OF_STREAM || most >= OF_QUEUE.full) return 0
+    if (most < OF_QUEUE.tight) return max
+    return own === 0 ? 1 : 0
+  }
+}
