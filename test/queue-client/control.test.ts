@@ -121,6 +121,31 @@ describe('one job', () => {
     assert.deepEqual([await queue.remove(unmet!), await queue.remove('none')], [false, false])
   })
 
+  test('after a lost response, a call that finds nothing to do says that it cannot tell', async () => {
+    const [name, relay] = [await scene.newQueue(), await scene.relay()]
+    const queue = scene.connect({ urls: relay.url }).queue(name)
+    const afterLoss = (answer: RegExp, call: () => Promise<unknown>) => {
+      relay.once('drop', one => answer.test(one.answer ?? ''))
+      return call().catch(({ code, mayBeStored }) => [code, mayBeStored])
+    }
+    const unknown = ['COMMIT_TIMEOUT', true]
+    const available = await queue.send(1)
+    assert.deepEqual(await afterLoss(/isChanged/, () => queue.remove(available)), unknown)
+    assert.equal(await afterLoss(/UNKNOWN_JOB/, () => queue.reschedule(available, { delay: '1h' })), null)
+
+    // The repeat waits until the job that the first request has made due is in the queue.
+    const delayed = await queue.send(2, { delay: '1h' })
+    let isLost = false
+    let hasArrived = false
+    relay.fate = ({ answer = '' }) => ((isLost ||= answer.includes('dueAt')) && !hasArrived ? 'drop' : 'pass')
+    const moving = queue
+      .reschedule(delayed, { delayMs: 0 })
+      .catch(({ code, mayBeStored }) => [code, mayBeStored])
+    await isIn(scene.connect().queue(name), { partition: 0, offset: 1 }, 'available')
+    hasArrived = true
+    assert.deepEqual(await moving, unknown)
+  })
+
   test('an id with several jobs is refused with their places', async () => {
     const queue = await newQueue()
     for (const value of ['1', '2'])

@@ -58,8 +58,7 @@ export class Acknowledger {
   }
 
   add(acknowledgement: Acknowledgement): void {
-    const { verdict } = acknowledgement
-    if (verdict.type === 'release' && verdict.holdsQueue) this.#holds.add(acknowledgement)
+    if (holdsQueue(acknowledgement)) this.#holds.add(acknowledgement)
     this.#waiting.push(acknowledgement)
     this.unconfirmed += 1
   }
@@ -124,6 +123,22 @@ export class Acknowledger {
     }
   }
 
+  /** A cluster that is not upgraded yet refuses a whole request for one hold. The outcomes go again without it, or all would run again. */
+  #dropHolds(taken: readonly Acknowledgement[], error: unknown): boolean {
+    const { code, message } = queueErrorOf(error)
+    if (code !== 'INVALID_REQUEST' || !taken.some(holdsQueue)) return false
+    this.#parts.report(new QueueError(code, `the queue is not held, and only the job waits: ${message}`))
+    for (const one of taken) this.#holds.delete(one)
+    this.putBack(
+      taken.map(one => {
+        if (one.verdict.type !== 'release') return one
+        const { holdsQueue: _, ...verdict } = one.verdict
+        return { ...one, verdict }
+      }),
+    )
+    return true
+  }
+
   async #send(taken: readonly Acknowledgement[]): Promise<void> {
     const { nodes, queue, signal, report } = this.#parts
     const request = requestOf(routes.acknowledgeJobs, { params: { groupId: queue }, body: bodyOf(taken) })
@@ -135,7 +150,8 @@ export class Acknowledger {
         else if (isTooLarge(error) && taken.length > 1) {
           this.#size.refused(taken.reduce((sum, one) => sum + lengthOf(one), 0))
           return this.putBack(taken)
-        } else {
+        } else if (this.#dropHolds(taken, error)) return
+        else {
           const { code, message } = queueErrorOf(error)
           report(
             new QueueError(code, `${taken.length} jobs are not acknowledged, and may run again: ${message}`),
@@ -145,6 +161,10 @@ export class Acknowledger {
       }
     }
   }
+}
+
+function holdsQueue({ verdict }: Acknowledgement): boolean {
+  return verdict.type === 'release' && verdict.holdsQueue === true
 }
 
 function lengthOf({ receipt, verdict }: Acknowledgement): number {

@@ -97,17 +97,23 @@ export class Nodes {
     })
   }
 
-  /** Repeats each request of a call for as long as the rule of retries and {@link timeoutMs} allow. Throws a `QueueError`. */
-  async retry<T>(call: (ask: Ask) => Promise<T>, answerMs = this.answerMs): Promise<T> {
+  /**
+   * Repeats each request of a call for as long as the rule of retries and {@link timeoutMs} allow. Throws a `QueueError`.
+   * `countLost` returns how many of its requests have ended without a known outcome so far.
+   */
+  async retry<T>(
+    call: (ask: Ask, countLost: () => number) => Promise<T>,
+    answerMs = this.answerMs,
+  ): Promise<T> {
     const began = performance.now()
     const leftMs = (): number => Math.ceil(began + this.timeoutMs - performance.now())
-    let mayBeStored = false
+    let lost = 0
     const ask: Ask = async request => {
       for (let failures = 1; ; failures++) {
         try {
           return await this.ask(request, { answerMs: Math.max(1, Math.min(answerMs, leftMs())) })
         } catch (error) {
-          mayBeStored ||= error instanceof RequestFailed && error.isOutcomeUnknown
+          if (error instanceof RequestFailed && error.isOutcomeUnknown) lost += 1
           // A search of a topic is refused while one of its partitions waits for a new leader.
           const mayPass = mayRetry(error) || (error as RequestFailed).code === 'LEADER_NOT_AVAILABLE'
           if (!mayPass || this.pauseMs(failures, error) >= leftMs()) throw error
@@ -116,9 +122,9 @@ export class Nodes {
       }
     }
     try {
-      return await call(ask)
+      return await call(ask, () => lost)
     } catch (error) {
-      throw queueErrorOf(this.withAllTried(error, began), mayBeStored)
+      throw queueErrorOf(this.withAllTried(error, began), lost > 0)
     }
   }
 

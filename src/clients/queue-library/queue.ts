@@ -6,7 +6,7 @@ import { invalid, QueueError } from './errors.ts'
 import type { CheckedJob, Way } from './job-lines.ts'
 import { cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
 import { jsonOf } from './job-value.ts'
-import type { Nodes } from './nodes.ts'
+import type { Ask, Nodes } from './nodes.ts'
 import { Repeats } from './repeats.ts'
 import { Sender } from './sender.ts'
 import { SingleJobs } from './single-jobs.ts'
@@ -143,12 +143,20 @@ export class JobQueue<Value> implements Queue<Value> {
     if (due === null) throw invalid('reschedule needs one of delay, delayMs and at')
     const body = { id: checkedName('the id', id), ...due }
     const schedule = scheduleNameOf(this.topic ?? this.name)
-    try {
-      return new Date((await this.shared.nodes.retry(ask => moveJob(ask, schedule, body))).dueAt)
-    } catch (error) {
-      if ((error as QueueError).code === 'UNKNOWN_JOB') return null
-      throw error
-    }
+    return this.shared.nodes.retry(async (ask, countLost) => {
+      // The first request only learns the version of the schedule, and moves nothing.
+      let lostAtFirst: number | undefined
+      const counting: Ask = request => ask(request).finally(() => (lostAtFirst ??= countLost()))
+      try {
+        return new Date((await moveJob(counting, schedule, body)).dueAt)
+      } catch (error) {
+        if ((error as QueueError).code !== 'UNKNOWN_JOB') throw error
+        if (countLost() === lostAtFirst) return null
+        const message =
+          'a response was lost, and the job has left the schedule since: it is not known whether it was moved before'
+        throw new QueueError('COMMIT_TIMEOUT', message)
+      }
+    })
   }
 
   async repeat(name: string, value: Value, options: RepeatOptions): Promise<RepeatingJob> {

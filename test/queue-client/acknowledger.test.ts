@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { until } from '../../harness/until.ts'
+import { Acknowledger } from '../../src/clients/queue-library/acknowledger.ts'
+import { RequestFailed } from '../../src/shared/protocol/rest/request-failed.ts'
+
+test('a hold that a cluster refuses before its upgrade costs no job its acknowledgement', async () => {
+  const confirmed: unknown[] = []
+  const errors: string[] = []
+  async function askAboutJobs({ body }: { body: unknown }) {
+    const text = typeof body === 'string' ? body : JSON.stringify(body)
+    if (text.includes('holdsQueue'))
+      throw new RequestFailed('INVALID_REQUEST', 'holdsQueue needs metadata.version 18')
+    confirmed.push(JSON.parse(text))
+    return { body: { lost: [] } }
+  }
+  const acknowledger: Acknowledger = new Acknowledger({
+    nodes: { askAboutJobs } as never,
+    queue: 'q',
+    signal: new AbortController().signal,
+    report: ({ message }) => errors.push(message),
+    changed: () => acknowledger.flush(),
+  })
+  acknowledger.add({ receipt: 'a', verdict: { type: 'accept' }, onLost() {} })
+  acknowledger.add({ receipt: 'b', verdict: { type: 'release', delayMs: 5, holdsQueue: true }, onLost() {} })
+  acknowledger.flush()
+  await until('both are confirmed', async () => acknowledger.unconfirmed === 0)
+  assert.deepEqual(confirmed, [{ accept: ['a'], release: [{ receipt: 'b', delayMs: 5 }] }])
+  assert.deepEqual(errors, [
+    'the queue is not held, and only the job waits: holdsQueue needs metadata.version 18',
+  ])
+  assert.equal(acknowledger.holds, 0)
+})
