@@ -137,7 +137,10 @@ describe('one job', () => {
     const delayed = await queue.send(2, { delay: '1h' })
     let isLost = false
     let hasArrived = false
-    relay.fate = ({ answer = '' }) => ((isLost ||= answer.includes('dueAt')) && !hasArrived ? 'drop' : 'pass')
+    relay.fate = ({ answer = '' }) => {
+      isLost ||= answer.includes('dueAt')
+      return isLost && !hasArrived ? 'drop' : 'pass'
+    }
     const moving = queue
       .reschedule(delayed, { delayMs: 0 })
       .catch(({ code, mayBeStored }) => [code, mayBeStored])
@@ -411,6 +414,19 @@ describe('a worker', () => {
       (await cluster.jobs(queue.name)).map(({ value, attempts }) => [value, attempts]),
       [2, 3, 4, 5, 6].map(value => [value, 0]),
     )
+  })
+
+  test('is listed while it is idle, until it stops', async () => {
+    const queue = await newQueue({ partitions: 3 })
+    const listed = async () => (await served(() => metadata('GET', `/queues/${queue.name}`))).workers
+    const worker = queue.work(() => {}, { name: 'idler' })
+    const [{ name, ...rest }, ...others] = await until('it is listed', async () => {
+      const all = await listed()
+      return all.length > 0 ? all : null
+    })
+    assert.deepEqual([name.split('-')[0], rest, others], ['idler', { protocol: 'http', running: 0 }, []])
+    await worker.stop()
+    await until('it is gone', async () => (await listed()).length === 0)
   })
 
   test('tells a probe whether it is connected', async () => {

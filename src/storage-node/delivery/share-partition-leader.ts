@@ -23,6 +23,7 @@ import { NO_SUSPECTS } from '../queues/suspects.ts'
 import type { BatchCache } from './batch-cache.ts'
 import { JobSource } from './job-source.ts'
 import type { StateWriter, Writable } from './state-writer.ts'
+import { IdleWorkers } from './workers/idle-workers.ts'
 
 /** Nothing is handed out while a write takes longer: its records would only be given back. */
 const STALLED_MS = 1_000
@@ -55,6 +56,7 @@ export class SharePartitionLeader implements Writable {
   readonly key: SharePartitionKey
   readonly log: LocalPartition
   readonly partition: SharePartition
+  readonly idleWorkers = new IdleWorkers()
   source: JobSource
   isOver = false
   /** Why the last dead letters were not written; null: they were. */

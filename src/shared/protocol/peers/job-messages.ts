@@ -26,7 +26,7 @@ export const pollJobs = binaryMessage({
   name: 'jobs-look',
   version: 0,
   isIdempotent: true,
-  request: { ...asker, wakes: i32, ageMs },
+  request: { ...asker, wakes: i32, ageMs, waitMs: i32.tagged(1, 0).omissible() },
   response: {
     isUnknownGroup: bool,
     partitions: list(

@@ -88,6 +88,7 @@ const LogFacts = Type.Object({
   isFull: Type.Boolean(),
   unfinishedMax: Nullable(Type.Number({ description: 'null: the leader has not loaded the group' })),
   letterFault: Nullable(Text),
+  idleWorkers: Type.Optional(Type.Array(Text)),
 })
 export type LogFacts = Static<typeof LogFacts>
 

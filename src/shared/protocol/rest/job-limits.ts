@@ -11,3 +11,5 @@ export const UNIQUE_JOBS_MAX = 5_000
 
 /** The most queues of one worker. */
 export const QUEUES_MAX = 32
+/** One request asks how this many jobs have ended, at most. */
+export const OUTCOMES_MAX = 500

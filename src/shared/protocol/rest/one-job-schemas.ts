@@ -1,5 +1,6 @@
 import Type, { type Static } from 'typebox'
 import { closed, Nullable } from './fields.ts'
+import { OUTCOMES_MAX } from './job-limits.ts'
 import { NameQuery } from './named-path.ts'
 import { Before, JOB_STATES, ShownRecord } from './queue-schemas.ts'
 
@@ -65,8 +66,6 @@ export const ChangedJob = Type.Object({
 })
 export type ChangedJob = Static<typeof ChangedJob>
 
-export const OUTCOMES_MAX = 500
-
 export const OutcomesQuery = Type.Object(
   {
     ...NameQuery.properties,
@@ -87,6 +86,8 @@ export const OutcomesQuery = Type.Object(
 export const Outcomes = Type.Object({
   jobs: Type.Array(
     Type.Object({
+      partition: Type.Integer(),
+      offset: Type.Integer(),
       outcome: Type.Enum(['unfinished', 'dead', 'done', 'unknown'], {
         description:
           'done: it was accepted, removed or purged. unknown: it is finished, and the search for its dead letter has ended early',

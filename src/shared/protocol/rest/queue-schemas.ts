@@ -218,9 +218,9 @@ export const QueueView = Type.Object({
     Type.Object({
       name: Type.String(),
       protocol: oneOf(['http', 'kafka'], 'kafka: a member of the share group'),
-      running: Type.Integer(),
+      running: Type.Integer({ description: '0: it is idle' }),
     }),
-    { description: 'members, and the workers over HTTP that hold jobs now' },
+    { description: 'members, and the workers over HTTP that hold jobs or wait for some' },
   ),
   partitions: Type.Array(QueuePartition),
 })
@@ -246,7 +246,7 @@ const filterText = (description: string) =>
 
 export const DeadFilter = Type.Object(
   {
-    reason: filterText('a part of the reason'),
+    reason: filterText('a part of the reason, or of its group in the counts by reason'),
     search: filterText('a part of the id, key, value, a header or the reason'),
     where: filterText('comparisons on the value, such as customer = "c-7"'),
   },
@@ -285,7 +285,10 @@ export const ReasonCounts = Type.Object({
   count: count('dead jobs that match'),
   reasons: Type.Array(
     Type.Object({
-      reason: Type.String({ description: 'without its stack frames' }),
+      reason: Type.String({
+        description:
+          'without its stack frames, and with words such as <id> in the place of ids, addresses and numbers',
+      }),
       count: Type.Integer(),
       lastDiedAt: count('epoch milliseconds'),
     }),

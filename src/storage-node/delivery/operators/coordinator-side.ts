@@ -25,6 +25,7 @@ import type { Job } from '../../queues/job.ts'
 import { failureText, NEW_JOB, timeOf } from '../../queues/job.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import { JOB_BYTES, NO_PROGRESS, ShareState } from '../../queues/share-state.ts'
+import { WORKERS_MAX } from '../workers/idle-workers.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 
 /** A leader that takes longer is left out. */
@@ -32,7 +33,6 @@ const LEADER_TIMEOUT_MS = 3_000
 /** How long a list waits for records that are being loaded from the bucket. The node that has asked waits for 9 s. */
 const BUCKET_TIMEOUT_MS = 5_000
 const BUCKET_RETRY_MS = 200
-const WORKERS_MAX = 1_000
 const NO_JOBS = new ShareState({ progress: NO_PROGRESS, ranges: [] })
 
 type Subject = RequestIn<typeof messages.describeQueue>
@@ -173,7 +173,7 @@ export class CoordinatorSide {
     return {
       coordinator: this.#broker.clusterView.brokerId,
       isCoordinatorFull,
-      workers,
+      workers: withIdle(workers, logs),
       partitions,
     }
   }
@@ -339,8 +339,10 @@ function partitionOf(
   }
 }
 
-function workersIn(shares: readonly Share[], members: Iterable<string>, now: number): QueueView['workers'] {
-  const workers = new Map<string, QueueView['workers'][number]>()
+type Workers = Map<string, QueueView['workers'][number]>
+
+function workersIn(shares: readonly Share[], members: Iterable<string>, now: number): Workers {
+  const workers: Workers = new Map()
   for (const name of members) workers.set(`kafka ${name}`, { name, protocol: 'kafka', running: 0 })
   for (const { state } of shares)
     for (const job of state.jobs.values()) {
@@ -351,7 +353,14 @@ function workersIn(shares: readonly Share[], members: Iterable<string>, now: num
       worker.running += 1
       workers.set(`${protocol} ${owner.name}`, worker)
     }
-  return [...workers.values()].sort((a, b) => (a.name < b.name ? -1 : 1)).slice(0, WORKERS_MAX)
+  return workers
+}
+
+/** Where there are too many to list, the idle ones are left out. */
+function withIdle(workers: Workers, logs: readonly (messages.LogFacts | null)[]): QueueView['workers'] {
+  for (const name of logs.flatMap(log => log?.idleWorkers ?? []))
+    if (!workers.has(`http ${name}`)) workers.set(`http ${name}`, { name, protocol: 'http', running: 0 })
+  return [...workers.values()].slice(0, WORKERS_MAX).sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 function check(group: string, fault: Awaited<ReturnType<ShareGroups['reset']>>): void {

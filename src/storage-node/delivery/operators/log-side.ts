@@ -71,6 +71,7 @@ async function factsOf(
     isFull: delivery.memory.roomOf(key.group) < JOB_BYTES,
     unfinishedMax: delivery.loaded(key)?.partition.unfinishedMax ?? null,
     letterFault: delivery.loaded(key)?.letterFault ?? null,
+    idleWorkers: delivery.loaded(key)?.idleWorkers.namesAt(delivery.broker.clock.monotonic()) ?? [],
   }
 }
 

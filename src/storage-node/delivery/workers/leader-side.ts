@@ -48,6 +48,7 @@ export class LeaderSide {
     request,
     wakes,
     ageMs = 0,
+    waitMs = 0,
   }: RequestIn<typeof messages.pollJobs>): Promise<ResponseIn<typeof messages.pollJobs>> {
     if (this.#departures.hasLeftSince(group, worker, this.#delivery.broker.clock.monotonic() - ageMs))
       return { partitions: [], isUnknownGroup: false, hasLeft: true }
@@ -56,6 +57,8 @@ export class LeaderSide {
       Array.from(rows, (_, partition) => this.#delivery.share({ group, topicId, partition }, true)),
     )
     const ready = all.filter((share): share is SharePartitionLeader => !('refused' in share) && share.isReady)
+    if (wakes >= 0)
+      ready[0]?.idleWorkers.waits(worker, this.#delivery.broker.clock.monotonic() + waitMs - ageMs)
     const partitions = ready.map(share => {
       const { offer } = share
       const held = share.partition.suspectsHeldBy({ name: worker, isSession: false })
@@ -169,6 +172,7 @@ export class LeaderSide {
       const isMeant = (owner: LockOwner): boolean =>
         !owner.isSession && owner.name === worker && (call === null || owner.call === call)
       share.partition.giveBack(isMeant, share.now)
+      if (call === null) share.idleWorkers.left(worker)
       return ['done']
     })
     return { partitions: partitions.filter((_, i) => results[i] === 'done') }

@@ -208,6 +208,7 @@ export class Receiver {
         request,
         wakes,
         ageMs,
+        waitMs,
       })
       const answer = await (brokerId === clusterView.brokerId
         ? asking

@@ -4,6 +4,7 @@ import { redriveGroupOf } from '../../../shared/metadata/share-config.ts'
 import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import type * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { LetterList, ReasonCounts } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
 import { shownRecord } from '../../delivery/operators/shown-record.ts'
 import type { RecordAccess } from '../record-access.ts'
 import { rangesFrom } from '../records/records-from.ts'
@@ -86,7 +87,7 @@ export async function countDead(records: RecordAccess, asked: DeadSearch): Promi
   let count = 0
   for await (const [letter, { timestamp }] of deathsIn(asked.queue, search)) {
     count += 1
-    const reason = letter.reason.split('; at ', 1)[0]!
+    const reason = reasonGroupOf(letter.reason)
     const known = byReason.get(reason)
     if (known !== undefined) known.count += 1
     else if (byReason.size < REASONS_MAX) byReason.set(reason, { reason, count: 1, lastDiedAt: timestamp })

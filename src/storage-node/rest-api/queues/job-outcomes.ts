@@ -18,7 +18,12 @@ export async function outcomesOf(
   const jobs = positions.map(text => {
     const [partition, offset] = text.split(':').map(Number) as [number, number]
     const state = states[partition]
-    return { name: `${partition}:${offset}`, isOpen: state !== undefined && isUnfinished(state, offset) }
+    return {
+      partition,
+      offset,
+      name: `${partition}:${offset}`,
+      isOpen: state !== undefined && isUnfinished(state, offset),
+    }
   })
   const wanted = new Set(jobs.filter(({ isOpen }) => !isOpen).map(({ name }) => name))
   const nameOf = ({ partition, offset }: Letter): string => `${partition}:${offset}`
@@ -33,9 +38,9 @@ export async function outcomesOf(
     }
     isWhole = search.backTo === null || search.backTo < since - SKEW_MS
   }
-  return jobs.map(({ name, isOpen }) => {
-    if (isOpen) return { outcome: 'unfinished', reason: null }
+  return jobs.map(({ name, isOpen, ...position }) => {
+    if (isOpen) return { ...position, outcome: 'unfinished', reason: null }
     const reason = reasons.get(name) ?? null
-    return { outcome: reason !== null ? 'dead' : isWhole ? 'done' : 'unknown', reason }
+    return { ...position, outcome: reason !== null ? 'dead' : isWhole ? 'done' : 'unknown', reason }
   })
 }

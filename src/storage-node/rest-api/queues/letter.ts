@@ -1,6 +1,7 @@
 import { isLetterHeader, LETTER_HEADERS } from '../../../shared/protocol/kafka/dead-letter.ts'
 import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { DeadFilter, JobView, LetterView } from '../../../shared/protocol/rest/queue-schemas.ts'
+import { reasonGroupOf } from '../../../shared/protocol/rest/reason-groups.ts'
 import { matcherOf } from '../records/where.ts'
 import { jobIdOf } from './job-id.ts'
 
@@ -66,7 +67,7 @@ export function letterView(
 export type LetterTest = (letter: Letter, record: Required<KeyAndValue>) => boolean
 
 /** Throws if `where` cannot be read. */
-export function letterTestOf({ reason, search, where }: DeadFilter = {}): LetterTest {
+export function letterTestOf({ reason = '', search, where }: DeadFilter = {}): LetterTest {
   const matches = where === undefined ? () => true : matcherOf(where)
   const hasText = (text: string, letter: Letter, { key, value, headers }: Required<KeyAndValue>): boolean => {
     const own = headers.filter(header => !isLetterHeader(header)).map(header => header.value)
@@ -74,7 +75,8 @@ export function letterTestOf({ reason, search, where }: DeadFilter = {}): Letter
     return isPosition || [letter.reason, key, value, ...own].some(part => part?.includes(text) === true)
   }
   return (letter, record) =>
-    letter.reason.includes(reason ?? '') &&
+    (letter.reason.includes(reason) ||
+      (reason.includes('<') && reasonGroupOf(letter.reason).includes(reason))) &&
     (search === undefined || hasText(search, letter, record)) &&
     matches(record.value)
 }
