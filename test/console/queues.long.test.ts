@@ -33,8 +33,9 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.isAccessible()
 
     await visit.go('queues/mails')
-    const jobs = await visit.rows('Jobs', rows => rows.every(row => row[1] === row[6]) && rows.length === 3)
-    assert.deepEqual([jobs[0]![3], jobs[1]![7]], ['mailer-7', 'busy'])
+    const jobs = await visit.rows('Jobs', rows => rows.every(row => row[1] === row[7]) && rows.length === 3)
+    assert.deepEqual([jobs[0]![3], jobs[0]![5], jobs[1]![4], jobs[1]![8]], ['mailer-7', '', '', 'busy'])
+    assert.match(`${jobs[0]![4]}; ${jobs[1]![5]}`, /^\d.*; in \d/)
     await visit.sees(/oldest unfinished job is offset 1 of mails-0/)
     await visit.isAccessible()
 
@@ -44,7 +45,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.press('Pause')
     await visit.sees(/dmq queue pause mails/)
     await visit.press('Pause')
-    await visit.sees(/a queue is paused/)
+    await visit.sees(/a queue is paused.*the button Resume/s)
 
     await visit.press('Redrive')
     await visit.sees(/dmq queue redrive mails/)
@@ -129,7 +130,34 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     assert.equal((await scene.describe('hooks')).dead, 3_998)
   })
 
-  test('a repeating job shows its next runs, and is run now and stopped', async () => {
+  test('limits are changed and pinned, idle workers are listed, and reasons are grouped without their addresses', async () => {
+    await scene.create({ name: 'crm', rate: '100/s' })
+    await scene.send('crm', ['a', 'b', 'c'])
+    for (const reason of ['no mailbox ada@example.com', 'no mailbox bob@example.org', 'refused'])
+      await scene.kill('crm', 1, reason)
+    await using visit = await Visit.open(browser, cluster.url, 'queues/crm/dead')
+    await visit.page.getByRole('link', { name: 'no mailbox <email>' }).click()
+    await visit.rows('Dead jobs', rows => rows.length === 2)
+
+    await visit.press('Limits')
+    await visit.fill({ Rate: '', 'Max running': '3' })
+    await visit.page.getByLabel('When an application starts').selectOption('pin')
+    await visit.sees(/dmq queue limit crm --max-running 3 --pin --rate ''/)
+    await visit.isAccessible()
+    await visit.press('Save')
+    await visit.sees(/Max running\s*3\s*Limits\s*pinned/)
+    const { rate, maxRunning, areLimitsPinned } = (await scene.describe('crm')).settings!
+    assert.deepEqual([rate, maxRunning, areLimitsPinned], [null, 3, true])
+
+    await visit.go('queues/crm/workers')
+    const waiting = scene.take('crm', 1, { worker: 'syncer' })
+    await visit.rows('Workers', rows => rows.some(row => row.join() === 'syncer,HTTP,idle'))
+    await scene.send('crm', ['d'])
+    await waiting
+    await visit.rows('Workers', rows => rows.some(row => row.join() === 'syncer,HTTP,1'))
+  })
+
+  test('a repeating job shows its next runs, and how the last ones ended; it is run now, paused and stopped', async () => {
     await scene.atStorage('PUT', '/schedules/mails.scheduled/repeats', {
       name: MARKUP,
       value: '1',
@@ -141,7 +169,17 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     await visit.isAccessible()
     await visit.press(`Run now ${MARKUP}`)
     await visit.press('Run now')
-    await visit.rows('Repeating jobs', ([one]) => one![3] !== '')
+    await visit.rows('Repeating jobs', ([one]) => one![3]!.endsWith('unfinished'))
+    await scene.write('POST', '/queues/mails/resume')
+    await scene.kill('mails', 3, 'no report; at make (report.js:1:1)')
+    await visit.rows('Repeating jobs', ([one]) => one![3]!.endsWith('dead: no report'))
+    await visit.press(`Pause ${MARKUP}`)
+    await visit.sees(/dmq queue pause-repeating mails/)
+    await visit.press('Pause')
+    await visit.rows('Repeating jobs', ([one]) => one![2] === 'paused')
+    await visit.press(`Resume ${MARKUP}`)
+    await visit.press('Resume')
+    await visit.rows('Repeating jobs', ([one]) => one![2] !== 'paused')
     await visit.press(`Stop ${MARKUP}`)
     await visit.press('Stop')
     await visit.sees(/No job repeats/)

@@ -6,6 +6,16 @@ import type * as routes from '../../../shared/protocol/rest/routes.ts'
 import { useRead } from '../api/use-read.ts'
 import { type Parent, Time } from './basics.tsx'
 
+/** Advice names commands, since it is the same everywhere. These do the same here. */
+const BUTTONS: Readonly<Record<string, string>> = {
+  QUEUE_PAUSED: 'the button Resume',
+  QUEUE_LIMITED: 'the button Resume',
+  JOBS_DEAD: 'the tab Dead shows why, and has Purge. The button Redrive runs them again',
+  JOB_RUNS_LONG: 'the tab Jobs shows its worker, and how long it has run',
+  RUNS_SKIPPED: 'the tab Repeating shows the unfinished run',
+  JOB_REFUSED: 'Cancel, on the tab Scheduled',
+}
+
 /** What is so, since when, why, and what to do. `children` come before the fact. */
 export function Finding({ finding, children }: Parent & { readonly finding: FindingView }): VNode {
   const remedy = remedyOf(finding)
@@ -18,6 +28,7 @@ export function Finding({ finding, children }: Parent & { readonly finding: Find
       {remedy !== undefined && (
         <p class="remedy">
           <b>To do</b> {printable(remedy)}
+          {finding.code in BUTTONS && `. Or on the page of the queue: ${BUTTONS[finding.code]}`}
         </p>
       )}
     </>

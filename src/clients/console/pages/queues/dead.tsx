@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../shared/base/printable.ts'
 import { countAllReasons, redriveAll } from '../../../../shared/protocol/rest/queue-counts.ts'
 import type { DeadFilter, QueueView, Redriven } from '../../../../shared/protocol/rest/queue-schemas.ts'
+import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import { ofGroup, read, typedRequest, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
@@ -78,7 +79,7 @@ export function DeadJobs({ queue, mayChange }: OfQueue & { readonly mayChange: b
             { title: 'Job', cell: letter => <JobLink job={letter.job} letter={letter} /> },
             { title: 'Died', is: 'number wide', cell: ({ diedAt }) => <Time at={diedAt} ago /> },
             { title: 'Attempts', is: 'number wide', cell: ({ deliveryCount }) => count(deliveryCount) },
-            { title: 'Reason', is: 'wrap', cell: ({ reason }) => printable(reason) },
+            { title: 'Reason', is: 'wrap', cell: ({ reason }) => printable(withoutStack(reason)) },
             { title: 'Key', is: 'key wide', cell: ({ record }) => lineOf(record.key) },
             {
               title: 'Value',

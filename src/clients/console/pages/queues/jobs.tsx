@@ -10,7 +10,7 @@ import { Table } from '../../parts/table.tsx'
 import { adjust, hrefWith, useQuery } from '../../state/route.ts'
 import { dmq } from '../../text/commands.ts'
 import { shown } from '../../text/content.ts'
-import { count } from '../../text/numbers.ts'
+import { count, span } from '../../text/numbers.ts'
 
 export const STATES = {
   '': 'all states',
@@ -84,9 +84,15 @@ export function Jobs({ queue: { name } }: { readonly queue: QueueView }): VNode 
             { title: 'Attempts', is: 'number wide', cell: job => count(job.deliveryCount) },
             { title: 'Worker', is: 'key wide', cell: job => printable(job.worker ?? '') },
             {
-              title: 'Until',
+              title: 'Running for',
+              is: 'number',
+              cell: ({ runningSince }) =>
+                runningSince != null && span(Math.max(0, Date.now() - runningSince)),
+            },
+            {
+              title: 'Next attempt',
               is: 'number wide',
-              cell: ({ until }) => until !== null && <Time at={until} ago />,
+              cell: ({ state, until }) => state !== 'running' && until !== null && <Time at={until} ago />,
             },
             { title: 'Key', is: 'key wide', cell: job => lineOf(job.record?.key) },
             { title: 'Value', is: 'long', cell: job => lineOf(job.record?.value) },

@@ -17,6 +17,7 @@ import { count, span } from '../../text/numbers.ts'
 import { DeadJobs, Redrive } from './dead.tsx'
 import { JobDialog } from './job.tsx'
 import { Jobs } from './jobs.tsx'
+import { Limits, limitFacts } from './limits.tsx'
 import { FIGURES, QueueMark } from './queues.tsx'
 import { Repeating } from './repeating.tsx'
 import { Scheduled } from './scheduled.tsx'
@@ -26,6 +27,7 @@ const TABS = {
   scheduled: 'Scheduled',
   repeating: 'Repeating',
   dead: 'Dead',
+  workers: 'Workers',
   partitions: 'Partitions',
 }
 
@@ -49,6 +51,11 @@ export function QueuePage({
         {queue?.letterTopic && mayChange && (
           <Opener label="Redrive">{close => <Redrive queue={queue} close={close} />}</Opener>
         )}
+        {queue?.settings && rights.includes('ALTER_CONFIGS') && (
+          <Opener label="Limits">
+            {close => <Limits name={name} settings={queue.settings!} close={close} />}
+          </Opener>
+        )}
         {queue && rights.includes('ALTER_CONFIGS') && (
           <Opener label={queue.isPaused || queue.heldUntil ? 'Resume' : 'Pause'}>
             {close => <Pause queue={queue} close={close} />}
@@ -63,6 +70,9 @@ export function QueuePage({
               of={{
                 State: <QueueMark queue={queue} />,
                 ...Object.fromEntries(Object.entries(FIGURES).map(([title, of]) => [title, of(queue)])),
+                ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
+                ...(queue.blocked > 0 && { 'Oldest blocked': span(queue.oldestBlockedMs ?? 0) }),
+                ...limitFacts(queue.settings),
               }}
             />
             <Charts
@@ -114,6 +124,7 @@ function Tab({
   mayChange,
 }: OfQueue & { readonly tab: string; readonly mayChange: boolean }): VNode {
   if (tab === 'dead') return <DeadJobs queue={queue} mayChange={mayChange} />
+  if (tab === 'workers') return <Workers queue={queue} />
   if (tab === 'partitions') return <Partitions queue={queue} />
   if (tab !== 'scheduled' && tab !== 'repeating') return <Jobs queue={queue} />
   const OfSchedule = tab === 'scheduled' ? Scheduled : Repeating
@@ -125,7 +136,7 @@ function Tab({
   )
 }
 
-function Partitions({ queue: { partitions, workers, settings } }: OfQueue): VNode {
+function Partitions({ queue: { partitions, settings } }: OfQueue): VNode {
   const skip = useSkip()
   return (
     <>
@@ -137,11 +148,6 @@ function Partitions({ queue: { partitions, workers, settings } }: OfQueue): VNod
             Backoff:
               settings.backoff === 'off' ? 'off' : `${settings.backoff}, from ${span(settings.backoffMs)}`,
             Order: settings.order === 'key' ? 'by key' : 'none',
-            ...(settings.rate != null && { Rate: settings.rate }),
-            ...(settings.maxRunning != null && { 'Max running': count(settings.maxRunning) }),
-            ...(settings.maxRunningPerKey != null && {
-              'Max running per key': count(settings.maxRunningPerKey),
-            }),
           }}
         />
       )}
@@ -170,21 +176,35 @@ function Partitions({ queue: { partitions, workers, settings } }: OfQueue): VNod
         ]}
       />
       <Pager total={partitions.length} />
-      {workers.length > 0 && (
-        <>
-          <h2>Workers</h2>
-          <Table
-            label="Workers"
-            rows={workers}
-            keyOf={({ protocol, name }) => `${protocol} ${name}`}
-            columns={[
-              { title: 'Name', is: 'long', cell: ({ name }) => printable(name) },
-              { title: 'Protocol', cell: ({ protocol }) => (protocol === 'http' ? 'HTTP' : 'Kafka') },
-              { title: 'Running', is: 'number', cell: ({ running }) => count(running) },
-            ]}
-          />
-        </>
-      )}
+    </>
+  )
+}
+
+function Workers({ queue: { workers } }: OfQueue): VNode {
+  const skip = useSkip()
+  if (workers.length === 0)
+    return (
+      <Empty>
+        <p>No worker runs a job of this queue, or waits for one.</p>
+      </Empty>
+    )
+  return (
+    <>
+      <Table
+        label="Workers"
+        rows={workers.slice(skip, skip + PAGE_ROWS)}
+        keyOf={({ protocol, name }) => `${protocol} ${name}`}
+        columns={[
+          { title: 'Name', is: 'long', cell: ({ name }) => printable(name) },
+          { title: 'Protocol', cell: ({ protocol }) => (protocol === 'http' ? 'HTTP' : 'Kafka') },
+          {
+            title: 'Running',
+            is: 'number',
+            cell: ({ running }) => (running === 0 ? 'idle' : count(running)),
+          },
+        ]}
+      />
+      <Pager total={workers.length} />
     </>
   )
 }

@@ -1,9 +1,13 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
+import { OUTCOMES_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
+import type { Outcomes } from '../../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../../shared/protocol/rest/queue-counts.ts'
+import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
+import { isOfQueue, outcomesQueryOf } from '../../../../shared/protocol/rest/repeat-calls.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../../../shared/protocol/rest/schedule-schemas.ts'
-import { typedRequest, write } from '../../api/client.ts'
+import { ofGroup, typedRequest, write } from '../../api/client.ts'
 import { useRead, useRights } from '../../api/use-read.ts'
 import { Command, Empty, Problem, Time } from '../../parts/basics.tsx'
 import { ActionForm, Dialog, Opener } from '../../parts/dialog.tsx'
@@ -21,12 +25,84 @@ const ACTIONS = [
     text: 'It runs now, even if its last run is unfinished. Its usual times go on.',
   },
   {
+    verb: 'Pause',
+    command: 'pause-repeating',
+    route: routes.relayedPauseRepeat,
+    text: 'Its runs are left out until you resume it, also if an application defines it again.',
+  },
+  {
+    verb: 'Resume',
+    command: 'resume-repeating',
+    route: routes.relayedResumeRepeat,
+    text: 'It runs again from its next time on.',
+  },
+  {
     verb: 'Stop',
     command: 'stop-repeating',
     route: routes.relayedStopRepeat,
-    text: 'It repeats no more, unless an application defines it again at its next start.',
+    text: 'It repeats no more, unless an application defines it again at its next start. Pause lasts through that.',
   },
 ] as const
+
+type Run = NonNullable<RepeatView['lastRun']>
+type Outcome = Outcomes['jobs'][number]
+
+function runsOf({ lastRuns, lastRun }: RepeatView): Run[] {
+  return lastRuns ?? (lastRun === null ? [] : [lastRun])
+}
+
+function positionOf({ partition, offset }: Run): string {
+  return `${partition}:${offset}`
+}
+
+/** Returns how the last runs have ended, by their positions. It is empty for a user who may not know. */
+function useOutcomes(queue: string, repeats: readonly RepeatView[]): ReadonlyMap<string, Outcome> {
+  const runs = repeats.flatMap(runsOf).slice(0, OUTCOMES_MAX)
+  const { params, query } = ofGroup(queue)
+  const { data } = useRead(
+    runs.length === 0
+      ? null
+      : typedRequest(routes.showOutcomes, { params, query: { ...query, ...outcomesQueryOf(runs) } }),
+  )
+  return new Map(data?.jobs.map(job => [`${job.partition}:${job.offset}`, job]))
+}
+
+function Times({ all }: { readonly all: readonly number[] }): VNode {
+  return (
+    <>
+      {all.map(time => (
+        <div key={time}>
+          <Time at={time} />
+        </div>
+      ))}
+    </>
+  )
+}
+
+function LastRuns({
+  runs,
+  outcomes,
+}: {
+  readonly runs: readonly Run[]
+  readonly outcomes: ReadonlyMap<string, Outcome>
+}): VNode {
+  return (
+    <>
+      {runs.map(run => {
+        const { outcome = '', reason = null } = outcomes.get(positionOf(run)) ?? {}
+        return (
+          <div key={positionOf(run)}>
+            <a href={hrefWith({ job: positionOf(run) })}>
+              <Time at={run.dueAt} ago />
+            </a>{' '}
+            {outcome === 'dead' ? <b>dead</b> : outcome}
+            {reason !== null && <span class="faint">: {printable(withoutStack(reason).slice(0, 100))}</span>}
+          </div>
+        )
+      })}
+    </>
+  )
+}
 
 /** `topic`: the schedule of the queue. */
 export function Repeating({ queue, topic }: { readonly queue: string; readonly topic: string }): VNode {
@@ -38,22 +114,26 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
     }),
   )
   const mayChange = useRights({ topic })?.topic.includes('WRITE') === true
-  const actionsOf = ({ name }: RepeatView): VNode[] =>
-    ACTIONS.map(({ verb, command, route, text }) => (
-      <Opener key={verb} label={verb} name={name}>
-        {close => (
-          <Dialog title={`${verb}: ${name}`} close={close}>
-            <ActionForm
-              verb={verb}
-              command={dmq(`queue ${command}`, [queue, name])}
-              run={() => write(route, { params: { topic }, body: { name } }).then(close)}
-            >
-              <p>{text}</p>
-            </ActionForm>
-          </Dialog>
-        )}
-      </Opener>
-    ))
+  const repeats = data?.repeats.filter(one => isOfQueue(queue, one)) ?? []
+  const outcomes = useOutcomes(queue, repeats)
+  const actionsOf = ({ name, isPaused }: RepeatView): VNode[] =>
+    ACTIONS.filter(({ verb }) => verb !== (isPaused ? 'Pause' : 'Resume')).map(
+      ({ verb, command, route, text }) => (
+        <Opener key={verb} label={verb} name={name}>
+          {close => (
+            <Dialog title={`${verb}: ${name}`} close={close}>
+              <ActionForm
+                verb={verb}
+                command={dmq(`queue ${command}`, [queue, name])}
+                run={() => write(route, { params: { topic }, body: { name } }).then(close)}
+              >
+                <p>{text}</p>
+              </ActionForm>
+            </Dialog>
+          )}
+        </Opener>
+      ),
+    )
   return (
     <>
       <div class="tools">
@@ -66,7 +146,7 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
         />
       </div>
       <Problem error={error} />
-      {data?.repeats.length === 0 && (
+      {data !== null && repeats.length === 0 && data.next === null && (
         <Empty>
           <p>{named === '' ? 'No job repeats.' : 'No repeating job has exactly this name.'}</p>
           {named === '' && (
@@ -74,10 +154,10 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
           )}
         </Empty>
       )}
-      {data !== null && data.repeats.length > 0 && (
+      {repeats.length > 0 && (
         <Table
           label="Repeating jobs"
-          rows={data.repeats.toSorted((a, b) => (a.name < b.name ? -1 : 1))}
+          rows={repeats.toSorted((a, b) => (a.name < b.name ? -1 : 1))}
           keyOf={({ name }) => name}
           columns={[
             { title: 'Name', is: 'key', cell: ({ name }) => printable(name) },
@@ -85,25 +165,12 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
             {
               title: 'Next runs',
               is: 'wrap',
-              cell: ({ nextRuns }) => (
-                <>
-                  {nextRuns.map(time => (
-                    <div key={time}>
-                      <Time at={time} />
-                    </div>
-                  ))}
-                </>
-              ),
+              cell: ({ nextRuns, isPaused }) => (isPaused ? 'paused' : <Times all={nextRuns} />),
             },
             {
-              title: 'Last run',
-              is: 'number wide',
-              cell: ({ lastRun }) =>
-                lastRun && (
-                  <a href={hrefWith({ job: `${lastRun.partition}:${lastRun.offset}` })}>
-                    <Time at={lastRun.dueAt} ago />
-                  </a>
-                ),
+              title: 'Last runs',
+              is: 'wrap',
+              cell: one => <LastRuns runs={runsOf(one)} outcomes={outcomes} />,
             },
             { title: 'Skipped', is: 'number wide', cell: ({ skipped }) => count(skipped) },
             { title: 'Value', is: 'long wide', cell: ({ job }) => lineOf(job?.value) },

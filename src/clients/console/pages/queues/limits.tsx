@@ -1,0 +1,83 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { LimitsBody, QueueView } from '../../../../shared/protocol/rest/queue-schemas.ts'
+import * as routes from '../../../../shared/protocol/rest/routes.ts'
+import { ofGroup, write } from '../../api/client.ts'
+import { ActionForm, type Closable, Dialog } from '../../parts/dialog.tsx'
+import { Choice, Field, numberIn, useFields } from '../../parts/fields.tsx'
+import { dmq } from '../../text/commands.ts'
+import { count } from '../../text/numbers.ts'
+
+type Settings = NonNullable<QueueView['settings']>
+
+export function limitFacts(settings: Settings | null): Record<string, string> {
+  if (settings === null) return {}
+  const { rate, maxRunning, maxRunningPerKey, order, areLimitsPinned } = settings
+  return {
+    ...(rate != null && { Rate: rate }),
+    ...(maxRunning != null && { 'Max running': count(maxRunning) }),
+    ...(maxRunningPerKey != null && order !== 'key' && { 'Max running per key': count(maxRunningPerKey) }),
+    ...(areLimitsPinned && { Limits: 'pinned' }),
+  }
+}
+
+/** Sends only what was changed in it, so it undoes nothing that somebody else has changed meanwhile. */
+export function Limits({
+  name,
+  settings,
+  close,
+}: Closable & { readonly name: string; readonly settings: Settings }): VNode {
+  const [before] = useState({
+    rate: settings.rate ?? '',
+    burst: '',
+    maxRunning: `${settings.maxRunning ?? ''}`,
+    maxRunningPerKey: settings.order === 'key' ? '' : `${settings.maxRunningPerKey ?? ''}`,
+    lasts: settings.areLimitsPinned ? 'pin' : 'unpin',
+  })
+  const [values, bind] = useFields(before)
+  const changed = (field: keyof typeof before): string | undefined =>
+    values[field] === before[field] ? undefined : values[field].trim()
+  const numberOf = (field: keyof typeof before): number | undefined =>
+    changed(field) === undefined ? undefined : (numberIn(changed(field) || '0') as number)
+  const body: Record<keyof LimitsBody, unknown> = {
+    rate: changed('rate'),
+    burst: numberOf('burst'),
+    maxRunning: numberOf('maxRunning'),
+    maxRunningPerKey: numberOf('maxRunningPerKey'),
+    isPinned: changed('lasts') && values.lasts === 'pin',
+  }
+  const command = dmq('queue limit', [name], {
+    '--rate': changed('rate'),
+    '--burst': numberOf('burst'),
+    '--max-running': numberOf('maxRunning'),
+    '--max-running-per-key': numberOf('maxRunningPerKey'),
+    [`--${values.lasts}`]: changed('lasts') !== undefined,
+  })
+  return (
+    <Dialog title={`Limits of ${name}`} close={close}>
+      <ActionForm
+        verb="Save"
+        command={changed('rate') === '' ? `${command} --rate ''` : command}
+        isReady={Object.values(body).some(value => value !== undefined)}
+        run={() => write(routes.limitQueue, { ...ofGroup(name), body: body as LimitsBody }).then(close)}
+      >
+        <Field label="Rate" hint="no limit; or such as 100/1m" {...bind('rate')} />
+        <Field
+          label="Burst"
+          hint={`${settings.burst ?? 'the jobs of 100 ms'}`}
+          kind="number"
+          {...bind('burst')}
+        />
+        <Field label="Max running" hint="no limit" kind="number" {...bind('maxRunning')} />
+        {settings.order !== 'key' && (
+          <Field label="Max running per key" hint="no limit" kind="number" {...bind('maxRunningPerKey')} />
+        )}
+        <Choice
+          label="When an application starts with other limits"
+          choices={{ unpin: 'It sets its own', pin: 'These stay (pinned)' }}
+          {...bind('lasts')}
+        />
+      </ActionForm>
+    </Dialog>
+  )
+}
