@@ -26,7 +26,7 @@ import type { ClusterTopics } from './cluster-topics.ts'
 import { expiryOf, lastChangeOf } from './expired-offsets.ts'
 import { GroupMembers } from './group-members.ts'
 import type { Kept, KeptGroup } from './kept-group.ts'
-import { PendingOffsets } from './pending-offsets.ts'
+import { type OffsetRecord, PendingOffsets } from './pending-offsets.ts'
 import { ShareGroups, type ShareGroupsParts } from './share/share-groups.ts'
 import { ShareMembers } from './share/share-members.ts'
 import { consumerTombstones } from './stored-consumer-groups.ts'
@@ -34,7 +34,6 @@ import {
   applyRecord,
   copyOf,
   groupRecord,
-  isNewOffset,
   isNothing,
   nothingWritten,
   offsetRecord,
@@ -151,7 +150,8 @@ export class GroupShard implements Shard {
   #write(group: KeptGroup, records: readonly GroupRecord[]): Promise<boolean> | null {
     const written = (): void => {
       for (const record of records) {
-        if (isNewOffset(record, group.written)) this.#pending.overtaken(record)
+        if (record.kind === 'offset')
+          this.#pending.writtenOutside(record, group.written.offsets.get(record.key))
         applyRecord(record, group.written)
       }
     }
@@ -288,7 +288,7 @@ export class GroupShard implements Shard {
 
   /** Ends a transaction in this partition. Resolves with whether that is committed by now. */
   async endTransaction(marker: EndMarker): Promise<boolean> {
-    let records: readonly GroupRecord[] = []
+    let records: readonly OffsetRecord[] = []
     const written = (): void => {
       records = this.#pending.end(marker)
       for (const record of records) applyRecord(record, this.#of(record.key.group).written)
@@ -300,7 +300,7 @@ export class GroupShard implements Shard {
     return (await this.log.write(marker, { written, committed })) ?? false
   }
 
-  /** True if a transaction may still change how far the group has read there. */
+  /** True if a transaction that has not ended for good has an offset of the group there. */
   isPending(id: string, partition: TopicPartition): boolean {
     return this.#pending.has(id, partition)
   }

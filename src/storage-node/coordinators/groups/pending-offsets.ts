@@ -2,63 +2,118 @@ import type { TopicPartition } from '../../../shared/base/topic-partition.ts'
 import type { EndMarker } from '../../../shared/protocol/kafka/end-marker.ts'
 import type { GroupRecord } from '../../../shared/protocol/kafka/group-records.ts'
 import type { InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
+import type { CommittedOffset } from '../../groups/offsets.ts'
 import type { Written } from '../runtime/coordinator-log.ts'
 
 export type OffsetRecord = Extract<GroupRecord, { kind: 'offset' }>
-type Pending = { readonly transaction: InTransaction; records: GroupRecord[] }
+type Pending = { readonly producerId: number; record: OffsetRecord }
+type Open = { readonly transaction: InTransaction; readonly places: Set<string> }
 
-/** Offsets that were committed within transactions. They count once the end of the transaction is committed. */
+/**
+ * Offsets that were committed within transactions. They count once the end of the transaction is committed.
+ *
+ * Of several offsets for one partition, the one that was written last wins, in whatever order the transactions end. An
+ * offset that has lost takes the value of the winner. So it changes nothing when its transaction ends, keeps the partition
+ * pending until then as in Kafka, and needs no mark in a rewrite of the log.
+ */
 export class PendingOffsets {
-  /** Offsets of open transactions, by producer. */
-  readonly #open = new Map<number, Pending>()
+  /** Open transactions, by producer. */
+  readonly #open = new Map<number, Open>()
+  /** Their offsets by {@link placeOf}: at most one of each producer, in the order in which they were written. */
+  readonly #offsets = new Map<string, readonly Pending[]>()
   /** Offsets whose transactions are committed, although the next coordinator may not know that yet. */
-  readonly #ending = new Set<readonly GroupRecord[]>()
+  readonly #ending = new Set<readonly OffsetRecord[]>()
 
-  /** Offsets of open transactions, for a rewrite of the log. */
-  get open(): Iterable<Written<GroupRecord>> {
-    return this.#open.values()
+  /** Offsets of open transactions, for a rewrite of the log. Those of one partition keep their order. */
+  get open(): Written<GroupRecord>[] {
+    const ranked = this.#offsets.values().flatMap(all => all.map((pending, rank) => ({ ...pending, rank })))
+    const inOrder = [...ranked].sort((a, b) => a.rank - b.rank)
+    const batches = Map.groupBy(inOrder, ({ rank, producerId }) => `${rank} ${producerId}`)
+    return Array.from(batches.values(), batch => ({
+      transaction: this.#open.get(batch[0]!.producerId)!.transaction,
+      records: batch.map(({ record }) => record),
+    }))
   }
 
   add(transaction: InTransaction, records: readonly GroupRecord[]): void {
-    const known = this.#open.get(transaction.producerId)?.records ?? []
-    for (const record of records) known.push(record)
-    this.#open.set(transaction.producerId, { transaction, records: known })
+    const { producerId } = transaction
+    const places = this.#open.get(producerId)?.places ?? new Set()
+    this.#open.set(producerId, { transaction, places })
+    for (const record of records) {
+      if (record.kind !== 'offset') continue
+      const place = placeOf(record.key)
+      places.add(place)
+      const all = this.#offsets.get(place) ?? []
+      const own = all.find(each => each.producerId === producerId)
+      // A repeat keeps its turn: a rewrite of the log may break off before it repeats the later offsets.
+      if (own !== undefined && isSameCommit(record, commitOf(own.record))) own.record = record
+      else this.#offsets.set(place, [...all.filter(each => each !== own), { producerId, record }])
+    }
   }
 
-  /**
-   * A newer offset was committed for the same partition, outside of any transaction. Open transactions lose theirs: they would bring back the
-   * older offset when they end.
-   */
-  overtaken({ key }: OffsetRecord): void {
-    for (const pending of this.#open.values())
-      pending.records = pending.records.filter(record => !isOf(record, key.group, key))
+  /** Takes a record from outside of any transaction. `known`: the offset that counted there until now. */
+  writtenOutside(record: OffsetRecord, known: CommittedOffset | undefined): void {
+    if (this.#offsets.size === 0) return
+    const place = placeOf(record.key)
+    // Offsets that lost to a deleted one would bring it back.
+    if (record.value === null) this.#drop(place, each => isSameCommit(each.record, known))
+    // A rewrite of the log repeats old commits, and these overtake nothing.
+    else if (!isSameCommit(record, known))
+      for (const each of this.#offsets.get(place) ?? []) each.record = record
   }
 
   /** Ends a transaction. Returns the offsets that count now. They stay pending until {@link settled} is called with them. */
-  end({ producerId, isCommitted }: EndMarker): readonly GroupRecord[] {
-    const records = this.#open.get(producerId)?.records
+  end({ producerId, isCommitted }: EndMarker): readonly OffsetRecord[] {
+    const records: OffsetRecord[] = []
+    for (const place of this.#open.get(producerId)?.places ?? []) {
+      const all = this.#offsets.get(place) ?? []
+      const own = all.find(each => each.producerId === producerId)
+      if (own !== undefined && isCommitted) {
+        records.push(own.record)
+        for (const earlier of all.slice(0, all.indexOf(own))) earlier.record = own.record
+      }
+      this.#drop(place, each => each === own)
+    }
     this.#open.delete(producerId)
-    if (records === undefined || !isCommitted) return []
-    this.#ending.add(records)
+    if (records.length > 0) this.#ending.add(records)
     return records
   }
 
-  settled(records: readonly GroupRecord[]): void {
+  #drop(place: string, isGone: (pending: Pending) => boolean): void {
+    const left = this.#offsets.get(place)?.filter(each => !isGone(each)) ?? []
+    if (left.length === 0) this.#offsets.delete(place)
+    else this.#offsets.set(place, left)
+  }
+
+  settled(records: readonly OffsetRecord[]): void {
     this.#ending.delete(records)
   }
 
   /** True if an open transaction has offsets of this group. */
   hasGroup(group: string): boolean {
-    return this.#open.values().some(({ records }) => records.some(({ key }) => key.group === group))
+    return this.#offsets.values().some(all => all[0]!.record.key.group === group)
   }
 
-  /** True if a transaction may still change how far the group has read there. */
-  has(group: string, partition: TopicPartition): boolean {
-    const all = [...Array.from(this.#open.values(), ({ records }) => records), ...this.#ending]
-    return all.some(records => records.some(record => isOf(record, group, partition)))
+  /** True if a transaction that has not ended for good has an offset of the group there. */
+  has(group: string, { topic, partition }: TopicPartition): boolean {
+    if (this.#offsets.has(placeOf({ group, topic, partition }))) return true
+    const isThere = ({ key }: OffsetRecord): boolean =>
+      key.group === group && key.topic === topic && key.partition === partition
+    return this.#ending.values().some(records => records.some(isThere))
   }
 }
 
-function isOf({ key }: GroupRecord, group: string, { topic, partition }: TopicPartition): boolean {
-  return key.group === group && 'topic' in key && key.topic === topic && key.partition === partition
+function placeOf({ group, topic, partition }: OffsetRecord['key']): string {
+  return JSON.stringify([group, topic, partition])
+}
+
+type Commit = Pick<CommittedOffset, 'offset' | 'time'>
+
+function commitOf({ value }: OffsetRecord): Commit | undefined {
+  return value === null ? undefined : { offset: Number(value.offset), time: value.commitTimestamp }
+}
+
+/** Records have no identity of their own: the same offset in the same millisecond counts as the same commit. */
+function isSameCommit({ value }: OffsetRecord, other: Commit | undefined): boolean {
+  return value !== null && value.commitTimestamp === other?.time && Number(value.offset) === other.offset
 }

@@ -12,7 +12,7 @@ import {
 import type { StoredGroup } from '../../groups/classic/messages.ts'
 import { type CommittedOffset, Offsets, offsetFields } from '../../groups/offsets.ts'
 import type { RecordCodec, Written } from '../runtime/coordinator-log.ts'
-import type { OffsetRecord, PendingOffsets } from './pending-offsets.ts'
+import type { PendingOffsets } from './pending-offsets.ts'
 import {
   applyConsumerRecord,
   consumerRecordsOf,
@@ -52,21 +52,12 @@ export async function readGroups(
       applyAll(records, groups)
     } else if (one.transaction === null) {
       for (const record of one.records)
-        if (isNewOffset(record, groups.get(record.key.group))) pending.overtaken(record)
+        if (record.kind === 'offset')
+          pending.writtenOutside(record, groups.get(record.key.group)?.offsets.get(record.key))
       applyAll(one.records, groups)
     } else pending.add(one.transaction, one.records)
   }
   return groups
-}
-
-/**
- * True if the record is a new commit of an offset. A rewrite of the log repeats old commits, and these must not displace
- * the offsets of open transactions.
- */
-export function isNewOffset(record: GroupRecord, group: WrittenGroup | undefined): record is OffsetRecord {
-  if (record.kind !== 'offset' || record.value === null) return false
-  const known = group?.offsets.get(record.key)
-  return known?.time !== record.value.commitTimestamp || known.offset !== Number(record.value.offset)
 }
 
 function applyAll(records: readonly GroupRecord[], groups: Map<string, WrittenGroup>): void {

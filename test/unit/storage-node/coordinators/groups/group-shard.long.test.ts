@@ -221,7 +221,7 @@ test('an offset that is committed outside of a transaction replaces the one that
     await one.shard.commitInTransaction('g', NOBODY, PRODUCER, [committed(9), committed(9, 1)])
     await one.commit('g', 1)
     if (isLoaded) await one.next()
-    assert.equal(one.isPending('g'), false)
+    assert.equal(one.isPending('g'), true)
     await one.shard.endTransaction({ ...PRODUCER, isCommitted: true, coordinatorEpoch: 0 })
     assert.deepEqual(one.offsets, { g: 1 })
     await one.next()
