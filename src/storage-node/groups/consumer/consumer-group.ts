@@ -141,12 +141,12 @@ export class ConsumerGroup {
     const member = request.epoch === 0 ? this.#joining(request) : this.#members.get(request.memberId)!
     // A member that joins tells all its details. Details that a static member told before its restart do not count any more.
     const said = request.epoch === 0 ? { ...NO_DETAILS, ...request.details } : request.details
-    const isOther = this.#learn(member, said) || this.#members.size > count
-    if (isOther || !this.#areTopicsShared()) this.#shareOut()
+    const hasNewWish = this.#learn(member, said)
+    if (hasNewWish || this.#members.size > count || !this.#areTopicsShared()) this.#shareOut()
 
     const before = member.holding.assigned
     this.#isHeard(member, now)
-    this.#advance(member, request, now)
+    this.#advance(member, request, hasNewWish, now)
     const { epoch, assigned } = member.holding
     const hasChanged = !areSame(assigned, before)
     // Any answer may be lost. A member that was told only once would keep what it is to give up, and its group would wait for it.
@@ -396,10 +396,16 @@ export class ConsumerGroup {
     return epoch === this.#epoch && revoking.size === 0 && countOf(assigned) === countOf(target)
   }
 
-  #advance(member: ConsumerMember, said: Pick<ConsumerHeartbeat, 'epoch' | 'owned'>, now: number): void {
+  #advance(
+    member: ConsumerMember,
+    said: Pick<ConsumerHeartbeat, 'epoch' | 'owned'>,
+    hasNewWish: boolean,
+    now: number,
+  ): void {
     if (!this.#isSettled(member)) {
       const isFree = this.#holders.isFreeFor.bind(this.#holders, member.id)
-      const next = nextHolding(member, this.#epoch, said, isFree)
+      const wanted = hasNewWish ? () => this.#topicsFor(member.details) : null
+      const next = nextHolding(member, this.#epoch, said, isFree, wanted)
       if (next.revoking.size > 0 && next !== member.holding)
         member.actsUntil = now + member.details.rebalanceTimeoutMs
       if (!isSameHolding(next, member.holding)) this.#setHolding(member, next)

@@ -1,3 +1,4 @@
+import type { Sizes } from './assignors.ts'
 import type { ClassicDetails } from './messages.ts'
 import { common, filtered, joined, NO_PARTITIONS, type Partitions, without } from './partitions.ts'
 
@@ -99,17 +100,26 @@ export function wantsOthers(before: ConsumerDetails, after: ConsumerDetails): bo
  * @param epoch of the group
  * @param said by the member: its epoch, and what it has; null: as it said before
  * @param isFree whether nobody else has a partition
+ * @param wanted looks up the topics that the member wants, if it has changed that just now; else null
  */
 export function nextHolding(
   { holding, target }: Pick<ConsumerMember, 'holding' | 'target'>,
   epoch: number,
   said: { readonly epoch: number; readonly owned: Partitions | null },
   isFree: (topicId: string, partition: number) => boolean,
+  wanted: (() => Sizes) | null,
 ): Holding {
   const { assigned, revoking } = holding
   const hasNot = (partitions: Partitions): boolean =>
     partitions.size === 0 || (said.owned !== null && common(partitions, said.owned).size === 0)
-  if (!hasNot(revoking)) return holding
+  if (!hasNot(revoking)) {
+    // The rest of the target waits, but no answer may name a topic that the member has left: classic clients would join again and again.
+    const topics = wanted?.()
+    const unwanted =
+      topics === undefined ? NO_PARTITIONS : filtered(assigned, topicId => !topics.has(topicId))
+    if (unwanted.size === 0) return holding
+    return { ...holding, assigned: without(assigned, unwanted), revoking: joined(revoking, unwanted) }
+  }
 
   const excess = without(assigned, target)
   const kept = common(assigned, target)

@@ -115,6 +115,39 @@ test('KIP-848: repeats an assignment until the member reports it as owned', () =
   assert.equal(b.heartbeat(0), 't 2 3')
 })
 
+test('KIP-848: a member that still has partitions to give up loses at once the topics that it leaves', () => {
+  for (const wish of [{ topicNames: ['u'] }, { topicNames: [], pattern: '^u' }]) {
+    const model = new ModelGroup({ t: 4, u: 1 })
+    const [a, b] = [model.client('a', { topicNames: ['t', 'u'] }), model.client('b')]
+    a.heartbeat(0)
+    b.heartbeat(0)
+    const { owned } = a
+    assert.equal(a.heartbeat(0), 't 0 1, u 0')
+
+    Object.assign(a, { owned, details: { ...a.details, ...wish }, isUnsure: true })
+    assert.deepEqual([a.heartbeat(0), a.epoch], ['u 0', 1])
+    a.owned = all({ t: 2, u: 1 })
+    a.heartbeat(0)
+    assert.deepEqual([b.heartbeat(0), a.epoch], ['nothing', 1], 'a still has some of t')
+    a.owned = all({ u: 1 })
+    assert.deepEqual([a.heartbeat(0), a.epoch], ['u 0', 3])
+    assert.equal(b.heartbeat(0), 't 0 1 2 3')
+  }
+})
+
+test('KIP-848: a member that only adds a topic gets no more time to give up partitions', () => {
+  const model = new ModelGroup({ t: 4, u: 4 })
+  const [a, b] = [model.client('a'), model.client('b')]
+  a.heartbeat(0)
+  b.heartbeat(0)
+  const { owned } = a
+  a.heartbeat(0)
+  Object.assign(a, { owned, details: { ...a.details, topicNames: ['t', 'u'] }, isUnsure: true })
+  assert.equal(a.heartbeat(REBALANCE_MS - 1), 't 0 1')
+  model.group.pass(REBALANCE_MS)
+  assert.equal(a.heartbeat(REBALANCE_MS), 'UNKNOWN_MEMBER_ID')
+})
+
 test('a member can lose several answers, though the group has changed between them', () => {
   const model = new ModelGroup()
   const [a, b, c] = [model.client('a'), model.client('b'), model.client('c')]
