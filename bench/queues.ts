@@ -52,7 +52,10 @@ const values = benchOptions(
   "How many jobs does a queue do, beside BullMQ, RabbitMQ and Kafka's share groups?",
   {
     only: [Object.keys(ROWS).join(), 'the rows to measure, with commas'],
-    beside: ['', 'a commit or a folder of DMQ, from 0.4 on, that the row bullmq measures too'],
+    beside: [
+      '',
+      'a commit or a folder of DMQ, from 0.4 on, that the rows bullmq, unique and scattered measure too',
+    ],
     rounds: [5, 'measurements of each system'],
     warm: [2, 'rounds before those; Java gets five times as many'],
     jobs: [30_000, 'in a round; a tenth of them one at a time, and ten times as many at 500 a fetch'],
@@ -94,14 +97,17 @@ function rate(queue: BenchQueue): Promise<Figures> {
   return rateOf(queue, values.jobs, CONCURRENCY)
 }
 
+async function startOlder(folder: string): Promise<DmqQueues | null> {
+  return values.beside === ''
+    ? null
+    : DmqQueues.start(join(folder, 'older'), 1, built(checkoutOf(values.beside)))
+}
+
 async function bullmq(folder: string): Promise<void> {
   await using dmq = await DmqQueues.start(join(folder, 'dmq'), 1)
   await using theirs = await startBullMq(join(folder, 'redis'))
   await using unsynced = await startBullMq(join(folder, 'unsynced'), { syncs: false })
-  await using older =
-    values.beside === ''
-      ? null
-      : await DmqQueues.start(join(folder, 'older'), 1, built(checkoutOf(values.beside)))
+  await using older = await startOlder(folder)
   const all: BenchQueue[] = [await dmq.newQueue('DMQ'), theirs, unsynced]
   if (older !== null) all.push(await older.newQueue(`DMQ at ${basename(values.beside)}`))
   await compare('one node, concurrency 64', all, rate)
@@ -200,19 +206,23 @@ async function backlog(folder: string): Promise<void> {
 }
 
 async function scattered(folder: string): Promise<void> {
-  await using dmq = await DmqQueues.start(folder, 1)
-  const [inOrder, atRandom] = [await dmq.newQueue('due in order'), await dmq.newQueue('due at random')]
-  await compare('scheduled jobs', [inOrder, atRandom], queue =>
-    scheduledCost(queue, values.backlog, n => (queue === inOrder ? n / values.backlog : Math.random())),
+  await using dmq = await DmqQueues.start(join(folder, 'dmq'), 1)
+  await using older = await startOlder(folder)
+  const atRandom = await dmq.newQueue('due at random')
+  const all = [await dmq.newQueue('due in order'), atRandom]
+  if (older !== null) all.push(await older.newQueue(`due in order at ${basename(values.beside)}`))
+  await compare('scheduled jobs', all, queue =>
+    scheduledCost(queue, values.backlog, n => (queue === atRandom ? Math.random() : n / values.backlog)),
   )
 }
 
 async function unique(folder: string): Promise<void> {
-  await using dmq = await DmqQueues.start(folder, 1)
-  const [plain, withIds] = [await dmq.newQueue('plain'), await dmq.newQueue('unique')]
-  await compare('sends, 64 at a time', [withIds, plain], queue =>
-    sendCost(queue, values.jobs, queue === withIds),
-  )
+  await using dmq = await DmqQueues.start(join(folder, 'dmq'), 1)
+  await using older = await startOlder(folder)
+  const plain = await dmq.newQueue('plain')
+  const all = [await dmq.newQueue('unique'), plain]
+  if (older !== null) all.push(await older.newQueue(`unique at ${basename(values.beside)}`))
+  await compare('sends, 64 at a time', all, queue => sendCost(queue, values.jobs, queue !== plain))
 }
 
 async function repeating(folder: string): Promise<void> {

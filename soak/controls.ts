@@ -30,6 +30,8 @@ export class Controls {
   /** By id: the senders whose job has run, and the one that was told that it was stored. */
   readonly #ran = new Map<string, Set<number>>()
   readonly #winners = new Map<string, number>()
+  /** By the id of a run: its offset in the queue. */
+  readonly #offsets = new Map<string, number>()
   /** The ids of jobs that may succeed now, and of those that have. */
   readonly #fixed = new Set<string>()
   readonly #succeeded = new Set<string>()
@@ -59,7 +61,10 @@ export class Controls {
   }
 
   async #run(job: Job<Value>): Promise<void> {
-    const { id, value, dueAt, signal } = job
+    const { id, runId, offset, value, dueAt, signal } = job
+    if ((this.#offsets.get(runId) ?? offset) !== offset)
+      this.violations.push(`${id} has reached its queue twice`)
+    this.#offsets.set(runId, offset)
     this.#checkLimits(signal)
     await pause(20)
     this.#running.delete(signal)

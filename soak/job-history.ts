@@ -41,7 +41,7 @@ export function eventsIn(file: string): JobEvent[] {
 }
 
 export type History = {
-  /** The jobs whose sends were acknowledged. A scheduled one may reach the queue twice. */
+  /** The jobs whose sends were acknowledged. */
   readonly sent: readonly { readonly job: number; readonly isScheduled: boolean }[]
   readonly events: readonly JobEvent[]
   /** The jobs with a dead letter. */
@@ -50,7 +50,7 @@ export type History = {
 
 export function violationsIn({ sent, events, dead }: History): string[] {
   const byJob = Map.groupBy(events, ({ job }) => job)
-  return sent.flatMap(({ job, isScheduled }) => {
+  return sent.flatMap(({ job }) => {
     const own = byJob.get(job) ?? []
     const places = new Set(own.map(({ place }) => place))
     // A worker that was killed never heard the answer to its acceptance.
@@ -58,7 +58,7 @@ export function violationsIn({ sent, events, dead }: History): string[] {
     const again = own.find(one => one.kind === 'accepted' && own.some(other => comesAfter(other, one)))
     const faults = [
       !isFinished && 'is neither accepted nor has a dead letter',
-      !isScheduled && places.size > 1 && 'was stored twice',
+      places.size > 1 && 'was stored twice',
       again !== undefined && 'came again after its acceptance was answered',
     ]
     return faults.filter(Boolean).map(fault => `job ${job} ${fault}: ${JSON.stringify(own)}`)

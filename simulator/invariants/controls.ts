@@ -113,8 +113,8 @@ export class ControlInvariants {
     return value === undefined ? null : `the unique job "${value}" has not come`
   }
 
-  /** Checks the runs of each id, once all have come. Returns how often an id was taken again. */
-  checkRuns(): number {
+  /** Checks the runs of each id, once all have come. Returns how often an id was taken again. `mayBeCopies` judges the offsets of one run. */
+  checkRuns(mayBeCopies: (offsets: number[]) => boolean): number {
     const { windowMs, skewMs } = this.#rules
     let again = 0
     for (const [id, attempts] of Map.groupBy(this.attempts, one => one.id)) {
@@ -127,7 +127,7 @@ export class ControlInvariants {
       ]
       for (const [i, run] of runs.entries()) {
         const [next] = run
-        if (run.at(-1)!.offset !== next!.offset)
+        if (run.at(-1)!.offset !== next!.offset && !mayBeCopies(run.map(({ offset }) => offset)))
           violated(
             'Q13',
             `the run ${next!.runId} is at the offsets ${next!.offset} and ${run.at(-1)!.offset}`,

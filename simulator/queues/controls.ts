@@ -195,7 +195,10 @@ export class Controls {
       return isEmpty ? null : `the queue ${LIMITED} is ${JSON.stringify(view)}`
     })
     this.#isOver = true
-    if (this.#judge.checkRuns() > 0) coverage.add('idsFreed')
+    const committed = this.#run.truth.committed({ topic: LIMITED, partition: 0 })
+    const mayBeCopies = (offsets: number[]): boolean =>
+      this.#run.mayBeCopies(offsets.map(at => committed[at]!.record))
+    if (this.#judge.checkRuns(mayBeCopies) > 0) coverage.add('idsFreed')
   }
 
   async #retryWaiting(): Promise<void> {

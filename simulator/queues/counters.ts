@@ -13,6 +13,7 @@ export const QUEUE_COUNTERS = {
   queuesReset: 'must',
   jobsScheduled: 'must',
   jobsCancelledInTime: 'must',
+  batchesFenced: 'must',
   clocksJumped: 'must',
   receiptsUndecided: 'must',
   partitionsAbsent: 'must',

@@ -68,7 +68,9 @@ function checkAllFinished(run: QueuesRun, queue: Queue, partition: number): void
   const { letters, queuePlan } = run
   const unfinished = queue.judges[partition]!.unfinished(value => letters.has(value))
   if (queue.group === JOBS && !queuePlan.resets)
-    queue.judges[partition]!.checkAcceptedAreNotDead(value => letters.has(value))
+    queue.judges[partition]!.checkAcceptedAreNotDead(
+      value => letters.has(value) && run.senders.isSingle(value),
+    )
   const { deleted } = storedOf(run, queue, partition)!.state.progress
   // The letter of a record that was deleted has no value.
   const excused = queue.group === JOBS && queuePlan.losesJobs ? deleted + (letters.get('') ?? 0) : 0
@@ -86,6 +88,7 @@ function checkRedriven(run: QueuesRun): void {
   const { letters, truth, queues } = run
   for (const { partition, offset, at, letters: before } of run.queueOperator.redriven) {
     const { value } = truth.committed({ topic: JOBS, partition })[offset]!.record
+    if (!run.senders.isSingle(value)) continue
     if (!queues[0]!.judges[partition]!.hasRunSince(offset, at) && letters.get(value)! <= before)
       violated(
         'Q6',

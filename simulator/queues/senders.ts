@@ -2,6 +2,7 @@ import type { Chance } from '../../harness/chance.ts'
 import { produce } from '../../src/shared/protocol/kafka/apis/produce.ts'
 import { batchWith, type KeyAndValue } from '../../src/shared/protocol/kafka/records.ts'
 import { SCHEDULE_HEADERS } from '../../src/shared/protocol/kafka/scheduled-record.ts'
+import type { StoredRecord } from '../brokers/stored-log.ts'
 import type { KafkaClient, Place } from '../clients/kafka-client.ts'
 import { violated } from '../invariants/violation.ts'
 import { JOBS, SCHEDULE } from './plan.ts'
@@ -20,7 +21,7 @@ export class Senders {
   readonly #run: QueuesRun
   /** By the value, which no other job has. */
   readonly #scheduled = new Map<string, Scheduled>()
-  readonly #arrived = new Set<string>()
+  readonly #arrived = new Map<string, StoredRecord[]>()
   /** The records of each partition of the target up to here were looked at. */
   readonly #seen = new Map<number, number>()
   #values = 0
@@ -90,10 +91,13 @@ export class Senders {
     for (const place of truth.placesOf(JOBS)) {
       const committed = truth.committed(place)
       for (const { record } of committed.slice(this.#seen.get(place.partition) ?? 0)) {
+        if (record.ends !== undefined) this.#run.coverage.add('batchesFenced')
         const job = this.#scheduled.get(record.value)
         if (job === undefined) continue
-        if (this.#arrived.has(record.value)) violated('Q13', `"${record.value}" has reached its queue twice`)
-        this.#arrived.add(record.value)
+        const copies = [...(this.#arrived.get(record.value) ?? []), record]
+        if (copies.length > 1 && !this.#run.mayBeCopies(copies))
+          violated('Q13', `"${record.value}" has reached its queue twice`)
+        this.#arrived.set(record.value, copies)
         if (job.comes === 'never') violated('Q4', `"${record.value}" was cancelled in time, and has come`)
         if (timeline.now < job.earliest)
           violated(
@@ -103,6 +107,11 @@ export class Senders {
       }
       this.#seen.set(place.partition, committed.length)
     }
+  }
+
+  /** True if only one record of the queue has this value, so that a dead letter with it is of that record. */
+  isSingle(value: string): boolean {
+    return (this.#arrived.get(value)?.length ?? 1) === 1
   }
 
   /** Names a scheduled job that has still to come; null: there is none. */
