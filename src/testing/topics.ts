@@ -140,25 +140,30 @@ export class Topics {
       await this.#led(topic, partition, true)
       const batch = this.#batchOf(topic, record)
       await this.#validateSchemas(topic, batch)
-      const held = await this.#led(topic, partition, true)
-      const appended = held.appendAsLeader(batch, { needsMinIsr: false })
-      assert(appended.kind === 'appended', 'a batch without a producer is always taken')
-      const offset = appended.baseOffset
-
-      const committing = new Promise<boolean>(resolve => held.whenCommitted(offset + 1, resolve))
-      const isCommitted = await within<boolean | null>(committing, WITHIN_MS, nodeClock, null)
-      if (isCommitted === null)
-        throw new Error(
-          `too few replicas of ${topic}-${partition} are in sync: the record may be committed later, or never`,
-        )
-      if (!isCommitted)
-        throw new Error(
-          `the leader of ${topic}-${partition} changed meanwhile: the record may be there, or not`,
-        )
-
-      positions.push({ partition, offset })
+      positions.push({ partition, offset: await this.#append(topic, partition, batch) })
     }
     return positions
+  }
+
+  /** Resolves with the offset of the batch when it is committed. On a starved machine a leader may be fenced meanwhile. */
+  async #append(topic: string, partition: number, batch: Buffer): Promise<number> {
+    for (let held = await this.#led(topic, partition, true); ; ) {
+      const { leaderEpoch } = held
+      const appended = held.appendAsLeader(Buffer.from(batch), { needsMinIsr: false })
+      assert(appended.kind === 'appended', 'a batch without a producer is always taken')
+      const offset = appended.baseOffset
+      do {
+        const committing = new Promise<boolean>(resolve => held.whenCommitted(offset + 1, resolve))
+        const isCommitted = await within<boolean | null>(committing, WITHIN_MS, nodeClock, null)
+        if (isCommitted) return offset
+        if (isCommitted === null)
+          throw new Error(
+            `too few replicas of ${topic}-${partition} are in sync: the record may be committed later, or never`,
+          )
+        held = await this.#led(topic, partition, true)
+        // Only one leader writes in an epoch, so this tells whether the next one has the record.
+      } while (offset < held.end && held.epochAt(offset) === leaderEpoch)
+    }
   }
 
   /** Returns a batch that holds the record. Throws if brokers would refuse it. */
