@@ -148,7 +148,18 @@ describe('dmq queue', () => {
     await refused(/need --dead/, 'queue', 'purge', 'crm', '--reason', 'x', '--yes')
   })
 
-  test('a repeating job is defined, listed, run now and stopped', async () => {
+  test('limits are changed and pinned, and create says which it has left alone', async () => {
+    await queue('create', 'crm', '--rate', '100/s')
+    assert.match(await queue('limit', 'crm', '--rate', '1/m', '--pin'), /They are pinned/)
+    assert.match(
+      await queue('create', 'crm', '--rate', '100/s'),
+      /except dmq.share.rate: its limits are pinned/,
+    )
+    assert.match(await queue('describe', 'crm'), /rate +1\/m.*limits +pinned/s)
+    await refused(/give a limit, such as/, 'queue', 'limit', 'crm')
+  })
+
+  test('a repeating job is defined, listed, run now, paused and stopped', async () => {
     await queue('create', 'reports')
     const define = [
       'repeat',
@@ -166,6 +177,9 @@ describe('dmq queue', () => {
     await queue('run-now', 'reports', 'leap')
     assert.match(await queue('receive', 'reports', '--wait', '60s'), / 7\n$/)
     assert.match(await queue('repeats', 'reports'), /leap +0 0 29 2 \* \(Asia\/Tokyo\) .* 7\n$/)
+    await queue('pause-repeating', 'reports', 'leap')
+    assert.match(await queue('repeats', 'reports'), /\(Asia\/Tokyo\) +paused .* unfinished +0 +7\n$/)
+    assert.match(await queue('resume-repeating', 'reports', 'leap'), /leap is resumed/)
     await queue('stop-repeating', 'reports', 'leap')
     await refused(/has no repeating job "leap"/, 'queue', 'stop-repeating', 'reports', 'leap')
     await refused(/such as "30 2/, 'queue', 'repeat', 'reports', 'x', '--cron', 'nightly')

@@ -54,15 +54,15 @@ export type ShownRepeat = RepeatView & { lastOutcome: Outcomes['jobs'][number]['
 export function repeatsText(all: readonly ShownRepeat[]): string {
   if (all.length === 0) return 'there are no repeating jobs'
   return table(
-    ['NAME', 'WHEN', 'NEXT RUN', 'LAST RUN', 'SKIPPED', 'VALUE', 'LAST OUTCOME'],
+    ['NAME', 'WHEN', 'NEXT RUN', 'LAST RUN', 'OUTCOME', 'SKIPPED', 'VALUE'],
     all.map(one => [
       one.name,
       timingText(one),
       one.isPaused ? 'paused' : timeText(one.nextRuns[0]!),
       timeText(one.lastRun?.dueAt ?? null),
+      one.lastOutcome,
       one.skipped,
       cell(one.job?.value),
-      one.lastOutcome,
     ]),
   )
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../../../../harness/fast-check.ts'
 import type { GroupRecord } from '../../../../../src/shared/protocol/kafka/group-records.ts'
 import { PendingOffsets } from '../../../../../src/storage-node/coordinators/groups/pending-offsets.ts'
 import {
@@ -110,5 +110,5 @@ test('the last offset that was written and not aborted counts, wherever a rewrit
       }
     }
   })
-  await fc.assert(property, { seed: 1, numRuns: 300 })
+  await fc.assert(property, { numRuns: 300 })
 })
