@@ -71,6 +71,7 @@ const SHAPES = {
     consume: NAMES,
     send: NAMES,
     work: NAMES,
+    manage: NAMES,
     groups: NAMES,
     transactionalIds: NAMES,
     roles: {

@@ -36,6 +36,8 @@ export type UserOptions = {
   readonly send?: readonly string[]
   /** Queues whose jobs it may run. */
   readonly work?: readonly string[]
+  /** Queues whose jobs it looks up, lists, counts, retries, removes and purges. */
+  readonly manage?: readonly string[]
   /** Default, if it consumes: its own name, alone or before `.` and `-`. */
   readonly groups?: readonly string[]
   /** Default, if it produces: the same. */

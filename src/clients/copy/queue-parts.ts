@@ -1,10 +1,8 @@
+import { USUAL_LETTER_PREFIX } from '../../shared/base/schedule-name.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../shared/metadata/schedule-topic.ts'
 import { RETENTION_WAITS_FOR, TAKES_DEAD_LETTERS } from '../../shared/metadata/topic-config.ts'
 import type { SourceTopic, TargetTopic, TopicFacts } from './ends.ts'
 import type { CopyOptions } from './options.ts'
-
-/** The usual name of a dead-letter queue. One with another name is reported when its group is copied. */
-const LETTER_PREFIX = 'dlq.'
 
 /** A queue is three topics. Whoever names the one with its jobs also means its scheduled jobs and its dead-letter queue. */
 export class QueueParts {
@@ -22,7 +20,7 @@ export class QueueParts {
   static ownerOf(name: string): string | null {
     const suffix = scheduleNameOf('')
     if (name.endsWith(suffix)) return name.slice(0, -suffix.length)
-    return name.startsWith(LETTER_PREFIX) ? name.slice(LETTER_PREFIX.length) : null
+    return name.startsWith(USUAL_LETTER_PREFIX) ? name.slice(USUAL_LETTER_PREFIX.length) : null
   }
 
   /** Returns the named topics, and those of the others that are parts of their queues. */
@@ -57,7 +55,7 @@ export class QueueParts {
     const owner = QueueParts.ownerOf(name)!
     const into = renamed.get(owner)
     if (into === undefined || renamed.has(name)) return
-    renamed.set(name, name === scheduleNameOf(owner) ? scheduleNameOf(into) : `${LETTER_PREFIX}${into}`)
+    renamed.set(name, name === scheduleNameOf(owner) ? scheduleNameOf(into) : `${USUAL_LETTER_PREFIX}${into}`)
     tell(`${name}: it belongs to the queue ${owner}, and is copied as ${renamed.get(name)}`)
   }
 

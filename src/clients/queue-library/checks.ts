@@ -5,6 +5,8 @@ import { invalid } from './errors.ts'
 import type {
   ConnectOptions,
   DeadFilter,
+  JobFilter,
+  PurgeOptions,
   QueueOptions,
   QueueSettings,
   RepeatOptions,
@@ -109,6 +111,11 @@ const SHAPES = {
     headers: HEADERS,
   } satisfies Shape<RepeatOptions>,
   deadJobs: { reason: NAME, search: NAME, where: NAME } satisfies Shape<DeadFilter>,
+  jobs: {
+    state: oneOf('scheduled', 'available', 'running', 'waiting', 'blocked', 'dying', 'dead'),
+    limit: whole(1, 1_000),
+  } satisfies Shape<JobFilter>,
+  purge: { state: oneOf('available', 'waiting', 'scheduled', 'dead') } satisfies Shape<PurgeOptions>,
   send: {
     key: TEXT,
     id: NAME,

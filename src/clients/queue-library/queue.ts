@@ -7,6 +7,7 @@ import type { CheckedJob, Way } from './job-lines.ts'
 import { cancelLine, checkedJob, jobLine, wayOf } from './job-lines.ts'
 import { jsonOf } from './job-value.ts'
 import type { Ask, Nodes } from './nodes.ts'
+import { purge, setPaused } from './queue-control.ts'
 import { Repeats } from './repeats.ts'
 import { Sender } from './sender.ts'
 import { SingleJobs } from './single-jobs.ts'
@@ -15,8 +16,10 @@ import type {
   DeadFilter,
   Handler,
   JobCounts,
+  JobFilter,
   JobInfo,
   NewJob,
+  PurgeOptions,
   Queue,
   QueueOptions,
   RepeatingJob,
@@ -28,6 +31,8 @@ import type {
   WorkOptions,
 } from './types.ts'
 import { dueOf } from './when.ts'
+
+const LISTED = 100
 
 /** What a queue needs of its connection. */
 export type Shared = {
@@ -189,6 +194,24 @@ export class JobQueue<Value> implements Queue<Value> {
 
   deadJobs(filter: DeadFilter = {}): AsyncIterable<JobInfo<Value>> {
     return this.#jobs.dead(checked('deadJobs', filter))
+  }
+
+  async jobs(filter: JobFilter): Promise<JobInfo<Value>[]> {
+    const { state, limit = LISTED } = checked('jobs', filter)
+    if (state === undefined) throw invalid("jobs needs a state: jobs({ state: 'running' })")
+    return this.#jobs.list(state, limit, scheduleNameOf(this.topic ?? this.name))
+  }
+
+  pause(): Promise<void> {
+    return setPaused(this.shared, this.name, true)
+  }
+
+  resume(): Promise<void> {
+    return setPaused(this.shared, this.name, false)
+  }
+
+  async purge(options: PurgeOptions = {}): Promise<number> {
+    return purge(this.shared, this.name, checked('purge', options))
   }
 
   counts(): Promise<JobCounts> {

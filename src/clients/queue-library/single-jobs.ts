@@ -1,14 +1,15 @@
 import type { FoundJob } from '../../shared/protocol/rest/one-job-schemas.ts'
 import { olderRecordsText } from '../../shared/protocol/rest/queue-counts.ts'
-import type { LetterView } from '../../shared/protocol/rest/queue-schemas.ts'
+import type { JobView, LetterView } from '../../shared/protocol/rest/queue-schemas.ts'
 import { type RestRequest, requestOf } from '../../shared/protocol/rest/request.ts'
 import type { AnswerOf, Route } from '../../shared/protocol/rest/route.ts'
+import type { ScheduleView } from '../../shared/protocol/rest/routes/schedules.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import { jsonIn, textIn } from './attempt.ts'
 import { checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import type { Shared } from './queue.ts'
-import type { DeadFilter, JobCounts, JobInfo, WhichJob } from './types.ts'
+import type { DeadFilter, JobCounts, JobFilter, JobInfo, WhichJob } from './types.ts'
 
 /** A node may search three topics before it responds. */
 const SEARCH_MS = 30_000
@@ -55,10 +56,28 @@ export class SingleJobs<Value> {
     }
   }
 
-  async *dead(filter: DeadFilter): AsyncGenerator<JobInfo<Value>> {
+  async list(state: JobFilter['state'], limit: number, schedule: string): Promise<JobInfo<Value>[]> {
+    if (state === 'scheduled') {
+      const { jobs } = await this.#call(
+        requestOf(routes.showSchedule, { params: { topic: schedule }, query: { limit } }),
+      )
+      return jobs.map(job => infoOf(scheduledJobOf(job)))
+    }
+    if (state !== 'dead') {
+      const { jobs } = await this.#call(
+        requestOf(routes.listJobsAtStorage, { params: this.#params, query: { state, limit } }),
+      )
+      return jobs.map(job => infoOf(unfinishedJobOf(job)))
+    }
+    const dead: JobInfo<Value>[] = []
+    for await (const job of this.dead({}, limit)) if (dead.push(job) === limit) break
+    return dead
+  }
+
+  async *dead(filter: DeadFilter, limit = PAGE): AsyncGenerator<JobInfo<Value>> {
     let before: string | undefined
     do {
-      const query = { ...filter, newestFirst: true, limit: PAGE, before }
+      const query = { ...filter, newestFirst: true, limit, before }
       const { letters, next } = await this.#call(
         requestOf(routes.listLettersAtStorage, { params: this.#params, query }),
       )
@@ -100,6 +119,45 @@ function positionOf(
     return { partition: partition!, offset: offset! }
   if (typeof id === 'string') return { id }
   throw invalid(`the job is ${shown(which)}; expected its id, or { partition, offset }`)
+}
+
+function unfinishedJobOf(job: JobView): FoundJob {
+  const { id = null, state, partition, offset, worker, runningSince = null, record } = job
+  const { deliveryCount: attempts, failure: reason, until } = job
+  return {
+    id,
+    state,
+    partition,
+    offset,
+    attempts,
+    worker,
+    runningSince,
+    reason,
+    record,
+    dueAt: state === 'running' ? null : until,
+    diedAt: null,
+  }
+}
+
+function scheduledJobOf({
+  id,
+  dueAt,
+  scheduledAt: timestamp,
+  ...content
+}: ScheduleView['jobs'][number]): FoundJob {
+  return {
+    id: textIn(id),
+    state: 'scheduled',
+    partition: null,
+    offset: null,
+    attempts: 0,
+    reason: null,
+    diedAt: null,
+    record: { ...content, timestamp, isCut: false },
+    worker: null,
+    runningSince: null,
+    dueAt,
+  }
 }
 
 function deadJobOf({

@@ -99,6 +99,13 @@ export interface Queue<Value> {
   remove(which: WhichJob): Promise<boolean>
   /** Yields the dead jobs, the newest first. A value of over 1 KiB is left out; `job` has it. */
   deadJobs(filter?: DeadFilter): AsyncIterable<JobInfo<Value>>
+  /** Resolves with the first jobs in a state: scheduled ones by their time, dead ones from the newest on, and others by their position. */
+  jobs(filter: JobFilter): Promise<JobInfo<Value>[]>
+  /** Stops all workers of the queue from getting jobs, until `resume`. Running jobs go on, and sends are still taken. */
+  pause(): Promise<void>
+  resume(): Promise<void>
+  /** Drops the jobs in a state. Without one it drops all unfinished and scheduled jobs, running ones too. Resolves with how many there were just before. */
+  purge(options?: PurgeOptions): Promise<number>
   counts(): Promise<JobCounts>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
   work(handler: Handler<Value>, options?: WorkOptions<Value>): Worker
@@ -195,6 +202,17 @@ export type JobInfo<Value> = {
   readonly diedAt: number | null
 }
 
+export type JobFilter = {
+  readonly state: Exclude<JobState, 'done'>
+  /** Up to 1,000. Default: 100. */
+  readonly limit?: number | undefined
+}
+
+export type PurgeOptions = {
+  /** `available` has the blocked jobs too. `waiting`: those in a backoff. */
+  readonly state?: 'available' | 'waiting' | 'scheduled' | 'dead' | undefined
+}
+
 export type DeadFilter = {
   /** A part of the reason. */
   readonly reason?: string | undefined
@@ -274,9 +292,15 @@ export type WorkerStatus = {
   readonly error: Error | null
   readonly running: number
   readonly concurrency: number
+  readonly isPaused: boolean
 }
 
 export interface Worker extends AsyncDisposable {
+  /** How many handlers run at a time. It can be set; a lower one ends no handler that runs. */
+  concurrency: number
+  /** Begins no more jobs until `resume`, and gives back those that it has prefetched. Resolves when its running jobs have ended, or it is resumed. */
+  pause(): Promise<void>
+  resume(): void
   /** Asks nobody, so a probe may call it often. */
   status(): WorkerStatus
   /** Takes no more jobs. Resolves when each of its jobs is acknowledged or given back. A second call may shorten the grace. */

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { hostname } from 'node:os'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
-import { deferred } from '../../shared/base/deferred.ts'
+import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { printable } from '../../shared/base/printable.ts'
 import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
@@ -48,9 +48,8 @@ export class QueueWorker<Value> implements Worker {
   readonly #nodes: Nodes
   readonly #lanes: readonly Lane<Value>[]
   readonly #name: string
-  readonly #concurrency: number
-  /** The most jobs that it holds, running or prefetched. */
-  readonly #capacity: number
+  #concurrency: number
+  readonly #prefetch: number
   readonly #onError: NonNullable<WorkOptions<Value>['onError']>
   readonly #intake: Intake
   readonly #running = new Set<Attempt<Value>>()
@@ -61,6 +60,8 @@ export class QueueWorker<Value> implements Worker {
   readonly #stopped = deferred<void>()
   readonly #stopTimers: NodeJS.Timeout[] = []
   #phase: 'working' | 'stopping' | 'leaving' = 'working'
+  /** Null: it is not paused. It resolves when no job runs. */
+  #pause: Deferred<void> | null = null
   #isStepDue = false
   #isReceiving = false
   #isFilling = false
@@ -78,7 +79,7 @@ export class QueueWorker<Value> implements Worker {
     // `leave` and repeats go by the name, so no two workers may share one.
     this.#name = `${name.slice(0, NAME_LENGTH)}-${randomUUID().slice(0, 8)}`
     this.#concurrency = concurrency
-    this.#capacity = concurrency + prefetch
+    this.#prefetch = prefetch
     this.#onError = onError ?? ((error, job) => this.#print(error, job))
 
     const { signal } = this.#giveUp
@@ -119,7 +120,46 @@ export class QueueWorker<Value> implements Worker {
     const { hasAnswered, trouble } = this.#intake
     const state = this.#giveUp.signal.aborted ? 'stopped' : this.#phase === 'working' ? 'working' : 'stopping'
     const isConnected = state !== 'stopped' && hasAnswered && trouble === null
-    return { state, isConnected, error: trouble, running: this.#running.size, concurrency: this.#concurrency }
+    return {
+      state,
+      isConnected,
+      error: trouble,
+      running: this.#running.size,
+      concurrency: this.#concurrency,
+      isPaused: this.#pause !== null,
+    }
+  }
+
+  get concurrency(): number {
+    return this.#concurrency
+  }
+
+  set concurrency(concurrency: number) {
+    this.#concurrency = checked('work', { concurrency: concurrency ?? null }).concurrency
+    this.#fill()
+    this.#changed()
+  }
+
+  /** The most jobs that it holds, running or prefetched. */
+  get #capacity(): number {
+    return this.#concurrency + this.#prefetch
+  }
+
+  get #takesJobs(): boolean {
+    return this.#phase === 'working' && this.#pause === null
+  }
+
+  pause(): Promise<void> {
+    this.#pause ??= deferred<void>()
+    this.#fill()
+    this.#changed()
+    return Promise.race([this.#pause.promise, this.stopped])
+  }
+
+  resume(): void {
+    this.#pause?.resolve()
+    this.#pause = null
+    this.#changed()
   }
 
   #sum(countOf: (lane: Lane<Value>) => number): number {
@@ -152,10 +192,11 @@ export class QueueWorker<Value> implements Worker {
     const isStuck = unconfirmed - undecided > 2 * this.#capacity || undecided > JOBS_MAX + 2 * this.#capacity
     // The next job would slip past a hold that is still on its way.
     const awaitsHold = this.#lanes.some(({ acknowledger }) => acknowledger.holds > 0)
-    const mayReceive = this.#phase === 'working' && free > 0 && !isStuck && !awaitsHold
+    const mayReceive = this.#takesJobs && free > 0 && !isStuck && !awaitsHold
     if (mayReceive && !this.#isReceiving) void this.#receive(Math.min(free, JOBS_MAX))
     // While a prompt request is open, outcomes wait for the next one: they then share its commit.
     if (this.#intake.state !== 'prompt') for (const { acknowledger } of this.#lanes) acknowledger.flush()
+    if (this.#running.size === 0) this.#pause?.resolve()
     if (this.#phase === 'stopping' && this.#running.size + unconfirmed === 0 && !this.#isReceiving)
       void this.#leave()
   }
@@ -171,14 +212,14 @@ export class QueueWorker<Value> implements Worker {
     this.#changed()
   }
 
-  /** Gives the free slots to the most urgent jobs. A worker that stops gives all back that have not begun. */
+  /** Gives the free slots to the most urgent jobs. A worker that stops or pauses gives all back that have not begun. */
   #fill(): void {
     // An attempt may end before `run` returns.
     if (this.#isFilling) return
     this.#isFilling = true
     for (const { prefetched } of this.#lanes)
       for (const attempt of prefetched) {
-        if (this.#phase !== 'working') attempt.giveBack()
+        if (!this.#takesJobs) attempt.giveBack()
         else if (this.#running.size < this.#concurrency) this.#begin(attempt, prefetched)
         else break
       }
@@ -191,7 +232,7 @@ export class QueueWorker<Value> implements Worker {
     // This code runs in the context of the job that ended last. No store of an AsyncLocalStorage may pass from there to the next.
     this.#context
       .runInAsyncScope(() => new AsyncResource('dmq.job'))
-      .runInAsyncScope(() => void attempt.run(() => this.#phase === 'working'))
+      .runInAsyncScope(() => void attempt.run(() => this.#takesJobs))
   }
 
   #ended({ acknowledger, prefetched }: Lane<Value>, attempt: Attempt<Value>, verdict: Verdict): void {

@@ -1,3 +1,4 @@
+import { USUAL_LETTER_PREFIX } from '../base/schedule-name.ts'
 import { type Checked, type ConfigRule, INT32_MAX, type IntegerRule, OTHER_TOPIC } from './config-rule.ts'
 import {
   CONFIGS_HAVE_OWNERS,
@@ -71,7 +72,7 @@ export const CLUSTER_CONFIG: Readonly<Record<string, ConfigRule>> = {
   [LETTER_PREFIX]: {
     ...OTHER_TOPIC,
     expected: 'the beginning of the names of topics, other than __',
-    default: 'dlq.',
+    default: USUAL_LETTER_PREFIX,
     since: TOPICS_ARE_QUEUES,
   },
   'group.max.session.timeout.ms': integer(1, INT32_MAX, 1_800_000),

@@ -1,4 +1,4 @@
-import { scheduleNameOf } from '../base/schedule-name.ts'
+import { scheduleNameOf, USUAL_LETTER_PREFIX } from '../base/schedule-name.ts'
 import type { Acl, Operation, ResourceType } from './acl.ts'
 import { EVERY } from './acl.ts'
 
@@ -10,6 +10,8 @@ export type Application = {
   readonly send?: readonly string[]
   /** Queues whose jobs it runs. */
   readonly work?: readonly string[]
+  /** Queues whose jobs it looks up, lists, counts, retries, removes and purges, dead and scheduled ones too. */
+  readonly manage?: readonly string[]
   /** Left out: its own name, alone or before `.` and `-`, if it consumes. */
   readonly groups?: readonly string[] | undefined
   /** Left out: the same, if it produces. */
@@ -36,7 +38,15 @@ export function applicationAcls(principal: string, application: Application, isL
   const name = principal.slice(principal.indexOf(':') + 1)
   // The bare prefix would give billing the groups of billing2.
   const own = name.includes(EVERY) ? [] : [name, `${name}.*`, `${name}-*`]
-  const { produce = [], consume = [], send = [], work = [], groups, transactionalIds } = application
+  const {
+    produce = [],
+    consume = [],
+    send = [],
+    work = [],
+    manage = [],
+    groups,
+    transactionalIds,
+  } = application
   const rules = (
     operation: Operation,
     type: ResourceType,
@@ -47,11 +57,17 @@ export function applicationAcls(principal: string, application: Application, isL
       allowing(principal, operation, type, one, isLiteral && names !== undefined),
     )
   // A prefix covers the schedules too.
-  const schedules = send.filter(queue => isLiteral || !queue.endsWith(EVERY)).map(scheduleNameOf)
+  const schedulesOf = (queues: readonly string[]): string[] =>
+    queues.map(queue => (!isLiteral && queue.endsWith(EVERY) ? queue : scheduleNameOf(queue)))
+  const letters = manage
+    .filter(queue => isLiteral || queue !== EVERY)
+    .map(queue => `${USUAL_LETTER_PREFIX}${queue}`)
   return [
-    ...rules('WRITE', 'TOPIC', [...new Set([...produce, ...send, ...schedules])]),
-    ...rules('READ', 'TOPIC', [...new Set([...consume, ...work])]),
-    ...rules('READ', 'GROUP', work),
+    ...rules('WRITE', 'TOPIC', [...new Set([...produce, ...send, ...schedulesOf([...send, ...manage])])]),
+    ...rules('READ', 'TOPIC', [
+      ...new Set([...consume, ...work, ...manage, ...schedulesOf(manage), ...letters]),
+    ]),
+    ...rules('READ', 'GROUP', [...new Set([...work, ...manage])]),
     ...rules('READ', 'GROUP', groups, consume.length > 0),
     ...rules('WRITE', 'TRANSACTIONAL_ID', transactionalIds, produce.length > 0),
   ]

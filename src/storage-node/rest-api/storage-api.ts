@@ -41,8 +41,13 @@ import { handleStoragePartitions } from './endpoints/partitions.ts'
 import { handlePing } from './endpoints/ping.ts'
 import { handlePositions } from './endpoints/positions.ts'
 import {
-  handleCountReasons,
   handleCreateQueue,
+  handlePassOnPause,
+  handlePassOnPurge,
+  handlePassOnResume,
+} from './endpoints/queue-changes.ts'
+import {
+  handleCountReasons,
   handleDeleteQueue,
   handleDescribeQueue,
   handleListCoordinatedQueues,
@@ -117,6 +122,9 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleRetryJob,
   handleRemoveJob,
   handleCreateQueue,
+  handlePassOnPause,
+  handlePassOnResume,
+  handlePassOnPurge,
   handleResumeQueue,
   handleRedriveQueue,
   handlePurgeQueue,

@@ -3,11 +3,12 @@
 import { type Command, Option } from 'commander'
 import { counted } from '../../../shared/base/counted.ts'
 import { countAllReasons, redriveAll } from '../../../shared/protocol/rest/queue-counts.ts'
-import type {
-  DeadFilter,
-  JobState,
-  LetterView,
-  Redriven,
+import {
+  type DeadFilter,
+  type JobState,
+  type LetterView,
+  PURGED_STATES,
+  type Redriven,
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
@@ -176,10 +177,19 @@ export function redrive(group: Command): void {
     )
 }
 
-type PurgeFlags = DeadFilter & { readonly dead?: boolean; readonly yes?: boolean }
+type PurgeFlags = DeadFilter & {
+  readonly state?: (typeof PURGED_STATES)[number]
+  readonly dead?: boolean
+  readonly yes?: boolean
+}
 
 export function purge(group: Command): void {
-  const examples = ['emails --yes', 'emails --dead --yes', `emails --dead --where 'customer = "c-7"' --yes`]
+  const examples = [
+    'emails --yes',
+    'emails --state available --yes',
+    'emails --dead --yes',
+    `emails --dead --where 'customer = "c-7"' --yes`,
+  ]
   filterOptions(
     queueCommand(
       group,
@@ -189,17 +199,22 @@ export function purge(group: Command): void {
     ),
   )
     .option('--dead', 'delete the dead jobs instead')
+    .addOption(
+      new Option('--state <state>', 'only the jobs in this state; running ones go on')
+        .choices(PURGED_STATES)
+        .conflicts('dead'),
+    )
     .option('--yes', 'do it')
     .action(
       onQueue<PurgeFlags>(async (session, groupId, flags, command) => {
-        const { dead = false, yes = false } = flags
+        const { state, dead = false, yes = false } = flags
         const filter = filterIn(flags)
         if (filter !== undefined && !dead) command.error('error: --reason, --search and --where need --dead')
         const answer =
           filter === undefined
             ? await session.client.call(routes.purgeQueue, {
                 params: { groupId },
-                body: { dead, dryRun: !yes },
+                body: { state, dead, dryRun: !yes },
               })
             : { jobs: 0, scheduled: 0, dead: await purgeSome(session, groupId, filter, yes) }
         const what = dead

@@ -12,6 +12,7 @@ export type RuleFlags = {
   readonly consume?: string[]
   readonly send?: string[]
   readonly work?: string[]
+  readonly manage?: string[]
   readonly topic?: string[]
   readonly group?: string[]
   readonly transactionalId?: string[]
@@ -35,6 +36,11 @@ export function applicationOptions(command: Command): Command {
     .option('--consume <topic>', 'it reads this topic', several)
     .option('--send <queue>', 'it sends jobs to this queue, schedules and cancels them', several)
     .option('--work <queue>', 'it runs the jobs of this queue', several)
+    .option(
+      '--manage <queue>',
+      'it looks up, lists, counts, retries, removes and purges any job of this queue',
+      several,
+    )
     .option(
       '--group <group>',
       'its consumer group (default with --consume: its own name, alone or before . and -)',
@@ -70,19 +76,21 @@ export function principalOf(text: string): string {
 /** Returns the rules that the options stand for. */
 export function aclsOf(principal: string, flags: RuleFlags, command: Command): Acl[] {
   const { produce = [], consume = [], topic = [], cluster, operation, deny, host = EVERY, literal } = flags
-  const { send = [], work = [] } = flags
+  const { send = [], work = [], manage = [] } = flags
   const { group = deny ? [] : undefined, transactionalId = deny ? [] : undefined } = flags
   if (operation === undefined && (topic.length > 0 || cluster))
     command.error('error: --topic and --cluster need --operation; --produce and --consume do not')
-  if (operation !== undefined && [produce, consume, send, work].flat().length > 0)
-    command.error('error: --operation goes with --topic; --produce, --consume, --send and --work say theirs')
+  if (operation !== undefined && [produce, consume, send, work, manage].flat().length > 0)
+    command.error(
+      'error: --operation goes with --topic; --produce, --consume, --send, --work and --manage say theirs',
+    )
   // Earlier releases stored any host, and such a rule must be removable.
   const fault = command.name() === 'remove' ? null : hostFault(host)
   if (fault !== null) command.error(`error: --host: ${fault}`)
 
   const illegal = literal
     ? undefined
-    : [...produce, ...consume, ...send, ...work, ...topic].find(name => !/^[\w.-]*\*?$/.test(name))
+    : [...produce, ...consume, ...send, ...work, ...manage, ...topic].find(name => !/^[\w.-]*\*?$/.test(name))
   if (illegal !== undefined)
     command.error(
       `error: no topic can have the name ${JSON.stringify(illegal)}. Give one name in each option; a * may stand at its end`,
@@ -102,7 +110,7 @@ export function aclsOf(principal: string, flags: RuleFlags, command: Command): A
     ) ??
     applicationAcls(
       principal,
-      { produce, consume, send, work, groups: group, transactionalIds: transactionalId },
+      { produce, consume, send, work, manage, groups: group, transactionalIds: transactionalId },
       literal,
     )
   return rules.map(acl => ({ ...acl, host, permission: deny ? 'DENY' : 'ALLOW' }))

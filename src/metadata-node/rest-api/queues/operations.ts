@@ -1,5 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
-import { JOBS_CAN_BE_REMOVED, supports } from '../../../shared/metadata/features.ts'
+import { JOBS_CAN_BE_REMOVED, PURGES_TAKE_A_STATE, supports } from '../../../shared/metadata/features.ts'
 import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
@@ -13,7 +13,7 @@ import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
 import { askAbout, queueOf } from './views.ts'
 
-function pausing(route: typeof routes.pauseQueue, isPaused: boolean) {
+function pausing(route: typeof routes.pauseQueue | typeof routes.resumeQueue, isPaused: boolean) {
   return metadataEndpoint(route, async (context, call) => {
     const { proposer } = context.controller.duties
     const name = nameIn(call.params.groupId, call.query)
@@ -76,7 +76,19 @@ export const handleRemoveJob = changingJob(routes.removeJob, routes.removeJobAtS
 
 export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (context, call) => {
   const groupId = nameIn(call.params.groupId, call.query)
-  const { topics, lag, letterTopic, dead, schedule } = await queueOf(context, groupId)
+  const { state } = call.body
+  if (state !== undefined && call.body.dead === true)
+    throw new DmqError('INVALID_REQUEST', 'give either state or dead')
+  // A coordinator of an earlier release would purge all jobs.
+  if (state !== undefined && !supports(context.metadata.image.cluster, PURGES_TAKE_A_STATE))
+    throw new DmqError(
+      'INVALID_REQUEST',
+      `to purge one state needs metadata.version ${PURGES_TAKE_A_STATE}. Run: dmq features upgrade`,
+    )
+  const { topics, lag, available, blocked, waiting, letterTopic, dead, schedule } = await queueOf(
+    context,
+    groupId,
+  )
   const access = context.security.accessOf(call.caller)
   async function purge(body: CoordinatedPurgeBody): Promise<void> {
     if (call.body.dryRun === true) return
@@ -91,11 +103,13 @@ export const handlePurgeQueue = metadataEndpoint(routes.purgeQueue, async (conte
     return { jobs: 0, scheduled: 0, dead: dead ?? 0 }
   }
   // The schedule of a topic with another name is for all who read that topic.
-  const own = schedule?.topic === scheduleNameOf(groupId) ? schedule : null
+  const own =
+    schedule?.topic === scheduleNameOf(groupId) && (state ?? 'scheduled') === 'scheduled' ? schedule : null
   requireAll(access, [
     ...topics.map(topic => onJobs(access, 'READ', topic)),
     ...(own === null ? [] : [onJobs(access, 'WRITE', own.topic)]),
   ])
-  await purge(own === null ? {} : { scheduleTopic: own.topic })
-  return { jobs: lag, scheduled: own?.count ?? 0, dead: 0 }
+  await purge({ ...(own !== null && { scheduleTopic: own.topic }), ...(state !== undefined && { state }) })
+  const jobs = state === undefined ? lag : { available: available + blocked, waiting, scheduled: 0 }[state]
+  return { jobs, scheduled: own?.count ?? 0, dead: 0 }
 })

@@ -17,3 +17,5 @@ export const FINISHED_RESULTS = ['finished', 'unfinished', 'unknown'] as const
 export const PUT_RESULTS = ['stored', 'duplicate', 'noRoom', 'unknown'] as const
 /** `fenced`: the batch is not in the partition, and never will be. `searching`: it does not lie before the offset of the response. */
 export const SETTLE_RESULTS = ['appended', 'fenced', 'searching', 'unknown'] as const
+/** The jobs that a leader drops. `available` has the blocked ones too. */
+export const DROPPED_STATES = ['available', 'waiting'] as const

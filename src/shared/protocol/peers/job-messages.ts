@@ -1,10 +1,16 @@
 // From the node that a worker asks over HTTP to the leaders of the partitions.
 
-import { JOBS_CAN_BE_REMOVED, QUEUES_HAVE_LIMITS, SCHEDULES_KEEP_STATE } from '../../metadata/features.ts'
+import {
+  JOBS_CAN_BE_REMOVED,
+  PURGES_TAKE_A_STATE,
+  QUEUES_HAVE_LIMITS,
+  SCHEDULES_KEEP_STATE,
+} from '../../metadata/features.ts'
 import { bool, bytes, i32, i64, list, oneOf, optional, struct, text, uuid } from '../kafka/fields.ts'
 import {
   ACKNOWLEDGE_RESULTS,
   CHANGE_RESULTS,
+  DROPPED_STATES,
   FINISHED_RESULTS,
   JOB_ACTIONS,
   OUTCOMES,
@@ -157,6 +163,20 @@ export const checkFinished = binaryMessage({
   isIdempotent: true,
   request: { group: text, jobs: positions },
   response: { results: list(oneOf(FINISHED_RESULTS)) },
+})
+
+/** Drops the jobs of one state that lie before these offsets. */
+export const dropJobs = binaryMessage({
+  name: 'jobs-drop',
+  version: 0,
+  since: PURGES_TAKE_A_STATE,
+  isIdempotent: true,
+  request: {
+    group: text,
+    state: oneOf(DROPPED_STATES),
+    ends: list(struct({ topicId: uuid, partition: i32, offset: i64 })),
+  },
+  response: { results: list(oneOf(CHANGE_RESULTS)) },
 })
 
 /** Hands out no job for `holdMs`; -1 ends a hold. The response lists the partitions where that is done. */

@@ -2,6 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import {
+  PURGES_TAKE_A_STATE,
   REPEATS_CAN_BE_PAUSED,
   RETRIES_TAKE_THEIR_IDS,
   SCHEDULES_DELIVER_ONCE,
@@ -162,6 +163,16 @@ export const clearSchedule = jsonMessage({
   isIdempotent: true,
   request: Type.Object({ topicId: Type.String() }),
   response: Nullable(Type.Literal(true)),
+})
+
+/** Cancels the jobs that wait in a schedule. Taken ids and repeating jobs stay. False: some are left, and it is to be asked again. */
+export const cancelAllJobs = jsonMessage({
+  name: 'schedule-cancel-all',
+  version: 0,
+  since: PURGES_TAKE_A_STATE,
+  isIdempotent: true,
+  request: Type.Object({ topicId: Type.String() }),
+  response: Type.Boolean(),
 })
 
 /** Asks for the high watermark of a partition. -1: the node does not lead it. */

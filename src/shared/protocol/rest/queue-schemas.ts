@@ -408,8 +408,17 @@ export const Redriven = Type.Object({
 })
 export type Redriven = Static<typeof Redriven>
 
+export const PURGED_STATES = ['available', 'waiting', 'scheduled'] as const
+const PurgedState = Type.Optional(
+  oneOf(
+    PURGED_STATES,
+    'only the jobs in this state. available has the blocked ones too, and waiting are those in a backoff',
+  ),
+)
+
 export const PurgeBody = Type.Object(
   {
+    state: PurgedState,
     dead: Type.Optional(Type.Boolean({ description: 'true: the dead jobs, and no others' })),
     dryRun: Type.Optional(Type.Boolean({ description: 'true: counts, and drops nothing' })),
   },
@@ -427,6 +436,7 @@ export const CoordinatedPurgeBody = Type.Object({
     Type.String({ description: 'purges the dead-letter queue, and no unfinished jobs' }),
   ),
   scheduleTopic: Type.Optional(Type.String()),
+  state: PurgedState,
 })
 export type CoordinatedPurgeBody = Static<typeof CoordinatedPurgeBody>
 

@@ -139,7 +139,9 @@ export class Queues {
     })
   }
 
-  async purge(group: string, { letterTopic, scheduleTopic }: CoordinatedPurgeBody): Promise<void> {
+  async purge(group: string, { letterTopic, scheduleTopic, state }: CoordinatedPurgeBody): Promise<void> {
+    if (state === 'scheduled') return clearSchedule(this.#broker, scheduleTopic ?? '', true)
+    if (state !== undefined) return this.#drop(group, state)
     if (letterTopic !== undefined) {
       const request = { group: redriveGroupOf(group), topic: letterTopic, movesToEnd: 'all' } as const
       return void (await this.redrives.run(() => this.#ask(messages.startQueue, request)))
@@ -147,6 +149,26 @@ export class Queues {
     // The schedule comes first, or it could deliver a job into the queue that was just emptied.
     if (scheduleTopic !== undefined) await clearSchedule(this.#broker, scheduleTopic)
     await this.#ask(messages.startQueue, { group, movesToEnd: 'all' })
+  }
+
+  async #drop(group: string, state: 'available' | 'waiting'): Promise<void> {
+    const { partitions } = await this.#ask(messages.describeQueue, { group })
+    const ends = partitions.map(({ topic, partition, end }) => {
+      const topicId = this.#broker.clusterView.image.topic(topic)?.id
+      if (topicId !== undefined && end !== null) return { topicId, partition, offset: end }
+      throw new DmqError('LEADER_NOT_AVAILABLE', `${topic}-${partition} has no leader now; try again`)
+    })
+    const results = await this.#broker.peerClient.askLeaders(ends, {
+      message: messages.dropJobs,
+      requestOf: own => ({ group, state, ends: own }),
+      resultsOf: response => response.results,
+      ifDeleted: 'changed',
+    })
+    if (results.includes(UNKNOWN))
+      throw new DmqError(
+        'COMMIT_TIMEOUT',
+        `some partitions of ${group} may still have these jobs: a leader or the coordinator is missing. Purge again`,
+      )
   }
 
   async delete(group: string): Promise<void> {

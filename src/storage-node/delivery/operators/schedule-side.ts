@@ -1,6 +1,7 @@
 /** The schedule of a queue, for operators. */
 
 import { DmqError } from '../../../shared/base/errors.ts'
+import type { TopicIdPartition } from '../../../shared/base/topic-partition.ts'
 import { timeoutOf, within } from '../../../shared/io/clock.ts'
 import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
@@ -10,18 +11,40 @@ import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 
 const LEADER_MS_MAX = 2_000
+/** The metadata node that has asked waits for 30 s. */
+const CANCEL_ALL_MS = 15_000
 
-export async function clearSchedule(broker: Broker, name: string): Promise<void> {
+/** `keepsIds`: only the jobs that wait go, and the ids of delivered ones stay taken. */
+export async function clearSchedule(broker: Broker, name: string, keepsIds = false): Promise<void> {
   const topic = broker.clusterView.image.topic(name)
   if (topic === undefined || scheduleTargetOf(topic) === null) return
   if (topic.config[COPY_OF])
     throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
   const partition = { topicId: topic.id, partition: 0 }
-  if (
-    (await broker.peerClient.askLeader(partition, messages.clearSchedule, partition, () => 'cleared')) ===
-    UNKNOWN
+  if (keepsIds) return cancelAllIn(broker, partition, name)
+  const cleared = await broker.peerClient.askLeader(
+    partition,
+    messages.clearSchedule,
+    partition,
+    done => done ?? UNKNOWN,
   )
+  if (cleared === UNKNOWN)
     throw new DmqError('LEADER_NOT_AVAILABLE', `${name} has no leader that is ready; try again`)
+}
+
+async function cancelAllIn({ peerClient }: Broker, partition: TopicIdPartition, name: string): Promise<void> {
+  const [result] = await peerClient.askLeaders([partition], {
+    message: messages.cancelAllJobs,
+    requestOf: () => ({ topicId: partition.topicId }),
+    resultsOf: isDone => [isDone ? 'done' : UNKNOWN],
+    ifDeleted: 'done',
+    timeoutMs: CANCEL_ALL_MS,
+  })
+  if (result === UNKNOWN)
+    throw new DmqError(
+      'COMMIT_TIMEOUT',
+      `${name} may still have some jobs: it has no leader that is ready, or very many. Purge again`,
+    )
 }
 
 /** Resolves with the state of the schedule that feeds one of these topics. */

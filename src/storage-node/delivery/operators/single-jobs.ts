@@ -38,6 +38,19 @@ export function serveSingleJobs(delivery: Delivery): void {
     return { results }
   })
 
+  peers.serve(messages.dropJobs, async ({ group, state, ends: items }) => {
+    const results = await inShares<JobPosition, ChangeResult>(
+      delivery,
+      { group, items, ifGone: 'changed', ifNotBegun: 'begins' },
+      (share, own) =>
+        own.map(({ offset }) => {
+          share.partition.drop(state, Math.min(offset, share.source.end), share.now)
+          return 'changed'
+        }),
+    )
+    return { results }
+  })
+
   peers.serve(messages.checkFinished, async ({ group, jobs: items }) => {
     const results = await inShares<JobPosition, FinishedResult>(
       delivery,

@@ -11,6 +11,7 @@ import { bytesOf, contentOf } from '../../../shared/protocol/rest/record-line.ts
 import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
+import { cancelAll } from './cancel-all.ts'
 import { NO_VALUE, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
 import { nextUnlessPaused } from './repeat-rules.ts'
 import type { Repeat } from './repeating-jobs.ts'
@@ -94,6 +95,10 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   broker.peers.serve(messages.listRepeats, async request => {
     const scheduler = await schedulerOf(request.topicId)
     return scheduler && listRepeats(scheduler, request)
+  })
+  broker.peers.serve(messages.cancelAllJobs, async ({ topicId }) => {
+    const scheduler = await schedulerOf(topicId)
+    return scheduler !== null && cancelAll(scheduler.schedule, broker.clock)
   })
   broker.peers.serve(messages.clearSchedule, async ({ topicId }) => {
     const scheduler = await schedulerOf(topicId)

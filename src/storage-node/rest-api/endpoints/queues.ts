@@ -1,11 +1,9 @@
-import type { ErrorCode } from '../../../shared/base/errors.ts'
-import { DmqError, ERRORS } from '../../../shared/base/errors.ts'
+import { DmqError } from '../../../shared/base/errors.ts'
 import { inParallel } from '../../../shared/base/in-parallel.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { redriveGroupOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { refusal } from '../../../shared/rest/rights/judge.ts'
 import { visibleQueue } from '../../../shared/rest/rights/visible.ts'
@@ -21,7 +19,6 @@ import { Redrive } from '../queues/redrive.ts'
 
 const LIMIT = 100
 const QUEUES_AT_ONCE = 4
-const CREATE_MS = 30_000
 
 export const handleOpenQueue = storageEndpoint(routes.openQueue, async (context, { params, query, body }) => {
   const { isNew } = await context.jobs.queues.open(nameIn(params.groupId, query), body)
@@ -134,18 +131,6 @@ async function letterTopicOf(context: StorageContext, queue: string, caller: Cal
   context.security.audit.used(caller, need)
   return image.topic(letterTopic) === undefined ? null : letterTopic
 }
-
-export const handleCreateQueue = storageEndpoint(
-  routes.createQueueAtStorage,
-  async (context, { body, caller }) => {
-    const request = { ...requestOf(routes.createQueue, { body }), caller }
-    const { failure, body: created } = await context.node.controller.change(request, CREATE_MS)
-    if (failure === null) return new Answer(created!.isNew ? 201 : 200, created)
-    // The client is to ask a storage node again, and not to look for the controller.
-    const isPassing = !Object.hasOwn(ERRORS, failure.code) || /_CONTROLLER$/.test(failure.code)
-    throw new DmqError(isPassing ? 'COORDINATOR_NOT_AVAILABLE' : (failure.code as ErrorCode), failure.message)
-  },
-)
 
 export const handleResumeQueue = storageEndpoint(routes.resumeCoordinatedQueue, async (context, call) => {
   const group = nameIn(call.params.groupId, call.query)

@@ -1,5 +1,6 @@
 import Type from 'typebox'
 import { onGroup } from '../../../security/acl.ts'
+import { closed } from '../fields.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { NameQuery } from '../named-path.ts'
 import { evenIfOpen, groupRight, METADATA_NODES, nameOf, rights, textIn } from '../needs.ts'
@@ -224,8 +225,11 @@ export const removeJobAtStorage = storageRoute(REMOVE)
 export const retryJob = metadataRoute({ ...RETRY, audit: 'none' })
 export const removeJob = metadataRoute({ ...REMOVE, audit: 'none' })
 
-function pausing(verb: 'pause' | 'resume', summary: string) {
-  return metadataRoute({
+/** The library may know only storage nodes, which pass these on. The controller tells the audit log. */
+const PassedOnQuery = Type.Object({ ...NameQuery.properties, ...WriteQuery.properties }, closed)
+
+function pausing<const Verb extends string>(verb: Verb, summary: string) {
+  return {
     name: `${verb}Queue`,
     method: 'POST',
     path: `/queues/:groupId/${verb}`,
@@ -235,19 +239,17 @@ function pausing(verb: 'pause' | 'resume', summary: string) {
     schema: {
       summary,
       params: QueueParams,
-      querystring: NameQuery,
+      querystring: PassedOnQuery,
       response: { 200: Type.Object({ isPaused: Type.Boolean() }) },
     },
-  })
+  } as const
 }
-export const pauseQueue = pausing(
-  'pause',
-  'Hands out no more jobs. Running ones go on, and new ones are taken.',
-)
-export const resumeQueue = pausing(
-  'resume',
-  'Hands out the jobs of a queue again that is paused, or held by a handler.',
-)
+const PAUSE = pausing('pause', 'Hands out no more jobs. Running ones go on, and new ones are taken.')
+const RESUME = pausing('resume', 'Hands out the jobs of a queue again that is paused, or held by a handler.')
+export const pauseQueue = metadataRoute({ ...PAUSE, mayBePassedOn: true })
+export const resumeQueue = metadataRoute({ ...RESUME, mayBePassedOn: true })
+export const pauseQueueAtStorage = storageRoute({ ...PAUSE, name: 'passOnPause', audit: 'none' })
+export const resumeQueueAtStorage = storageRoute({ ...RESUME, name: 'passOnResume', audit: 'none' })
 
 export const limitQueue = metadataRoute({
   name: 'limitQueue',
@@ -283,22 +285,24 @@ export const redriveQueue = metadataRoute({
   },
 })
 
-export const purgeQueue = metadataRoute({
+const PURGE = {
   name: 'purgeQueue',
   method: 'POST',
   path: '/queues/:groupId/purge',
   needs: groupRight('READ'),
   nameInQuery: 'groupId',
   schema: {
-    summary: 'Drops all unfinished and scheduled jobs of a queue, or its dead ones.',
+    summary: 'Drops all unfinished and scheduled jobs of a queue, those of one state, or its dead ones.',
     description:
       'The records stay in the topic for other groups. It needs READ on the topics, and WRITE on the schedule.',
     params: QueueParams,
-    querystring: NameQuery,
+    querystring: PassedOnQuery,
     body: PurgeBody,
     response: { 200: Purged },
   },
-})
+} as const
+export const purgeQueue = metadataRoute({ ...PURGE, mayBePassedOn: true })
+export const purgeQueueAtStorage = storageRoute({ ...PURGE, name: 'passOnPurge', audit: 'none' })
 
 export const deleteQueue = metadataRoute({
   name: 'deleteQueue',

@@ -1,0 +1,27 @@
+import { randomUUID } from 'node:crypto'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { Shared } from './queue.ts'
+import type { PurgeOptions } from './types.ts'
+
+/** The controller makes these changes, and waits for the storage nodes. */
+const CHANGE_MS = 35_000
+
+export async function setPaused(shared: Shared, groupId: string, isPaused: boolean): Promise<void> {
+  shared.requireOpen('send')
+  const route = isPaused ? routes.pauseQueueAtStorage : routes.resumeQueueAtStorage
+  // With a key, a request that arrives after its own repeat does not undo a later call.
+  const request = {
+    ...requestOf(route, { params: { groupId } }),
+    headers: { 'idempotency-key': randomUUID() },
+  }
+  await shared.nodes.retry(ask => ask(request), CHANGE_MS)
+}
+
+export async function purge(shared: Shared, groupId: string, { state }: PurgeOptions): Promise<number> {
+  shared.requireOpen('send')
+  const body = state === 'dead' ? { dead: true } : { state }
+  const request = requestOf(routes.purgeQueueAtStorage, { params: { groupId }, body })
+  const { jobs, scheduled, dead } = (await shared.nodes.retry(ask => ask(request), CHANGE_MS)).body
+  return jobs + scheduled + dead
+}

@@ -1,0 +1,59 @@
+/** Changes of queues that the controller makes. The library may know only storage nodes, so these pass them on in its name. */
+
+import { DmqError, ERRORS, type ErrorCode } from '../../../shared/base/errors.ts'
+import { Answer } from '../../../shared/http/answer.ts'
+import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import type { AnswerOf } from '../../../shared/protocol/rest/route.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { ChangeRequest, PassedOnRoute } from '../../node/client-changes.ts'
+import { type StorageContext, storageEndpoint } from '../context.ts'
+
+/** The controller waits for storage nodes, and those for leaders. */
+const CHANGE_MS = 30_000
+
+export const handleCreateQueue = storageEndpoint(
+  routes.createQueueAtStorage,
+  async (context, { body, caller }) => {
+    const created = await passOn(context, { ...requestOf(routes.createQueue, { body }), caller })
+    return new Answer(created.isNew ? 201 : 200, created)
+  },
+)
+
+function pausing(
+  atStorage: typeof routes.pauseQueueAtStorage | typeof routes.resumeQueueAtStorage,
+  route: typeof routes.pauseQueue | typeof routes.resumeQueue,
+) {
+  return storageEndpoint(atStorage, (context, { params, query, headers, caller }) => {
+    const key = headers['idempotency-key']
+    const request = requestOf(route, { params: { groupId: nameIn(params.groupId, query) } })
+    return passOn(context, {
+      ...request,
+      ...(typeof key === 'string' && { headers: { 'idempotency-key': key } }),
+      caller,
+    })
+  })
+}
+
+export const handlePassOnPause = pausing(routes.pauseQueueAtStorage, routes.pauseQueue)
+export const handlePassOnResume = pausing(routes.resumeQueueAtStorage, routes.resumeQueue)
+
+export const handlePassOnPurge = storageEndpoint(
+  routes.purgeQueueAtStorage,
+  (context, { params, query, body, caller }) => {
+    const request = requestOf(routes.purgeQueue, { params: { groupId: nameIn(params.groupId, query) }, body })
+    return passOn(context, { ...request, caller })
+  },
+)
+
+async function passOn<R extends PassedOnRoute>(
+  { node }: StorageContext,
+  request: ChangeRequest<R>,
+): Promise<AnswerOf<R>> {
+  const { failure, body } = await node.controller.change(request, CHANGE_MS)
+  if (failure === null) return body!
+  // The client is to ask a storage node again, and not to look for the controller.
+  if (/_CONTROLLER$/.test(failure.code)) throw new DmqError('COORDINATOR_NOT_AVAILABLE', failure.message)
+  if (Object.hasOwn(ERRORS, failure.code)) throw new DmqError(failure.code as ErrorCode, failure.message)
+  throw new DmqError(request.isIdempotent ? 'COORDINATOR_NOT_AVAILABLE' : 'COMMIT_TIMEOUT', failure.message)
+}
