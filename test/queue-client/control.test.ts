@@ -223,11 +223,11 @@ describe('limits', () => {
     assert.doesNotMatch(text, /QUEUE_LAGS|raise/)
   })
 
-  test('a limit for the whole queue needs one partition, in whichever order they come', async () => {
+  test('a limit of running jobs must leave one to each partition, in whichever order they come', async () => {
     const connection = scene.connect()
     assert.match(
       (await failureOf(connection.createQueue('wide', { partitions: 2, maxRunning: 1 }))).message,
-      /needs a topic of one partition/,
+      /is 1, and wide would have 2 partitions/,
     )
     assert.match(
       (await failureOf(connection.createQueue('wide', { rate: '100 per minute' }))).message,
@@ -239,15 +239,29 @@ describe('limits', () => {
     )
     await connection.createQueue('wide', { partitions: 2, maxRunningPerKey: 2 })
     assert.equal(
-      (await metadata('PATCH', '/configs', { group: 'wide', config: { 'dmq.share.rate': '1/s' } })).body.error
-        .code,
+      (await metadata('PATCH', '/configs', { group: 'wide', config: { 'dmq.share.max.running': 1 } })).body
+        .error.code,
       'INVALID_CONFIG',
     )
-    await connection.createQueue('narrow', { rate: '1/s' })
+    await connection.createQueue('narrow', { rate: '1/s', maxRunning: 1 })
     const grow = () => metadata('POST', '/topics/narrow/partitions', { numPartitions: 2 })
-    assert.match((await grow()).body.error.message, /needs a topic of one partition/)
-    await connection.createQueue('narrow', { rate: '' })
+    assert.match((await grow()).body.error.message, /Give it a limit of 2 or more/)
+    await connection.createQueue('narrow', { maxRunning: 2 })
     await served(grow)
+  })
+
+  test('a limit that a queue of several partitions gets later is shared out, and holds for all of them together', async () => {
+    const queue = await newQueue({ partitions: 3 })
+    await queue.sendMany(Array.from({ length: 60 }, (_, value) => ({ value, key: `k${value}` })))
+    await served(() => metadata('POST', `/queues/${queue.name}/limits`, { maxRunning: 4 }))
+    const partitions: number[] = []
+    queue.work(job => new Promise(() => partitions.push(job.partition)), { concurrency: 50 })
+    const view = await until('every partition is at its limit', async () => {
+      const one = await served(() => metadata('GET', `/queues/${queue.name}`))
+      const isLimited = one.partitions.every(({ limitedBy }: any) => limitedBy === 'running')
+      return isLimited && partitions.length === one.running ? one : null
+    })
+    assert.deepEqual([view.limitedBy, partitions.sort()], ['running', [0, 0, 1, 2]])
   })
 
   test('a topic does not grow while a second queue on it has such a limit', async () => {
@@ -256,7 +270,7 @@ describe('limits', () => {
     const grow = (topic: string) => metadata('POST', `/topics/${topic}/partitions`, { numPartitions: 4 })
     assert.match(
       (await grow(name)).body.error.message,
-      /max.running of the queue queue-\d+-audit needs a topic of one partition/,
+      /max.running of the queue queue-\d+-audit is 1, and queue-\d+ would have 4 partitions/,
     )
     await served(() => grow(other.name))
     await served(() => metadata('POST', `/queues/${name}-audit/limits`, { maxRunning: 0 }))
@@ -440,6 +454,7 @@ describe('a worker', () => {
       error: null,
       running: 0,
       concurrency: 3,
+      isPaused: false,
     })
     await until(
       'a refusal',

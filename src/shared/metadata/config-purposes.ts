@@ -120,10 +120,10 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'dmq.share.limits.pinned':
     'true: createQueue and dmq queue create leave the rate and the limits of running jobs as they are.',
   'dmq.share.max.running':
-    'The most jobs that run at a time, in all workers together. It needs a topic of one partition. 0: no limit.',
+    'The most jobs that run at a time, in all workers together. It is shared out among the partitions, and must leave one to each. 0: no limit.',
   'dmq.share.max.running.per.key': 'The most jobs with one key that run at a time. 0: no limit.',
   'dmq.share.rate':
-    'The most jobs that begin in a time, such as 100/1m. It needs a topic of one partition. Empty: no limit.',
+    'The most jobs that begin in a time, such as 100/1m. It is shared out among the partitions. Empty: no limit.',
   'dmq.share.rate.burst':
     'How many jobs of the rate may begin at once after a pause. 0: those of 100 ms, and one at least.',
   'dmq.share.order': 'key: a record waits while an earlier one with its key is unfinished.',

@@ -1,5 +1,7 @@
-// A rate and a number of running jobs hold for all workers of a queue together. Only one leader can decide that exactly.
+// A rate and a number of running jobs hold for all workers of a queue together. Only one leader can decide that exactly,
+// so each of several partitions gets a part of them.
 
+import { LIMITS_ARE_SHARED_OUT, supports } from './features.ts'
 import type { Image } from './image.ts'
 import { ownConfigOf } from './own-config.ts'
 import type { ShareRules } from './share-config.ts'
@@ -25,36 +27,43 @@ export function queueLimitIn(config: Config): string | null {
 
 /** Returns why a group with this config cannot take its jobs from a topic with this many partitions. Null: it can. */
 export function queueLimitFault(
-  group: string,
-  config: Config,
+  { cluster }: Image,
+  { name: group, config }: { readonly name: string; readonly config: Config },
   topic: string,
   partitions: number,
 ): string | null {
   const limit = partitions > 1 ? queueLimitIn(config) : null
   if (limit === null) return null
-  return `${limit} of the queue ${group} needs a topic of one partition, and ${topic} would have ${partitions}. Leave out one of the two. A limit for each key works with any number of partitions`
+  if (!supports(cluster, LIMITS_ARE_SHARED_OUT))
+    return `${limit} of the queue ${group} needs a topic of one partition, and ${topic} would have ${partitions}. Leave out one of the two. A limit for each key works with any number of partitions`
+  const running = Number(config[LIMIT_CONFIGS.maxRunning] ?? 0)
+  if (running === 0 || running >= partitions) return null
+  return `${LIMIT_CONFIGS.maxRunning} of the queue ${group} is ${running}, and ${topic} would have ${partitions} partitions, each of which must be able to run a job. Give it a limit of ${partitions} or more, or fewer partitions`
 }
 
 /** Returns why a topic cannot grow to this many partitions. Null: no queue that is known to read it has a limit. */
-export function limitedTopicFault(
-  { cluster }: Image,
-  { name, config }: Topic,
-  partitions: number,
-): string | null {
+export function limitedTopicFault(image: Image, { name, config }: Topic, partitions: number): string | null {
   const faults = [name, config[RETENTION_WAITS_FOR] ?? name].map(group =>
-    queueLimitFault(group, ownConfigOf(cluster, { kind: 'group', name: group }) ?? {}, name, partitions),
+    queueLimitFault(
+      image,
+      { name: group, config: ownConfigOf(image.cluster, { kind: 'group', name: group }) ?? {} },
+      name,
+      partitions,
+    ),
   )
   return faults.find(fault => fault !== null) ?? null
 }
 
 /**
- * Returns the rules of one of several partitions. The metadata does not know every topic that a share group reads, so a limited
- * queue can get more than one after all. Each then has an equal part of the limits, and may run one job at least.
+ * Returns the rules of one of several partitions, which has an equal part of the limits. The first ones get what is left of the
+ * running jobs. The metadata does not know every topic that a share group reads, so there may be more partitions than those:
+ * each may still run one.
  */
-export function rulesOfPartition(rules: ShareRules, partitions: number): ShareRules {
+export function rulesOfPartition(rules: ShareRules, partitions: number, partition: number): ShareRules {
   const { rate, runningMax } = rules
   if (partitions <= 1 || (rate === null && runningMax === 0)) return rules
-  const partOf = (whole: number): number => Math.max(1, Math.floor(whole / partitions))
+  const partOf = (whole: number): number =>
+    Math.max(1, Math.floor(whole / partitions) + (partition < whole % partitions ? 1 : 0))
   return {
     ...rules,
     runningMax: runningMax && partOf(runningMax),

@@ -113,7 +113,7 @@ export class SharePartitionLeader implements Writable {
   #rulesOfGroup(): ShareRules {
     const { image } = this.#parts.broker.clusterView
     const partitions = image.topicById(this.key.topicId)?.rows.length ?? 1
-    return rulesOfPartition(shareRulesOf(image.cluster, this.key.group), partitions)
+    return rulesOfPartition(shareRulesOf(image.cluster, this.key.group), partitions, this.key.partition)
   }
 
   /** The records of the topic for letters get none themselves, or they would go round for ever. */

@@ -28,7 +28,7 @@ export const handleLimitQueue = metadataEndpoint(routes.limitQueue, async (conte
 })
 
 /**
- * Throws if a queue with another name takes its jobs from this topic, and has a limit that needs one partition. Only the
+ * Throws if a queue with another name takes its jobs from this topic, and has a limit that does not fit so many partitions. Only the
  * coordinators know which topic such a queue reads.
  */
 export async function requireNoLimitedQueue(
@@ -37,13 +37,12 @@ export async function requireNoLimitedQueue(
   partitions: number,
 ): Promise<void> {
   const { image } = context.metadata
-  if (image.topic(topic)?.rows.length !== 1) return
   const limited = (image.cluster.ownConfigs ?? []).filter(
     ({ kind, name, config }) =>
       kind === 'group' && queueLimitIn(config) !== null && image.topic(name) === undefined,
   )
   for (const { name, config } of limited) {
-    const fault = queueLimitFault(name, config, topic, partitions)
+    const fault = queueLimitFault(image, { name, config }, topic, partitions)
     if (fault !== null && (await topicsOf(context, name)).includes(topic))
       throw new DmqError('INVALID_PARTITIONS', fault)
   }

@@ -72,7 +72,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const defaults = topicDefaults(image)
   const usualPartitions = queueLimitIn(after) === null ? defaults.numPartitions : 1
   const partitions = known?.rows.length ?? body.partitions ?? usualPartitions
-  checkLimits(name, after, topic, partitions)
+  checkLimits(image, { name, config: after }, topic, partitions)
   const replicationFactor = known?.replicationFactor ?? body.replicationFactor ?? defaults.replicationFactor
   const wanted: TopicRequest[] = []
   const add = (topicName: string, numPartitions: number, config: Config): void =>
@@ -129,7 +129,7 @@ export function planLimits(
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const changes = changesIn(before, givenConfig({ name, ...limits }))
   if (Object.keys(changes).length > 0)
-    checkLimits(name, { ...before, ...changes }, topics.join(' and '), partitions.length)
+    checkLimits(image, { name, config: { ...before, ...changes } }, topics.join(' and '), partitions.length)
   if (isPinned === undefined || isPinned === (before[LIMITS_PINNED] === 'true')) return changes
   return { ...changes, [LIMITS_PINNED]: `${isPinned}` }
 }
@@ -168,8 +168,14 @@ function checkTopic(image: Image, name: string, topic: string, topics: readonly 
     )
 }
 
-function checkLimits(name: string, config: Config, topic: string, partitions: number): void {
-  const fault = queueLimitFault(name, config, topic, partitions)
+function checkLimits(
+  image: Image,
+  queue: { readonly name: string; readonly config: Config },
+  topic: string,
+  partitions: number,
+): void {
+  const { config } = queue
+  const fault = queueLimitFault(image, queue, topic, partitions)
   if (fault !== null) throw new DmqError('INVALID_CONFIG', fault)
   const perKey = Number(config['dmq.share.max.running.per.key'] ?? 0)
   if (perKey > 1 && config['dmq.share.order'] === 'key')

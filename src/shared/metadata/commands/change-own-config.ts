@@ -1,8 +1,8 @@
 import { type Decision, reject } from '../decision.ts'
-import { levelOf, supports, TOPICS_ARE_QUEUES } from '../features.ts'
+import { LIMITS_ARE_SHARED_OUT, levelOf, supports, TOPICS_ARE_QUEUES } from '../features.ts'
 import type { Image } from '../image.ts'
 import { type ConfigOwner, checkOwnConfig, ownConfigOf } from '../own-config.ts'
-import { queueLimitFault, queueLimitIn } from '../queue-limits.ts'
+import { LIMIT_CONFIGS, queueLimitFault, queueLimitIn } from '../queue-limits.ts'
 
 /**
  * Limited, since all of them are one row of the image, and each change of that row hashes all of it. Since each queue has configs,
@@ -30,8 +30,12 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   }
 
   const isNewlyLimited = queueLimitIn(before) === null && queueLimitIn(after) !== null
-  const unfit = isNewlyLimited
-    ? queueLimitFault(name, after, name, image.topic(name)?.rows.length ?? 0)
+  const { maxRunning } = LIMIT_CONFIGS
+  const isChecked = supports(cluster, LIMITS_ARE_SHARED_OUT)
+    ? before[maxRunning] !== after[maxRunning]
+    : isNewlyLimited
+  const unfit = isChecked
+    ? queueLimitFault(image, { name, config: after }, name, image.topic(name)?.rows.length ?? 0)
     : null
   if (unfit !== null) return reject('INVALID_CONFIG', unfit)
 

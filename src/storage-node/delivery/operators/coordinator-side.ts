@@ -96,9 +96,10 @@ export class CoordinatorSide {
     )
   }
 
-  #moment(group: string, logStart = 0, partitions = 1): Moment {
+  #moment({ group, topicId, partition }: GroupPosition, logStart = 0): Moment {
     const { clusterView, expiryClock } = this.#broker
-    const rules = rulesOfPartition(shareRulesOf(clusterView.image.cluster, group), partitions)
+    const partitions = clusterView.image.topicById(topicId)?.rows.length ?? 1
+    const rules = rulesOfPartition(shareRulesOf(clusterView.image.cluster, group), partitions, partition)
     return { rules, now: expiryClock.epoch(), logStart }
   }
 
@@ -150,10 +151,13 @@ export class CoordinatorSide {
     const groups = await this.#groupsWith(group)
     const shares = this.#sharesOf(groups, subject)
     // Counted before the wait, so that they belong to the offsets from which the leaders count on.
-    const moment = this.#moment(group, 0, shares.length)
-    const censuses = shares.map(({ state }) => new Census(state, moment))
+    const censuses = shares.map(share => new Census(share.state, this.#moment(share)))
     const starts = shares.map(({ state }) => state.start)
-    const workers = workersIn(shares, groups.group(group)?.members.keys() ?? [], moment.now)
+    const workers = workersIn(
+      shares,
+      groups.group(group)?.members.keys() ?? [],
+      this.#broker.expiryClock.epoch(),
+    )
     const [logs, blockedAges] = await Promise.all([
       this.#logsOf(shares, censuses),
       this.#blockedAges(shares, censuses),
@@ -163,9 +167,7 @@ export class CoordinatorSide {
     const partitions = shares.map((share, i) => {
       const log = logs[i] ?? null
       const hasLostJobs = log !== null && log.start > starts[i]!
-      const census = hasLostJobs
-        ? new Census(share.state, this.#moment(group, log.start, shares.length))
-        : censuses[i]!
+      const census = hasLostJobs ? new Census(share.state, this.#moment(share, log.start)) : censuses[i]!
       const oldestBlockedMs = blockedAges.get(share) ?? 0
       return { ...partitionOf(share, census, starts[i]!, log, isCoordinatorFull), oldestBlockedMs }
     })
@@ -198,7 +200,7 @@ export class CoordinatorSide {
   ): Promise<JobView[]> {
     const { state, topic, partition } = share
     const [log] = await this.#logsOf([share])
-    const moment = this.#moment(share.group, log?.start)
+    const moment = this.#moment(share, log?.start)
     const census = new Census(state, moment)
     const mayRead = readable.includes(topic)
     const viewOf = (offset: number, standing: JobState, job: Job = NEW_JOB): JobView => ({

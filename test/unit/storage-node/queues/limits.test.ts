@@ -109,9 +109,14 @@ test('the first jobs of each key run, and one in a backoff keeps its place', () 
 })
 
 test('a limited queue that has got several partitions shares its limits among them', () => {
-  const rules = rulesOfPartition(
-    shareRulesFrom({ 'dmq.share.rate': '100/s', 'dmq.share.max.running': '7' }),
-    3,
+  const whole = shareRulesFrom({ 'dmq.share.rate': '100/s', 'dmq.share.max.running': '7' })
+  const parts = [0, 1, 2].map(partition => rulesOfPartition(whole, 3, partition))
+  assert.deepEqual(
+    parts.map(({ runningMax, rate }) => [runningMax, rate!.intervalUs, rate!.burst]),
+    [
+      [3, 30_000, 4],
+      [2, 30_000, 3],
+      [2, 30_000, 3],
+    ],
   )
-  assert.deepEqual([rules.runningMax, rules.rate!.intervalUs, rules.rate!.burst], [2, 30_000, 3])
 })
