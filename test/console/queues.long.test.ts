@@ -133,7 +133,11 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
   test('limits are changed and pinned, idle workers are listed, and reasons are grouped without their addresses', async () => {
     await scene.create({ name: 'crm', rate: '100/s' })
     await scene.send('crm', ['a', 'b', 'c'])
-    for (const reason of ['no mailbox ada@example.com', 'no mailbox bob@example.org', 'refused'])
+    for (const reason of [
+      'no mailbox ada@example.com',
+      'no mailbox bob@example.org',
+      'no mailbox eve@example.org today',
+    ])
       await scene.kill('crm', 1, reason)
     await using visit = await Visit.open(browser, cluster.url, 'queues/crm/dead')
     await visit.page.getByRole('link', { name: 'no mailbox <email>' }).click()

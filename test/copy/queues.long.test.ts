@@ -119,6 +119,17 @@ describe('dmq copy of a queue', () => {
     assert.deepEqual(statesOf(await here!.jobs('hooks')), statesOf(before))
   })
 
+  test('a renamed restore beside the original leaves a second queue on its topic alone', async () => {
+    const backup = join(folder, 'shared')
+    await here!.create({ name: 'shared' })
+    await here!.create({ name: 'audit', topic: 'shared' })
+    await here!.send('shared', ['a'])
+    await copy(`${from} --to ${backup} --topic shared`)
+    await copy(`--from ${backup} --to ${source.url} --finish --rename shared=shared-then`)
+    const topicsOf = async (queue: string) => (await here!.describe(queue)).topics
+    assert.deepEqual([await topicsOf('audit'), await topicsOf('shared-then')], [['shared'], ['shared-then']])
+  })
+
   test('limits, a hold, removed jobs, taken ids and repeating jobs come through a backup, under another name', async () => {
     const backup = join(folder, 'crm')
     await here!.create({ name: 'crm', rate: '1000/s', maxRunningPerKey: 2 })

@@ -3,7 +3,7 @@ import { after, afterEach, before, describe, test } from 'node:test'
 import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { type Job, type Queue, Reject, type SendOptions } from '../../src/clients/queue-library/index.ts'
-import { outcomesQueryOf } from '../../src/shared/protocol/rest/repeat-calls.ts'
+import { outcomeOfRun, outcomesQueryOf } from '../../src/shared/protocol/rest/repeat-calls.ts'
 import type { Cluster } from '../../src/testing/index.ts'
 import { served } from '../queues/queue-scene.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
@@ -247,13 +247,15 @@ describe('repeating jobs', () => {
     assert.equal((await until('the next run', () => queue.job({ partition: 0, offset: 1 }))).value, 2)
   })
 
-  test('a pause outlasts a new definition and a restart, lets an extra run pass, and brings no missed run', async () => {
+  test('a pause outlasts a stop, a new definition and a restart, lets an extra run pass, and brings no missed run', async () => {
     const queue = await newQueue()
     const change = (verb: string) =>
       served(() => ask('POST', atSchedule(queue, `/repeats/${verb}`), { name: 'weekly' }))
     const jobs = runAll(queue)
     await queue.repeat('weekly', 1, { every: '7d' })
     assert.deepEqual(await change('pause'), { isPaused: true })
+    await queue.stopRepeating('weekly')
+    await queue.repeat('weekly', 1, { every: '7d' })
     await restart()
     assert.equal((await queue.repeat('weekly', 2, { every: '7d' })).isPaused, true)
     await cluster.advance(30 * DAY_MS)
@@ -308,7 +310,28 @@ describe('repeating jobs', () => {
     )
   })
 
-  test('a queue neither sees, replaces, runs nor stops those of another queue on its topic', async () => {
+  test('a run that has died is not called done when retention has deleted its dead letter', async () => {
+    const queue = await newQueue()
+    await queue.repeat('r', 1, { cron: '0 0 29 2 *' })
+    queue.work(() => Promise.reject(new Reject('no report')), QUIETLY)
+    await queue.runNow('r')
+    const outcome = async () => {
+      const [{ lastRun }] = (await served(() => ask('GET', atSchedule(queue, '/repeats')))).repeats
+      const told = await served(() =>
+        ask('GET', `${cluster.urls[0]}/api/v1/storage/queues/${queue.name}/outcomes?jobs=0:0`),
+      )
+      return lastRun && outcomeOfRun(lastRun, told.jobs[0], told)
+    }
+    await until('it is dead', async () => (await outcome()) === 'dead')
+    const later = await until('its dead letter is deleted', async () => {
+      await cluster.advance(8 * DAY_MS)
+      const now = await outcome()
+      return now === 'dead' ? null : now
+    })
+    assert.equal(later, 'unknown')
+  })
+
+  test('a queue neither sees, replaces, runs nor stops those of another queue on its topic, which end with that', async () => {
     const first = await newQueue()
     const second = await scene.connect().createQueue(`${first.name}-audit`, { topic: first.name })
     await first.repeat('nightly', 1, daily)
@@ -323,6 +346,16 @@ describe('repeating jobs', () => {
     )
     const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
     assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['own']])
+
+    // A copy under another name has repeating jobs of a queue that is not there.
+    await served(() =>
+      ask('PUT', atSchedule(first, '/repeats'), { name: 'orphan', queue: 'gone', value: '1', ...daily }),
+    )
+    await served(() => ask('DELETE', `${cluster.restUrl}/api/v1/metadata/queues/${second.name}`))
+    assert.deepEqual(
+      [await namesOf(first), await first.stopRepeating('orphan')],
+      [['nightly', 'orphan'], true],
+    )
   })
 
   test('a purge keeps them, and stopRepeating ends them; a late original undoes nothing', async () => {

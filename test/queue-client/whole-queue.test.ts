@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
+import { ask } from '../../harness/http.ts'
 import { until } from '../../harness/until.ts'
 import { type Queue, Reject, Retry } from '../../src/clients/queue-library/index.ts'
+import { served } from '../queues/queue-scene.ts'
 import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from './scene.ts'
 
 const STATES = ['scheduled', 'available', 'running', 'waiting', 'blocked', 'dead'] as const
@@ -12,6 +14,7 @@ before(async () => {
     sender: { password: 'secret', send: ['mails'] },
     runner: { password: 'secret', work: ['mails'] },
     manager: { password: 'secret', manage: ['mails'] },
+    operator: { password: 'secret', roles: ['operator'] },
     root: { password: 'secret', roles: ['admin'] },
   } as const
   scene = await Scene.start({ security: { users } })
@@ -164,4 +167,17 @@ test('manage lets a user look up, list, count, retry, remove and purge; send and
   )
   for (const call of [() => queue.pause(), () => queue.send('new')])
     assert.match((await failureOf(call())).code, /AUTHORIZATION_FAILED/)
+})
+
+test('an operator lists and pauses a repeating job without seeing its value, and cannot stop it', async () => {
+  const { name } = await newQueue()
+  await as('root').queue(name).repeat('nightly', 'secret', { cron: '@yearly' })
+  const at = `${scene.cluster.urls[0]}/api/v1/storage/schedules/${name}.scheduled/repeats`
+  const login = { authorization: `Basic ${btoa('operator:secret')}` }
+  await served(() => ask('POST', `${at}/pause`, { name: 'nightly' }, login))
+  const [{ isPaused, job }] = (await served(() => ask('GET', at, undefined, login))).repeats
+  assert.deepEqual(
+    [isPaused, job, (await ask('POST', `${at}/stop`, { name: 'nightly' }, login)).status],
+    [true, null, 403],
+  )
 })

@@ -410,6 +410,26 @@ describe('jobs over HTTP', () => {
     )
   })
 
+  test('nor does one whose requests arrive together, when the jobs are there already', async () => {
+    const { scene } = shared
+    await scene.create({ name: 'burst', partitions: 1 })
+    for (let i = 0; i < 60; i++) await scene.send('burst', ['x'.repeat(900_000)])
+    await scene.send('burst', ['last'])
+    using deaf = await RawStream.open(scene.cluster.storage[0]!.url)
+    deaf.socket.pause()
+    deaf.socket.cork()
+    const asked = { worker: 'deaf', waitMs: 60_000, lockMs: HOUR_MS }
+    for (let i = 0; i < 200; i++) deaf.send('receiveJobs', '/queues/burst/receive', asked)
+    deaf.socket.uncork()
+    await until('it holds jobs', async () => (await scene.describe('burst')).running >= 8)
+    await until('the other worker gets the last job', async () => {
+      const jobs = await scene.receive('burst', { max: 100, waitMs: 1_000 })
+      await scene.accept('burst', jobs)
+      return jobs.some(({ value }) => value === 'last')
+    })
+    assert.ok((await scene.describe('burst')).running < 36)
+  })
+
   test('a queue gives single jobs while 32 MiB of its responses are not read, and none at 256', async () => {
     const { scene } = shared
     await scene.create({ name: 'unread', partitions: 1 })

@@ -259,9 +259,19 @@ export class ClusterTarget implements Target {
   }
 
   /** The configs come first: without them a topic that is promoted would drop the dead jobs. */
-  async setShareGroup({ groupId, config, partitions }: CopiedShareGroup): Promise<ShareGroupSet> {
+  async setShareGroup(
+    { groupId, config, partitions }: CopiedShareGroup,
+    followsRename = false,
+  ): Promise<ShareGroupSet> {
     const { outcome, readsOthers } = await this.#setShares(groupId, [])
     if (outcome !== 'set') return { outcome, notes: outcome === 'unsupported' ? [NO_SHARE_GROUPS] : [] }
+    if (followsRename && readsOthers)
+      return {
+        outcome: 'leftAlone',
+        notes: [
+          'it is left alone: it reads another topic at the target, and would get the renamed one beside that',
+        ],
+      }
     const notes = config === null ? [] : await this.#setGroupConfig(groupId, config, readsOthers === true)
     for (const some of inRequests(partitions)) {
       const { outcome } = await this.#setShares(groupId, some)

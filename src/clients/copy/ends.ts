@@ -73,7 +73,7 @@ export type SourceShares = Pick<CopiedShareGroup, 'config' | 'topics'> & {
 
 /** `unsupported`: the target has no share groups. */
 export type ShareGroupSet = {
-  readonly outcome: 'set' | 'withMembers' | 'unsupported'
+  readonly outcome: 'set' | 'withMembers' | 'leftAlone' | 'unsupported'
   readonly notes: readonly string[]
 }
 
@@ -218,7 +218,8 @@ export interface Target {
   /** In a backup they count with the next commit. */
   setGroups(update: GroupUpdate): Promise<GroupsLeft>
   /** Replaces its state in these partitions. */
-  setShareGroup(group: CopiedShareGroup): Promise<ShareGroupSet>
+  /** `followsRename`: the group keeps its name, and its topic does not. */
+  setShareGroup(group: CopiedShareGroup, followsRename?: boolean): Promise<ShareGroupSet>
   /** Reads the consumer groups back. */
   groups(): Promise<CopiedGroup[]>
   /** Makes what was appended count. Throws {@link AppendsLost}. */

@@ -35,7 +35,9 @@ export class ShareCopy {
       const { groupId } = wanted
       const json = JSON.stringify(wanted)
       if (!isFinal && this.#written.get(groupId) === json) continue
-      const { outcome, notes } = await target.setShareGroup(wanted)
+      const followsRename =
+        groupId === group.groupId && group.shares.topics.some(name => options.renamed.has(name))
+      const { outcome, notes } = await target.setShareGroup(wanted, followsRename)
       for (const note of notes) options.tell(`group ${groupId}: ${note}`)
       if (outcome === 'withMembers') withMembers.push(groupId)
       this.#written.set(groupId, outcome === 'set' ? json : null)

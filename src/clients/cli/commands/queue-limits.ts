@@ -49,10 +49,14 @@ export function limitCommand(group: Command): void {
           ...requestOf(routes.limitQueue, { params: { groupId }, body }),
           headers: { 'idempotency-key': randomUUID() },
         })
+        const isChanged = [rate, burst, maxRunning, maxRunningPerKey].some(limit => limit !== undefined)
         const lasting = answer.isPinned
           ? 'They are pinned, so createQueue leaves them alone'
           : 'An application that calls createQueue with other limits sets those; --pin prevents that'
-        print(answer, () => `queue ${printable(groupId)} has the limits that were given. ${lasting}`)
+        print(
+          answer,
+          () => `the limits of ${printable(groupId)} are ${isChanged ? 'set' : 'unchanged'}. ${lasting}`,
+        )
       }),
     )
 }

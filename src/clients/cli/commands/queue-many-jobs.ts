@@ -167,7 +167,8 @@ export function redrive(group: Command): void {
           const counts = await countDead(session, groupId, filter)
           return session.print(
             counts,
-            () => `${reasonsText(counts)}\n\nnothing was changed; without --dry-run they are redriven`,
+            () =>
+              `${reasonsText(counts)}\n\nnothing was changed; without --dry-run they are redriven, unless their records are deleted or their ids are taken`,
           )
         }
         const sums = await takeDead(session, groupId, { filter, append: flags.append })

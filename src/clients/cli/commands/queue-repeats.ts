@@ -6,7 +6,12 @@ import { timeText } from '../../../shared/base/time-text.ts'
 import type { RestClient } from '../../../shared/protocol/rest/client.ts'
 import { OUTCOMES_MAX } from '../../../shared/protocol/rest/job-limits.ts'
 import { atPresentVersion } from '../../../shared/protocol/rest/move-job.ts'
-import { isOfQueue, outcomesQueryOf, unknownRepeat } from '../../../shared/protocol/rest/repeat-calls.ts'
+import {
+  isOfQueue,
+  outcomeOfRun,
+  outcomesQueryOf,
+  unknownRepeat,
+} from '../../../shared/protocol/rest/repeat-calls.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
@@ -69,7 +74,7 @@ export function repeatCommands(group: Command): void {
             client.call(routes.defineRepeat, { params: { topic }, body: { ...body, version } }),
           )
         })
-        const head = `the repeating job ${printable(name!)} is ${defined.isChanged ? 'defined' : 'unchanged'}. Its next runs:`
+        const head = `the repeating job ${printable(name!)} is ${defined.isChanged ? 'defined' : 'unchanged'}. ${defined.isPaused ? 'It is paused. After dmq queue resume-repeating, its' : 'Its'} next runs:`
         session.print(defined, () =>
           [head, ...defined.nextRuns.map(time => `  ${timeText(time)}`)].join('\n'),
         )
@@ -168,8 +173,13 @@ function changeRepeat<T>(
   change: (schedule: string, version: number) => Promise<T>,
 ): Promise<T> {
   return inSchedule(session, queue, async topic => {
-    const { repeats } = await client.call(routes.listRepeats, { params: { topic }, query: { name } })
-    if (repeats.some(one => !isOfQueue(queue, one))) throw unknownRepeat(queue, name)
+    const listed = await client
+      .call(routes.listRepeats, { params: { topic }, query: { name } })
+      .catch(asFailure)
+    // The change then names the permission that it needs.
+    if (listed instanceof RequestFailed && listed.code !== 'TOPIC_AUTHORIZATION_FAILED') throw listed
+    if ('repeats' in listed && listed.repeats.some(one => !isOfQueue(queue, one)))
+      throw unknownRepeat(queue, name)
     return atPresentVersion(version => change(topic, version))
   })
 }
@@ -189,7 +199,8 @@ async function withOutcomes(
       .call(routes.showOutcomesAtStorage, { params: { groupId }, query })
       .catch(asFailure)
     if (answer instanceof RequestFailed) break
-    for (const [j, one] of some.entries()) one.lastOutcome = answer.jobs[j]!.outcome
+    for (const [j, one] of some.entries())
+      one.lastOutcome = outcomeOfRun(one.lastRun!, answer.jobs[j]!, answer)
   }
   return shown
 }

@@ -188,7 +188,7 @@ export function redrivenText(
     deleted > 0 &&
       `${stay(deleted)}: the records are deleted. To send the dead letters as new jobs: dmq queue redrive ${shellWord(queue)} --append`,
     idTaken > 0 &&
-      `${stay(idTaken)}: they are unique, and newer jobs have their ids. Run this again when those are finished`,
+      `${stay(idTaken)}: a unique job with the same id is unfinished. To run such a job too, redrive again when that is finished`,
     unusable > 0 &&
       `${stay(unusable)}: the records are deleted, and the dead letters have no copy that the topic takes. To drop them: dmq queue purge ${shellWord(queue)} --dead`,
   ]

@@ -12,6 +12,7 @@ import { onTopic } from '../../../shared/security/acl.ts'
 import { askAll } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { unkeyedWriteOf } from '../write.ts'
+import { stopRepeatsOf } from './own-repeats.ts'
 import { askAbout, queueOf } from './views.ts'
 
 /** The group goes last. So a request that has failed halfway still finds the queue when it is repeated. */
@@ -44,6 +45,9 @@ export const handleDeleteQueue = metadataEndpoint(routes.deleteQueue, async (con
   if (call.query.validateOnly === true) return answer
 
   const write = unkeyedWriteOf(context, call)
+  const { schedule } = queue
+  const isSecond = schedule !== null && schedule.topic !== scheduleNameOf(name)
+  if (isSecond && schedule.repeating !== 0) await stopRepeatsOf(context, name, schedule.topic)
   for (const topic of deletedTopics) {
     // Told first: a deletion that times out may still happen, and a repeat would not find the topic.
     call.alsoChanges?.([{ resourceType: 'TOPIC', resourceName: topic }])

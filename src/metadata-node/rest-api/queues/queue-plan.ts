@@ -181,7 +181,7 @@ function checkLimits(
   if (perKey > 1 && config['dmq.share.order'] === 'key')
     throw new DmqError(
       'INVALID_CONFIG',
-      `order by key runs one job of a key at a time, and the limit for each key is ${perKey}. Give the order none, or the limit 0`,
+      `order by key runs one job of a key at a time, and the limit for each key is ${perKey}. Give the order none, or the limit 0${config[LIMITS_PINNED] === 'true' ? '. It is pinned, so only dmq queue limit changes it' : ''}`,
     )
 }
 

@@ -46,11 +46,12 @@ export const handleResumeRepeat = metadataEndpoint(
     askLeader(context, params.topic, requestOf(routes.resumeRepeat, { params, body }), caller),
 )
 
-function askLeader<R extends Route>(
+/** Without `caller`, this node asks in its own name. */
+export function askLeader<R extends Route>(
   context: Context,
   name: string,
   request: RestRequest<R>,
-  caller: Caller,
+  caller?: Caller,
 ): Promise<AnswerOf<R>> {
   const { image } = context.metadata
   const topic = image.topic(name)

@@ -98,5 +98,8 @@ export const Outcomes = Type.Object({
     }),
     { description: 'in the order of the request' },
   ),
+  knownSince: Time(
+    'retention has deleted dead letters, so a job that is done may have died if it was sent before this time',
+  ),
 })
 export type Outcomes = Static<typeof Outcomes>

@@ -246,7 +246,7 @@ const filterText = (description: string) =>
 
 export const DeadFilter = Type.Object(
   {
-    reason: filterText('a part of the reason, or of its group in the counts by reason'),
+    reason: filterText('a part of the reason, or its whole group in the counts by reason'),
     search: filterText('a part of the id, key, value, a header or the reason'),
     where: filterText('comparisons on the value, such as customer = "c-7"'),
   },
@@ -402,7 +402,7 @@ export const Redriven = Type.Object({
   repeated: count('second letters of one death, which were dropped'),
   deleted: count('letters that stay dead: their records are deleted. `append` sends them'),
   unusable: count('letters that stay dead: their records are deleted, and they cannot be sent'),
-  idTaken: Type.Optional(count('unique jobs that stay dead: newer jobs have their ids')),
+  idTaken: Type.Optional(count('unique jobs that stay dead: other jobs have their ids')),
   stalled: Nullable(Type.String({ description: 'why the redrive has ended early' })),
   next: Nullable(RedrivePlace),
 })

@@ -1,5 +1,6 @@
 /** What the library, the command line and the console do alike with repeating jobs. */
 
+import type { Outcomes } from './one-job-schemas.ts'
 import { RequestFailed } from './request-failed.ts'
 import type { RepeatView } from './schedule-schemas.ts'
 
@@ -24,4 +25,13 @@ export function outcomesQueryOf(runs: readonly NonNullable<RepeatView['lastRun']
     jobs: runs.map(({ partition, offset }) => `${partition}:${offset}`).join(','),
     since: Math.min(...runs.map(({ dueAt }) => dueAt)),
   }
+}
+
+/** A run whose dead letter may have expired is not called done. */
+export function outcomeOfRun(
+  { dueAt }: NonNullable<RepeatView['lastRun']>,
+  { outcome }: Outcomes['jobs'][number],
+  { knownSince }: Outcomes,
+): Outcomes['jobs'][number]['outcome'] {
+  return outcome === 'done' && dueAt < (knownSince ?? 0) ? 'unknown' : outcome
 }

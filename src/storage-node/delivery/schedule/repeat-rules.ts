@@ -11,6 +11,7 @@ const UNKNOWN_ZONE_MS = 3_600_000
 /** The state must stay small. The oldest runs are kept, since a hung one is among them. */
 const EARLIER_RUNS_MAX = 8
 const PREVIOUS_RUNS_MAX = 4
+const PAUSE_KEPT_MS = 86_400_000
 
 export type Settings = Pick<RepeatState, 'timing' | 'overlap' | 'queue'>
 
@@ -30,20 +31,25 @@ export function afterDefinition(
   if (known === null) {
     const fresh = { kind: 'repeat', skipped: 0, skippedInARow: 0, ...settings, nextAt } as const
     return before?.kind === 'marker' && before.queue === settings.queue
-      ? { ...fresh, earlier: positionsIn(before) }
+      ? { ...fresh, earlier: positionsIn(before), isPaused: before.isPaused }
       : fresh
   }
   if (keepsTiming || known.nextAt <= now || known.extra?.isPending) return { ...known, ...settings }
   return { ...known, ...settings, nextAt }
 }
 
-/** Returns what stays of a job that is stopped: the runs that one with its name must not overlap. Null: it has had none. */
+/**
+ * Returns what stays of a job that is stopped: the runs that one with its name must not overlap, and its pause. Some applications
+ * stop and define all their jobs at each start. Null: nothing stays.
+ */
 export function afterStop(state: RepeatState, now: number): MarkerState | null {
+  const { queue, isPaused } = state
   const runs = runsIn(state)
   const last = runs.pop()
-  if (last === undefined) return null
-  const marker = markerAfter({ kind: 'unique', sendId: '', forMs: null, queue: state.queue }, last, now)
-  return { ...marker, earlier: runs.slice(0, EARLIER_RUNS_MAX) }
+  if (last === undefined && !isPaused) return null
+  const unique = { kind: 'unique', sendId: '', forMs: isPaused ? PAUSE_KEPT_MS : null, queue } as const
+  const marker = markerAfter(unique, last ?? { partition: -1, offset: -1 }, now)
+  return { ...marker, earlier: runs.slice(0, EARLIER_RUNS_MAX), isPaused }
 }
 
 /** Runs that fall into a pause are left out, and not counted. */

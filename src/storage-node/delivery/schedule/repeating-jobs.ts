@@ -89,6 +89,7 @@ export class RepeatingJobs {
         known !== null &&
         isDeepStrictEqual(known.state.timing, settings.timing) &&
         known.state.overlap === settings.overlap &&
+        known.state.queue === settings.queue &&
         isDeepStrictEqual(deliveredForm(known.record), deliveredForm({ ...record, key }))
       return isUnchanged ? 'unchanged' : schedule.withState({ ...record, key }, state)
     })
@@ -97,8 +98,8 @@ export class RepeatingJobs {
   /** Queues on one topic share their schedule. */
   #requireQueue(name: string, known: RepeatState, settings: Settings): void {
     const { targetName } = this.#schedule
-    const owner = known.queue ?? targetName
-    if (owner === (settings.queue ?? targetName)) return
+    const owner = this.#schedule.ownerOf(known)
+    if (owner === this.#schedule.ownerOf(settings)) return
     throw new DmqError(
       'JOB_ID_TAKEN',
       `the queue ${owner} has a repeating job ${JSON.stringify(name)}, and all queues of the topic ${targetName} share these names. Choose another name, or stop that one first`,

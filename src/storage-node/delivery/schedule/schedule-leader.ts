@@ -2,6 +2,7 @@ import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { digestOf } from '../../../shared/io/fingerprint.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { SCHEDULES_KEEP_STATE, STATES_NAME_THEIR_KIND, supports } from '../../../shared/metadata/features.ts'
+import { ownConfigOf } from '../../../shared/metadata/own-config.ts'
 import { scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
 import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import { APPEND_TIME, BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
@@ -114,6 +115,13 @@ export class ScheduleLeader {
   get targetName(): string {
     const topic = this.#broker.clusterView.image.topicById(this.held.topicId)
     return scheduleTargetOf(topic ?? { config: {} }) ?? ''
+  }
+
+  /** Returns the queue whose repeating job this is. That of a queue which is gone passes to the one with the name of the target. */
+  ownerOf({ queue }: { readonly queue?: string | undefined }): string {
+    const { cluster } = this.#broker.clusterView.image
+    const exists = queue !== undefined && ownConfigOf(cluster, { kind: 'group', name: queue }) !== undefined
+    return exists ? queue : this.targetName
   }
 
   /** True if a record that is appended now can be committed. */

@@ -197,7 +197,7 @@ async function listRepeats(
   return list
 }
 
-function repeatView({ record, state }: Repeat, { now, targetName }: ScheduleLeader): RepeatView {
+function repeatView({ record, state }: Repeat, schedule: ScheduleLeader): RepeatView {
   const { timing, overlap, last, previous = [], skipped, skippedInARow, isPaused = false } = state
   const { key, value, headers = [] } = deliveredForm(record)
   return {
@@ -207,8 +207,8 @@ function repeatView({ record, state }: Repeat, { now, targetName }: ScheduleLead
     everyMs: null,
     ...timing,
     overlap,
-    nextRuns: runsFrom(timing, nextUnlessPaused(state, now), RUNS_SHOWN),
-    queue: state.queue ?? targetName,
+    nextRuns: runsFrom(timing, nextUnlessPaused(state, schedule.now), RUNS_SHOWN),
+    queue: schedule.ownerOf(state),
     isPaused,
     lastRun: last ?? null,
     lastRuns: last === undefined ? [] : [last, ...previous],

@@ -230,9 +230,11 @@ export class Receiver {
     plans: readonly (readonly LeaderPlan[])[],
     beside: Receiving['beside'],
   ): Promise<DeliveredJob[][]> {
-    const { checkRights, left } = queues[0]!
+    const { checkRights, left, stream } = queues[0]!
+    const isMaking = stream !== undefined && plans.some(plan => plan.length > 0)
     const besides = beside?.()
     const taking = Promise.all(plans.flatMap((plan, i) => plan.map(take => this.#acquire(queues[i]!, take))))
+    if (isMaking) this.unsent.making(queues, stream, 1)
     try {
       const [taken] = await Promise.all([taking, besides])
       checkRights()
@@ -244,6 +246,8 @@ export class Receiver {
     } catch (error) {
       for (const { giveBack } of await taking) giveBack()
       throw error
+    } finally {
+      if (isMaking) this.unsent.making(queues, stream, -1)
     }
   }
 

@@ -17,7 +17,7 @@ import type { JobAction } from '../../delivery/workers/leaders.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { JobActions } from '../queues/job-actions.ts'
 import { type Found, JobFinder, type QueueTopics } from '../queues/job-finder.ts'
-import { outcomesOf } from '../queues/job-outcomes.ts'
+import { lettersKnownSince, outcomesOf } from '../queues/job-outcomes.ts'
 import { requireLevel } from '../queues/level.ts'
 import { requireServing } from './serving.ts'
 
@@ -40,12 +40,13 @@ export const handleShowOutcomes = storageEndpoint(
   async (context, { params, query, caller }) => {
     const topics = await topicsOf(context, nameIn(params.groupId, query), caller)
     const jobs = await outcomesOf(context, topics, query.jobs.split(','), query.since)
+    const knownSince = await lettersKnownSince(context, topics.letters)
     const read = onTopic('READ', topics.letters?.name ?? '')
-    if (jobs.every(({ reason }) => reason === null)) return { jobs }
+    if (jobs.every(({ reason }) => reason === null)) return { jobs, knownSince }
     if (!context.security.accessOf(caller).sees(read))
-      return { jobs: jobs.map(job => ({ ...job, reason: null })) }
+      return { jobs: jobs.map(job => ({ ...job, reason: null })), knownSince }
     context.security.audit.used(caller, read)
-    return { jobs }
+    return { jobs, knownSince }
   },
 )
 

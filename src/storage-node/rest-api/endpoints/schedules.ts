@@ -127,6 +127,6 @@ export function scheduleOf(context: StorageContext, name: string): Topic {
 export function notServed({ name }: Topic, code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT'): DmqError {
   return new DmqError(
     code,
-    `${name} has no leader that is ready. Try again; dmq explain partition ${name}-0 says more`,
+    `${name} has no leader that is ready, or it cannot commit, as with a full disk. Try again; dmq explain says more`,
   )
 }

@@ -97,7 +97,7 @@ export class JobActions {
     if (taken === 'duplicate')
       throw new DmqError(
         'JOB_ID_TAKEN',
-        'this job was sent as a unique one, and a newer job has taken its id. Retry it when that one is finished, or remove it',
+        'this job was sent as a unique one, and another job has taken its id. Retry it when that one is finished, or remove it',
       )
     const [result] = await this.#records.jobs.leaders.reopen(queue, [
       { ...this.#positionOf(found), leaderEpoch },
@@ -145,7 +145,7 @@ export class JobActions {
   #unknownOutcome(): DmqError {
     return new DmqError(
       'COMMIT_TIMEOUT',
-      `it is not known whether that is done: a leader or the coordinator of ${this.#topics.queue} is missing, or the partition has as many unfinished jobs as it may. Try again`,
+      `it is not known whether that is done: a leader or the coordinator of ${this.#topics.queue} is missing, a disk is full, or the partition has as many unfinished jobs as it may. Try again`,
     )
   }
 }

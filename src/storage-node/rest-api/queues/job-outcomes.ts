@@ -1,5 +1,8 @@
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { configNumber } from '../../../shared/metadata/topic-config.ts'
 import type { Outcomes } from '../../../shared/protocol/rest/one-job-schemas.ts'
 import type { RecordAccess } from '../record-access.ts'
+import { rangesFrom } from '../records/records-from.ts'
 import { isUnfinished, searchDead } from './dead-jobs.ts'
 import type { QueueTopics } from './job-finder.ts'
 import { type Letter, letterIn } from './letter.ts'
@@ -43,4 +46,17 @@ export async function outcomesOf(
     const reason = reasons.get(name) ?? null
     return { ...position, outcome: reason !== null ? 'dead' : isWhole ? 'done' : 'unknown', reason }
   })
+}
+
+/** Resolves with the time before which retention may have deleted dead letters; null: it has deleted none. */
+export async function lettersKnownSince(
+  { broker, client }: RecordAccess,
+  letters: Topic | null,
+): Promise<number | null> {
+  if (letters === null) return null
+  const { image, brokerId } = broker.clusterView
+  const retentionMs = configNumber(image.configOf(letters, brokerId), 'retention.ms')
+  const ranges = await rangesFrom(client, letters.name, [...letters.rows.keys()], { kind: 'earliest' })
+  const hasDeleted = retentionMs >= 0 && ranges.some(({ start }) => start > 0)
+  return hasDeleted ? Math.floor(broker.expiryClock.epoch() - retentionMs) : null
 }

@@ -75,8 +75,7 @@ export function letterTestOf({ reason = '', search, where }: DeadFilter = {}): L
     return isPosition || [letter.reason, key, value, ...own].some(part => part?.includes(text) === true)
   }
   return (letter, record) =>
-    (letter.reason.includes(reason) ||
-      (reason.includes('<') && reasonGroupOf(letter.reason).includes(reason))) &&
+    (letter.reason.includes(reason) || (reason.includes('<') && reasonGroupOf(letter.reason) === reason)) &&
     (search === undefined || hasText(search, letter, record)) &&
     matches(record.value)
 }

@@ -24,7 +24,7 @@ function leader(errorOf: (values: string) => number = () => KAFKA_ERRORS.NONE) {
       const [errorCode, baseOffset] = [errorOf(values), end]
       batches.push(`${caller}:${values}`)
       if (errorCode === KAFKA_ERRORS.NONE) end += values.length
-      return { topics: [{ partitions: [{ errorCode, baseOffset }] }] }
+      return { topics: [{ partitions: [{ errorCode, baseOffset, recordErrors: [] }] }] }
     },
   })
   async function write(values: string, caller = 'ada'): Promise<number | string> {

@@ -246,7 +246,7 @@ function outcomeOf({ reopened, appended, deleted, unusable, idTaken = 0, stalled
   return [
     `${some(reopened + appended, 'job')} redriven${next === null ? '' : ' so far'}.`,
     deleted > 0 && `Still dead, since their records are deleted: ${count(deleted)}.`,
-    idTaken > 0 && `Still dead, since they are unique and newer jobs have their ids: ${count(idTaken)}.`,
+    idTaken > 0 && `Still dead, since unique jobs with the same ids are unfinished: ${count(idTaken)}.`,
     unusable > 0 &&
       `Still dead, since their dead letters have no copy that the topic accepts: ${count(unusable)}.`,
     stalled !== null && `It has ended early: ${printable(stalled)}.`,

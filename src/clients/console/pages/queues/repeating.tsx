@@ -4,7 +4,7 @@ import { OUTCOMES_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
 import type { Outcomes } from '../../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../../shared/protocol/rest/queue-counts.ts'
 import { withoutStack } from '../../../../shared/protocol/rest/reason-groups.ts'
-import { isOfQueue, outcomesQueryOf } from '../../../../shared/protocol/rest/repeat-calls.ts'
+import { isOfQueue, outcomeOfRun, outcomesQueryOf } from '../../../../shared/protocol/rest/repeat-calls.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../../../shared/protocol/rest/schedule-schemas.ts'
 import { ofGroup, typedRequest, write } from '../../api/client.ts'
@@ -64,7 +64,13 @@ function useOutcomes(queue: string, repeats: readonly RepeatView[]): ReadonlyMap
       ? null
       : typedRequest(routes.showOutcomes, { params, query: { ...query, ...outcomesQueryOf(runs) } }),
   )
-  return new Map(data?.jobs.map(job => [`${job.partition}:${job.offset}`, job]))
+  const told = new Map(data?.jobs.map(job => [`${job.partition}:${job.offset}`, job]))
+  return new Map(
+    runs.flatMap(run => {
+      const job = told.get(positionOf(run))
+      return job === undefined ? [] : [[positionOf(run), { ...job, outcome: outcomeOfRun(run, job, data!) }]]
+    }),
+  )
 }
 
 function Times({ all }: { readonly all: readonly number[] }): VNode {
@@ -113,27 +119,29 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
       query: { name: named, after, limit: PAGE_ROWS },
     }),
   )
-  const mayChange = useRights({ topic })?.topic.includes('WRITE') === true
+  const rights = useRights({ topic })
+  const mayWrite = rights?.topic.includes('WRITE') === true
+  const mayChange = mayWrite || rights?.cluster.includes('ALTER') === true
   const repeats = data?.repeats.filter(one => isOfQueue(queue, one)) ?? []
   const outcomes = useOutcomes(queue, repeats)
   const actionsOf = ({ name, isPaused }: RepeatView): VNode[] =>
-    ACTIONS.filter(({ verb }) => verb !== (isPaused ? 'Pause' : 'Resume')).map(
-      ({ verb, command, route, text }) => (
-        <Opener key={verb} label={verb} name={name}>
-          {close => (
-            <Dialog title={`${verb}: ${name}`} close={close}>
-              <ActionForm
-                verb={verb}
-                command={dmq(`queue ${command}`, [queue, name])}
-                run={() => write(route, { params: { topic }, body: { name } }).then(close)}
-              >
-                <p>{text}</p>
-              </ActionForm>
-            </Dialog>
-          )}
-        </Opener>
-      ),
-    )
+    ACTIONS.filter(({ verb }) =>
+      verb === 'Pause' || verb === 'Resume' ? verb === (isPaused ? 'Resume' : 'Pause') : mayWrite,
+    ).map(({ verb, command, route, text }) => (
+      <Opener key={verb} label={verb} name={name}>
+        {close => (
+          <Dialog title={`${verb}: ${name}`} close={close}>
+            <ActionForm
+              verb={verb}
+              command={dmq(`queue ${command}`, [queue, name])}
+              run={() => write(route, { params: { topic }, body: { name } }).then(close)}
+            >
+              <p>{text}</p>
+            </ActionForm>
+          </Dialog>
+        )}
+      </Opener>
+    ))
   return (
     <>
       <div class="tools">

@@ -1,5 +1,6 @@
 import Type, { type Static } from 'typebox'
-import { onTopic } from '../../../security/acl.ts'
+import type { Access } from '../../../security/access.ts'
+import { type Need, onCluster, onTopic } from '../../../security/acl.ts'
 import { rights, textIn, topicRight } from '../needs.ts'
 import { Content, RecordsParams } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
@@ -129,12 +130,17 @@ export const sendUniqueJobs = storageRoute({
   },
 })
 
+/** An operator lists and pauses repeating jobs, and sees none of their values. */
+function toPause(access: Pick<Access, 'isGranted'>, topic: string): Need {
+  return onTopic(access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : 'WRITE', topic)
+}
+
 const LIST_REPEATS = {
   name: 'listRepeats',
   method: 'GET',
   path: '/schedules/:topic/repeats',
   needs: rights(({ params }, access) => {
-    const write = onTopic('WRITE', textIn(params.topic))
+    const write = toPause(access, textIn(params.topic))
     return [access.isGranted(write) ? write : onTopic('READ', textIn(params.topic))]
   }),
   schema: {
@@ -199,6 +205,7 @@ export const relayedRunRepeat = metadataRoute(RUN_REPEAT)
 function pausing<const Verb extends string>(verb: Verb, summary: string) {
   return {
     ...OF_REPEATS,
+    needs: rights(({ params }, access) => [toPause(access, textIn(params.topic))]),
     name: `${verb}Repeat`,
     method: 'POST',
     path: `/schedules/:topic/repeats/${verb}`,

@@ -69,10 +69,16 @@ test('only an error that comes before the append lets the jobs of a batch go int
   const kindOf = (name: keyof typeof KAFKA_ERRORS) =>
     outcomeOf({ errorCode: KAFKA_ERRORS[name], message: '' }, 2).kind
   assert.deepEqual(
-    (['NOT_ENOUGH_REPLICAS', 'REQUEST_TIMED_OUT', 'NOT_LEADER_OR_FOLLOWER', 'INVALID_RECORD'] as const).map(
-      kindOf,
-    ),
-    ['failed', 'inDoubt', 'inDoubt', 'refused'],
+    (
+      [
+        'NOT_ENOUGH_REPLICAS',
+        'REQUEST_TIMED_OUT',
+        'NOT_LEADER_OR_FOLLOWER',
+        'INVALID_RECORD',
+        'INVALID_TIMESTAMP',
+      ] as const
+    ).map(kindOf),
+    ['failed', 'inDoubt', 'inDoubt', 'refused', 'failed'],
   )
 })
 
