@@ -120,14 +120,17 @@ describe('dmq copy of a queue', () => {
   })
 
   test('a renamed restore beside the original leaves a second queue on its topic alone', async () => {
-    const backup = join(folder, 'shared')
-    await here!.create({ name: 'shared' })
-    await here!.create({ name: 'audit', topic: 'shared' })
-    await here!.send('shared', ['a'])
-    await copy(`${from} --to ${backup} --topic shared`)
-    await copy(`--from ${backup} --to ${source.url} --finish --rename shared=shared-then`)
+    const backup = join(folder, 'twofold')
+    await here!.create({ name: 'twofold' })
+    await here!.create({ name: 'audit', topic: 'twofold' })
+    await here!.send('twofold', ['a'])
+    await copy(`${from} --to ${backup} --topic twofold`)
+    await copy(`--from ${backup} --to ${source.url} --finish --rename twofold=twofold-then`)
     const topicsOf = async (queue: string) => (await here!.describe(queue)).topics
-    assert.deepEqual([await topicsOf('audit'), await topicsOf('shared-then')], [['shared'], ['shared-then']])
+    assert.deepEqual(
+      [await topicsOf('audit'), await topicsOf('twofold-then')],
+      [['twofold'], ['twofold-then']],
+    )
   })
 
   test('limits, a hold, removed jobs, taken ids and repeating jobs come through a backup, under another name', async () => {

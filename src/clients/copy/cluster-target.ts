@@ -1,4 +1,5 @@
 import { FatalError } from '../../shared/base/errors.ts'
+import { countHosts } from '../../shared/base/hosts.ts'
 import { inParallel } from '../../shared/base/in-parallel.ts'
 import { pool } from '../../shared/base/memory-pool.ts'
 import { isUntrusted, networkErrorText, speaksNoTls } from '../../shared/base/network-errors.ts'
@@ -114,7 +115,8 @@ export class ClusterTarget implements Target {
 
   async #lookAtBrokers(): Promise<void> {
     const { brokers } = await this.#call(null, routes.listBrokers, { query: LINEARIZABLE })
-    this.#replicasMax = brokers.filter(({ drain }) => drain?.mode !== 'DECOMMISSION').length
+    // No two replicas of a partition share a machine.
+    this.#replicasMax = countHosts(brokers.filter(({ drain }) => drain?.mode !== 'DECOMMISSION'))
     const serving = brokers.filter(({ status }) => status !== 'OFFLINE')
     this.#brokers = new Map(serving.map(({ brokerId, host, port }) => [brokerId, httpUrl(host, port)]))
   }
