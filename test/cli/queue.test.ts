@@ -179,6 +179,7 @@ describe('dmq queue', () => {
     assert.match(await queue('repeats', 'reports'), /leap +0 0 29 2 \* \(Asia\/Tokyo\) .* 7\n$/)
     await queue('pause-repeating', 'reports', 'leap')
     assert.match(await queue('repeats', 'reports'), /\(Asia\/Tokyo\) +paused .* unfinished +0 +7\n$/)
+    assert.equal(JSON.parse(await queue('describe', 'reports', '--json')).schedule.paused, 1)
     assert.match(await queue('resume-repeating', 'reports', 'leap'), /leap is resumed/)
     await queue('stop-repeating', 'reports', 'leap')
     await refused(/has no repeating job "leap"/, 'queue', 'stop-repeating', 'reports', 'leap')

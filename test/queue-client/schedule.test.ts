@@ -260,6 +260,10 @@ describe('repeating jobs', () => {
     assert.equal((await queue.repeat('weekly', 2, { every: '7d' })).isPaused, true)
     await cluster.advance(30 * DAY_MS)
     const { lateMs } = await served(() => ask('GET', atSchedule(queue)))
+    const { findings } = await served(() =>
+      ask('GET', `${cluster.restUrl}/api/v1/metadata/explain/group/${queue.name}`),
+    )
+    assert.match(JSON.stringify(findings), /REPEATS_PAUSED.*1 paused repeating job/)
     await queue.runNow('weekly')
     await until('the extra run', async () => jobs.length > 0)
     await cluster.advance(30 * DAY_MS)

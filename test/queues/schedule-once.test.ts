@@ -6,6 +6,7 @@ import { KAFKA_ERRORS } from '../../src/shared/protocol/kafka/error-codes.ts'
 import * as messages from '../../src/shared/protocol/peers/messages.ts'
 import { UNKNOWN } from '../../src/storage-node/broker/peer-client.ts'
 import { LeaderClient } from '../../src/storage-node/kafka-api/leader-client.ts'
+import { JobFinder } from '../../src/storage-node/rest-api/queues/job-finder.ts'
 import { sharedScene, valuesOf } from './delivery-scene.ts'
 import { HOUR_MS } from './queue-scene.ts'
 
@@ -130,6 +131,20 @@ describe('a schedule delivers each job once', () => {
     paused.mock.restore()
     doubt.restore()
     assert.deepEqual([await delivered('expired'), target.end], [ALL, 3])
+  })
+
+  test('and it is one job for an operator who removes it on its way', async t => {
+    const { makeDue } = await prepare('removed')
+    const sent = loseResponse(t, 'arrives')
+    const doubt = keepInDoubt(t)
+    await makeDue()
+    await sent
+    const searches = t.mock.method(JobFinder.prototype, 'find').mock
+    const removing = shared.scene.atStorage('POST', '/queues/removed/remove', { id: 'd' })
+    await until('it has searched again', async () => searches.callCount() > 1)
+    doubt.restore()
+    const { job, isChanged } = await removing
+    assert.deepEqual([job.state, isChanged, await delivered('removed')], ['available', true, ALL])
   })
 
   test('if the queue has deleted the jobs before the schedule has heard of their arrival', async t => {

@@ -13,6 +13,7 @@ const BUTTONS: Readonly<Record<string, string>> = {
   JOBS_DEAD: 'the tab Dead shows why, and has Purge. The button Redrive runs them again',
   JOB_RUNS_LONG: 'the tab Jobs shows its worker, and how long it has run',
   RUNS_SKIPPED: 'the tab Repeating shows the unfinished run',
+  REPEATS_PAUSED: 'Resume, on the tab Repeating',
   JOB_REFUSED: 'Cancel, on the tab Scheduled',
 }
 

@@ -56,6 +56,7 @@ export function explainQueue(
     ...lateSchedule(queue),
     ...refusedJobs(known),
     ...skippedRuns(queue),
+    ...pausedRepeats(queue),
     ...fullSchedule(queue),
     ...lost(known),
     ...retention(known),
@@ -139,6 +140,13 @@ function skippedRuns(queue: QueueRow): Finding[] {
   const what = `the last run of ${skipping.map(contentText).join(', ')} was skipped, since the one before is unfinished`
   const remedy = `${command('repeats', queue)} counts them, and ${command('job', queue, ' NAME')} shows the unfinished run`
   return [finding('RUNS_SKIPPED', what, { remedy })]
+}
+
+function pausedRepeats(queue: QueueRow): Finding[] {
+  const { paused = 0, topic } = queue.schedule ?? {}
+  if (paused === 0) return []
+  const remedy = `${command('repeats', queue)} shows which, and ${command('resume-repeating', queue, ' NAME')} resumes one`
+  return [finding('REPEATS_PAUSED', `${topic} has ${counted(paused, 'paused repeating job')}`, { remedy })]
 }
 
 export function fullSchedule({ schedule }: QueueRow): Finding[] {

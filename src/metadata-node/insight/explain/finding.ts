@@ -44,6 +44,7 @@ export type FindingCode =
   | 'QUEUE_LAGS'
   | 'QUEUE_LIMITED'
   | 'RUNS_SKIPPED'
+  | 'REPEATS_PAUSED'
   | 'JOB_RUNS_LONG'
   | 'SCHEDULE_FULL'
   | 'WORKERS_BUSY'

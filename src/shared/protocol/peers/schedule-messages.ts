@@ -50,6 +50,7 @@ export const showSchedule = binaryMessage({
         isFull: bool.tagged(4, 0),
         /** Of the id that was asked for, if a marker takes it. -1: none does. 0: until its job is finished. */
         takenUntil: i64.or(-1).tagged(5, 0),
+        paused: i32.tagged(6, 0),
       }),
     ),
   },

@@ -179,6 +179,7 @@ export const QueueRow = Type.Object({
         fault: Nullable(Type.String({ description: 'why due jobs are not delivered' })),
         refused: count('jobs that the topic of the queue refuses; 100 at most are counted'),
         repeating: Type.Optional(count('repeating jobs')),
+        paused: Type.Optional(count('those of them that are paused')),
         nextRunAt: Type.Optional(Nullable(count('when the next of them is due'))),
         skipping: Type.Optional(
           Type.Array(Type.String(), { description: 'up to 10 of them whose last run was skipped' }),

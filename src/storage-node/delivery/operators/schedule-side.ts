@@ -69,6 +69,7 @@ export async function scheduleOf(broker: Broker, topics: readonly string[]): Pro
     refused: refused.length,
     repeating,
     nextRunAt: nextRunAt < 0 ? null : nextRunAt,
+    paused: shown.paused,
     skipping: [...skipping],
     takenIds,
     isFull,

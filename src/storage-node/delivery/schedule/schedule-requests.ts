@@ -150,6 +150,10 @@ async function show(
     jobs,
     repeating: schedule.repeats.size,
     nextRunAt: Number.isFinite(nextRunAt) ? nextRunAt : -1,
+    paused:
+      id === null
+        ? schedule.repeats.all().reduce((sum, { due }) => sum + (Number.isFinite(due) ? 0 : 1), 0)
+        : 0,
     skipping: scheduler.repeating.skipping,
     takenIds: schedule.markers,
     isFull,

@@ -72,7 +72,12 @@ async function act(
   const access = context.security.accessOf(caller)
   const changed = await records.peers.retry<ChangedJob>(async () => {
     const finder = new JobFinder(records, topics)
-    const found = onlyOf(await finder.find(body), body, topics.queue, finder)
+    const all = await finder.find(body)
+    // A job that is on its way is in the schedule and in the queue for a moment, and must not pass for two.
+    const now = context.broker.expiryClock.epoch()
+    if (all.length > 1 && all.some(({ job }) => job.state === 'scheduled' && job.dueAt! <= now))
+      return UNKNOWN
+    const found = onlyOf(all, body, topics.queue, finder)
     if (found.job.state === 'scheduled') requireAll(access, [onJobs(access, 'WRITE', found.source.name)])
     const acted = await new JobActions(records, topics)[action](found)
     return acted === 'moved'
