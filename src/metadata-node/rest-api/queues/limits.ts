@@ -2,28 +2,18 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { queueLimitFault, queueLimitIn } from '../../../shared/metadata/queue-limits.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { nameIn } from '../../../shared/protocol/rest/named-path.ts'
-import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
-import { askAll } from '../../node/storage-requests.ts'
 import { type Context, metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
+import { changeQueueConfig } from './group-config.ts'
 import { planLimits } from './queue-plan.ts'
 import { queueOf, topicsOf } from './views.ts'
 
 export const handleLimitQueue = metadataEndpoint(routes.limitQueue, async (context, call) => {
-  const { proposer } = context.controller.duties
   const name = nameIn(call.params.groupId, call.query)
   const queue = await queueOf(context, name)
   const config = planLimits(context.metadata.image, queue, call.body)
-  await proposer.submit(writeOf(context, { ...call, query: {} }), () => ({
-    type: 'ChangeOwnConfigCommand',
-    kind: 'group',
-    name,
-    config,
-  }))
-  // Whoever lowers a limit in an incident counts on it from the response on.
-  const body = { version: context.metadata.image.version }
-  await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }))
+  await changeQueueConfig(context, name, config, writeOf(context, { ...call, query: {} }))
   return { isPinned: shareRulesOf(context.metadata.image.cluster, name).areLimitsPinned }
 })
 

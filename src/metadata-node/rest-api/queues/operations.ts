@@ -8,26 +8,17 @@ import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import { onJobs, requireAll } from '../../../shared/rest/rights/queue-needs.ts'
 import { onTopic } from '../../../shared/security/acl.ts'
-import { askAll } from '../../node/storage-requests.ts'
 import { metadataEndpoint } from '../context.ts'
 import { writeOf } from '../write.ts'
+import { changeQueueConfig } from './group-config.ts'
 import { askAbout, queueOf } from './views.ts'
 
 function pausing(route: typeof routes.pauseQueue | typeof routes.resumeQueue, isPaused: boolean) {
   return metadataEndpoint(route, async (context, call) => {
-    const { proposer } = context.controller.duties
     const name = nameIn(call.params.groupId, call.query)
     const { topics, heldUntil } = await queueOf(context, name)
     const config = { 'dmq.share.paused': isPaused ? 'true' : null }
-    await proposer.submit(writeOf(context, { ...call, query: {} }), () => ({
-      type: 'ChangeOwnConfigCommand',
-      kind: 'group',
-      name,
-      config,
-    }))
-    // Whoever has paused a queue counts on it that no job begins after the answer.
-    const body = { version: context.metadata.image.version }
-    await askAll(context, requestOf(routes.openQueue, { params: { groupId: name }, body }))
+    await changeQueueConfig(context, name, config, writeOf(context, { ...call, query: {} }))
     if (!isPaused && heldUntil != null)
       await askAbout(
         context,
