@@ -340,16 +340,26 @@ describe('repeating jobs', () => {
     const second = await scene.connect().createQueue(`${first.name}-audit`, { topic: first.name })
     await first.repeat('nightly', 1, daily)
     await second.repeat('own', 2, daily)
-    const refused = await failureOf(second.repeat('nightly', 2, daily))
-    assert.equal(refused.code, 'JOB_ID_TAKEN')
-    assert.match(refused.message, new RegExp(`the queue ${first.name} has a repeating job "nightly"`))
-    assert.equal((await failureOf(first.runNow('own'))).code, 'UNKNOWN_JOB')
+    await second.repeat('nightly', 2, { cron: '@yearly' })
+    await first.repeat('own', 1, { cron: '0 0 29 2 *' })
+    const cronsOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ cron }) => cron)
+    await restart()
     assert.deepEqual(
-      [await second.stopRepeating('nightly'), await first.stopRepeating('own')],
-      [false, false],
+      [await cronsOf(first), await cronsOf(second)],
+      [
+        [daily.cron, '0 0 29 2 *'],
+        ['@yearly', daily.cron],
+      ],
     )
+    const jobs = runAll(first)
+    await second.runNow('nightly')
+    const { id, value, runId } = await until('its run', async () => jobs[0])
+    assert.deepEqual([id, value, runId.endsWith(`Z@${second.name}`)], ['nightly', 2, true])
+
+    assert.deepEqual([await first.stopRepeating('own'), await first.stopRepeating('own')], [true, false])
+    assert.equal((await failureOf(first.runNow('own'))).code, 'UNKNOWN_JOB')
     const namesOf = async (queue: Queue<unknown>) => (await queue.repeats()).map(({ name }) => name)
-    assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['own']])
+    assert.deepEqual([await namesOf(first), await namesOf(second)], [['nightly'], ['nightly', 'own']])
 
     // A copy under another name has repeating jobs of a queue that is not there.
     await served(() =>

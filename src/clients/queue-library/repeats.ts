@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { scheduleNameOf } from '../../shared/base/schedule-name.ts'
 import { atPresentVersion } from '../../shared/protocol/rest/move-job.ts'
-import { isOfQueue, unknownRepeat } from '../../shared/protocol/rest/repeat-calls.ts'
+import { isOfQueue, ownerFieldOf, unknownRepeat } from '../../shared/protocol/rest/repeat-calls.ts'
 import { requestOf } from '../../shared/protocol/rest/request.ts'
 import * as routes from '../../shared/protocol/rest/routes.ts'
 import type { RepeatView } from '../../shared/protocol/rest/schedule-schemas.ts'
@@ -63,32 +63,32 @@ export class Repeats {
   async stop(name: string): Promise<boolean> {
     checkedName('the name', name)
     // Only one that exists is refused for its version. The request after that may be a repeat, which finds none.
-    return this.#call(
-      async ask =>
-        !(await this.#isForeign(ask, name)) &&
-        atPresentVersion(async version => {
-          const { body } = await ask(
-            requestOf(routes.stopRepeat, { params: this.#params, body: { name, version } }),
-          )
-          return body.wasRepeating || version > 0
-        }),
-    )
+    return this.#call(async ask => {
+      const owner = await this.#ownerField(ask, name)
+      if (owner === null) return false
+      return atPresentVersion(async version => {
+        const { body } = await ask(
+          requestOf(routes.stopRepeat, { params: this.#params, body: { name, ...owner, version } }),
+        )
+        return body.wasRepeating || version > 0
+      })
+    })
   }
 
   async runNow(name: string): Promise<void> {
     const body = { name: checkedName('the name', name), requestId: randomUUID() }
     await this.#call(async ask => {
-      if (await this.#isForeign(ask, name)) throw unknownRepeat(this.#queue, name)
+      const owner = await this.#ownerField(ask, name)
+      if (owner === null) throw unknownRepeat(this.#queue, name)
       await atPresentVersion(version =>
-        ask(requestOf(routes.runRepeat, { params: this.#params, body: { ...body, version } })),
+        ask(requestOf(routes.runRepeat, { params: this.#params, body: { ...body, ...owner, version } })),
       )
     })
   }
 
-  /** True if another queue on the topic has a repeating job with this name. */
-  async #isForeign(ask: Ask, name: string): Promise<boolean> {
+  async #ownerField(ask: Ask, name: string): Promise<ReturnType<typeof ownerFieldOf>> {
     const { body } = await ask(requestOf(routes.listRepeats, { params: this.#params, query: { name } }))
-    return body.repeats.some(one => !isOfQueue(this.#queue, one))
+    return ownerFieldOf(this.#queue, body)
   }
 
   async #call<T>(call: (ask: Ask) => Promise<T>): Promise<T> {

@@ -168,12 +168,7 @@ export const ERRORS = {
     'The leader of a schedule has no room for another unique or repeating job.',
   ),
   AMBIGUOUS_JOB: row(409, -1, false, 'Several unfinished or dead jobs have this id. Name one by its offset.'),
-  JOB_ID_TAKEN: row(
-    409,
-    -1,
-    false,
-    'A newer job has the id of a dead unique job, or another queue on the topic has a repeating job with that name.',
-  ),
+  JOB_ID_TAKEN: row(409, -1, false, 'A dead unique job is not retried while another job has its id.'),
   SEARCH_INCOMPLETE: row(
     409,
     -1,

@@ -10,6 +10,7 @@ import {
   isOfQueue,
   outcomeOfRun,
   outcomesQueryOf,
+  ownerFieldOf,
   unknownRepeat,
 } from '../../../shared/protocol/rest/repeat-calls.ts'
 import { asFailure, RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
@@ -110,8 +111,8 @@ export function repeatCommands(group: Command): void {
       onQueue(async (session, queue, _flags, { args: [, name] }) => {
         const client = await storageClient(session)
         const body = { name: name!, requestId: randomUUID() }
-        await changeRepeat(session, client, { queue, name: name! }, (topic, version) =>
-          client.call(routes.runRepeat, { params: { topic }, body: { ...body, version } }),
+        await changeRepeat(session, client, { queue, name: name! }, (topic, which) =>
+          client.call(routes.runRepeat, { params: { topic }, body: { ...body, ...which } }),
         )
         session.print({ due: name }, () => `a run of ${printable(name!)} is due now`)
       }),
@@ -131,12 +132,12 @@ export function repeatCommands(group: Command): void {
           session,
           client,
           { queue, name: name! },
-          async (topic, version) => {
+          async (topic, which) => {
             const answer = await client.call(routes.stopRepeat, {
               params: { topic },
-              body: { name: name!, version },
+              body: which,
             })
-            return answer.wasRepeating || version > 0
+            return answer.wasRepeating || which.version > 0
           },
         )
         if (!wasRepeating) throw unknownRepeat(queue, name!)
@@ -157,8 +158,8 @@ export function repeatCommands(group: Command): void {
       .action(
         onQueue(async (session, queue, _flags, { args: [, name] }) => {
           const client = await storageClient(session)
-          const answer = await changeRepeat(session, client, { queue, name: name! }, (topic, version) =>
-            client.call(route, { params: { topic }, body: { name: name!, version } }),
+          const answer = await changeRepeat(session, client, { queue, name: name! }, (topic, which) =>
+            client.call(route, { params: { topic }, body: which }),
           )
           session.print(answer, () => `the repeating job ${printable(name!)} is ${verb}d`)
         }),
@@ -170,7 +171,7 @@ function changeRepeat<T>(
   session: Session,
   client: RestClient,
   { queue, name }: { readonly queue: string; readonly name: string },
-  change: (schedule: string, version: number) => Promise<T>,
+  change: (schedule: string, which: { name: string; queue?: string; version: number }) => Promise<T>,
 ): Promise<T> {
   return inSchedule(session, queue, async topic => {
     const listed = await client
@@ -178,9 +179,9 @@ function changeRepeat<T>(
       .catch(asFailure)
     // The change then names the permission that it needs.
     if (listed instanceof RequestFailed && listed.code !== 'TOPIC_AUTHORIZATION_FAILED') throw listed
-    if ('repeats' in listed && listed.repeats.some(one => !isOfQueue(queue, one)))
-      throw unknownRepeat(queue, name)
-    return atPresentVersion(version => change(topic, version))
+    const owner = listed instanceof RequestFailed ? {} : ownerFieldOf(queue, listed)
+    if (owner === null) throw unknownRepeat(queue, name)
+    return atPresentVersion(version => change(topic, { name, ...owner, version }))
   })
 }
 

@@ -13,7 +13,14 @@ export async function stopRepeatsOf(context: Context, queue: string, topic: stri
       requestOf(routes.listRepeats, { params: { topic }, query: { after } }),
     )
     for (const { name } of page.repeats.filter(one => one.queue === queue))
-      await askLeader(context, topic, requestOf(routes.stopRepeat, { params: { topic }, body: { name } }))
+      await askLeader(
+        context,
+        topic,
+        requestOf(routes.stopRepeat, {
+          params: { topic },
+          body: { name, ...(page.takesQueue && { queue }) },
+        }),
+      )
     after = page.next ?? undefined
   } while (after !== undefined)
 }

@@ -105,7 +105,14 @@ const Timing = Type.Union([
 const RepeatResult = Type.Enum(['changed', 'unchanged', 'missing', 'stale', 'noRoom', 'unknown'])
 export type RepeatResult = Static<typeof RepeatResult>
 
-const namedRepeat = { topicId: Type.String(), name: Type.String(), version: Type.Optional(Type.Integer()) }
+/** `owner`: the queue whose job is meant; empty for the one with the name of the target. Left out: any. */
+const owner = Type.Optional(Type.String())
+const namedRepeat = {
+  owner,
+  topicId: Type.String(),
+  name: Type.String(),
+  version: Type.Optional(Type.Integer()),
+}
 const ChangedRepeat = Type.Object({ result: RepeatResult, version: Type.Integer() })
 
 /** Defines or stops a repeating job, or lets it run now. The response has the present version. */
@@ -151,6 +158,7 @@ export const listRepeats = jsonMessage({
   request: Type.Object({
     topicId: Type.String(),
     name: Type.Optional(Type.String()),
+    owner,
     after: Type.Integer(),
     limit: Type.Integer(),
   }),

@@ -81,10 +81,19 @@ export const RepeatBody = Type.Object(
 )
 export type RepeatBody = Static<typeof RepeatBody>
 
-export const StopRepeatBody = Type.Object(named, closed)
+const Owner = Type.Optional(
+  Type.String({
+    minLength: 1,
+    maxLength: 200,
+    description: 'whose job is meant, if several queues on the topic have one with this name',
+  }),
+)
+
+export const StopRepeatBody = Type.Object({ ...named, queue: Owner }, closed)
 export const RunRepeatBody = Type.Object(
   {
     ...named,
+    queue: Owner,
     requestId: Type.Optional(
       Type.String({
         minLength: 1,
@@ -126,12 +135,16 @@ export const RepeatList = Type.Object({
   count: Type.Integer({ description: 'of all repeating jobs of the schedule' }),
   repeats: Type.Array(RepeatView, { description: 'in no order that has a meaning' }),
   next: Nullable(Type.Integer({ description: 'pass as `after` for the next page' })),
+  takesQueue: Type.Optional(
+    Type.Boolean({ description: 'true: all nodes take `queue` in requests about a repeating job' }),
+  ),
 })
 export type RepeatList = Static<typeof RepeatList>
 
 export const RepeatsQuery = Type.Object(
   {
     name: Type.Optional(named.name),
+    queue: Owner,
     after: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
     limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000, description: 'left out: 1000' })),
   },

@@ -10,7 +10,7 @@ import {
 } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { RECORD_OVERHEAD } from './batch-rules.ts'
-import { type OwnState, type RepeatState, repeatNameIn, stateIn } from './own-records.ts'
+import { isSharedRepeatKey, type OwnState, type RepeatState, repeatNameIn, stateIn } from './own-records.ts'
 import { runIdOf } from './run-id.ts'
 import { idHash, type ScheduleLeader, type TableEntry } from './schedule-leader.ts'
 
@@ -91,8 +91,9 @@ function jobOf(schedule: ScheduleLeader, { id, stored, state }: StoredJob, bytes
   return schedule.keepsState && fits ? stamped : deliveredForm(stored)
 }
 
-/** The run of a repeating job has its name as its id. */
-function runOf(stored: ReadRecord, { nextAt: dueAt }: RepeatState): KeyAndValue {
+/** The run of a repeating job has its name as its id. Two jobs with one name may be due at once, and their runs must differ. */
+function runOf(stored: ReadRecord, { nextAt: dueAt, queue = '' }: RepeatState): KeyAndValue {
   const name = repeatNameIn(stored.key!)
-  return deliveredForm({ ...stored, key: name }, { runId: `${name}@${new Date(dueAt).toISOString()}`, dueAt })
+  const runId = `${name}@${new Date(dueAt).toISOString()}${isSharedRepeatKey(stored.key!) ? `@${queue}` : ''}`
+  return deliveredForm({ ...stored, key: name }, { runId, dueAt })
 }

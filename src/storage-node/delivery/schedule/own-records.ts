@@ -67,6 +67,7 @@ export type BatchState = {
 
 export type OwnState = UniqueState | MarkerState | RepeatState | BatchState
 
+const QUEUE_FOLLOWS = '\0dmq-queue:'
 /** Of the JSON. A field that an older release may pass over needs no new one. */
 const VERSION = 1
 /** No record is larger than the job that it is made of by more than this. */
@@ -154,10 +155,20 @@ export function repeatKeyOf(name: string): Buffer {
   return Buffer.concat([REPEAT_PREFIX, Buffer.from(name)])
 }
 
+/** The key of a job whose name another queue on the topic had first. `queue` left out: the one with the name of the target. */
+export function sharedRepeatKeyOf(name: string, queue = ''): Buffer {
+  return repeatKeyOf(`${name}${QUEUE_FOLLOWS}${queue}`)
+}
+
 export function isRepeatKey(key: Buffer): boolean {
   return key[0] === 0 && key.subarray(0, REPEAT_PREFIX.length).equals(REPEAT_PREFIX)
 }
 
 export function repeatNameIn(key: Buffer): Buffer {
-  return key.subarray(REPEAT_PREFIX.length)
+  const end = key.lastIndexOf(QUEUE_FOLLOWS)
+  return key.subarray(REPEAT_PREFIX.length, end < 0 ? undefined : end)
+}
+
+export function isSharedRepeatKey(key: Buffer): boolean {
+  return key.includes(QUEUE_FOLLOWS)
 }

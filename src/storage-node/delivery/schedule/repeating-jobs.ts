@@ -1,18 +1,20 @@
 import { isDeepStrictEqual } from 'node:util'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { STATES_NAME_THEIR_KIND } from '../../../shared/metadata/features.ts'
+import { QUEUES_OWN_THEIR_REPEATS, STATES_NAME_THEIR_KIND } from '../../../shared/metadata/features.ts'
 import type { KeyAndValue, ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import type { DueJob } from '../../queues/due-table.ts'
+import type { DueJob, IdHash } from '../../queues/due-table.ts'
 import {
   type Delivered,
+  isSharedRepeatKey,
   type MarkerState,
   NO_VALUE,
   type RepeatState,
   repeatKeyOf,
   repeatNameIn,
+  sharedRepeatKeyOf,
   stateIn,
   stateOfKind,
 } from './own-records.ts'
@@ -39,11 +41,21 @@ export type Definition = Settings & {
 }
 export type Repeat = { readonly record: ReadRecord; readonly state: RepeatState }
 
-/** Returns the next record of the name, or why there is none. `stopped`: what a stop has left of it. */
-type Decide = (
-  known: Repeat | null,
-  stopped: MarkerState | null,
-) => Exclude<RepeatResult, 'changed'> | KeyAndValue
+/**
+ * Names a repeating job. `queue` null: the request does not say whose it means, as those of release 0.5 do not. Undefined: that of
+ * the queue with the name of the target. `version`: an end of the log. If a client has changed this name since, the request may be a late
+ * original, and is refused.
+ */
+export type Named = {
+  readonly name: string
+  readonly queue: string | null | undefined
+  readonly version: number | undefined
+}
+
+/** Where a job is stored, or would be. `stopped`: what a stop has left of it. */
+type Slot = { readonly key: Buffer; readonly known: Repeat | null; readonly stopped: MarkerState | null }
+/** Returns the next record of the job, or why there is none. */
+type Decide = (slot: Slot) => Exclude<RepeatResult, 'changed'> | KeyAndValue
 
 /** The repeating jobs of one schedule. Each is one record, which has its next time. The scheduler writes its successor with each run. */
 export class RepeatingJobs {
@@ -54,6 +66,7 @@ export class RepeatingJobs {
   /** By name: the offset of the last record that a client has asked for. Any other name has none after `#forgottenUpTo`. */
   readonly #changedAt = new Map<string, number>()
   #forgottenUpTo: number
+  /** Keys, as text. */
   readonly #skipping = new Set<string>()
 
   /** `roundEnd` resolves when the present round of the scheduler is over. */
@@ -65,9 +78,10 @@ export class RepeatingJobs {
 
   /** The names of some whose last run was skipped. */
   get skipping(): string[] {
-    for (const name of this.#skipping)
-      if (this.#schedule.repeats.get(idHash(repeatKeyOf(name))) === undefined) this.#skipping.delete(name)
-    return [...this.#skipping]
+    for (const key of this.#skipping)
+      if (!Number.isFinite(this.#schedule.repeats.get(idHash(Buffer.from(key)))?.due))
+        this.#skipping.delete(key)
+    return Array.from(this.#skipping, key => repeatNameIn(Buffer.from(key)).toString())
   }
 
   /** An unchanged definition writes nothing. */
@@ -77,12 +91,15 @@ export class RepeatingJobs {
     version: number | undefined,
     roomOf: () => number,
   ): Promise<RepeatResult> {
-    const key = repeatKeyOf(name)
     const schedule = this.#schedule
-    return this.#change(name, version, (known, stopped) => {
+    return this.#change({ name, queue: settings.queue, version }, ({ key, known, stopped }) => {
       if (known === null && ((stopped === null && roomOf() <= 0) || schedule.repeats.size >= REPEATS_MAX))
         return 'noRoom'
-      if (known !== null) this.#requireQueue(name, known.state, settings)
+      if (isSharedRepeatKey(key) && !schedule.supports(QUEUES_OWN_THEIR_REPEATS))
+        throw new DmqError(
+          'INVALID_REQUEST',
+          `another queue on the topic ${schedule.targetName} has a repeating job ${JSON.stringify(name)}. Choose another name, or run: dmq features upgrade`,
+        )
       const state = afterDefinition(known?.state ?? stopped, settings, schedule.now)
       if (typeof state === 'string') throw new DmqError('INVALID_REQUEST', state)
       const isUnchanged =
@@ -95,39 +112,26 @@ export class RepeatingJobs {
     })
   }
 
-  /** Queues on one topic share their schedule. */
-  #requireQueue(name: string, known: RepeatState, settings: Settings): void {
-    const { targetName } = this.#schedule
-    const owner = this.#schedule.ownerOf(known)
-    if (owner === this.#schedule.ownerOf(settings)) return
-    throw new DmqError(
-      'JOB_ID_TAKEN',
-      `the queue ${owner} has a repeating job ${JSON.stringify(name)}, and all queues of the topic ${targetName} share these names. Choose another name, or stop that one first`,
-    )
-  }
-
-  stop(name: string, version: number | undefined): Promise<RepeatResult> {
+  stop(named: Named): Promise<RepeatResult> {
     const schedule = this.#schedule
-    return this.#change(name, version, known => {
+    return this.#change(named, ({ key, known }) => {
       if (known === null) return 'missing'
-      const { key } = known.record
       // A node of release 0.5 would judge the marker by its last run only.
       const marker = schedule.supports(STATES_NAME_THEIR_KIND) ? afterStop(known.state, schedule.now) : null
       return marker === null ? { key, value: null } : schedule.withState({ key, value: NO_VALUE }, marker)
     })
   }
 
-  pause(name: string, isPaused: boolean, version: number | undefined): Promise<RepeatResult> {
-    return this.#change(name, version, known => {
+  pause(named: Named, isPaused: boolean): Promise<RepeatResult> {
+    return this.#change(named, ({ known }) => {
       if (known === null) return 'missing'
       if (isPaused === (known.state.isPaused ?? false)) return 'unchanged'
-      this.#skipping.delete(name)
       return this.#schedule.withState(known.record, afterPause(known.state, isPaused, this.#schedule.now))
     })
   }
 
-  runNow(name: string, requestId: string, version: number | undefined): Promise<RepeatResult> {
-    return this.#change(name, version, known => {
+  runNow(named: Named, requestId: string): Promise<RepeatResult> {
+    return this.#change(named, ({ known }) => {
       if (known === null) return 'missing'
       const { record, state } = known
       if (state.extra?.requestId === requestId) return 'unchanged'
@@ -135,21 +139,41 @@ export class RepeatingJobs {
     })
   }
 
-  /** `version`: an end of the log. If a client has changed this name since, the request may be a late original, and is refused. */
-  async #change(name: string, version: number | undefined, decide: Decide): Promise<RepeatResult> {
+  /** Queues on one topic share their schedule. The first to use a name has the plain key, and each other one a key of its own. */
+  #slotIn({ name, queue }: Named, own: ReadRecord | undefined, plain: ReadRecord | undefined): Slot {
     const schedule = this.#schedule
-    const id = idHash(repeatKeyOf(name))
-    // A round writes the next time only if the record is still the last. Written again now, the old time would run twice.
-    if (schedule.pending.hasJob(schedule.find(id)?.offset ?? -1)) await this.#roundEnd()
-    const entry = schedule.find(id)
-    const [record] = entry === undefined ? [] : (await schedule.recordsOf([entry])).values()
-    if (schedule.find(id)?.offset !== record?.offset || !schedule.isWritable) return UNKNOWN
-
+    const holder = plain === undefined ? null : stateIn(plain)
+    const isForeign =
+      queue !== null &&
+      holder !== null &&
+      holder.kind !== 'batch' &&
+      schedule.ownerOf(holder) !== schedule.ownerOf({ queue })
+    const isShared = own !== undefined || isForeign
+    const record = isShared ? own : plain
     const state = record === undefined ? null : stateIn(record)
-    const known = state?.kind === 'repeat' ? { record: record!, state } : null
-    const decision = decide(known, state?.kind === 'marker' ? state : null)
+    return {
+      key: isShared ? sharedRepeatKeyOf(name, queue ?? undefined) : repeatKeyOf(name),
+      known: state?.kind === 'repeat' ? { record: record!, state } : null,
+      stopped: state?.kind === 'marker' ? state : null,
+    }
+  }
+
+  async #change(named: Named, decide: Decide): Promise<RepeatResult> {
+    const schedule = this.#schedule
+    const { name, version } = named
+    const ids = idsOf(name, named.queue ?? undefined)
+    // A round writes the next time only if the record is still the last. Written again now, the old time would run twice.
+    if (ids.some(id => schedule.pending.hasJob(schedule.find(id)?.offset ?? -1))) await this.#roundEnd()
+    const records = await schedule.recordsOf(ids.flatMap(id => schedule.find(id) ?? []))
+    const entries = ids.map(id => schedule.find(id))
+    if (entries.some(entry => entry !== undefined && !records.has(entry.offset)) || !schedule.isWritable)
+      return UNKNOWN
+
+    const [own, plain] = entries.map(entry => entry && records.get(entry.offset))
+    const slot = this.#slotIn(named, own, plain)
+    const decision = decide(slot)
     if (typeof decision === 'string') return (await schedule.confirm(false)) ? decision : UNKNOWN
-    if (schedule.pending.hasJob(entry?.offset ?? -1)) return UNKNOWN
+    if (schedule.pending.hasJob(slot.known?.record.offset ?? -1)) return UNKNOWN
     if (version !== undefined && (this.#changedAt.get(name) ?? this.#forgottenUpTo) >= version)
       return (await schedule.committed()) ? 'stale' : UNKNOWN
     this.#noteChange(name)
@@ -170,16 +194,18 @@ export class RepeatingJobs {
     return Array.from(records.values(), record => ({ record, state: stateOfKind('repeat', record)! }))
   }
 
-  /** Yields those of a name, or all whose hashes follow `after`, in the order of these. Null ends it: one cannot be read now. */
+  /** Yields the one of a name, or all whose hashes follow `after`, in the order of these. Null ends it: one cannot be read now. */
   async *list(
-    name: string | undefined,
+    { name, queue }: { readonly name?: string | undefined; readonly queue?: string | undefined },
     after: number,
   ): AsyncGenerator<(Repeat & { readonly hash: number }) | null> {
     const { repeats } = this.#schedule
     const wanted =
       name === undefined
         ? [...repeats.all()].filter(({ id }) => id[0] > after)
-        : [repeats.get(idHash(repeatKeyOf(name))) ?? []].flat()
+        : idsOf(name, queue)
+            .flatMap(id => repeats.get(id) ?? [])
+            .slice(0, 1)
     wanted.sort((a, b) => a.id[0] - b.id[0])
     for (let i = 0; i < wanted.length; i += READ_AT_ONCE) {
       // Compaction may remove a record as soon as a run has written the next.
@@ -218,13 +244,18 @@ export class RepeatingJobs {
   /** Returns the record that follows a run. `position` null: the run was skipped. */
   afterRun({ record, state }: Repeat, position: Delivered | null): KeyAndValue {
     const { now } = this.#schedule
-    const name = repeatNameIn(record.key!).toString()
+    const key = record.key!.toString()
     if (position !== null) {
-      this.#skipping.delete(name)
+      this.#skipping.delete(key)
       return this.#schedule.withState(record, afterDelivery(state, position, now))
     }
     this.skipped += 1
-    if (this.#skipping.size < SKIPPING_NAMED) this.#skipping.add(name)
+    if (this.#skipping.size < SKIPPING_NAMED) this.#skipping.add(key)
     return this.#schedule.withState(record, afterSkip(state, now))
   }
+}
+
+/** A job is under one of these. */
+function idsOf(name: string, queue: string | undefined): IdHash[] {
+  return [sharedRepeatKeyOf(name, queue), repeatKeyOf(name)].map(idHash)
 }

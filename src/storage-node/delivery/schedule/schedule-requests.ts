@@ -12,9 +12,9 @@ import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/sched
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { cancelAll } from './cancel-all.ts'
-import { NO_VALUE, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
+import { isSharedRepeatKey, NO_VALUE, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
 import { nextUnlessPaused } from './repeat-rules.ts'
-import type { Repeat } from './repeating-jobs.ts'
+import type { Named, Repeat } from './repeating-jobs.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
 import { idHash } from './schedule-leader.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -87,9 +87,9 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
       version: scheduler.schedule.held.highWatermark,
     }
   })
-  broker.peers.serve(messages.pauseRepeat, async ({ topicId, name, version, change }) => {
+  broker.peers.serve(messages.pauseRepeat, async ({ topicId, change, ...request }) => {
     const scheduler = await schedulerOf(topicId)
-    const result = await scheduler?.repeating.pause(name, change.action === 'pause', version)
+    const result = await scheduler?.repeating.pause(namedIn(request), change.action === 'pause')
     return { result: result ?? UNKNOWN, version: scheduler?.schedule.held.highWatermark ?? 0 }
   })
   broker.peers.serve(messages.listRepeats, async request => {
@@ -168,30 +168,38 @@ async function takenUntil(schedule: ScheduleLeader, id: Buffer): Promise<number>
   return marker === null || marker.until <= schedule.now ? -1 : marker.until
 }
 
+function namedIn({
+  name,
+  owner,
+  version,
+}: Omit<RequestIn<typeof messages.changeRepeat>, 'topicId' | 'change'>): Named {
+  return { name, queue: owner === undefined ? null : owner || undefined, version }
+}
+
 function changeRepeat(
   { repeating }: Scheduler,
-  { name, version, change }: RequestIn<typeof messages.changeRepeat>,
+  { change, ...request }: RequestIn<typeof messages.changeRepeat>,
   roomOf: () => number,
 ): Promise<RepeatResult> {
-  if (change.action === 'stop') return repeating.stop(name, version)
-  if (change.action === 'runNow') return repeating.runNow(name, change.requestId, version)
+  if (change.action === 'stop') return repeating.stop(namedIn(request))
+  if (change.action === 'runNow') return repeating.runNow(namedIn(request), change.requestId)
   const { timing, overlap, queue, value, headers } = change
   const record = {
     value: bytesOf(value),
     headers: headers.map(({ name, value }) => ({ name, value: bytesOf(value) })),
   }
-  return repeating.define(name, { timing, overlap, queue, record }, version, roomOf)
+  return repeating.define(request.name, { timing, overlap, queue, record }, request.version, roomOf)
 }
 
 async function listRepeats(
   { schedule, repeating }: Scheduler,
-  { name, after, limit }: RequestIn<typeof messages.listRepeats>,
+  { name, owner, after, limit }: RequestIn<typeof messages.listRepeats>,
 ): Promise<RepeatList | null> {
   schedule.followStart()
   const list: RepeatList = { count: schedule.repeats.size, repeats: [], next: null }
   let bytes = 0
   let lastHash = after
-  for await (const found of repeating.list(name, after)) {
+  for await (const found of repeating.list({ name, queue: owner || undefined }, after)) {
     if (found === null) return null
     if (list.repeats.length === limit || bytes >= LISTED_BYTES) return { ...list, next: lastHash }
     list.repeats.push(repeatView(found, schedule))
@@ -212,7 +220,7 @@ function repeatView({ record, state }: Repeat, schedule: ScheduleLeader): Repeat
     ...timing,
     overlap,
     nextRuns: runsFrom(timing, nextUnlessPaused(state, schedule.now), RUNS_SHOWN),
-    queue: schedule.ownerOf(state),
+    queue: isSharedRepeatKey(record.key!) ? (state.queue ?? schedule.targetName) : schedule.ownerOf(state),
     isPaused,
     lastRun: last ?? null,
     lastRuns: last === undefined ? [] : [last, ...previous],

@@ -1,6 +1,11 @@
 import { delayIn } from '../../../shared/base/due-time.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { CRON_NAMES_WEEKS, SCHEDULES_KEEP_STATE, supports } from '../../../shared/metadata/features.ts'
+import {
+  CRON_NAMES_WEEKS,
+  QUEUES_OWN_THEIR_REPEATS,
+  SCHEDULES_KEEP_STATE,
+  supports,
+} from '../../../shared/metadata/features.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
 import { SCHEDULE_HEADERS } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -25,14 +30,19 @@ const AT_ONCE = { name: SCHEDULE_HEADERS.delay, value: Buffer.from('0') }
 
 type Change = RequestIn<typeof messages.changeRepeat | typeof messages.pauseRepeat>['change']
 type Changed = ResponseIn<typeof messages.changeRepeat>
-type Named = Call<{ readonly topic: string }, unknown, { readonly name: string; readonly version?: number }>
+type Named = Call<
+  { readonly topic: string },
+  unknown,
+  { readonly name: string; readonly queue?: string; readonly version?: number }
+>
 
 export const handleListRepeats = storageEndpoint(routes.listRepeats, async (context, call) => {
-  const { name, after = -1, limit = LIMIT } = call.query
+  const { name, queue, after = -1, limit = LIMIT } = call.query
   const schedule = scheduleOf(context, call.params.topic)
   const isKnown = supports(context.node.image.cluster, SCHEDULES_KEEP_STATE)
   if (!isKnown) return { count: 0, repeats: [], next: null }
-  const list = await listOf(context, schedule, { name, after, limit })
+  const page = await listOf(context, schedule, { name, owner: ownerIn(schedule, queue), after, limit })
+  const list = { ...page, takesQueue: supports(context.node.image.cluster, QUEUES_OWN_THEIR_REPEATS) }
   const read = onTopic('READ', schedule.name)
   if (!context.security.accessOf(call.caller).sees(read))
     return { ...list, repeats: list.repeats.map(one => ({ ...one, job: null })) }
@@ -45,7 +55,7 @@ export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (co
   const schedule = scheduleOf(context, call.params.topic)
   const queue = otherQueueOf(schedule, call.body.queue)
   const timing = timingOf(call.body, context.clock.epoch())
-  if ('cron' in timing) await checkPattern(context, schedule, name, timing.cron)
+  if ('cron' in timing) await checkPattern(context, schedule, { name, owner: queue }, timing.cron)
   const record = ownJobsOf(context, schedule)({ ...call.body, id: name }, AT_ONCE)
   if ('code' in record)
     throw new DmqError(
@@ -62,7 +72,7 @@ export const handleDefineRepeat = storageEndpoint(routes.defineRepeat, async (co
   }
   const result = await change(context, call, { action: 'define', ...definition }, { ...timing, overlap })
 
-  const [view] = (await listOf(context, schedule, { name, after: -1, limit: 1 })).repeats
+  const [view] = (await listOf(context, schedule, { name, owner: queue, after: -1, limit: 1 })).repeats
   if (view === undefined) throw unknownRepeat(name, schedule)
   return { ...view, job: null, isChanged: result === 'changed' }
 })
@@ -91,13 +101,17 @@ export const handleResumeRepeat = pausing(routes.resumeRepeat, 'resume')
 /** `told`: what the audit log says beside the name. */
 async function change(
   context: StorageContext,
-  { params, body: { name, version }, caller, operation: action }: Named,
+  { params, body: { name, queue, version }, caller, operation: action }: Named,
   change: Change,
   told: object = {},
 ): Promise<'changed' | 'unchanged' | 'missing'> {
   const schedule = scheduleOf(context, params.topic)
   requireLevel(context, messages.changeRepeat, 'repeating jobs need')
-  const response = await askToChange(context, { topicId: schedule.id, name, version }, change)
+  const response = await askToChange(
+    context,
+    { topicId: schedule.id, name, owner: ownerIn(schedule, queue), version },
+    change,
+  )
   const result = response === UNKNOWN ? UNKNOWN : response.result
   if (result === 'changed' || result === UNKNOWN) {
     const facts = {
@@ -119,6 +133,10 @@ async function change(
     `the repeating job may have changed since version ${version} of ${schedule.name}, and nothing was done. Name version ${response.version}`,
     { version: response.version },
   )
+}
+
+function ownerIn(schedule: Topic, queue: string | undefined): string | undefined {
+  return queue === undefined ? undefined : (otherQueueOf(schedule, queue) ?? '')
 }
 
 function askToChange(
@@ -151,7 +169,7 @@ async function listOf(
 async function checkPattern(
   context: StorageContext,
   schedule: Topic,
-  name: string,
+  named: { readonly name: string; readonly owner: string | undefined },
   cron: string,
 ): Promise<void> {
   if (/[#?]/.test(cron)) requireLevel(context, { since: CRON_NAMES_WEEKS }, 'cron patterns with # or ? need')
@@ -159,7 +177,7 @@ async function checkPattern(
   if (fault === null) return
   requireLevel(context, messages.changeRepeat, 'repeating jobs need')
   // Release 0.5 took such patterns, and a program declares its own again at each start.
-  const [stored] = (await listOf(context, schedule, { name, after: -1, limit: 1 })).repeats
+  const [stored] = (await listOf(context, schedule, { ...named, after: -1, limit: 1 })).repeats
   if (stored?.cron !== cron) throw new DmqError('INVALID_REQUEST', fault)
 }
 

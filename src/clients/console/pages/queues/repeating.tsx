@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { printable } from '../../../../shared/base/printable.ts'
+import { scheduleNameOf } from '../../../../shared/base/schedule-name.ts'
 import { OUTCOMES_MAX } from '../../../../shared/protocol/rest/job-limits.ts'
 import type { Outcomes } from '../../../../shared/protocol/rest/one-job-schemas.ts'
 import { timingText } from '../../../../shared/protocol/rest/queue-counts.ts'
@@ -116,7 +117,12 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
   const { data, error } = useRead(
     typedRequest(routes.relayedListRepeats, {
       params: { topic },
-      query: { name: named, after, limit: PAGE_ROWS },
+      query: {
+        name: named,
+        queue: named && topic !== scheduleNameOf(queue) ? queue : undefined,
+        after,
+        limit: PAGE_ROWS,
+      },
     }),
   )
   const rights = useRights({ topic })
@@ -134,7 +140,11 @@ export function Repeating({ queue, topic }: { readonly queue: string; readonly t
             <ActionForm
               verb={verb}
               command={dmq(`queue ${command}`, [queue, name])}
-              run={() => write(route, { params: { topic }, body: { name } }).then(close)}
+              run={() =>
+                write(route, { params: { topic }, body: { name, ...(data?.takesQueue && { queue }) } }).then(
+                  close,
+                )
+              }
             >
               <p>{text}</p>
             </ActionForm>
