@@ -80,6 +80,8 @@ const BUILT = [
 ]
 
 const WITHOUT_BODY = [
+  'POST /api/v1/storage/queues/{groupId}/pause',
+  'POST /api/v1/storage/queues/{groupId}/resume',
   ...['pause', 'resume'].map(what => `POST /api/v1/metadata/queues/{groupId}/${what}`),
   ...['drain', 'decommission'].map(what => `POST /api/v1/metadata/brokers/{brokerId}/${what}`),
   'POST /api/v1/storage/schema-registry/clear',
