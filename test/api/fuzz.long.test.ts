@@ -107,7 +107,8 @@ test('what the documents call invalid is 400 and changes nothing', async t => {
   await unchanged(cluster.all, () =>
     run(t, odd(operations), async one => {
       const fault = faultOf(one.operation, one.request)
-      fc.pre(fault !== null)
+      // A client resolves . and .. in a path, and so asks for another one.
+      fc.pre(fault !== null && !/\/\.\.?(?:[/?]|$)/.test(targetOf(one.operation, one.request)))
       const before = versionOf(await ask('GET', `${one.operation.node.url}/health/live`))
       const answer = await perform(one)
       // A path with an empty part is another path.
