@@ -31,9 +31,9 @@ describe('the history of jobs', () => {
     assert.deepEqual(faultsOf([...accepted(false), event('delivered', 3, { attempt: 2 })]), [])
   })
 
-  test('only a scheduled job may be in two records', () => {
+  test('no job may be in two records, not even a scheduled one', () => {
     const twice = [...accepted(true), event('delivered', 6, { place: '0-1' })]
     assert.deepEqual(faultsOf(twice), ['job 7 was stored twice'])
-    assert.deepEqual(faultsOf(twice, [], true), [])
+    assert.deepEqual(faultsOf(twice, [], true), ['job 7 was stored twice'])
   })
 })
