@@ -140,7 +140,7 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     ])
       await scene.kill('crm', 1, reason)
     await using visit = await Visit.open(browser, cluster.url, 'queues/crm/dead')
-    await visit.page.getByRole('link', { name: 'no mailbox <email>' }).click()
+    await visit.page.getByRole('link', { name: 'no mailbox <email>', exact: true }).click()
     await visit.rows('Dead jobs', rows => rows.length === 2)
 
     await visit.press('Limits')

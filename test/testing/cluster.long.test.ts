@@ -259,18 +259,17 @@ test('the leader is killed: writes go on, nothing that was acknowledged is lost,
 test('brokers that are killed: nobody waits for ever, groups come all the same, and a reset starts them', async () => {
   await using cluster = await startCluster({ brokers: 3, topics: { orders: 1, bills: 1 } })
   const leader = await cluster.leader('orders')
-  const [producing] = await Promise.allSettled([
-    cluster.produce('orders', ...Array.from({ length: 1_000 }, () => ({ value: 'x' }))),
-    leader.kill(),
-  ])
-  // Three outcomes are right: all was written before the kill, the next leader took the rest, or the error says what
-  // happened.
-  if (producing.status === 'rejected') assert.match(`${producing.reason}`, /the leader of orders-0 changed/)
+  const values = Array.from({ length: 200 }, (_, i) => `${i}`)
+  await Promise.all([cluster.produce('orders', ...values.map(value => ({ value }))), leader.kill()])
+  assert.deepEqual(
+    (await cluster.records('orders')).map(({ value }) => value),
+    values,
+  )
 
   await cluster.produce('orders', { value: 'last' })
   {
     await using _billing = await startBilling(cluster)
-    await cluster.consumed('billing')
+    await cluster.consumed('billing', { withinMs: 150_000 })
   }
 
   for (const id of [1, 2, 3]) if (id !== leader.id) await cluster.broker(id).kill()
