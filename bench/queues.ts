@@ -46,6 +46,8 @@ const ROWS = {
 }
 const CONCURRENCY = 64
 const CUSTOMERS = 50
+/** Of the library. */
+const DEFAULT_TIMEOUT_MS = 30_000
 
 const values = benchOptions(
   'queues',
@@ -153,7 +155,7 @@ async function finished(folder: string): Promise<void> {
 }
 
 async function failover(folder: string): Promise<void> {
-  await using dmq = await DmqQueues.start(folder, 3)
+  await using dmq = await DmqQueues.start(folder, 3, undefined, DEFAULT_TIMEOUT_MS)
   const queue = await dmq.newQueue('DMQ')
   for (const isSilent of [false, true]) {
     const [runs] = (await inTurns([queue], () => pauseAfterKill(dmq, queue, isSilent), 0)) as [Figures[]]

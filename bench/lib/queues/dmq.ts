@@ -22,19 +22,28 @@ export class DmqQueues {
   readonly #connection: Connection
   #queues = 0
 
-  /** `checkout`: another version of DMQ, which is built. Its own library is the client. */
-  static async start(folder: string, storage: number, checkout?: string): Promise<DmqQueues> {
+  /** `checkout`: another version of DMQ, which is built. Its own library is the client. `timeoutMs`: the longer it is, the longer the library waits for a silent node. */
+  static async start(
+    folder: string,
+    storage: number,
+    checkout?: string,
+    timeoutMs = 300_000,
+  ): Promise<DmqQueues> {
     const ports = await freePorts(storage)
     const release = checkout && releaseOf(checkout)
     const nodes = await startDmq(folder, { storage, release, argsOf: i => ['--kafka-port', `${ports[i]}`] })
     const library = checkout === undefined ? { connect } : await import(join(checkout, 'dist/queue/index.js'))
-    return new DmqQueues(nodes.group, nodes.storage, library.connect)
+    return new DmqQueues(
+      nodes.group,
+      nodes.storage,
+      library.connect({ urls: nodes.storage.map(({ url }) => url), timeoutMs }),
+    )
   }
 
-  private constructor(group: Group, storage: readonly NodeProcess[], connectTo: typeof connect) {
+  private constructor(group: Group, storage: readonly NodeProcess[], connection: Connection) {
     this.#group = group
     this.storage = storage
-    this.#connection = connectTo({ urls: storage.map(({ url }) => url), timeoutMs: 300_000 })
+    this.#connection = connection
   }
 
   /** `name`: that of its row. It has one partition, as the queues of BullMQ and RabbitMQ are one list. */

@@ -97,8 +97,10 @@ export async function pauseAfterKill(
 ): Promise<Figures> {
   const leader = await dmq.leaderOf(queue.name)
   const resumed = Promise.withResolvers<number>()
+  // The round before may have left jobs.
+  const after = crypto.randomUUID()
   let [text, isSending] = ['before', true]
-  const stop = await work(64, value => value.text === 'after' && resumed.resolve(performance.now()))
+  const stop = await work(64, value => value.text === after && resumed.resolve(performance.now()))
   const sending = (async () => {
     for (; isSending; await pause(2)) await send({ text })
   })()
@@ -108,7 +110,7 @@ export async function pauseAfterKill(
   // A lost machine closes no connection.
   if (isSilent) leader.pause()
   else await leader.end('SIGKILL')
-  text = 'after'
+  text = after
   const ms = (await within('work goes on', resumed.promise)) - killedAt
   text = 'before'
   isSending = false
