@@ -119,8 +119,8 @@ function listFault({ items, minItems = 0, maxItems = Infinity }: Schema, list: u
   if (list.length < minItems) return fault(`must NOT have fewer than ${minItems} items`)
   if (list.length > maxItems) return fault(`must NOT have more than ${maxItems} items`)
   if (items === undefined) return null
-  for (const [i, item] of list.entries()) {
-    const found = faultIn(items, item)
+  for (let i = 0; i < list.length; i++) {
+    const found = faultIn(items, list[i])
     if (found !== null) return inside(i, found)
   }
   return null

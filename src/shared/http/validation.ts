@@ -6,11 +6,14 @@ import { type Fault, faultIn, type Schema } from './schema-fault.ts'
  * into a number, nor an unknown field dropped. Paths and queries are text by nature, so "7" is a number there.
  */
 export function validatorFor(schema: object, part: string): (data: unknown) => true | { error: DmqError } {
-  const properties = part === 'body' ? {} : ((schema as Schema).properties ?? {})
+  const properties = Object.entries(part === 'body' ? {} : ((schema as Schema).properties ?? {}))
+  const converted = properties.flatMap(([name, { type }]) =>
+    type === 'integer' || type === 'boolean' ? { name, type } : [],
+  )
   return data => {
     // Bytes are checked by the endpoint that asked for them.
     if (Buffer.isBuffer(data)) return true
-    for (const [name, { type }] of Object.entries(properties)) readText(data as Texts, name, type)
+    for (const { name, type } of converted) readText(data as Texts, name, type)
     const fault = faultIn(schema as Schema, data)
     return fault === null || { error: errorOf(fault, part) }
   }

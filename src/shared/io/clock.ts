@@ -28,8 +28,18 @@ export function sleep(clock: Pick<Clock, 'timer'>, ms: number): Promise<void> {
 }
 
 /** Resolves as the promise does, or with `late` after `ms`. No timer is left behind. */
-export function within<T>(promise: Promise<T>, ms: number, clock: Clock, late: T): Promise<T> {
-  const { promise: over, resolve } = Promise.withResolvers<T>()
-  const timer = clock.timer(ms, () => resolve(late))
-  return Promise.race([promise, over]).finally(() => timer.cancel())
+export function within<T>(promise: Promise<T>, ms: number, clock: Pick<Clock, 'timer'>, late: T): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.timer(ms, () => resolve(late))
+    promise.then(
+      value => {
+        timer.cancel()
+        resolve(value)
+      },
+      error => {
+        timer.cancel()
+        reject(error)
+      },
+    )
+  })
 }

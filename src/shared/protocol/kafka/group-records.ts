@@ -142,12 +142,18 @@ export function isShareRecord(record: AnyGroupRecord): record is ShareRecord {
 
 type Written = { readonly key: Buffer; readonly value: Buffer | null }
 
+/** The key of a share partition is one object for its whole life, and is written with each job. */
+const writtenKeys = new WeakMap<object, Buffer>()
+
 export function writeGroupRecord({ kind, key, value }: AnyGroupRecord): Written {
-  const { keyVersion, valueVersion, ...forms } = FORMS[kind]
-  return {
-    key: forms.key.write(keyVersion, key as never),
-    value: value && forms.value.write(valueVersion, value as never),
+  const form = FORMS[kind]
+  let keyBytes = kind === 'sharePartition' ? writtenKeys.get(key) : undefined
+  if (keyBytes === undefined) {
+    keyBytes = form.key.write(form.keyVersion, key as never)
+    // A copy that is no part of a pool, all of which it would keep alive.
+    if (kind === 'sharePartition') writtenKeys.set(key, Buffer.alloc(keyBytes.length, keyBytes))
   }
+  return { key: keyBytes, value: value && form.value.write(form.valueVersion, value as never) }
 }
 
 /** Reads a record. Null: it is of another kind. */

@@ -196,25 +196,28 @@ export type BatchOptions = {
 }
 
 /** `timestamp`: epoch milliseconds. */
-export type NewRecord = KeyAndValue & { readonly timestamp?: number }
+export type NewRecord = KeyAndValue & { readonly timestamp?: number | undefined }
 
 /** Makes a batch of records. Its offset is written later. */
 export function batchWith(
   records: readonly NewRecord[],
   { timestamp, producer = null, baseSequence = -1, attributes = 0 }: BatchOptions,
 ): Buffer {
-  const times = records.map(record => record.timestamp ?? timestamp)
-  const first = times[0] ?? timestamp
-  const written = records.map((record, i) => recordBytes(record, i, times[i]! - first))
-  return sealedBatch(Buffer.concat(written), {
-    first,
-    latest: times.reduce((latest, time) => Math.max(latest, time), first),
-    lastDelta: records.length - 1,
-    count: records.length,
-    producer,
-    baseSequence,
-    attributes,
-  })
+  const first = records[0]?.timestamp ?? timestamp
+  const lengths = records.map((record, i) => recordLength(record, i, (record.timestamp ?? timestamp) - first))
+  let bytes = BATCH_HEADER_BYTES
+  for (const length of lengths) bytes += varintBytes(length) + length
+
+  const batch = Buffer.allocUnsafe(bytes)
+  let at = BATCH_HEADER_BYTES
+  let latest = first
+  for (let i = 0; i < records.length; i++) {
+    const time = records[i]!.timestamp ?? timestamp
+    at = writeRecord(batch, writeVarint(batch, lengths[i]!, at), records[i]!, i, time - first)
+    latest = Math.max(latest, time)
+  }
+  const count = records.length
+  return seal(batch, { first, latest, lastDelta: count - 1, count, producer, baseSequence, attributes })
 }
 
 type Sealing = Pick<BatchOptions, 'producer' | 'baseSequence'> & {
@@ -226,11 +229,16 @@ type Sealing = Pick<BatchOptions, 'producer' | 'baseSequence'> & {
 }
 
 /** Makes a batch with a header and a checksum. `content`: the records, compressed if the attributes say so. */
-export function sealedBatch(
-  content: Buffer,
+export function sealedBatch(content: Buffer, sealing: Sealing): Buffer {
+  return seal(Buffer.concat([Buffer.alloc(BATCH_HEADER_BYTES), content]), sealing)
+}
+
+function seal(
+  batch: Buffer,
   { first, latest, lastDelta, count, producer = null, baseSequence = -1, attributes }: Sealing,
 ): Buffer {
-  const batch = Buffer.concat([Buffer.alloc(BATCH_HEADER_BYTES), content])
+  // The offset and the leader epoch are written by the leader.
+  for (let at = 0; at < 16; at++) batch[at] = 0
   batch.writeInt32BE(batch.length - BATCH_LENGTH_END, 8)
   batch.writeInt8(BATCH_FORMAT, 16)
   batch.writeInt16BE(attributes, 21)
@@ -247,25 +255,46 @@ export function sealedBatch(
 }
 
 /** Writes a record. `offset` and `laterMs` count from the first record of the batch. */
-export function recordBytes(
-  { key, value, headers = [] }: KeyAndValue,
+export function recordBytes(content: KeyAndValue, offset: number, laterMs: number): Buffer {
+  const length = recordLength(content, offset, laterMs)
+  const record = Buffer.allocUnsafe(varintBytes(length) + length)
+  writeRecord(record, writeVarint(record, length, 0), content, offset, laterMs)
+  return record
+}
+
+const NO_HEADERS: readonly Header[] = []
+
+/** Returns the length that a record begins with. */
+function recordLength(
+  { key, value, headers = NO_HEADERS }: KeyAndValue,
   offset: number,
   laterMs: number,
-): Buffer {
-  const named = headers.map(header => ({ name: Buffer.from(header.name), value: header.value }))
-  const fixed = ATTRIBUTES_BYTES + varintBytes(laterMs) + varintBytes(offset) + varintBytes(named.length)
-  const length = named.reduce(
-    (sum, header) => sum + fieldBytes(header.name) + fieldBytes(header.value),
-    fixed + fieldBytes(key) + fieldBytes(value),
-  )
-  const record = Buffer.allocUnsafe(varintBytes(length) + length)
+): number {
+  let length = ATTRIBUTES_BYTES + varintBytes(laterMs) + varintBytes(offset) + varintBytes(headers.length)
+  for (const header of headers) {
+    const nameBytes = Buffer.byteLength(header.name)
+    length += varintBytes(nameBytes) + nameBytes + fieldBytes(header.value)
+  }
+  return length + fieldBytes(key) + fieldBytes(value)
+}
+
+/** Writes what follows the length of a record. Returns the position after it. */
+function writeRecord(
+  target: Buffer,
+  from: number,
+  { key, value, headers = NO_HEADERS }: KeyAndValue,
+  offset: number,
+  laterMs: number,
+): number {
   // No attributes.
-  let at = record.writeUInt8(0, writeVarint(record, length, 0))
-  at = writeVarint(record, offset, writeVarint(record, laterMs, at))
-  at = writeField(record, value, writeField(record, key, at))
-  at = writeVarint(record, named.length, at)
-  for (const header of named) at = writeField(record, header.value, writeField(record, header.name, at))
-  return record
+  target[from] = 0
+  let at = writeVarint(target, offset, writeVarint(target, laterMs, from + ATTRIBUTES_BYTES))
+  at = writeVarint(target, headers.length, writeField(target, value, writeField(target, key, at)))
+  for (const header of headers) {
+    at = writeVarint(target, Buffer.byteLength(header.name), at)
+    at = writeField(target, header.value, at + target.write(header.name, at))
+  }
+  return at
 }
 
 function fieldBytes(bytes: Buffer | null): number {

@@ -2,6 +2,9 @@ import { byVersion, type Codec, type Fields, type Message } from './fields.ts'
 import { WireReader } from './wire-reader.ts'
 import { WireWriter } from './wire-writer.ts'
 
+/** A change of one job fits. */
+const USUAL_BYTES = 256
+
 /** A key or a value in an internal topic: it begins with its version. */
 export class Versioned<F extends Fields> {
   readonly #codec: (version: number) => Codec<Message<F>>
@@ -17,9 +20,10 @@ export class Versioned<F extends Fields> {
   }
 
   write(version: number, message: Message<F>): Buffer {
-    const writer = new WireWriter(64)
+    const writer = new WireWriter(USUAL_BYTES)
     writer.i16(version)
     this.#codec(version).write(writer, message)
-    return Buffer.concat(writer.finish())
+    const pieces = writer.finish()
+    return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)
   }
 }

@@ -8,7 +8,7 @@ const SECTOR_BYTES = 4_096
 type Written = {
   readonly bytes: number
   readonly payload: number
-  readonly ends: ReadonlyMap<number, number>
+  readonly ends: readonly LogEnd[]
 }
 
 /**
@@ -26,8 +26,8 @@ export class RecentEnds {
 
   get all(): LogEnd[] {
     const all = new Map<number, number>()
-    for (const { ends } of this.#frames) for (const [log, end] of ends) raise(all, log, end)
-    return Array.from(all, ([log, end]) => ({ log, end }))
+    for (const { ends } of this.#frames) for (const { log, end } of ends) raise(all, log, end)
+    return listOf(all)
   }
 
   wrote(entries: readonly JournalEntry[], bytes: number): void {
@@ -38,18 +38,26 @@ export class RecentEnds {
 
   /** Bytes from the end of the first frame's tables to the start of the last frame. */
   get #distance(): number {
-    const [first, ...others] = this.#frames.slice(0, -1)
-    return others.reduce((sum, { bytes }) => sum + bytes, first?.payload ?? 0)
+    const frames = this.#frames
+    let bytes = frames.length > 1 ? frames[0]!.payload : 0
+    for (let i = 1; i < frames.length - 1; i++) bytes += frames[i]!.bytes
+    return bytes
   }
 }
 
-function endsOf(entries: readonly JournalEntry[]): ReadonlyMap<number, number> {
+function listOf(ends: ReadonlyMap<number, number>): LogEnd[] {
+  const list: LogEnd[] = []
+  ends.forEach((end, log) => void list.push({ log, end }))
+  return list
+}
+
+function endsOf(entries: readonly JournalEntry[]): LogEnd[] {
   const ends = new Map<number, number>()
   for (const entry of entries) {
     if (entry.kind === 'truncate') ends.delete(entry.previousLog)
     raise(ends, entry.log, logEndAfter(rowOf(entry)))
   }
-  return ends
+  return listOf(ends)
 }
 
 /** Raises the end of a log: as long as it keeps its number, it never becomes shorter. */
