@@ -9,6 +9,7 @@ import { OWNS_SCHEMAS } from '../../shared/metadata/topic-config.ts'
 import type { MetadataState } from '../node/metadata-state.ts'
 import { brokerLoads, plannedLists, type ResourcesOf } from './placement/image-view.ts'
 import { placePartitions } from './placement/place-partitions.ts'
+import { preferring } from './placement/preferred-leader.ts'
 import type { Intent, Proposer, Write } from './proposer.ts'
 import { checkRegistryConfig, checkRegistryMark, ofRegistry } from './schemas-topic-rules.ts'
 
@@ -16,7 +17,12 @@ export type TopicRequest = {
   readonly topicName: string
   readonly config: Readonly<Record<string, string>>
 } & (
-  | { readonly numPartitions: number; readonly replicationFactor: number }
+  | {
+      readonly numPartitions: number
+      readonly replicationFactor: number
+      /** The broker that is to lead a topic of one partition, as long as leaders stay even. */
+      readonly leader?: number | undefined
+    }
   | { readonly assignments: readonly (readonly number[])[] }
 )
 
@@ -91,7 +97,12 @@ export class Topics {
     const assignments =
       'assignments' in request
         ? request.assignments
-        : this.#place(request.numPartitions, request.replicationFactor)
+        : this.#place(
+            request.numPartitions,
+            request.replicationFactor,
+            [],
+            request.numPartitions === 1 ? request.leader : undefined,
+          )
     if (INTERNAL_TOPICS.has(topicName) && assignments.length !== internalPartitions(topicName))
       throw internal(
         topicName,
@@ -177,7 +188,8 @@ export class Topics {
   #place(
     partitions: number,
     replicationFactor: number,
-    existing: readonly (readonly number[])[] = [],
+    existing: readonly (readonly number[])[],
+    leader?: number,
   ): number[][] {
     const { image } = this.#parts.metadata
     const coming = this.#coming
@@ -187,7 +199,7 @@ export class Topics {
       leaders: load.leaders + (coming.leaders.get(load.brokerId) ?? 0),
     }))
     return placePartitions(
-      { brokers },
+      { brokers: preferring(brokers, leader) },
       { partitions, replicationFactor, existing, seed: image.partitionCount + coming.partitions },
     )
   }

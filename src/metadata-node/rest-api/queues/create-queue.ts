@@ -1,6 +1,8 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { Answer } from '../../../shared/http/answer.ts'
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { GROUPS_TOPIC, partitionOfId } from '../../../shared/metadata/internal-topics.ts'
 import { retryMsOf, shareRulesOf } from '../../../shared/metadata/share-config.ts'
 import { SCHEDULE_TARGET } from '../../../shared/metadata/topic-config.ts'
 import { writesBy } from '../../../shared/protocol/rest/needs.ts'
@@ -40,7 +42,10 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
     const intent: Intent = { type: 'ChangeOwnConfigCommand', kind: 'group', name, config: plan.groupConfig }
     if (write === null) proposer.check(intent)
     else if (Object.keys(plan.groupConfig).length > 0) await proposer.submit(write, () => intent)
-    for (const topic of plan.newTopics) await topics.create(topic, write).catch(unlessCreatedMeanwhile)
+    for (const topic of plan.newTopics) {
+      const leader = leaderFor(metadata.image, name, plan, topic.topicName)
+      await topics.create({ ...topic, leader }, write).catch(unlessCreatedMeanwhile)
+    }
     for (const { topicName, config } of plan.changedTopics)
       await topics.updateConfig(topicName, config, write)
   }
@@ -59,6 +64,17 @@ export const handleCreateQueue = metadataEndpoint(routes.createQueue, async (con
   const created: CreatedQueue = { name, topic, letterTopic, scheduleTopic, isNew, createdTopics, ...retries }
   return new Answer(isNew ? 201 : 200, { ...created, ...(keptLimits.length > 0 && { keptLimits }) })
 })
+
+/** Each job is written to its topic and to the coordinator of its queue, and some to the schedule first. On one node they take no hop. */
+function leaderFor(image: Image, queue: string, plan: QueuePlan, topicName: string): number | undefined {
+  const preferredOf = (rows: readonly number[] = [], partition = 0): number | undefined =>
+    rows.length === 0 ? undefined : image.partition(rows[partition]!).replicas[0]
+  if (topicName === plan.scheduleTopic) return preferredOf(image.topic(plan.topic)?.rows)
+  const groups = image.topic(GROUPS_TOPIC)?.rows
+  return topicName === plan.topic && groups
+    ? preferredOf(groups, partitionOfId(queue, groups.length))
+    : undefined
+}
 
 function needsOf(
   access: Access,
