@@ -46,7 +46,11 @@ export class EndpointTable<Context extends Guard> {
       sender,
       params: checked(schema.params, paramsOf(endpoint), 'params'),
       query: checked(schema.querystring, Object.fromEntries(new URLSearchParams(search)), 'querystring'),
-      body: checked(schema.body, typeof body === 'string' ? (JSON.parse(body) as unknown) : body, 'body'),
+      body: checked(
+        schema.body,
+        typeof body === 'string' && endpoint.bodyType === undefined ? (JSON.parse(body) as unknown) : body,
+        'body',
+      ),
       operation: `${method} ${endpoint.path}`,
       method,
       url: path,

@@ -15,14 +15,26 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'an acknowledgement is answered before it is committed',
     'storage-node/delivery/in-shares.ts',
-    'if (await share.commit()) for',
-    'if (share.commit()) for',
+    'if (await share.commit()) return',
+    'if (share.commit()) return',
   ),
   mutation(
     'a new leader ends the locks of all workers',
     'storage-node/queues/share-partition.ts',
     'this.giveBack(owner => owner.isSession, now)',
     'this.giveBack(() => true, now)',
+  ),
+  mutation(
+    'a clean election that cuts a locked record voids all receipts',
+    'storage-node/queues/share-partition.ts',
+    'isClean ? stateEpoch : stateEpoch + 1',
+    'stateEpoch + 1',
+  ),
+  mutation(
+    'a worker hears of a job before its record is committed',
+    'storage-node/delivery/workers/leader-side.ts',
+    'log.whenCommitted(end,',
+    'log.whenCommitted(0,',
   ),
   mutation(
     'a job does not wait for its key',

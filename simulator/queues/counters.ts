@@ -21,6 +21,7 @@ export const QUEUE_COUNTERS = {
   poisonJobsAlone: 'must',
   originalsLate: 'must',
   fullDisksFreed: 'must',
+  earlyLocksCut: 'must',
   runsRepeated: 'must',
   runsSkipped: 'must',
   duplicatesDropped: 'must',

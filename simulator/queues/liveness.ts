@@ -38,7 +38,7 @@ function waitingIn({ world }: QueuesRun): string | null {
 
 export function storedOf(
   { world }: QueuesRun,
-  { group, topicId }: Queue,
+  { group, topicId }: Pick<Queue, 'group' | 'topicId'>,
   partition: number,
 ): KeptShare | undefined {
   const shards = world.machines.flatMap(({ process }) => process?.assembled?.coordinators.groups.loaded ?? [])

@@ -39,7 +39,15 @@ export class Senders {
         key: losesJobs || chance.happens(0.8) ? Buffer.from(`k${chance.between(1, keys)}`) : null,
         value: Buffer.from(`job ${++this.#values}`),
       }))
-      await write(client, { topic: JOBS, partition: chance.between(0, partitions - 1) }, records)
+      const partition = chance.between(0, partitions - 1)
+      if (chance.happens(0.5)) await write(client, { topic: JOBS, partition }, records)
+      else {
+        const lines = records.map(({ key, value }) =>
+          JSON.stringify({ key: key?.toString(), value: `${value}`, partition }),
+        )
+        const request = { method: 'POST', path: `/api/v1/storage/records/${JOBS}`, body: lines.join('\n') }
+        await run.records.ask(chance.pick(run.world.machines).id, request, 2_500)
+      }
       await client.sleep(chance.exponential(2 * thinkMs))
     }
   }

@@ -12,6 +12,7 @@ import type { AcknowledgeAnswer, ReceivedJob } from '../../src/shared/protocol/r
 import { SCHEDULE_VERSION } from '../../src/shared/protocol/rest/move-job.ts'
 import { FREE_BYTES_MIN } from '../brokers/assembly-options.ts'
 import { violated } from '../invariants/violation.ts'
+import { storedOf } from './liveness.ts'
 import type { QueuesRun } from './run.ts'
 import { write } from './senders.ts'
 
@@ -36,8 +37,7 @@ export class Trials {
     this.#nodes = run.world.machines.map(({ id }) => id)
   }
 
-  /** Runs one trial, and deletes its topics. */
-  /** With `turn`, the trials come one after the other, and not by chance. */
+  /** Runs one trial and that of a cut lock, and deletes their topics. With `turn`, the trials come one after the other, and not by chance. */
   async runOne(turn: number | null): Promise<void> {
     const trials = [
       this.#absentPartition,
@@ -47,6 +47,7 @@ export class Trials {
       this.#smallDisks,
     ]
     await (turn === null ? this.#chance.pick(trials) : trials[turn % trials.length]!).call(this)
+    await this.#cutLock()
     for (const name of this.#topics)
       await this.#change('DELETE', `/topics/${name}`, undefined, () => !this.#run.operator.image?.topic(name))
   }
@@ -85,6 +86,65 @@ export class Trials {
       async () => (await accept({})).status === 200,
     )
     coverage.add('partitionsAbsent')
+  }
+
+  /** A record is locked for a waiting worker, and its leader dies before the follower has it. */
+  async #cutLock(): Promise<void> {
+    const { world, coverage, truth, timeline } = this.#run
+    const name = await this.#queue('cut', { 'share.record.lock.duration.ms': '600000' }, 1, 2)
+    const place = { topic: name, partition: 0 }
+    const running: ReceivedJob[] = []
+    await this.#send(name, 0, ['running'])
+    await this.#until('the first job', async () => running.push(...(await this.#receive(name))) > 0)
+
+    const { image } = world.machines.find(({ process }) => process?.broker?.clusterView.image.topic(name))!
+      .process!.broker!.clusterView
+    const topic = image.topic(name)!
+    const { replicas, isr } = image.partition(topic.rows[0]!)
+    const leader = truth.leaderOf(place)
+    if (leader === null || isr !== 3) return
+    const follower = replicas.find(id => id !== leader)!
+    const waiting = this.#post<Received>(`queues/${name}/receive`, { worker: 'two', waitMs: 2_000 })
+    await this.#run.sleep(200)
+    world.wire.links.cut(leader, follower)
+    const writing = write(this.#run.client, place, [{ key: null, value: Buffer.from('doomed') }])
+    const isLocked = (): boolean =>
+      storedOf(this.#run, { group: name, topicId: topic.id }, 0)?.state.progress.uncommitted === 1
+    for (const end = timeline.now + 300; !isLocked() && timeline.now < end; ) await this.#run.sleep(5)
+    const wasLocked = isLocked()
+    // The response of a leader that does not wait for the record would be under way by then.
+    await this.#run.sleep(this.#chance.pick([0, 100]))
+    world.kill(world.machine(leader))
+    world.wire.links.mend(leader, follower)
+    await this.#until('a new leader', async () => truth.leaderOf(place) === follower)
+    world.start(world.machine(leader))
+
+    const [{ body }] = await Promise.all([waiting, writing])
+    const heard = [...(body.records ?? [])]
+    await this.#send(name, 0, ['successor'])
+    const hasSuccessor = (): boolean => heard.some(({ value }) => value === 'successor')
+    await this.#until(
+      'the job that takes the offset of a cut one',
+      async () => heard.push(...(await this.#receive(name))) > 0 && hasSuccessor(),
+      'Q14',
+    )
+    const stored = truth
+      .committed(place)
+      .slice(0)
+      .map(({ record }) => record.value)
+    if (heard.some(({ value }) => !stored.includes(value as string)))
+      violated('Q3', 'a worker has got a record that was never committed')
+    if (heard.some(({ value, deliveryCount }) => value === 'successor' && deliveryCount > 1))
+      violated('Q14', 'a job has paid for the attempt of a record that was cut')
+    await this.#until('the acceptance of the job that ran meanwhile', async () => {
+      const { status, body } = await this.#post<AcknowledgeAnswer>(`queues/${name}/acknowledge`, {
+        accept: [running[0]!.receipt],
+      })
+      if (status === 200 && body.lost.length > 0)
+        violated('Q14', 'a clean election has voided the receipt of a running job')
+      return status === 200
+    })
+    if (wasLocked && !stored.includes('doomed')) coverage.add('earlyLocksCut')
   }
 
   /** Two keys of the backlog are held, so its leader reads ahead as far as it may. The other queue has jobs in memory too. */

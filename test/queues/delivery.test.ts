@@ -314,7 +314,7 @@ describe('jobs over HTTP', () => {
     const renew = receiptsOf(await scene.take('stuck', 1))
     const { coordinators, jobs } = scene.cluster.nodes.running[0]!
     const { shares } = (await coordinators.groups.shardOf('stuck')) as GroupShard
-    const stuck = t.mock.method(shares, 'write', async () => 'COORDINATOR_NOT_AVAILABLE')
+    const stuck = t.mock.method(shares, 'write', (_: unknown, done: any) => done('COORDINATOR_NOT_AVAILABLE'))
     const first = post('stuck/acknowledge', { renew })
     const share = [...jobs.delivery.shares].find(({ key }) => key.group === 'stuck')!
     await until('it is stalled', async () => !share.isReady)
@@ -336,7 +336,7 @@ describe('jobs over HTTP', () => {
     const taken = await scene.take('lined', 2)
     const { coordinators, jobs } = scene.cluster.nodes.running[0]!
     const { shares } = (await coordinators.groups.shardOf('lined')) as GroupShard
-    const stuck = t.mock.method(shares, 'write', async () => 'COORDINATOR_NOT_AVAILABLE')
+    const stuck = t.mock.method(shares, 'write', (_: unknown, done: any) => done('COORDINATOR_NOT_AVAILABLE'))
     const renewals = []
     for (const job of taken) {
       renewals.push(post('lined/acknowledge', { renew: receiptsOf([job]) }))

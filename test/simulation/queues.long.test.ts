@@ -22,13 +22,14 @@ class TrialRun extends QueuesRun {
   }
 }
 
-test('queues: an absent partition and a backlog hold up no others, a poison job dies alone, a late original does nothing, and full disks are freed', async () => {
+test('queues: an absent partition and a backlog hold up no others, a poison job dies alone, a late original does nothing, full disks are freed, and a cut lock costs nothing', async () => {
   const missing = new Set([
     'partitionsAbsent',
     'backlogsBeside',
     'poisonJobsAlone',
     'originalsLate',
     'fullDisksFreed',
+    'earlyLocksCut',
   ] as const)
   for (let seed = 1; missing.size > 0; seed++) {
     const { failure, counts } = await resultOf(

@@ -1,7 +1,6 @@
 import { FatalError, messageOf } from '../../shared/base/errors.ts'
 import type { OnClosing } from '../../shared/io/closing.ts'
 import { connectionsMax } from '../../shared/io/descriptors.ts'
-import { LazyTimers } from '../../shared/io/lazy-timers.ts'
 import type { RequestServer } from '../../shared/io/request-server.ts'
 import type { Sockets } from '../../shared/io/sockets.ts'
 import type { Listener } from '../../shared/metadata/broker.ts'
@@ -90,7 +89,6 @@ export function newKafkaServer(
       shareSessions: new ShareSessions(delivery, budgets.fetchedPartitions),
       leaders: () => client,
       refusedBatches: new RefusedBatches(),
-      timeouts: new LazyTimers(broker.clock),
       recordsFromLevel: RECORDS_ARE_HELD,
     },
     onBug,

@@ -1,3 +1,4 @@
+import type { EndSignal } from '../base/end-signal.ts'
 import type { Sender } from '../base/strangers.ts'
 import type { Answer, ByteParts, TextParts } from '../http/answer.ts'
 import type { AnswerOf, BodyOf, ParamsOf, QueryOf, Route, Sendable } from '../protocol/rest/route.ts'
@@ -20,8 +21,10 @@ export type Call<Params = unknown, Query = unknown, Body = unknown> = {
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>
   /** The JSON body as it came: the proof of the cluster key is over it. */
   readonly rawBody?: string | undefined
-  /** Returns a signal that is aborted when the client is gone. Only calls over HTTP have it. */
+  /** Returns a signal that is aborted when the client is gone. Only plain requests over HTTP have it. */
   readonly left?: () => AbortSignal
+  /** Takes its place for a call on a stream. It also ends when the response is sent. */
+  readonly ended?: EndSignal
   /** Stands for the stream on which the call has come. Left out: it is a plain request. */
   readonly stream?: object | undefined
   /** Tells the audit log what the call changes beside the subject of its request. Left out: it is not audited. */

@@ -1,6 +1,7 @@
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { httpUrl } from '../../shared/base/node-address.ts'
 import type { Clock, Timer } from '../../shared/io/clock.ts'
+import { LazyTimers } from '../../shared/io/lazy-timers.ts'
 import type { Hello, Session, SessionDialer, SessionEvents } from '../../shared/io/session.ts'
 import { supports } from '../../shared/metadata/features.ts'
 import type { Image } from '../../shared/metadata/image.ts'
@@ -86,6 +87,8 @@ export type Led = {
 export class Broker {
   readonly #peers: Peers
   readonly peerClient: PeerClient
+  /** For the timeouts that each write or job has. */
+  readonly timeouts: LazyTimers
   readonly lostRecords: LostRecords
   readonly doubts: Doubts
   readonly #parts: BrokerParts & { readonly limits: BrokerLimits }
@@ -115,6 +118,7 @@ export class Broker {
     const { clusterView, clock, expiryClock = clock } = parts
     const limits = { ...BROKER_LIMITS, ...parts.limits }
     this.#parts = { ...parts, limits }
+    this.timeouts = new LazyTimers(clock)
     this.#moveLimits = { given: new CopyLimit(clock), taken: new CopyLimit(clock) }
 
     const fetcherOf = (leaderId: number): ReplicaFetcher => this.#fetcherOf(leaderId)
@@ -313,6 +317,11 @@ export class Broker {
     if (this.clusterView.serves) return null
     this.#served ??= deferred()
     return this.#served.promise
+  }
+
+  /** {@link Records.beforeEachSync} */
+  beforeEachSync(append: () => void): void {
+    this.#parts.records.beforeEachSync(append)
   }
 
   /** {@link Records.capacity} */

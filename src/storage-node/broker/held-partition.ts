@@ -93,6 +93,8 @@ export class HeldPartition implements LocalPartition, LogEnds {
   readonly #synced = new Waiters()
   readonly #committed = new Waiters()
   readonly #readers = new Set<() => void>()
+  /** Most partitions never have any. */
+  #earlyReaders: Set<() => void> | null = null
   /** The offsets where the logs of followers begin, by broker id. */
   readonly #starts = new Map<number, number>()
   readonly #deleted = new Waiters()
@@ -250,7 +252,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     this.#deleted.giveUp()
     this.#synced.giveUp()
     this.#committed.giveUp()
-    this.#wakeReaders()
+    wakeAll(this.#readers)
   }
 
   // Readers.
@@ -278,6 +280,12 @@ export class HeldPartition implements LocalPartition, LogEnds {
   readLocal(request: ReadRequest): Promise<ReadResult> {
     if (this.#log !== null) return readLog(this.#log, request, () => this.offsetOf(request.upTo))
     return Promise.resolve(request.offset === 0 ? NO_RECORDS : { kind: 'outOfRange' })
+  }
+
+  readFromMemory(offset: number, bytesMax: number): Buffer[] {
+    const log = this.#log
+    if (log === null || offset < log.start || offset >= log.end || log.gaps.all.length > 0) return []
+    return log.reader.isInMemory(offset) ? (log.read(offset, bytesMax) as Buffer[]) : []
   }
 
   async offsetForTime(
@@ -419,6 +427,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     const offset = log.append(batch, replica.epoch)
     this.#noteArrival()
     this.#tellFollowers()
+    if (this.#earlyReaders !== null) wakeAll(this.#earlyReaders)
     return offset
   }
 
@@ -446,6 +455,12 @@ export class HeldPartition implements LocalPartition, LogEnds {
     return () => void this.#readers.delete(wake)
   }
 
+  whenAppended(wake: () => void): () => void {
+    this.#earlyReaders ??= new Set()
+    this.#earlyReaders.add(wake)
+    return () => void this.#earlyReaders?.delete(wake)
+  }
+
   /** Tells the follower once, when the log grows. */
   awaitMore(follower: Follower): void {
     this.#followers.add(follower)
@@ -457,7 +472,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
 
   async deleteBefore(offset: number): Promise<void> {
     const deleting = this.#parts.records.deleteBefore(this.log, offset)
-    this.#wakeReaders()
+    wakeAll(this.#readers)
     this.#tellFollowers()
     await deleting
     this.#deletedEverywhere()
@@ -513,14 +528,7 @@ export class HeldPartition implements LocalPartition, LogEnds {
     this.#log?.commit(this.highWatermark)
     this.#parts.observer?.(this)
     this.#committed.reached(this.highWatermark)
-    this.#wakeReaders()
-  }
-
-  #wakeReaders(): void {
-    if (this.#readers.size === 0) return
-    const readers = [...this.#readers]
-    this.#readers.clear()
-    for (const wake of readers) wake()
+    wakeAll(this.#readers)
   }
 
   // The follower.
@@ -564,6 +572,13 @@ export class HeldPartition implements LocalPartition, LogEnds {
     this.#isTruncating = false
     this.#parts.truncated()
   }
+}
+
+function wakeAll(readers: Set<() => void>): void {
+  if (readers.size === 0) return
+  const all = [...readers]
+  readers.clear()
+  for (const wake of all) wake()
 }
 
 /** Returns the replica behind a partition that another room has handed back. */

@@ -105,6 +105,10 @@ export type LocalPartition = {
   abortedBetween(from: number, to: number): Promise<readonly Aborted[]>
   /** Calls back once when there is more to read. Returns a function that cancels this. */
   whenMore(wake: () => void): () => void
+  /** The same when the leader has appended a batch, which is not committed yet. */
+  whenAppended(wake: () => void): () => void
+  /** Returns the batches from the one with this offset on, committed or not. Empty: they are not in memory. */
+  readFromMemory(offset: number, bytesMax: number): Buffer[]
 
   /** Appends a batch, if its producer's earlier batches allow it. The log may keep its bytes. */
   appendAsLeader(batch: Buffer, options?: AppendOptions): AppendResult

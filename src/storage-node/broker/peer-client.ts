@@ -35,12 +35,16 @@ export type LeaderCall<Item, Request, Response, Result> = {
   readonly requestOf: (items: Item[]) => NoInfer<Request>
   /** Returns a result for each item. Those that are {@link UNKNOWN} are sent again. */
   readonly resultsOf: (response: NoInfer<Response>, items: Item[]) => readonly (Result | Unknown)[]
+  /** Takes the place of the message where this node leads. It must end by itself. */
+  readonly here?: (items: Item[]) => Promise<readonly (NoInfer<Result> | Unknown)[]>
   /** The result where the topic is deleted. */
   readonly ifDeleted: NoInfer<Result> | Unknown
   readonly timeoutMs?: number
   /** True: once some items have results, the others are not retried, and are waited for only briefly. */
   readonly isPartial?: boolean
 }
+
+type LedItems = { readonly leader: ReturnType<PeerClient['leaderOf']>; readonly indexes: number[] }
 
 /** Finds the leader of a partition or the coordinator of a group, and retries with a backoff until it responds. */
 export class PeerClient {
@@ -126,54 +130,75 @@ export class PeerClient {
   }
 
   /** Asks the leaders of the items' partitions until each item has a result. */
-  async askLeaders<Item extends TopicIdPartition, Request, Response, Result>(
+  askLeaders<Item extends TopicIdPartition, Request, Response, Result>(
     items: readonly Item[],
-    {
-      message,
-      requestOf,
-      resultsOf,
-      ifDeleted,
-      timeoutMs,
-      isPartial = false,
-    }: LeaderCall<Item, Request, Response, Result>,
+    call: LeaderCall<Item, Request, Response, Result>,
   ): Promise<(Result | Unknown)[]> {
-    assert(message.isIdempotent, `${message.name} must not be repeated`)
-    const { clock, clusterView } = this.#parts
+    assert(call.message.isIdempotent, 'a message to leaders may be repeated')
+    const { clock } = this.#parts
     const began = clock.monotonic()
-    const resultsAt = async (
-      leader: ReturnType<PeerClient['leaderOf']>,
-      own: Item[],
-    ): Promise<readonly (Result | Unknown)[]> => {
-      if (typeof leader === 'number') {
-        const response = await this.askOnce(leader, message, requestOf(own))
-        return response === UNKNOWN ? [] : resultsOf(response, own)
-      }
-      // A node that has just started knows no topic yet.
-      const isDeleted =
-        leader === 'noPartition' && clusterView.serves && clock.monotonic() - began >= METADATA_LAG_MS
-      return isDeleted ? own.map(() => ifDeleted) : []
-    }
+    const results = items.map((): Result | Unknown => UNKNOWN)
+    let known = 0
+    const askOne = ({ leader, indexes }: LedItems): Promise<void> =>
+      this.#resultsAt(
+        leader,
+        indexes.map(i => items[i]!),
+        call,
+        began,
+      ).then(some => {
+        some.forEach((result, i) => {
+          if (result === UNKNOWN || results[indexes[i]!] !== UNKNOWN) return
+          results[indexes[i]!] = result
+          known += 1
+        })
+      })
+    // A straggler must not change what the caller has got.
+    const outcome = () => (known === items.length || (call.isPartial && known > 0) ? [...results] : UNKNOWN)
 
-    const results = new Map<Item, Result>()
-    await this.retry(async () => {
-      const byLeader = Map.groupBy(
-        items.filter(item => !results.has(item)),
-        item => this.leaderOf(item),
+    const attempt = (): Promise<(Result | Unknown)[] | Unknown> => {
+      const asking = this.#byLeader(items, results).map(askOne)
+      if (asking.length === 1) return asking[0]!.then(outcome)
+      const all = Promise.all(asking)
+      if (!call.isPartial) return all.then(outcome)
+      const someKnown = new Promise<void>(resolve => {
+        for (const one of asking) one.then(() => known > 0 && resolve(), resolve)
+      })
+      return Promise.race([all, someKnown.then(() => within<unknown>(all, STRAGGLER_MS, clock, null))]).then(
+        outcome,
       )
-      const someKnown = Promise.withResolvers<void>()
-      const all = Promise.all(
-        Array.from(byLeader, async ([leader, own]) => {
-          for (const [i, result] of (await resultsAt(leader, own)).entries())
-            if (result !== UNKNOWN) results.set(own[i]!, result)
-          if (results.size > 0) someKnown.resolve()
-        }),
+    }
+    return this.retry(attempt, call.timeoutMs).then(all => (all === UNKNOWN ? results : all))
+  }
+
+  /** Returns the items without a result, by their leaders. */
+  #byLeader(items: readonly TopicIdPartition[], results: readonly unknown[]): LedItems[] {
+    const all: LedItems[] = []
+    items.forEach((item, i) => {
+      if (results[i] !== UNKNOWN) return
+      const leader = this.leaderOf(item)
+      const known = all.find(one => one.leader === leader)
+      if (known === undefined) all.push({ leader, indexes: [i] })
+      else known.indexes.push(i)
+    })
+    return all
+  }
+
+  #resultsAt<Item, Request, Response, Result>(
+    leader: LedItems['leader'],
+    own: Item[],
+    { message, requestOf, resultsOf, here, ifDeleted }: LeaderCall<Item, Request, Response, Result>,
+    began: number,
+  ): Promise<readonly (Result | Unknown)[]> {
+    const { clock, clusterView } = this.#parts
+    if (here !== undefined && leader === clusterView.brokerId) return here(own)
+    if (typeof leader === 'number')
+      return this.askOnce(leader, message, requestOf(own)).then(response =>
+        response === UNKNOWN ? [] : resultsOf(response, own),
       )
-      await (isPartial && byLeader.size > 1
-        ? Promise.race([all, someKnown.promise.then(() => within<unknown>(all, STRAGGLER_MS, clock, null))])
-        : all)
-      return (isPartial && results.size > 0) || items.every(item => results.has(item)) ? results : UNKNOWN
-    }, timeoutMs)
-    return items.map(item => (results.has(item) ? results.get(item)! : UNKNOWN))
+    // A node that has just started knows no topic yet.
+    const isDeleted =
+      leader === 'noPartition' && clusterView.serves && clock.monotonic() - began >= METADATA_LAG_MS
+    return Promise.resolve(isDeleted ? own.map(() => ifDeleted) : [])
   }
 
   /** Asks the leader of one partition until `resultOf` finds a result in its response. */

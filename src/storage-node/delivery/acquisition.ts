@@ -1,3 +1,4 @@
+import { after, type Soon } from '../../shared/base/soon.ts'
 import { crc32c } from '../../shared/protocol/kafka/crc32c.ts'
 import { murmur2 } from '../../shared/protocol/kafka/partitioner.ts'
 import { contentBytes, detached, type ReadRecord } from '../../shared/protocol/kafka/records.ts'
@@ -29,6 +30,8 @@ export type Demand = {
   readonly form: 'batches' | 'exact' | 'records'
   /** Waits a little for the first record, if that is in the bucket. Left out: the worker has jobs already. */
   readonly waitForBucket?: BucketWait | undefined
+  /** True: if no committed record is ready, it may lock records that are not committed yet. Nobody may hear of them before they are. */
+  readonly isEarly?: boolean | undefined
 }
 
 export type LockedRecord = {
@@ -55,7 +58,8 @@ export function keyHash(key: Buffer | null | undefined): number {
 }
 
 /** Locks the next records of a share partition. Nobody may hear of them before the share has committed. */
-export function acquire(share: SharePartitionLeader, demand: Demand): Promise<Acquisition> {
+export function acquire(share: SharePartitionLeader, demand: Demand): Soon<Acquisition> {
+  share.applyLimits()
   return new Acquirer(share, demand).run()
 }
 
@@ -76,6 +80,8 @@ class Acquirer {
   #unpackedBytes = 0
   #isDamaged = false
   #isFull = false
+  /** Records before it may be locked though they are not committed. */
+  readonly #earlyEnd: number
   #now: number
 
   constructor(share: SharePartitionLeader, demand: Demand) {
@@ -83,29 +89,34 @@ class Acquirer {
     this.#source = share.source
     this.#demand = demand
     this.#now = share.now
-    this.#grant = new Grant({ ...demand.owner, since: this.#now }, demand.suspects)
+    const { name, isSession, lockMs, request, call } = demand.owner
+    this.#grant = new Grant({ name, isSession, lockMs, request, call, since: this.#now }, demand.suspects)
+    this.#earlyEnd = demand.isEarly === true && share.earlyOffer > 0 ? share.log.end : 0
   }
 
-  async run(): Promise<Acquisition> {
+  run(): Soon<Acquisition> {
     const { partition } = this.#share
-    this.#share.applyLimits()
     // Others go on during each wait, so the next offset is asked for again after it.
     for (;;) {
       const offset = partition.nextFor(this.#grant.suspects)
       const step = this.#stepAt(offset)
+      let waiting: Soon<void> | undefined
       if (step === 'finish') return this.#finish()
-      if (step === 'read') await this.#read(offset)
+      if (step === 'read') waiting = this.#read(offset)
       else if (step === 'skipGap') partition.skip(offset, this.#piece!.end, this.#piece!.isDeleted)
       else if (step === 'skipRemoved') partition.skip(offset, offset + 1, false)
-      else if (step === 'decompress') await this.#decompress(this.#piece!)
+      else if (step === 'decompress') waiting = this.#decompress(this.#piece!)
       else this.#lock(offset, this.#piece!)
+      if (waiting !== undefined) return waiting.then(() => this.run())
     }
   }
 
   #stepAt(offset: number): Step {
     const share = this.#share
     const mayGoOn = !this.#isFull && !this.#isDamaged && share.isDelivering && this.#source === share.source
-    if (!mayGoOn || offset >= this.#source.end) return 'finish'
+    const isNew = offset >= share.partition.state.progress.nextOffset
+    const isCommitted = offset < this.#source.end
+    if (!mayGoOn || !(isCommitted || (isNew && offset < this.#earlyEnd))) return 'finish'
     if (offset === share.partition.state.progress.removed[0]) return 'skipRemoved'
     const last = this.#piece
     const isSamePiece =
@@ -113,9 +124,14 @@ class Acquirer {
     const endsBatch = this.#demand.form === 'batches' && isSamePiece && last === this.#lockedPiece
     if (this.#jobs.size >= this.#demand.max && !endsBatch) return 'finish'
 
-    const piece = isSamePiece ? last : this.#source.known(offset, this.#needsBatches)
+    const piece = isSamePiece
+      ? last
+      : (this.#source.known(offset, this.#needsBatches) ??
+        (isNew ? this.#source.fromMemory(offset) : undefined))
     this.#piece = piece
-    if (piece === undefined) return this.#reads < READS_MAX ? 'read' : 'finish'
+    if (piece === undefined) return isCommitted && this.#reads < READS_MAX ? 'read' : 'finish'
+    // Nothing may be finished that a clean election can still replace.
+    if (!isCommitted && piece.batch === null) return 'finish'
     if (piece.batch === null) return 'skipGap'
     if (!this.#needsRecords || piece.opened !== undefined) return 'lock'
     return this.#unpackedBytes < UNPACKED_BYTES_MAX ? 'decompress' : 'finish'
@@ -142,10 +158,11 @@ class Acquirer {
     this.#now = this.#share.now
   }
 
-  async #decompress(piece: Piece): Promise<void> {
-    const { bytes, fault } = await this.#source.open(piece)
-    this.#unpackedBytes += fault === null ? bytes : UNPACKED_BYTES_MAX
-    this.#now = this.#share.now
+  #decompress(piece: Piece): Soon<void> {
+    return after(this.#source.open(piece), ({ bytes, fault }) => {
+      this.#unpackedBytes += fault === null ? bytes : UNPACKED_BYTES_MAX
+      this.#now = this.#share.now
+    })
   }
 
   #lock(offset: number, piece: Piece): void {
@@ -153,6 +170,9 @@ class Acquirer {
     const { form, bytesMax } = this.#demand
     const opened = this.#needsRecords ? piece.opened! : null
     const record = opened?.recordAt(offset) ?? null
+    const isEarly = offset >= this.#source.end
+    this.#isFull = isEarly && (record === null || contentBytes(record) > RECORD_BYTES_MAX)
+    if (this.#isFull) return
     const isCompactedAway = record === null && opened?.fault === null
     if (isCompactedAway) return partition.skip(offset, offset + 1, true)
 

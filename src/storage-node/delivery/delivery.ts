@@ -7,6 +7,7 @@ import * as messages from '../../shared/protocol/peers/messages.ts'
 import type { Broker, Refusal } from '../broker/broker.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import { isUnreadable } from '../broker/partition-reads.ts'
+import type { ShareStore } from '../coordinators/groups/share/share-store.ts'
 import { changeIn } from '../coordinators/groups/share/stored-shares.ts'
 import { JobMemory } from '../queues/job-memory.ts'
 import { type JobCounters, newJobCounters } from '../queues/share-partition.ts'
@@ -20,6 +21,7 @@ import { StateWriter } from './state-writer.ts'
 const LOAD_MS_MAX = 500
 
 export type DeliveryParts = DeadLettersParts & {
+  readonly shareStore: ShareStore
   /** Memory for unfinished jobs, and for the batches that were read last. */
   readonly budgets: { readonly jobBytes: number; readonly jobBatchBytes: number }
 }
@@ -43,6 +45,8 @@ export class Delivery {
     string,
     { readonly begins: boolean; readonly inTime: Promise<SharePartitionLeader | NoShare> }
   >()
+  /** A request asks for its share several times. */
+  #last: SharePartitionLeader | undefined
   readonly #writer: StateWriter
   readonly #cache: BatchCache
   readonly #letters: DeadLetters
@@ -53,7 +57,7 @@ export class Delivery {
     const { broker } = parts
     this.broker = broker
     this.memory = new JobMemory(parts.budgets.jobBytes)
-    this.#writer = new StateWriter(broker)
+    this.#writer = new StateWriter(broker, parts.shareStore)
     this.#cache = new BatchCache(broker.clock, parts.budgets.jobBatchBytes)
     this.#letters = new DeadLetters(parts)
 
@@ -69,7 +73,11 @@ export class Delivery {
 
   /** Returns a share partition if it is loaded. */
   loaded(key: SharePartitionKey): SharePartitionLeader | undefined {
-    const share = this.#shares.get(nameOf(key))
+    const last = this.#last?.key
+    const isLast =
+      last?.partition === key.partition && last.group === key.group && last.topicId === key.topicId
+    const share = isLast ? this.#last : this.#shares.get(nameOf(key))
+    this.#last = share
     if (share === undefined || share.isOurs) return share
     share.end()
     return undefined
@@ -82,9 +90,9 @@ export class Delivery {
   ): SharePartitionLeader | NoShare | Promise<SharePartitionLeader | NoShare> {
     const led = this.broker.led(this.broker.clusterView.image.topicById(key.topicId), key.partition)
     if ('refused' in led) return led
-    const name = nameOf(key)
     const known = this.loaded(key)
     if (known !== undefined) return known
+    const name = nameOf(key)
     if (this.#isStopped) return NOT_READY
 
     const loading = this.#loading.get(name)
@@ -156,7 +164,10 @@ export class Delivery {
         counters,
         memory: this.memory,
         hasDead: one => void this.#letters.write(one),
-        ended: () => void this.#shares.delete(nameOf(key)),
+        ended: () => {
+          this.#shares.delete(nameOf(key))
+          this.#last = undefined
+        },
       },
     )
     if (share.isOver) return NOT_READY

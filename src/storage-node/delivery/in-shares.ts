@@ -1,3 +1,4 @@
+import type { Soon } from '../../shared/base/soon.ts'
 import type { TopicIdPartition } from '../../shared/base/topic-partition.ts'
 import { UNKNOWN, type Unknown } from '../broker/peer-client.ts'
 import type { Delivery } from './delivery.ts'
@@ -12,27 +13,48 @@ export type ShareItems<Item, Result> = {
   readonly ifNotBegun?: NoInfer<Result> | 'begins'
 }
 
+type Apply<Item, Result> = (share: SharePartitionLeader, own: readonly Item[]) => Soon<Result[]>
+
 /** Applies items to the shares of their partitions, and commits those. Resolves with a result for each item. */
-export async function inShares<Item extends TopicIdPartition, Result>(
+export function inShares<Item extends TopicIdPartition, Result>(
   delivery: Delivery,
-  { group, items, ifGone, ifNotBegun = ifGone }: ShareItems<Item, Result>,
-  apply: (share: SharePartitionLeader, own: readonly Item[]) => Result[] | Promise<Result[]>,
+  asked: ShareItems<Item, Result>,
+  apply: Apply<Item, Result>,
 ): Promise<(Result | Unknown)[]> {
-  const results = new Map<Item, Result>()
-  const byShare = Map.groupBy(items, ({ topicId, partition }) => `${topicId} ${partition}`)
-  const applying = Array.from(byShare.values(), async own => {
-    const { topicId, partition } = own[0]!
-    const share = await delivery.share({ group, topicId, partition }, ifNotBegun === 'begins')
-    if ('refused' in share) {
-      if (share.refused === 'unknownGroup') for (const item of own) results.set(item, ifGone)
-      if (share.refused === 'noState') for (const item of own) results.set(item, ifNotBegun as Result)
-      return
-    }
-    const each = await apply(share, own)
-    // A request that waited for a coordinator which is stuck would hold an in-flight slot that other queues need.
-    if (!share.isReady) return share.changed()
-    if (await share.commit()) for (const [i, item] of own.entries()) results.set(item, each[i]!)
+  const { items } = asked
+  const first = items[0]
+  if (
+    first !== undefined &&
+    items.every(one => one.partition === first.partition && one.topicId === first.topicId)
+  )
+    return inShare(delivery, asked, items, apply)
+
+  const byShare = [...Map.groupBy(items, ({ topicId, partition }) => `${topicId} ${partition}`).values()]
+  return Promise.all(byShare.map(own => inShare(delivery, asked, own, apply))).then(all => {
+    const results = new Map(byShare.flatMap((own, i) => own.map((item, j) => [item, all[i]![j]!] as const)))
+    return items.map(item => results.get(item)!)
   })
-  await Promise.all(applying)
-  return items.map(item => results.get(item) ?? UNKNOWN)
+}
+
+async function inShare<Item extends TopicIdPartition, Result>(
+  delivery: Delivery,
+  { group, ifGone, ifNotBegun = ifGone }: ShareItems<Item, Result>,
+  own: readonly Item[],
+  apply: Apply<Item, Result>,
+): Promise<(Result | Unknown)[]> {
+  const { topicId, partition } = own[0]!
+  const loading = delivery.share({ group, topicId, partition }, ifNotBegun === 'begins')
+  const share = loading instanceof Promise ? await loading : loading
+  if ('refused' in share) {
+    const { refused } = share
+    return own.map(() =>
+      refused === 'unknownGroup' ? ifGone : refused === 'noState' ? (ifNotBegun as Result) : UNKNOWN,
+    )
+  }
+  const applying = apply(share, own)
+  const results = applying instanceof Promise ? await applying : applying
+  // A request that waited for a coordinator which is stuck would hold an in-flight slot that other queues need.
+  if (!share.isReady) share.changed()
+  else if (await share.commit()) return own.map((_, i) => results[i] ?? UNKNOWN)
+  return own.map(() => UNKNOWN)
 }

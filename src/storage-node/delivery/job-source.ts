@@ -1,7 +1,14 @@
 import { lowerBound } from '../../shared/base/lower-bound.ts'
 import { Semaphore } from '../../shared/base/semaphore.ts'
+import type { Soon } from '../../shared/base/soon.ts'
 import { isCover } from '../../shared/protocol/kafka/copied-batches.ts'
-import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../shared/protocol/kafka/record-batch.ts'
+import {
+  baseOffsetOf,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+  recordCountOf,
+} from '../../shared/protocol/kafka/record-batch.ts'
 import type { LocalPartition } from '../broker/local-partition.ts'
 import { isLoadedSoon, isVisible, type Later, type ReadLimit } from '../broker/partition-reads.ts'
 import type { BatchCache, Cached } from './batch-cache.ts'
@@ -33,7 +40,7 @@ export type Piece = {
   readonly isDeleted: boolean
   /** True: it has only some records of its batch, so a Kafka client cannot get it. */
   readonly isExcerpt?: true
-  opening?: Promise<OpenedBatch> | undefined
+  opening?: Soon<OpenedBatch> | undefined
   opened?: OpenedBatch | undefined
 }
 
@@ -77,6 +84,32 @@ export class JobSource {
     span.lastOffset = offset
     const piece = pieceAt(span, offset)
     return needsBatch && piece.isExcerpt ? undefined : piece
+  }
+
+  /**
+   * Returns the piece with a new record, if the log has that in memory and it is no part of a transaction. The record need not be
+   * committed: the caller knows how far it may go.
+   */
+  fromMemory(offset: number): Piece | undefined {
+    const pieces: Piece[] = []
+    let bytes = 0
+    for (const batch of this.#held.readFromMemory(offset, READ_BYTES.sequential)) {
+      const first = baseOffsetOf(batch)
+      const followsOn = pieces.length === 0 ? first <= offset : first === pieces.at(-1)!.end
+      if (!followsOn || isTransactional(batch) || isControl(batch) || recordCountOf(batch) === 0) break
+      pieces.push({
+        first,
+        end: lastOffsetOf(batch) + 1,
+        batch,
+        isDeleted: false,
+        opening: undefined,
+        opened: undefined,
+      })
+      bytes += batch.length + OBJECT_BYTES
+    }
+    return pieces.length === 0 || this.#isClosed
+      ? undefined
+      : this.#keepRead(offset, pieces, 'sequential', bytes)
   }
 
   /** Returns the index of the first span that ends behind an offset. */
@@ -133,7 +166,12 @@ export class JobSource {
       })
     }
     if (pieces.length === 0) addGap(end)
+    const bytes = found.batches.reduce((sum, { length }) => sum + length + OBJECT_BYTES, 0)
+    return this.#keepRead(offset, pieces, access, bytes)
+  }
 
+  /** Returns the one with the offset. */
+  #keepRead(offset: number, pieces: readonly Piece[], access: Access, bytes: number): Piece {
     // What is known already stays, unless it lies in the very batch that is wanted.
     const ownEnd = pieces.find(piece => piece.end > offset)?.end ?? offset
     const at = this.#indexFrom(ownEnd)
@@ -141,9 +179,8 @@ export class JobSource {
       .slice(at, at + 2)
       .map(span => span.pieces[0]!.first)
       .find(first => first >= ownEnd)
-    const bytes = found.batches.reduce((sum, { length }) => sum + length + OBJECT_BYTES, 0)
     const span = this.#add(
-      pieces.filter(piece => piece.end <= (limit ?? piece.end)),
+      limit === undefined ? pieces : pieces.filter(piece => piece.end <= limit),
       access,
       bytes,
     )
@@ -187,21 +224,26 @@ export class JobSource {
       first,
       isDeleted: false,
       isExcerpt: true,
-      opening: Promise.resolve(excerpt.opened),
+      opening: excerpt.opened,
     } as const
     this.#add([piece], 'scattered', excerpt.batch.length + OBJECT_BYTES)
   }
 
   /** Decompresses the batch of a piece, once. */
-  open(piece: Piece): Promise<OpenedBatch> {
-    piece.opening ??= this.#cache.openings.run(async () => {
-      const opened = await OpenedBatch.of(piece.batch!, this.#cache.clock)
-      const span = this.#spanAt(piece.end - 1)
-      if (span !== undefined && pieceAt(span, piece.end - 1) === piece) this.#keep(span, piece.batch!, opened)
-      piece.opened = opened
-      return opened
-    })
+  open(piece: Piece): Soon<OpenedBatch> {
+    const opened = piece.opening === undefined ? OpenedBatch.atOnce(piece.batch!) : null
+    if (opened !== null) piece.opening = this.#opened(piece, opened)
+    piece.opening ??= this.#cache.openings.run(async () =>
+      this.#opened(piece, await OpenedBatch.of(piece.batch!, this.#cache.clock)),
+    )
     return piece.opening
+  }
+
+  #opened(piece: Piece, opened: OpenedBatch): OpenedBatch {
+    const span = this.#spanAt(piece.end - 1)
+    if (span !== undefined && pieceAt(span, piece.end - 1) === piece) this.#keep(span, piece.batch!, opened)
+    piece.opened = opened
+    return opened
   }
 
   #keep(span: Span, batch: Buffer, opened: OpenedBatch): void {

@@ -32,6 +32,7 @@ export class Jobs {
     const { broker, budgets } = parts
     this.delivery = new Delivery({
       ...parts,
+      shareStore: groups.shareStore,
       async produce(topic, partition, batch) {
         const written = await send(topic, partition, batch)
         return 'message' in written ? written.message : null
@@ -40,9 +41,10 @@ export class Jobs {
     this.schedules = new Schedules({ broker, budgets, send, newProducerId })
     serveSchedules(broker, this.schedules)
     serveTargets(broker)
-    new LeaderSide(this.delivery).serve()
-    this.leaders = new Leaders(broker.peerClient)
-    this.receiver = new Receiver(broker, this.leaders)
+    const here = new LeaderSide(this.delivery, (group, topicId) => this.receiver.wake(group, topicId))
+    here.serve()
+    this.leaders = new Leaders(broker.peerClient, here)
+    this.receiver = new Receiver(broker, this.leaders, here)
     this.queues = new Queues(this.delivery, groups)
   }
 

@@ -2,9 +2,9 @@ import { messageOf } from '../../shared/base/errors.ts'
 import { lowerBound } from '../../shared/base/lower-bound.ts'
 import type { Clock } from '../../shared/io/clock.ts'
 import { nextTurn } from '../../shared/io/in-steps.ts'
-import { batchContentFault } from '../../shared/protocol/kafka/batch-content.ts'
-import { decompressed } from '../../shared/protocol/kafka/compression.ts'
-import { BATCH_HEADER_BYTES } from '../../shared/protocol/kafka/record-batch.ts'
+import { BatchScan, batchContentFault, Turn } from '../../shared/protocol/kafka/batch-content.ts'
+import { CODECS, decompressed } from '../../shared/protocol/kafka/compression.ts'
+import { BATCH_HEADER_BYTES, codecOf, recordCountOf } from '../../shared/protocol/kafka/record-batch.ts'
 import {
   headerCounts,
   type ReadRecord,
@@ -34,6 +34,14 @@ export class OpenedBatch {
   private constructor(batch: Buffer, fault: string | null) {
     this.fault = fault
     this.#batch = batch
+  }
+
+  /** Null: it is compressed, or too large to be checked without a pause. */
+  static atOnce(batch: Buffer): OpenedBatch | null {
+    if (codecOf(batch) !== CODECS.uncompressed || mayHaveManyHeaders(batch) || recordCountOf(batch) === 0)
+      return null
+    const scan = new BatchScan(batch, () => {})
+    return scan.advance(new Turn()) ? new OpenedBatch(batch, scan.fault?.message ?? null) : null
   }
 
   static async of(batch: Buffer, clock: Clock): Promise<OpenedBatch> {
@@ -102,8 +110,12 @@ export class OpenedBatch {
   }
 }
 
+function mayHaveManyHeaders(batch: Buffer): boolean {
+  return batch.length >= 2 * HEADERS_MAX
+}
+
 async function headersFault(batch: Buffer, clock: Clock): Promise<string | null> {
-  if (batch.length < 2 * HEADERS_MAX) return null
+  if (!mayHaveManyHeaders(batch)) return null
   let records = 0
   for (const count of headerCounts(batch)) {
     if (count > HEADERS_MAX)

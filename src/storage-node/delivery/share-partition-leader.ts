@@ -1,6 +1,7 @@
 import { assert } from '../../shared/base/assert.ts'
 import { type Deferred, deferred } from '../../shared/base/deferred.ts'
 import { type Clock, type Timer, timeoutOf, within } from '../../shared/io/clock.ts'
+import { JOBS_ARE_LOCKED_EARLY, supports } from '../../shared/metadata/features.ts'
 import { rulesOfPartition } from '../../shared/metadata/queue-limits.ts'
 import { type ShareRules, shareRulesOf } from '../../shared/metadata/share-config.ts'
 import { COPY_OF } from '../../shared/metadata/topic-config.ts'
@@ -46,7 +47,7 @@ export type SharePartitionLeaderParts = {
 }
 
 /** `since`: monotonic milliseconds. */
-type Commit = { readonly outcome: Deferred<boolean>; readonly since: number; inTime?: Promise<boolean> }
+type Commit = { readonly outcome: Deferred<boolean>; since: number; inTime: Promise<boolean> | null }
 
 /**
  * A share partition at its leader, from its load until another leader or a reset fences it. Callers change
@@ -66,6 +67,7 @@ export class SharePartitionLeader implements Writable {
   #version: number
   #groupRules: ShareRules
   #isCopy: boolean
+  #locksEarly = false
   /** The write that has not begun yet, and the one that is under way. */
   #next: Commit | null = null
   #writing: Commit | null = null
@@ -78,6 +80,7 @@ export class SharePartitionLeader implements Writable {
   #timer: { readonly at: number; readonly timer: Timer } | null = null
   readonly #waiting = new Set<() => void>()
   #stopWatching: (() => void) | null = null
+  #stopWatchingEarly: (() => void) | null = null
 
   constructor(
     key: SharePartitionKey,
@@ -155,6 +158,18 @@ export class SharePartitionLeader implements Writable {
     return this.partition.offer(this.source.end)
   }
 
+  /**
+   * How many records could be locked now that are not committed yet, if nothing else can. A lock and its record then share a sync.
+   * They must be this leader's own, and all before them must be sure to be delivered.
+   */
+  get earlyOffer(): number {
+    const { log, partition, source } = this
+    const { nextOffset } = partition.state.progress
+    if (!this.#locksEarly || nextOffset >= log.end || nextOffset < log.highWatermark) return 0
+    const isHealthy = log.knowsCommitted && log.isCommitting && source.end === log.highWatermark
+    return isHealthy && this.isDelivering ? partition.earlyOffer(log.end) : 0
+  }
+
   get #hasWork(): boolean {
     return availableIn(this.offer, NO_SUSPECTS) > 0
   }
@@ -191,6 +206,7 @@ export class SharePartitionLeader implements Writable {
     const topic = image.topicById(this.key.topicId)
     if (topic === undefined || !this.isOurs) return this.end()
 
+    this.#locksEarly = supports(image.cluster, JOBS_ARE_LOCKED_EARLY)
     const wasCopy = this.#isCopy
     this.#isCopy = Boolean(topic.config[COPY_OF])
     const before = this.#groupRules
@@ -229,7 +245,7 @@ export class SharePartitionLeader implements Writable {
     next.inTime ??= within(
       next.outcome.promise,
       timeoutOf(this.#parts.broker.clock, COMMIT_TIMEOUT_MS),
-      this.#parts.broker.clock,
+      this.#parts.broker.timeouts,
       false,
     )
     return next.inTime
@@ -237,7 +253,7 @@ export class SharePartitionLeader implements Writable {
 
   #writeSoon(): Commit {
     if (this.#next === null) {
-      this.#next = { outcome: deferred(), since: this.#monotonic }
+      this.#next = { outcome: deferred(), since: this.#monotonic, inTime: null }
       this.#parts.writer.write(this)
     }
     return this.#next
@@ -245,7 +261,9 @@ export class SharePartitionLeader implements Writable {
 
   beginWrite(): { readonly version: number; readonly change: ShareChange } {
     assert(this.#writing === null && this.#next !== null, 'one write of a state is under way at a time')
-    this.#writing = { ...this.#next, since: this.#monotonic }
+    this.#writing = this.#next
+    this.#writing.since = this.#monotonic
+    this.partition.noteCommitted(this.log.highWatermark, this.#leaderEpoch)
     this.#next = null
     this.#writtenJobs = this.partition.state.jobs.size
     return { version: this.#version, change: this.partition.takeChange() }
@@ -268,6 +286,14 @@ export class SharePartitionLeader implements Writable {
     this.#waiting.add(wake)
     this.#watchLog()
     return () => void this.#waiting.delete(wake)
+  }
+
+  /** Calls back once, when a record is appended that can be locked early. Only one callback is kept. */
+  whenEarlyWork(wake: () => void): void {
+    this.#stopWatchingEarly?.()
+    this.#stopWatchingEarly = this.#locksEarly
+      ? this.log.whenAppended(() => (this.earlyOffer > 0 ? wake() : undefined))
+      : null
   }
 
   #watchLog(): void {
@@ -321,6 +347,7 @@ export class SharePartitionLeader implements Writable {
     this.isOver = true
     this.#timer?.timer.cancel()
     this.#stopWatching?.()
+    this.#stopWatchingEarly?.()
     this.source.close()
     this.#parts.memory.count(this.key.group, -this.#bytes)
     this.#parts.ended(this)

@@ -1,5 +1,4 @@
 import type { Loan } from '../../shared/base/memory-pool.ts'
-import type { LazyTimers } from '../../shared/io/lazy-timers.ts'
 import type { Client } from '../../shared/io/request-client.ts'
 import type { RequestServer } from '../../shared/io/request-server.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../shared/protocol/kafka/apis/api.ts'
@@ -56,8 +55,6 @@ export type KafkaContext = {
   /** Asks the leaders of partitions, in the name of the cluster. */
   readonly leaders: () => Pick<LeaderClient, 'leaderOf' | 'ask'>
   readonly refusedBatches: RefusedBatches
-  /** For the timeouts of writes. */
-  readonly timeouts: LazyTimers
   /** Left out: nobody asks what is read. */
   readonly figures?: Pick<LedFigures, 'countFetched'> | undefined
 }

@@ -2,7 +2,7 @@ import { Histogram, LATENCY_BOUNDS_MS } from '../../shared/base/histogram.ts'
 import { Loan } from '../../shared/base/memory-pool.ts'
 import type { ClosingReason } from '../../shared/io/closing.ts'
 import type { Client, Response } from '../../shared/io/request-client.ts'
-import type { AnyApi, Api, RequestOf, ResponseOf } from '../../shared/protocol/kafka/apis/api.ts'
+import type { AnyApi, Api } from '../../shared/protocol/kafka/apis/api.ts'
 import { apiVersions } from '../../shared/protocol/kafka/apis/api-versions.ts'
 import { PRODUCE_SERVED_FROM, produce } from '../../shared/protocol/kafka/apis/produce.ts'
 import { saslAuthenticate } from '../../shared/protocol/kafka/apis/sasl.ts'
@@ -32,7 +32,9 @@ import type { LoginOptions, LoginParts } from './login/login.ts'
 import { Login } from './login/login.ts'
 import { answerBare } from './login/sasl.ts'
 import { handleFetch } from './records/fetch.ts'
+import { ALL, Outcomes } from './records/outcomes.ts'
 import { handleProduce } from './records/produce.ts'
+import { answerOf, type Produced, takeOwnBatch } from './records/take-batch.ts'
 import { LISTED, rowOf, SERVED } from './served-apis.ts'
 import { Throttle, type Usage } from './throttle.ts'
 
@@ -54,6 +56,16 @@ export type KafkaGate = (
   request: SeenRequest,
   answer: (body: object) => Promise<Answer<object>>,
 ) => Promise<Answer<object>>
+
+export type OwnBatch = {
+  readonly caller: Caller
+  readonly topic: string
+  readonly partition: number
+  readonly batch: Buffer
+  readonly timeoutMs: number
+}
+
+export type Appended = { readonly produced: Produced; readonly throttleTimeMs: number }
 
 /** Requests of Kafka's protocol, each answered by its handler. */
 export class KafkaApi {
@@ -173,42 +185,39 @@ export class KafkaApi {
     }
   }
 
-  /** Does for a Produce request of this node what {@link answer} does, without encoding it. Null: there is no response. */
-  async produceHere(
-    request: RequestOf<typeof produce>,
-    version: number,
-    client: Client,
-  ): Promise<ResponseOf<typeof produce> | null> {
-    const { broker } = this.#context
-    const began = broker.clock.monotonic()
-    const served = broker.served()
-    if (served !== null) await served
-    const working = served === null ? began : broker.clock.monotonic()
+  /** True: a test looks at requests, so this node's own batches must come as requests too. */
+  get hasGate(): boolean {
+    return this.#gate !== undefined
+  }
 
-    let bytes = 0
-    const topics = request.topics.map(topic => ({
-      ...topic,
-      // The handler writes into a batch, and its sender may have to repeat it.
-      partitions: topic.partitions.map(({ index, records }) => {
-        bytes += records?.length ?? 0
-        return { index, records: records && Buffer.from(records) }
-      }),
-    }))
+  /** Appends one batch of a caller at this node, with `acks=all`. It counts as a Produce request in metrics and quotas. Null: a bug. */
+  async appendHere({
+    caller,
+    topic,
+    partition: index,
+    batch,
+    timeoutMs,
+  }: OwnBatch): Promise<Appended | null> {
+    const context = this.#context
+    const { broker } = context
+    const began = broker.clock.monotonic()
+    const waiting = broker.served() ?? broker.capacity()
+    if (waiting !== null) await waiting
+    const working = waiting === null ? began : broker.clock.monotonic()
     try {
-      const login = this.loginOf(client)
-      const access = login.use() ?? this.#stranger
-      const call = { version, clientId: null, client, login, access, tookEffect() {}, loan: new Loan() }
-      const handled = this.#handle(handleProduce as KafkaHandler, call, { ...request, topics })
+      const outcomes = new Outcomes(ALL)
+      // The leader writes into a batch, and its sender may have to repeat it.
+      const taking = takeOwnBatch(context, caller, topic, { index, records: Buffer.from(batch) }, outcomes)
       const usage = {
         request_percentage: (broker.clock.monotonic() - working) / 10,
-        producer_byte_rate: bytes,
+        producer_byte_rate: batch.length,
       }
-      const response = (await handled) as Answer<ResponseOf<typeof produce>>
+      const taken = taking instanceof Promise ? await taking : taking
+      await outcomes.known(broker.timeouts, timeoutMs)
       this.latencies.get(produce.name)!.observe(broker.clock.monotonic() - began)
-      const throttleTimeMs = this.countUsage(usage, access.caller, null)
-      return response && throttleTimeMs > 0 ? { ...response, throttleTimeMs } : (response ?? null)
+      return { produced: answerOf(taken), throttleTimeMs: this.countUsage(usage, caller, null) }
     } catch (error) {
-      this.#onBug(error, `${produce.name} ${version}`)
+      this.#onBug(error, produce.name)
       return null
     }
   }

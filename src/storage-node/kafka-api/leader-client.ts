@@ -13,6 +13,8 @@ import type { Broker } from '../broker/broker.ts'
 import { KAFKA_LISTENER } from '../broker/listener.ts'
 import type { KafkaApi } from './kafka-api.ts'
 import { QuotaHolds } from './quota-holds.ts'
+import { ALL } from './records/outcomes.ts'
+import { OWN_VERSION, type Produced } from './records/take-batch.ts'
 
 /** Sends the requests of Kafka's clients to the leaders of partitions, on this node and on others. */
 export class LeaderClient {
@@ -80,9 +82,27 @@ export class LeaderClient {
     this.#count(fetch, { consumer_byte_rate: bytes })
   }
 
-  #count({ key: apiKey }: AnyApi, usage: Parameters<KafkaApi['countUsage']>[0]): void {
-    const channel = { caller: this.#caller, brokerId: this.broker.clusterView.brokerId, apiKey }
-    this.#holds.hold(channel, this.#api.countUsage(usage, this.#caller, null))
+  #count(api: AnyApi, usage: Parameters<KafkaApi['countUsage']>[0]): void {
+    this.#hold(this.broker.clusterView.brokerId, api, this.#api.countUsage(usage, this.#caller, null))
+  }
+
+  /** Sends a batch once to the leader of its partition, with `acks=all`. Null: there is none, or no response. It may have arrived. */
+  async append(topic: string, partition: number, batch: Buffer, timeoutMs: number): Promise<Produced | null> {
+    const leader = this.leaderOf(topic, partition)
+    if (leader === null) return null
+    const { brokerId, image } = this.broker.clusterView
+    if (leader !== brokerId || this.#api.hasGate || !supports(image.cluster, CALLERS_ARE_KNOWN)) {
+      const topics = [{ name: topic, partitions: [{ index: partition, records: batch }] }]
+      const request = { transactionalId: null, acks: ALL, timeoutMs, topics }
+      return (await this.ask(leader, produce, OWN_VERSION, request))?.topics[0]?.partitions[0] ?? null
+    }
+    const appended = await this.#api.appendHere({ caller: this.#caller, topic, partition, batch, timeoutMs })
+    if (appended !== null) this.#hold(brokerId, produce, appended.throttleTimeMs)
+    return appended?.produced ?? null
+  }
+
+  #hold(brokerId: number, { key: apiKey }: AnyApi, throttleTimeMs: number): void {
+    if (throttleTimeMs > 0) this.#holds.hold({ caller: this.#caller, brokerId, apiKey }, throttleTimeMs)
   }
 
   /** Null: there is no answer. The request may have arrived. */
@@ -92,30 +112,15 @@ export class LeaderClient {
     version: number,
     request: RequestOf<A>,
   ): Promise<ResponseOf<A> | null> {
-    const { clusterView } = this.broker
-    const knowsCallers = supports(clusterView.image.cluster, CALLERS_ARE_KNOWN)
-    const response = (await (api.key === produce.key && brokerId === clusterView.brokerId && knowsCallers
-      ? this.#api.produceHere(request as never, version, this.#clientOf(this.#caller))
-      : this.#forward(brokerId, api, version, request, knowsCallers))) as ResponseOf<A> | null
-    if (response === null) return null
-    const { throttleTimeMs = 0 } = response as { throttleTimeMs?: number }
-    this.#holds.hold({ caller: this.#caller, brokerId, apiKey: api.key }, throttleTimeMs)
-    return response
-  }
-
-  async #forward<A extends AnyApi>(
-    brokerId: number,
-    api: A,
-    version: number,
-    request: RequestOf<A>,
-    knowsCallers: boolean,
-  ): Promise<ResponseOf<A> | null> {
-    const { peerClient } = this.broker
+    const { peerClient, clusterView } = this.broker
     const encoded = encodeRequest(api, version, request, {}, new WireWriter())
-    const parts = await (knowsCallers
+    const parts = await (supports(clusterView.image.cluster, CALLERS_ARE_KNOWN)
       ? peerClient.ask(brokerId, messages.forwardKafkaAs, { caller: this.#caller, request: encoded })
       : peerClient.ask(brokerId, messages.forwardKafka, [encoded]))
     const answer = Buffer.concat(parts ?? [])
-    return answer.length === 0 ? null : readResponse(new WireReader(answer, LENGTH_BYTES), api, version)
+    if (answer.length === 0) return null
+    const response = readResponse(new WireReader(answer, LENGTH_BYTES), api, version)
+    this.#hold(brokerId, api, (response as { throttleTimeMs?: number }).throttleTimeMs ?? 0)
+    return response
   }
 }

@@ -17,8 +17,7 @@ import {
 import { JobTable, requestKey } from './job-table.ts'
 import { afterDelivery, allowanceOf, nextAllowedAt, withinRate } from './rate-limit.ts'
 import type { Progress, ShareChange, ShareState } from './share-state.ts'
-import type { HeldSuspects } from './suspects.ts'
-import { roomFor, suspectLimitOf, together } from './suspects.ts'
+import { type HeldSuspects, NO_SUSPECTS, roomFor, suspectLimitOf, together } from './suspects.ts'
 
 /** A partition with so many unfinished jobs hands out no new records. */
 export const UNFINISHED_MAX = 100_000
@@ -82,6 +81,8 @@ export class SharePartition {
   unfinishedMax = UNFINISHED_MAX
   /** The first new offset and the first lock of this leader. */
   #takenOver = { next: 0, firstLock: 0 }
+  /** The records before it are known to be committed. */
+  #committedEnd = 0
   /** How many jobs the rate and a hold allow, as of the last {@link applyClock}. */
   #allowance = Number.POSITIVE_INFINITY
   /** What {@link takeChange} has still to add to the progress. */
@@ -122,23 +123,39 @@ export class SharePartition {
 
   /** Begins the work of a new leader on the stored state. */
   takeOver({ leaderEpoch, keptUpTo }: Succession, now: number): void {
-    const { nextOffset: next, stateEpoch } = this.state.progress
+    const { nextOffset: next, stateEpoch, uncommitted } = this.state.progress
+    this.#committedEnd = Math.min(keptUpTo, next - uncommitted)
     if (keptUpTo < next) {
       for (const offset of this.#offsetsIn(keptUpTo, next)) this.#table.set(offset, null)
-      this.#advance({ nextOffset: keptUpTo, stateEpoch: stateEpoch + 1 })
+      // An early lock is cut by a clean election too. The other jobs keep their receipts then, and {@link hasHandedOut} refuses its own.
+      const isClean = keptUpTo >= next - uncommitted
+      this.#advance({ nextOffset: keptUpTo, stateEpoch: isClean ? stateEpoch : stateEpoch + 1 })
     }
     const { removed } = this.state.progress
     if (removed.length > 0 && removed.at(-1)! >= keptUpTo)
       this.#advance({ removed: removed.filter(offset => offset < keptUpTo) })
     const firstLock = Math.max(this.state.progress.locks + 1, Math.floor(now) * LOCKS_PER_MS)
     this.#takenOver = { next: this.state.progress.nextOffset, firstLock }
-    this.#advance({ nextEpoch: leaderEpoch, locks: firstLock - 1 })
+    this.#advance({ locks: firstLock - 1 })
+    this.noteCommitted(0, leaderEpoch)
     // Share sessions have ended with the old leader, which is no fault of their jobs.
     this.giveBack(owner => owner.isSession, now)
     this.#changeLocks(({ lockExpiresAt, owner }) =>
       Math.max(lockExpiresAt, now + Math.min(GRACE_MS, owner.lockMs)),
     )
     this.#applyLimits(now)
+  }
+
+  /** Notes the high watermark, before the state is stored. */
+  noteCommitted(end: number, leaderEpoch: number): void {
+    const { progress } = this.state
+    const isRemovalAhead = progress.removed.length > 0
+    this.#committedEnd = Math.max(this.#committedEnd, end, isRemovalAhead ? progress.nextOffset : 0)
+    const uncommitted = Math.max(0, progress.nextOffset - this.#committedEnd)
+    // While an earlier leader's record is not committed, the next leader may have another one at its offset, from an epoch in between.
+    const nextEpoch = this.#committedEnd < this.#takenOver.next ? progress.nextEpoch : leaderEpoch
+    if (uncommitted !== progress.uncommitted || nextEpoch !== progress.nextEpoch)
+      this.#advance({ uncommitted, nextEpoch })
   }
 
   /**
@@ -165,7 +182,7 @@ export class SharePartition {
   }
 
   #advance(progress: Partial<Progress>): void {
-    this.state.progress = { ...this.state.progress, ...progress }
+    this.state.progress = Object.assign({ ...this.state.progress }, progress)
   }
 
   // Handing out.
@@ -226,6 +243,18 @@ export class SharePartition {
     }
   }
 
+  /**
+   * Returns how many new records before `end` could be locked before they are committed. None is while another job is ready, be it
+   * one that was given back: so records that are not committed soon keep no more workers. Nor is one whose key matters, since a
+   * copy of this state would give that key to the record that takes its offset.
+   */
+  earlyOffer(end: number): number {
+    const { nextOffset } = this.state.progress
+    if (end <= nextOffset || this.rules.runningPerKey > 0 || this.nextFor(NO_SUSPECTS) !== nextOffset)
+      return 0
+    return Math.min(this.freeLocks, this.#room, end - nextOffset)
+  }
+
   suspectsHeldBy(consumer: Consumer): HeldSuspects {
     return this.#table.suspectsHeldBy(consumer)
   }
@@ -271,8 +300,9 @@ export class SharePartition {
       this.#advance({ locks: grant.lock })
     }
     const { owner, lock } = grant
+    const { cause, reason } = from
     const job = acquiredJob(
-      { ...from, deliveryCount: from.deliveryCount + 1, lock, firstLock: from.firstLock || lock },
+      { deliveryCount: from.deliveryCount + 1, lock, firstLock: from.firstLock || lock, cause, reason },
       owner,
       now + owner.lockMs,
     )

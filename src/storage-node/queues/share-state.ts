@@ -4,12 +4,14 @@ import { DEATH_BYTES, RecentDeaths } from './recent-deaths.ts'
 
 /** What is known of a share partition beside its jobs. */
 export type Progress = {
-  /** Changes when offsets get another meaning: at a reset, and when the log was truncated. Older receipts are void. */
+  /** Changes when offsets get another meaning: at a reset, and when committed records were cut. Older receipts are void. */
   readonly stateEpoch: number
   /** The first offset that the group has not met. All before it is done, except for the jobs. */
   readonly nextOffset: number
   /** The leader epoch in whose log `nextOffset` lies. A later leader learns from it whether its log has lost those records. */
   readonly nextEpoch: number
+  /** So many offsets before `nextOffset` were locked before their records were committed. A clean election may cut them. */
+  readonly uncommitted: number
   /** The number of the last acquisition. Each leader counts on from the time, so a restored cluster repeats none. */
   readonly locks: number
   /** Offsets that were deleted or compacted before the group had finished them. */
@@ -29,6 +31,7 @@ export const NO_PROGRESS: Progress = {
   stateEpoch: 0,
   nextOffset: 0,
   nextEpoch: 0,
+  uncommitted: 0,
   locks: 0,
   deleted: 0,
   removed: [],
@@ -127,7 +130,7 @@ export class ShareState {
   /** Returns the change that gives these offsets their present state. */
   changeOf(offsets: Iterable<number>): ShareChange {
     const ranges: { first: number; count: number; job: Job | null; key: number }[] = []
-    for (const offset of Float64Array.from(offsets).sort()) {
+    for (const offset of ascending(offsets)) {
       const last = ranges.at(-1)
       const job = this.#jobs.get(offset) ?? null
       const key = this.keyOf(offset)
@@ -136,4 +139,10 @@ export class ShareState {
     }
     return { progress: this.progress, ranges }
   }
+}
+
+/** Most changes have an offset or two, for which a typed array would cost more than the rest. */
+function ascending(offsets: Iterable<number>): Iterable<number> {
+  const all = [...offsets]
+  return all.length <= 16 ? all.sort((a, b) => a - b) : Float64Array.from(all).sort()
 }

@@ -63,6 +63,7 @@ export class Records {
   readonly #patience: Patience
   readonly #journal: Journal
   readonly #bypass: Bypass
+  readonly #beforeRound: (() => void)[] = []
   readonly #flusher: SegmentFlusher
   readonly #checkpointer: Checkpointer
   readonly #renewals: Renewals
@@ -128,7 +129,10 @@ export class Records {
       failed,
       folder: join(folder, 'journal'),
       partBytesMax: () => Math.min(limits.partBytesMax, FREE_SHARE * freeBytes()),
-      beforeRound: () => this.#bypass.release(),
+      beforeRound: () => {
+        for (const append of this.#beforeRound) append()
+        this.#bypass.release()
+      },
       written: (entries: readonly JournalEntry[], part: number) => this.#written(entries, part),
     }
     const journal = new Journal(journalParts, start)
@@ -223,6 +227,11 @@ export class Records {
   get #isFlushingAhead(): boolean {
     const { isRunning, parts } = this.#checkpointer
     return isRunning && (this.#files.unsyncedBytes > 2 * this.#limits.partBytesMax || parts > PARTS_MAX)
+  }
+
+  /** Calls back each time just before the journal syncs. What the callback appends shares that sync. */
+  beforeEachSync(append: () => void): void {
+    this.#beforeRound.push(append)
   }
 
   get logs(): Iterable<PartitionLog> {

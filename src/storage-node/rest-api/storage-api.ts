@@ -170,7 +170,13 @@ export async function storageApi(
   serveCallStreams(app, STORAGE, context, { ...context, ...common, reached, metadataVersion })
   await mountRegistry(app, REGISTRY, context, answers)
   mount(app, [handleInSync], context, answers)
-  mount(app, OPERATIONS, { ...context, readiness: () => context.node.readiness(), scrape }, answers)
+  const { node } = context
+  mount(
+    app,
+    OPERATIONS,
+    { ...context, readiness: () => node.readiness(), scrape, brokerId: node.brokerId },
+    answers,
+  )
   return app
 }
 

@@ -34,6 +34,7 @@ export const shareChange = {
     heldUntil: i64.tagged(2, 0),
     finished: i64.tagged(3, 0),
     failed: i64.tagged(4, 0),
+    uncommitted: i64.tagged(5, 0),
   }),
   /** A job that several ranges have stands here once. */
   jobs: list(struct(job)),

@@ -45,6 +45,8 @@ export const pollJobs = binaryMessage({
         suspects: optional(
           struct({ offer: struct({ ordinary: i32, suspects: i32, suspectLimit: i32 }), held: heldSuspects }),
         ).tagged(0, 0),
+        /** Records that are not committed yet, and that a worker who may wait can lock already. */
+        early: i32.tagged(1, 0).omissible(),
       }),
     ),
     hasLeft: bool.tagged(0, 0),
@@ -77,6 +79,8 @@ export const acquireJobs = binaryMessage({
     ageMs,
     /** Those that the worker holds in all partitions. Null: only each partition knows its own. */
     suspects: optional(heldSuspects).tagged(1, 0),
+    /** True: records may be locked before they are committed. The response waits for both. */
+    isEarly: bool.tagged(2, 0).omissible(),
   },
   response: {
     /** Set if a lock is not known to be committed. The next leader may have it. */

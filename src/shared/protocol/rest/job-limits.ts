@@ -6,6 +6,11 @@ export const JOBS_MAX = 1_000
 /** With this header, one partition without a leader does not fail a request. Its receipts are listed as `undecided`. */
 export const PREFER_PARTIAL = { prefer: 'partial' } as const
 
+/** In a response about jobs: the id of the broker that leads all partitions of the topic, if that is another one. */
+export const LEADER_HEADER = 'x-leader-id'
+/** In the response of a storage node to `/health/ready`: its own id. */
+export const BROKER_HEADER = 'x-broker-id'
+
 /** The most unique jobs in one request. */
 export const UNIQUE_JOBS_MAX = 5_000
 

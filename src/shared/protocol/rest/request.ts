@@ -79,7 +79,7 @@ function filled(path: string, params: Fields, query: Fields): string {
     given.map(([name, value]): [string, string] => [name, String(value)]),
   ).toString()
   // A list of offsets, with an item for each partition, must stay short.
-  return `${segments.join('/')}${search && `?${search.replaceAll('%3A', ':').replaceAll('%2C', ',')}`}`
+  return `${segments.join('/')}${search && `?${search.replaceAll('%3A', ':').replaceAll('%2C', ',').replaceAll('%7E', '~')}`}`
 }
 
 function encoded(value: Fields[string]): string {

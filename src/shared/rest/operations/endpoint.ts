@@ -8,6 +8,10 @@ export type Readiness = { readonly ready: boolean; readonly reasons: readonly st
 export type Scrape = { readonly contentType: string; lines(): Generator<string> }
 
 /** Everything that the endpoints for health and metrics work with. */
-export type Operations = Guard & { readonly readiness: () => Readiness; readonly scrape: Scrape }
+export type Operations = Guard & {
+  readonly readiness: () => Readiness
+  readonly scrape: Scrape
+  readonly brokerId?: number
+}
 
 export const operationsEndpoint = endpointsOf<Operations>()

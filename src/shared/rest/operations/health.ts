@@ -1,4 +1,5 @@
 import { Answer } from '../../http/answer.ts'
+import { BROKER_HEADER } from '../../protocol/rest/job-limits.ts'
 import * as routes from '../../protocol/rest/routes.ts'
 import { onCluster } from '../../security/acl.ts'
 import type { Caller } from '../../security/caller.ts'
@@ -7,11 +8,13 @@ import { operationsEndpoint } from './endpoint.ts'
 
 export const handleLive = operationsEndpoint(routes.live, () => ({ status: 'live' }))
 
-export const handleReady = operationsEndpoint(routes.ready, ({ readiness, security }, { caller }) => {
+export const handleReady = operationsEndpoint(routes.ready, ({ readiness, security, brokerId }, call) => {
+  // Clients learn from it which of their addresses leads to the leader of a queue.
+  if (brokerId !== undefined) call.setHeader(BROKER_HEADER, `${brokerId}`)
   const { ready, reasons } = readiness()
   return new Answer(ready ? 200 : 503, {
     status: ready ? 'ready' : 'not ready',
-    reasons: reasonsFor(caller, security, reasons),
+    reasons: reasonsFor(call.caller, security, reasons),
   })
 })
 

@@ -9,13 +9,15 @@ import { connectionsMax } from '../../io/descriptors.ts'
 import { refuse } from '../../io/upgrade-refusal.ts'
 import { CALL_STREAM, STREAMED_ROUTES } from '../../protocol/rest/call-frames.ts'
 import { type Caller, isAnonymous, userNameOf } from '../../security/caller.ts'
-import type { Security } from '../../security/security.ts'
 import type { Endpoint } from '../endpoint.ts'
 import { type CallersParts, callerOfStream, cutOff } from '../rights/callers.ts'
 import type { Guard } from '../rights/key-proof.ts'
 import { ServedStream, type StreamLogin, type StreamParts } from './served-stream.ts'
 import { StreamedEndpoint } from './streamed-endpoint.ts'
 import { UnfinishedFrames } from './unfinished-frames.ts'
+
+/** The list of clients without TLS or a login needs no more exact times. */
+const NOTE_EVERY_MS = 1_000
 
 export type CallStreamsParts = CallersParts &
   Pick<AppOptions, 'metadataVersion' | 'onBug' | 'ownHosts' | 'requests'> &
@@ -55,7 +57,7 @@ export function serveCallStreams<Context extends Guard>(
     socket.write(
       `HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: ${CALL_STREAM.protocol}\r\n\r\n`,
     )
-    new ServedStream(socket, head, loginOf(security, caller, request), streamParts)
+    new ServedStream(socket, head, loginOf(parts, caller, request), streamParts)
   }
 
   app.server.on('upgrade', (request, socket, head) => {
@@ -74,17 +76,24 @@ function protocolFault({ headers: { upgrade } }: IncomingMessage): DmqError | un
   return new DmqError('INVALID_REQUEST', `the header Upgrade is ${given}; expected ${CALL_STREAM.protocol}`)
 }
 
-function loginOf(security: Security, caller: Caller, { headers }: IncomingMessage): StreamLogin {
+function loginOf(
+  { security, clock }: CallStreamsParts,
+  caller: Caller,
+  { headers }: IncomingMessage,
+): StreamLogin {
   const { mode } = security
   const credentialsVersion = caller.credentialsVersion ?? security.versionOf(userNameOf(caller.principal))
   // A login is ignored for as long as the cluster has no users.
   const wasIgnored =
     isAnonymous(caller) && headers.authorization !== undefined && security.table.users.size === 0
+  let notedAt = Number.NEGATIVE_INFINITY
   return {
     caller,
     holds() {
       if (security.mode !== mode || (wasIgnored && security.table.users.size > 0)) return false
       if (!security.holds({ caller, credentialsVersion })) return false
+      if (clock.monotonic() - notedAt < NOTE_EVERY_MS) return true
+      notedAt = clock.monotonic()
       security.audit.served(caller)
       return true
     },

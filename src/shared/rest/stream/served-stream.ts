@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
+import { Ending } from '../../base/end-signal.ts'
 import { DmqError, ERRORS, messageOf } from '../../base/errors.ts'
-import { LEFT } from '../../http/answers.ts'
 import type { AppOptions } from '../../http/app.ts'
 import { bodyOf, problemOf } from '../../http/problem.ts'
 import type { Clock } from '../../io/clock.ts'
@@ -33,21 +33,13 @@ export type StreamParts = Pick<AppOptions, 'metadataVersion' | 'onBug'> & {
 /** `holds`: says whether a plain request with the same login would still be served as this caller. */
 export type StreamLogin = { readonly caller: Caller; holds(): boolean }
 
-/** Tells the endpoint when nobody waits for its call. Most calls never ask, and a signal is dear. */
-class OpenCall {
-  #controller: AbortController | undefined
-  #isOver = false
-
-  readonly left = (): AbortSignal => {
-    this.#controller ??= new AbortController()
-    if (this.#isOver) this.#controller.abort(LEFT)
-    return this.#controller.signal
-  }
-
-  end(): void {
-    this.#isOver = true
-    this.#controller?.abort(LEFT)
-  }
+/** A response that waits for the others of its turn. */
+type Response = {
+  readonly id: number
+  readonly endpoint: Served
+  readonly status: number
+  readonly began: number
+  readonly frame: Buffer
 }
 
 /** One connection with calls, at the node. They run side by side. No more are read while the client does not read its responses. */
@@ -57,7 +49,8 @@ export class ServedStream {
   readonly #parts: StreamParts
   readonly #reader = new FrameReader(CALL_BYTES_MAX)
   /** A call stays until its response is sent. */
-  readonly #open = new Map<number, OpenCall>()
+  readonly #open = new Map<number, Ending>()
+  #unsent: Response[] = []
 
   /** `head`: the bytes that came with the request for the stream. */
   constructor(socket: Socket, head: Buffer, login: StreamLogin, parts: StreamParts) {
@@ -127,13 +120,13 @@ export class ServedStream {
     headers: Readonly<Record<string, string>>,
     body: Buffer,
   ): Promise<void> {
-    const call = new OpenCall()
+    const ended = new Ending()
     const began = this.#parts.clock.monotonic()
     const responseHeaders: Record<string, string> = {}
     const setHeader = (name: string, value: string): void => {
       responseHeaders[name] = value
     }
-    this.#open.set(id, call)
+    this.#open.set(id, ended)
 
     let status = 200
     let text = ''
@@ -143,7 +136,7 @@ export class ServedStream {
       const returned = await endpoint.enter({
         caller,
         headers,
-        left: call.left,
+        ended,
         stream: this,
         setHeader,
         path,
@@ -159,11 +152,27 @@ export class ServedStream {
     }
 
     responseHeaders['x-metadata-version'] ??= `${this.#parts.metadataVersion()}`
-    this.#socket.write(frameOf([id, status, responseHeaders], text), () => {
-      endpoint.measures.answered(status, this.#parts.clock.monotonic() - began)
-      this.#open.delete(id)
-      call.end()
+    const frame = frameOf([id, status, responseHeaders], text)
+    // A tick that is asked for in a microtask comes after all microtasks, and so after all responses to one commit.
+    if (this.#unsent.push({ id, endpoint, status, began, frame }) === 1) process.nextTick(this.#send)
+  }
+
+  readonly #send = (): void => {
+    const responses = this.#unsent
+    this.#unsent = []
+    const socket = this.#socket
+    const last = responses.length - 1
+    if (last > 0) socket.cork()
+    for (let i = 0; i < last; i++) socket.write(responses[i]!.frame)
+    socket.write(responses[last]!.frame, () => {
+      const now = this.#parts.clock.monotonic()
+      for (const { id, endpoint, status, began } of responses) {
+        endpoint.measures.answered(status, now - began)
+        this.#open.get(id)!.end()
+        this.#open.delete(id)
+      }
     })
+    if (last > 0) socket.uncork()
   }
 
   #close(closing: Closing): void {

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import type { EndSignal } from '../../base/end-signal.ts'
 import { DmqError } from '../../base/errors.ts'
 import type { RequestMeasures, RouteMeasures } from '../../http/request-measures.ts'
 import { validatorFor } from '../../http/validation.ts'
@@ -9,11 +10,14 @@ import { judge } from '../rights/judge.ts'
 import type { Guard } from '../rights/key-proof.ts'
 
 /** What a stream knows of a call. */
-export type StreamedCall = Pick<Call, 'caller' | 'headers' | 'left' | 'stream' | 'setHeader'> & {
+export type StreamedCall = Pick<Call, 'caller' | 'headers' | 'stream' | 'setHeader'> & {
+  readonly ended: EndSignal
   readonly path: string
   readonly body: Buffer
 }
 
+/** Nothing in it has to be decoded. */
+const PLAIN_QUERY = /^\w+=[\w.~-]+(?:&\w+=[\w.~-]+)*$/
 const PARTS = { params: 'params', body: 'body', querystring: 'query' } as const
 
 /** Does for the calls of a stream what `mount` does for requests: parsing, permissions, schemas and audit, in the same order. */
@@ -25,6 +29,8 @@ export class StreamedEndpoint<Context extends Guard> {
   readonly #segments: readonly string[]
   readonly #checks: readonly ((call: Call) => ReturnType<ReturnType<typeof validatorFor>>)[]
   readonly #parseJson: ReturnType<FastifyInstance['getDefaultJsonParser']>
+  /** Most calls have the path of the one before. */
+  #last: { readonly path: string; readonly params: Record<string, string> } | null = null
 
   /** The endpoint must be mounted already. */
   constructor(
@@ -49,7 +55,7 @@ export class StreamedEndpoint<Context extends Guard> {
   }
 
   /** Returns what the endpoint returns, and throws what it throws. */
-  enter({ caller, headers, left, stream, setHeader, path, body }: StreamedCall): unknown {
+  enter({ caller, headers, ended, stream, setHeader, path, body }: StreamedCall): unknown {
     const endpoint = this.#endpoint
     const queryAt = path.indexOf('?')
     const rawBody = endpoint.bodyType === undefined ? body.toString() : undefined
@@ -64,7 +70,7 @@ export class StreamedEndpoint<Context extends Guard> {
       headers,
       rawBody,
       setHeader,
-      left: left!,
+      ended,
       stream,
     }
     judge(this.#context.security, endpoint, call)
@@ -76,6 +82,7 @@ export class StreamedEndpoint<Context extends Guard> {
   }
 
   #paramsIn(path: string): Record<string, string> {
+    if (this.#last?.path === path) return this.#last.params
     const given = path.split('/')
     const params = {} as Record<string, string>
     const fits = (segment: string, i: number): boolean => {
@@ -84,11 +91,13 @@ export class StreamedEndpoint<Context extends Guard> {
       if (value !== null) params[segment.slice(1)] = value
       return value !== null
     }
-    if (given.length === this.#segments.length && this.#segments.every(fits)) return params
-    throw new DmqError(
-      'INVALID_REQUEST',
-      `the path is ${path.slice(0, 200)}; expected ${this.#endpoint.path}`,
-    )
+    if (given.length !== this.#segments.length || !this.#segments.every(fits))
+      throw new DmqError(
+        'INVALID_REQUEST',
+        `the path is ${path.slice(0, 200)}; expected ${this.#endpoint.path}`,
+      )
+    this.#last = { path, params }
+    return params
   }
 
   #jsonIn(text: string): unknown {
@@ -105,7 +114,10 @@ export class StreamedEndpoint<Context extends Guard> {
 /** A name that is repeated has a list, as in a plain request. */
 function parseQuery(text: string): Record<string, string | string[]> {
   const query: Record<string, string | string[]> = Object.create(null)
-  for (const [name, value] of new URLSearchParams(text)) {
+  const pairs = PLAIN_QUERY.test(text)
+    ? text.split('&').map(pair => pair.split('='))
+    : new URLSearchParams(text)
+  for (const [name, value] of pairs as Iterable<[string, string]>) {
     const earlier = query[name]
     if (Array.isArray(earlier)) earlier.push(value)
     else query[name] = earlier === undefined ? value : [earlier, value]

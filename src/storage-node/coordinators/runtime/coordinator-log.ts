@@ -10,7 +10,7 @@ import {
   TRANSACTIONAL,
 } from '../../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, type KeyAndValue, recordsIn } from '../../../shared/protocol/kafka/records.ts'
-import type { LocalPartition } from '../../broker/local-partition.ts'
+import type { LocalPartition, Reached } from '../../broker/local-partition.ts'
 import { isUnreadable } from '../../broker/partition-reads.ts'
 
 const READ_BYTES = 1024 * 1024
@@ -151,16 +151,23 @@ export class CoordinatorLog<R> {
    * records waits for those before it.
    */
   write(entry: Entry<R>, { written, committed }: Effects = {}): Promise<boolean> | null {
-    const end = this.#append(entry)
-    if (end === null) return null
-    written?.()
-    if (this.#bytes >= this.#bytesMax || this.#clock.epoch() - this.#since > REWRITTEN_MS_MAX) this.#rewrite()
-
-    const outcome = this.#isCommitted(end).then(isCommitted => {
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    if (!this.append(entry, written, resolve)) return null
+    const outcome = promise.then(isCommitted => {
       if (isCommitted) committed?.()
       return isCommitted
     })
     return within(outcome, timeoutOf(this.#clock, COMMIT_MS_MAX), this.#clock, false)
+  }
+
+  /** The same without a timeout. Returns false if it cannot be appended now. Otherwise `done` is called, perhaps at once. */
+  append(entry: Entry<R>, written: Effects['written'], done: Reached): boolean {
+    const end = this.#append(entry)
+    if (end === null) return false
+    written?.()
+    if (this.#bytes >= this.#bytesMax || this.#clock.epoch() - this.#since > REWRITTEN_MS_MAX) this.#rewrite()
+    this.held.whenCommitted(end, done)
+    return true
   }
 
   /** Returns the offset after the entry; null: it cannot be committed now, or is too long. */

@@ -100,6 +100,12 @@ export class Shards<S extends Shard> {
     return [...this.#shards.values()].filter(({ log }) => log.isLoaded)
   }
 
+  sumOfLoaded(numberOf: (shard: S) => number): number {
+    let sum = 0
+    for (const shard of this.#shards.values()) if (shard.log.isLoaded) sum += numberOf(shard)
+    return sum
+  }
+
   #all(): S[] {
     const all = Array.from({ length: this.#partitionCount }, (_, partition) => this.#at(partition))
     return all.filter(shard => shard !== null)

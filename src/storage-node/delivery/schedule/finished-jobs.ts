@@ -1,6 +1,6 @@
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
-import { type FinishedResult, Leaders } from '../workers/leaders.ts'
+import { askFinished, type FinishedResult } from '../workers/leaders.ts'
 import type { Delivered } from './own-records.ts'
 
 type Holder = { readonly queue?: string | undefined }
@@ -39,7 +39,7 @@ async function checkEach<Job extends Delivered & Holder>(
     Map.groupBy(open, ({ queue }) => queue ?? target.name),
     async ([group, own]) => {
       const positions = own.map(({ partition, offset }) => ({ topicId: target.id, partition, offset }))
-      for (const [i, result] of (await new Leaders(peerClient).checkFinished(group, positions)).entries())
+      for (const [i, result] of (await askFinished(peerClient, group, positions)).entries())
         results.set(own[i]!, result)
     },
   )

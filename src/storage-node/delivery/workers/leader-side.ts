@@ -1,4 +1,4 @@
-import { within } from '../../../shared/io/clock.ts'
+import { after, allOf, type Soon } from '../../../shared/base/soon.ts'
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
@@ -9,157 +9,203 @@ import { handOutMs, type LockOwner } from '../../queues/job.ts'
 import { availableIn } from '../../queues/share-partition.ts'
 import { acquire, recordOf } from '../acquisition.ts'
 import { bucketWait } from '../bucket-wait.ts'
-import type { Delivery } from '../delivery.ts'
+import type { Delivery, NoShare } from '../delivery.ts'
 import { inShares } from '../in-shares.ts'
 import type { SharePartitionLeader } from '../share-partition-leader.ts'
 import { Departures } from './departures.ts'
-import type { AcknowledgeResult } from './leaders.ts'
+import type { Acknowledgement, AcknowledgeResult } from './leaders.ts'
 
 /** A response takes no further record once it has this many bytes. */
 const RESPONSE_BYTES = 2 * 1024 * 1024
 
-/** Answers the nodes that serve workers over HTTP, for the partitions that this node leads. */
+/** A record that was locked early is given back if it is not committed by then: its worker may have other jobs to do. */
+const EARLY_MS_MAX = 1_000
+
+type Offered = ResponseIn<typeof messages.pollJobs>
+type Acquired = ResponseIn<typeof messages.acquireJobs>
+
+/**
+ * What workers over HTTP can do in the partitions that this node leads. Those that ask this node get here by plain calls, and
+ * those that ask another by its messages.
+ */
 export class LeaderSide {
   readonly #delivery: Delivery
+  readonly #wakeHere: (group: string, topicId: string) => void
   /** The nodes at which workers wait for a share. */
   readonly #waiting = new WeakMap<SharePartitionLeader, Set<number>>()
   /** Wakes that are about to be sent. */
   readonly #waking = new Set<string>()
   readonly #departures: Departures
 
-  constructor(delivery: Delivery) {
+  /** `wakeHere`: tells the workers that wait at this node that there is work. */
+  constructor(delivery: Delivery, wakeHere: (group: string, topicId: string) => void) {
     this.#delivery = delivery
+    this.#wakeHere = wakeHere
     this.#departures = new Departures(delivery.broker.clock)
   }
 
   serve(): void {
     const { broker } = this.#delivery
-    broker.peers.serve(messages.pollJobs, request => this.#poll(request))
-    broker.peers.serve(messages.acquireJobs, request => this.#acquire(request))
-    broker.peers.serve(messages.acknowledgeJobs, request => this.#acknowledge(request))
+    broker.peers.serve(messages.pollJobs, async request => this.offers(request))
+    broker.peers.serve(messages.acquireJobs, request => this.acquire(request))
+    broker.peers.serve(messages.acknowledgeJobs, async ({ group, jobs }) => {
+      const all = jobs.map(job => ({ ...job, delayMs: job.delayMs < 0 ? undefined : job.delayMs }))
+      return { results: await this.acknowledge(group, all) }
+    })
     broker.peers.serve(messages.giveBackJobs, request => this.#giveBack(request))
     broker.peers.serve(messages.holdJobs, request => this.#hold(request))
   }
 
-  async #poll({
-    group,
-    topicId,
-    worker,
-    request,
-    wakes,
-    ageMs = 0,
-    waitMs = 0,
-  }: RequestIn<typeof messages.pollJobs>): Promise<ResponseIn<typeof messages.pollJobs>> {
-    if (this.#departures.hasLeftSince(group, worker, this.#delivery.broker.clock.monotonic() - ageMs))
+  /** {@link messages.pollJobs} */
+  offers(asked: RequestIn<typeof messages.pollJobs>): Soon<Offered> {
+    const { group, topicId, worker, ageMs = 0 } = asked
+    const { clock, clusterView } = this.#delivery.broker
+    const began = clock.monotonic() - ageMs
+    if (this.#departures.hasLeftSince(group, worker, began))
       return { partitions: [], isUnknownGroup: false, hasLeft: true }
-    const rows = this.#delivery.broker.clusterView.image.topicById(topicId)?.rows ?? []
-    const all = await Promise.all(
-      Array.from(rows, (_, partition) => this.#delivery.share({ group, topicId, partition }, true)),
-    )
-    const ready = all.filter((share): share is SharePartitionLeader => !('refused' in share) && share.isReady)
-    if (wakes >= 0)
-      ready[0]?.idleWorkers.waits(worker, this.#delivery.broker.clock.monotonic() + waitMs - ageMs)
-    const partitions = ready.map(share => {
-      const { offer } = share
-      const held = share.partition.suspectsHeldBy({ name: worker, isSession: false })
-      if (offer.ordinary === 0 && wakes >= 0) this.#wakeLater(share, wakes)
-      const hasRedelivery = request !== '' && share.partition.heldFor({ name: worker, request }).length > 0
-      const suspects = offer.suspects + held.count === 0 ? null : { offer, held }
-      return { partition: share.key.partition, available: availableIn(offer, held), hasRedelivery, suspects }
+    const count = clusterView.image.topicById(topicId)?.rows.length ?? 0
+    const loading: Soon<SharePartitionLeader | NoShare>[] = []
+    for (let partition = 0; partition < count; partition++)
+      loading.push(this.#delivery.share({ group, topicId, partition }, true))
+
+    return after(allOf(loading), all => {
+      const ready = all.filter(
+        (share): share is SharePartitionLeader => !('refused' in share) && share.isReady,
+      )
+      if (asked.wakes >= 0) ready[0]?.idleWorkers.waits(worker, began + (asked.waitMs ?? 0))
+      return {
+        partitions: ready.map(share => this.#offerOf(share, asked)),
+        isUnknownGroup: all.some(share => 'refused' in share && share.refused === 'unknownGroup'),
+        hasLeft: false,
+      }
     })
+  }
+
+  #offerOf(
+    share: SharePartitionLeader,
+    { worker: name, request, wakes }: RequestIn<typeof messages.pollJobs>,
+  ): Offered['partitions'][number] {
+    const { offer, partition } = share
+    const held = partition.suspectsHeldBy({ name, isSession: false })
+    const waits = offer.ordinary === 0 && wakes >= 0
+    if (waits) this.#wakeLater(share, wakes)
     return {
-      hasLeft: false,
-      partitions,
-      isUnknownGroup: all.some(share => 'refused' in share && share.refused === 'unknownGroup'),
+      partition: share.key.partition,
+      available: availableIn(offer, held),
+      hasRedelivery: request !== '' && partition.heldFor({ name, request }).length > 0,
+      suspects: offer.suspects + held.count === 0 ? null : { offer, held },
+      early: waits ? share.earlyOffer : 0,
     }
   }
 
   /** A request that waited here would hold one of the few in-flight slots between two nodes. So the other node is called back. */
   #wakeLater(share: SharePartitionLeader, brokerId: number): void {
     const known = this.#waiting.get(share)
-    if (known !== undefined) return void known.add(brokerId)
-    const nodes = new Set([brokerId])
+    const nodes = known ?? new Set<number>()
+    const wake = (): void => {
+      for (const node of nodes) this.#wake(node, share.key)
+    }
+    nodes.add(brokerId)
+    // The nodes go on waiting after this: the worker that they wake may not be able to wait for a commit.
+    share.whenEarlyWork(wake)
+    if (known !== undefined) return
     this.#waiting.set(share, nodes)
     share.whenWork(() => {
       this.#waiting.delete(share)
-      for (const node of nodes) this.#wake(node, share.key)
+      wake()
+      nodes.clear()
     })
   }
 
   #wake(brokerId: number, { group, topicId }: SharePartitionLeader['key']): void {
+    const { clusterView, peerClient } = this.#delivery.broker
+    if (brokerId === clusterView.brokerId) return this.#wakeHere(group, topicId)
     const name = `${brokerId} ${topicId} ${group}`
     if (this.#waking.has(name)) return
     this.#waking.add(name)
     queueMicrotask(() => {
       this.#waking.delete(name)
-      void this.#delivery.broker.peerClient.ask(brokerId, messages.wakeWorkers, { group, topicId })
+      void peerClient.ask(brokerId, messages.wakeWorkers, { group, topicId })
     })
   }
 
-  async #acquire(
-    asked: RequestIn<typeof messages.acquireJobs>,
-  ): Promise<ResponseIn<typeof messages.acquireJobs>> {
-    const { group, topicId, worker: name, request, call, isRedelivery } = asked
+  /** {@link messages.acquireJobs} */
+  async acquire(asked: RequestIn<typeof messages.acquireJobs>): Promise<Acquired> {
+    const { group, topicId, worker: name, request, call, isRedelivery, isEarly } = asked
+    const { clock } = this.#delivery.broker
     const committing: Promise<DeliveredJob[] | null>[] = []
-    const began = this.#delivery.broker.clock.monotonic() - (asked.ageMs ?? 0)
+    const began = clock.monotonic() - (asked.ageMs ?? 0)
     let { max, suspects } = asked
     let bytesMax = RESPONSE_BYTES
-    const waitForBucket = bucketWait(this.#delivery.broker.clock)
+    const waitForBucket = bucketWait(clock)
     for (const partition of asked.partitions) {
       const share = this.#delivery.loaded({ group, topicId, partition })
       if (share === undefined) continue
       const owner = {
         name,
         isSession: false,
+        lockMs: asked.lockMs || share.partition.rules.lockMs,
         request,
         call,
-        lockMs: asked.lockMs || share.partition.rules.lockMs,
       }
       if (isRedelivery) committing.push(redeliver(share, owner).then(jobs => this.#committed(share, jobs)))
       else if (max > 0 && bytesMax > 0) {
-        const held = suspects ?? share.partition.suspectsHeldBy(owner)
-        const { jobs, bytes, ...got } = await acquire(share, {
+        const acquiring = acquire(share, {
           owner,
-          suspects: held,
+          suspects: suspects ?? share.partition.suspectsHeldBy(owner),
           max,
           bytesMax,
           form: 'records',
           waitForBucket: max === asked.max ? waitForBucket : undefined,
+          isEarly,
         })
+        const got = acquiring instanceof Promise ? await acquiring : acquiring
+        if (got.jobs.length === 0) continue
         suspects &&= got.suspects
-        max -= jobs.length
-        bytesMax -= bytes
-        const taken = jobs.map(({ offset, job, record }) => deliveredJob(share, offset, job, record!))
+        max -= got.jobs.length
+        bytesMax -= got.bytes
+        const taken = got.jobs.map(({ offset, job, record }) => deliveredJob(share, offset, job, record!))
         committing.push(this.#committed(share, taken))
       }
     }
-    const all = await Promise.all(committing)
+    const all = committing.length === 1 ? [await committing[0]!] : await Promise.all(committing)
     // The node that asks gives back what is in doubt.
     const isDoubtful = all.includes(null) || this.#departures.hasLeftSince(group, name, began)
-    return { jobs: all.flatMap(jobs => jobs ?? []), isDoubtful }
+    return { jobs: all.length === 1 ? (all[0] ?? []) : all.flatMap(jobs => jobs ?? []), isDoubtful }
   }
 
-  /** Resolves with the jobs when their locks are committed. Null: not in time, and they are to be given back before the locks end. */
-  async #committed(share: SharePartitionLeader, jobs: DeliveredJob[]): Promise<DeliveredJob[] | null> {
-    if (jobs.length === 0) return jobs
-    const { clock } = this.#delivery.broker
-    return (await within(share.commit(), handOutMs(jobs[0]!.lockMs), clock, false)) ? jobs : null
+  /** Resolves with the jobs when their locks and their records are committed. Null: not in time, and they are to be given back before the locks end. */
+  #committed(share: SharePartitionLeader, jobs: DeliveredJob[]): Promise<DeliveredJob[] | null> {
+    if (jobs.length === 0) return Promise.resolve(jobs)
+    const { log } = share
+    const end = jobs.at(-1)!.offset + 1
+    const isEarly = end > log.highWatermark
+    const { timeouts } = this.#delivery.broker
+    const ms = handOutMs(jobs[0]!.lockMs)
+    return new Promise(resolve => {
+      const timer = timeouts.timer(ms, () => resolve(null))
+      const recordTimer = isEarly ? timeouts.timer(Math.min(ms, EARLY_MS_MAX), () => resolve(null)) : null
+      let missing = 2
+      const reached = (isCommitted: boolean): void => {
+        if (isCommitted && --missing > 0) return
+        timer.cancel()
+        resolve(isCommitted ? jobs : null)
+      }
+      void share.commit().then(reached)
+      log.whenCommitted(end, isCommitted => {
+        recordTimer?.cancel()
+        reached(isCommitted && share.isOurs)
+      })
+    })
   }
 
-  async #acknowledge({
-    group,
-    jobs,
-  }: RequestIn<typeof messages.acknowledgeJobs>): Promise<ResponseIn<typeof messages.acknowledgeJobs>> {
-    const results = await inShares<(typeof jobs)[number], AcknowledgeResult>(
+  /** {@link messages.acknowledgeJobs} */
+  acknowledge(group: string, items: readonly Acknowledgement[]): Promise<AcknowledgeResult[]> {
+    return inShares<Acknowledgement, AcknowledgeResult>(
       this.#delivery,
-      { group, items: jobs, ifGone: 'lockLost' },
-      (share, own) =>
-        own.map(({ type, delayMs, reason, ...claim }) => {
-          const outcome = { type, delayMs: delayMs < 0 ? undefined : delayMs, reason }
-          return acknowledgeClaim(share.partition, claim, outcome, share.now)
-        }),
+      { group, items, ifGone: 'lockLost' },
+      (share, own) => own.map(one => acknowledgeClaim(share.partition, one, one, share.now)),
     )
-    return { results }
   }
 
   async #giveBack(

@@ -23,15 +23,20 @@ export type ChangeResult = (typeof CHANGE_RESULTS)[number]
 export type FinishedResult = (typeof FINISHED_RESULTS)[number]
 export type JobPosition = TopicIdPartition & { readonly offset: number }
 
+/** This node as a leader. */
+type Here = { acknowledge(group: string, all: readonly Acknowledgement[]): Promise<AcknowledgeResult[]> }
+
 /** Nobody waits for the jobs of a call to be given back, and their locks may last for hours. */
 const GIVE_BACK_TIMEOUT_MS = 120_000
 
 /** Brings what workers and operators say of jobs to the leaders of their partitions. All of it may be repeated. */
 export class Leaders {
   readonly #client: PeerClient
+  readonly #here: Here
 
-  constructor(client: PeerClient) {
+  constructor(client: PeerClient, here: Here) {
     this.#client = client
+    this.#here = here
   }
 
   /** `isPartial`: the results of healthy partitions do not wait for one that has no leader. */
@@ -44,6 +49,7 @@ export class Leaders {
       message: messages.acknowledgeJobs,
       requestOf: own => ({ group, jobs: own.map(wireFormOf) }),
       resultsOf: ({ results }) => results,
+      here: own => this.#here.acknowledge(group, own),
       ifDeleted: 'lockLost',
       isPartial,
     })
@@ -86,18 +92,6 @@ export class Leaders {
     })
   }
 
-  /** Asks once, since a schedule has other jobs to deliver meanwhile. */
-  checkFinished(group: string, all: readonly JobPosition[]): Promise<FinishedResult[]> {
-    return this.#client.askLeaders(all, {
-      message: messages.checkFinished,
-      requestOf: jobs => ({ group, jobs }),
-      resultsOf: ({ results }) => results,
-      ifDeleted: 'finished',
-      timeoutMs: 0,
-      isPartial: true,
-    })
-  }
-
   /** Holds partitions of a queue, or ends their holds. `isPartial`: the others do not wait for one that has no leader. */
   hold(
     request: Omit<RequestIn<typeof messages.holdJobs>, 'partitions'>,
@@ -115,6 +109,22 @@ export class Leaders {
       },
     )
   }
+}
+
+/** Asks once whether a group has finished these jobs, since a schedule has other jobs to deliver meanwhile. */
+export function askFinished(
+  client: PeerClient,
+  group: string,
+  all: readonly JobPosition[],
+): Promise<FinishedResult[]> {
+  return client.askLeaders(all, {
+    message: messages.checkFinished,
+    requestOf: jobs => ({ group, jobs }),
+    resultsOf: ({ results }) => results,
+    ifDeleted: 'finished',
+    timeoutMs: 0,
+    isPartial: true,
+  })
 }
 
 function doneIn(

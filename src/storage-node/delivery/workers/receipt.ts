@@ -18,25 +18,28 @@ export function receiptText(
 }
 
 export function receiptIn(group: string, text: string): Receipt {
-  const [, topicId, partition, offset, stateEpoch, lock, checksum] = FORM.exec(text) ?? []
-  if (topicId === undefined || checksum !== checksumOf(group, text.slice(0, text.lastIndexOf('.'))))
+  const fields = FORM.exec(text)
+  if (fields === null || fields[6] !== checksumOf(group, text.slice(0, text.lastIndexOf('.'))))
     throw new DmqError(
       'INVALID_REQUEST',
       `${JSON.stringify(text)} is not a receipt of the queue ${JSON.stringify(group)}. Send receipts as receive has returned them. Nothing of this request was done`,
     )
   return {
-    topicId,
-    partition: Number(partition),
-    offset: Number(offset),
-    stateEpoch: Number.parseInt(stateEpoch!, 36),
-    lock: Number.parseInt(lock!, 36),
+    topicId: fields[1]!,
+    partition: Number(fields[2]),
+    offset: Number(fields[3]),
+    stateEpoch: Number.parseInt(fields[4]!, 36),
+    lock: Number.parseInt(fields[5]!, 36),
   }
 }
 
 /** FNV-1a, which needs no bytes of the texts. */
 function checksumOf(group: string, text: string): string {
-  let hash = 0x811c9dc5
-  for (const part of [text, group])
-    for (let i = 0; i < part.length; i++) hash = Math.imul(hash ^ part.charCodeAt(i), 0x01000193)
-  return (hash >>> 0).toString(36)
+  return (hashed(hashed(0x811c9dc5, text), group) >>> 0).toString(36)
+}
+
+function hashed(before: number, text: string): number {
+  let hash = before
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
+  return hash
 }

@@ -16,6 +16,7 @@ export type LeaderPlan = {
   readonly isRedelivery: boolean
   readonly partitions: readonly number[]
   readonly suspects: HeldSuspects
+  readonly isEarly?: true
 }
 
 /**
@@ -35,13 +36,20 @@ export function planReceive(
   const isRedelivery = redelivered.length > 0
   const some = offers.filter(one => availableAt(one, held) > 0)
   const first = turn % Math.max(1, some.length)
-  const inTurn = isRedelivery ? redelivered : [...some.slice(first), ...some.slice(0, first)]
+  const inTurn = isRedelivery
+    ? redelivered
+    : first === 0
+      ? some
+      : [...some.slice(first), ...some.slice(0, first)]
   const withSuspects = (
     inTurn.find(one => availableAt(one, held) > availableAt(one, NO_ROOM_FOR_SUSPECTS)) ?? inTurn[0]
   )?.brokerId
 
+  const plans: LeaderPlan[] = []
   let rest = max
-  return [...Map.groupBy(inTurn, ({ brokerId }) => brokerId)].flatMap(([brokerId, own]) => {
+  inTurn.forEach(({ brokerId }, i) => {
+    if (inTurn.findIndex(one => one.brokerId === brokerId) < i) return
+    const own = inTurn.filter(one => one.brokerId === brokerId)
     const suspects = brokerId === withSuspects ? held : NO_ROOM_FOR_SUSPECTS
     const share = Math.min(
       rest,
@@ -49,7 +57,28 @@ export function planReceive(
     )
     rest -= share
     const partitions = own.map(({ partition }) => partition)
-    return share > 0 || isRedelivery ? { brokerId, max: share, isRedelivery, partitions, suspects } : []
+    if (share > 0 || isRedelivery) plans.push({ brokerId, max: share, isRedelivery, partitions, suspects })
+  })
+  return plans
+}
+
+/** For a worker that has found nothing, and may wait: the first partition with records that can be locked before they are committed. */
+export function planEarly(queues: readonly (readonly PartitionOffer[])[], max: number): LeaderPlan[][] {
+  const isOffered = ({ early = 0 }: PartitionOffer): boolean => early > 0
+  const first = queues.findIndex(offers => offers.some(isOffered))
+  return queues.map((offers, i) => {
+    if (i !== first) return []
+    const { brokerId, partition } = offers.find(isOffered)!
+    return [
+      {
+        brokerId,
+        max,
+        isRedelivery: false,
+        partitions: [partition],
+        suspects: NO_ROOM_FOR_SUSPECTS,
+        isEarly: true,
+      },
+    ]
   })
 }
 
@@ -73,5 +102,8 @@ export function planInOrder(
 }
 
 function heldIn(offers: readonly PartitionOffer[]): HeldSuspects {
-  return offers.map(({ suspects }) => suspects?.held ?? NO_SUSPECTS).reduce(together, NO_SUSPECTS)
+  return offers.reduce(
+    (held, { suspects }) => (suspects === null ? held : together(held, suspects.held)),
+    NO_SUSPECTS,
+  )
 }

@@ -1,15 +1,18 @@
+import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
-import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
+import { after, allOf, type Soon } from '../../../shared/base/soon.ts'
+import { type Clock, sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
+import type { ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
+import { RETRY_TIMEOUT_MS, UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import { handOutMs } from '../../queues/job.ts'
 import { requireInTouch } from './cut-off.ts'
+import type { LeaderSide } from './leader-side.ts'
 import type { Leaders } from './leaders.ts'
-import type { LeaderPlan, PartitionOffer } from './receive-plan.ts'
-import { planInOrder } from './receive-plan.ts'
+import { type LeaderPlan, type PartitionOffer, planEarly, planInOrder } from './receive-plan.ts'
 import { nextStep } from './receive-steps.ts'
 import { UnsentResponses } from './unsent-responses.ts'
 import { WaitingLine } from './waiting-line.ts'
@@ -40,7 +43,7 @@ export type Receiving = {
   /** True: the request may have got jobs before. So it takes no others while a leader is missing, within the retry timeout. */
   readonly isRepeat: boolean
   /** Aborted when the worker is gone. */
-  readonly left: AbortSignal
+  readonly left: EndSignal
   /** The connection of the request, if that has others too. */
   readonly stream?: object | undefined
   /** Throws if the worker may not have jobs any more. */
@@ -49,11 +52,19 @@ export type Receiving = {
   readonly beside?: (() => Promise<void>) | undefined
 }
 
-/** A request with the time at which it has come, in monotonic milliseconds. */
-type Running = Receiving & Source & { readonly began: number }
+/** A request at this node. `began`: monotonic milliseconds. */
+type Running = {
+  readonly asked: Receiving
+  readonly queues: readonly Source[]
+  readonly lines: readonly WaitingLine[]
+  readonly began: number
+}
+/** What the leaders of a queue have. `isWhole`: every partition has answered. */
+type Poll = { readonly offers: PartitionOffer[]; readonly hasLeft: boolean; readonly isWhole: boolean }
 type Taken = {
-  readonly group: string
-  readonly jobs: readonly DeliveredJob[]
+  /** The index of its queue. */
+  readonly queue: number
+  readonly jobs: DeliveredJob[]
   readonly giveBack: () => void
   readonly staleAt: number
 }
@@ -63,19 +74,33 @@ export class Receiver {
   readonly unsent = new UnsentResponses()
   readonly #broker: Broker
   readonly #leaders: Leaders
+  readonly #here: Pick<LeaderSide, 'offers' | 'acquire'>
+  /** The waits of a busy queue end within a moment. */
+  readonly #waitClock: Pick<Clock, 'monotonic' | 'timer'>
   readonly #lines = new Map<string, WaitingLine>()
   /** Each acquisition begins with another partition. */
   #turn = 0
   #calls = 0
   #isStopped = false
 
-  constructor(broker: Broker, leaders: Leaders) {
+  constructor(broker: Broker, leaders: Leaders, here: Pick<LeaderSide, 'offers' | 'acquire'>) {
+    const { clock, timeouts } = broker
     this.#broker = broker
     this.#leaders = leaders
+    this.#here = here
+    this.#waitClock = {
+      monotonic: () => clock.monotonic(),
+      timer: (ms, callback) => timeouts.timer(ms, callback),
+    }
     broker.peers.serve(messages.wakeWorkers, async ({ group, topicId }) => {
-      this.#lines.get(`${topicId} ${group}`)?.wake()
+      this.wake(group, topicId)
       return {}
     })
+  }
+
+  /** Called when a leader has work. */
+  wake(group: string, topicId: string): void {
+    this.#lines.get(`${topicId} ${group}`)?.wake()
   }
 
   /** Ends all waits, as if their time were over. */
@@ -98,53 +123,62 @@ export class Receiver {
   async receiveInOrder(sources: readonly Source[], asked: Receiving): Promise<DeliveredJob[][]> {
     const names = sources.map(({ topicId, group }) => `${topicId} ${group}`)
     const lines = names.map(name => {
-      const line = this.#lines.get(name) ?? new WaitingLine(this.#broker.clock)
+      const line = this.#lines.get(name) ?? new WaitingLine(this.#waitClock)
       this.#lines.set(name, line)
       line.users += 1
       return line
     })
     const began = this.#broker.clock.monotonic()
     try {
-      return await this.#receive(
-        sources.map(source => ({ ...asked, ...source, began })),
-        lines,
-      )
+      return await this.#receive({ asked, queues: sources, lines, began })
     } finally {
-      for (const [i, line] of lines.entries()) {
+      lines.forEach((line, i) => {
         line.users -= 1
         if (line.users === 0) this.#lines.delete(names[i]!)
         else line.wakeNext()
-      }
+      })
     }
   }
 
-  async #receive(queues: readonly Running[], lines: readonly WaitingLine[]): Promise<DeliveredJob[][]> {
+  async #receive(request: Running): Promise<DeliveredJob[][]> {
     const { clock } = this.#broker
-    const asked = queues[0]!
-    const waitEnd = clock.monotonic() + asked.waitMs
-    const retryEnd = clock.monotonic() + timeoutOf(clock, RETRY_TIMEOUT_MS)
+    const { asked, queues, lines, began } = request
+    const waitEnd = began + asked.waitMs
+    const retryEnd = began + timeoutOf(clock, RETRY_TIMEOUT_MS)
     const countWakes = (): number => lines.reduce((sum, { wakes }) => sum + wakes, 0)
     for (let { beside } = asked; !asked.left.aborted; beside = undefined) {
       const wakes = countWakes()
-      const polls = await Promise.all(queues.map(queue => this.#poll(queue)))
+      asked.checkRights()
+      const polling = allOf(queues.map(queue => this.#poll(request, queue)))
+      const polls = polling instanceof Promise ? await polling : polling
       const isServed = polls.some(({ offers }) => offers.length > 0)
       const isWhole = polls.every(poll => poll.isWhole)
       const hasLeft = polls.some(poll => poll.hasLeft)
       const mayRetry = clock.monotonic() < retryEnd && !this.#isStopped
       const awaitsLeaders = mayRetry && !isWhole && (asked.isRepeat || !isServed)
       const max = this.unsent.jobsFor(queues, asked.stream, asked.max)
-      const wanted = polls.map(({ offers }, i) =>
-        offers.filter(({ partition }) => queues[i]!.partitions?.includes(partition) ?? true),
-      )
-      const plans = awaitsLeaders || max === 0 || hasLeft ? [] : planInOrder(wanted, max, this.#turn)
-      const hasPlan = plans.some(plan => plan.length > 0)
+      const wanted = polls.map(({ offers }, i) => {
+        const { partitions } = queues[i]!
+        return partitions === undefined
+          ? offers
+          : offers.filter(({ partition }) => partitions.includes(partition))
+      })
+      const mayTake = !awaitsLeaders && max > 0 && !hasLeft
+      const ready = mayTake ? planInOrder(wanted, max, this.#turn) : []
+      const hasPlan = ready.some(plan => plan.length > 0)
       if (hasPlan) this.#turn += 1
-      const jobs = await this.#acquireAll(queues, plans, beside)
-      if (jobs.some(some => some.length > 0) || hasLeft) return jobs
-      for (const [i, { offers }] of polls.entries())
+      // Acknowledgements must not wait for the commit of a new record.
+      const plans = mayTake && !hasPlan && beside === undefined ? planEarly(wanted, max) : ready
+      if (beside !== undefined || plans.some(plan => plan.length > 0)) {
+        const jobs = await this.#acquireAll(request, plans, beside)
+        if (jobs.some(some => some.length > 0)) return jobs
+      }
+      if (hasLeft) return []
+      polls.forEach(({ offers }, i) => {
         lines[i]!.awaitsSuspects = offers.some(
           ({ suspects }) => suspects !== null && suspects.offer.suspects > 0,
         )
+      })
 
       const leftMs = this.#isStopped ? 0 : waitEnd - clock.monotonic()
       const step = nextStep({
@@ -166,11 +200,12 @@ export class Receiver {
           await WaitingLine.wait(lines, LEADERS_POLL_MS, LEADERS_POLL_MS, asked.left)
           break
         case 'waitForJobs':
-          if (max === 0) await this.#untilRead(queues, lines, waitEnd)
-          else await WaitingLine.wait(lines, leftMs, isWhole ? POLL_MS : 2 * LEADERS_POLL_MS, asked.left)
+          if (max === 0) await this.#untilRead(request, waitEnd)
+          else if (!asked.left.aborted)
+            await WaitingLine.wait(lines, leftMs, isWhole ? POLL_MS : 2 * LEADERS_POLL_MS, asked.left)
           break
         case 'notServed':
-          throw notServed(asked)
+          throw notServed(queues[0]!)
         case 'timedOut':
           return []
       }
@@ -179,86 +214,95 @@ export class Receiver {
   }
 
   /** Waits until the client may have jobs again. It does so outside the lines, where it would take the turns of others. */
-  async #untilRead(queues: readonly Running[], lines: readonly WaitingLine[], end: number): Promise<void> {
+  async #untilRead({ asked: { stream, left }, queues, lines }: Running, end: number): Promise<void> {
     const { clock } = this.#broker
-    const { stream, left } = queues[0]!
     for (const line of lines) line.wakeNext()
     const mayWait = (): boolean => !left.aborted && !this.#isStopped && clock.monotonic() < end
     while (mayWait() && this.unsent.jobsFor(queues, stream, 1) === 0)
       await sleep(clock, Math.min(UNREAD_POLL_MS, end - clock.monotonic()))
   }
 
-  /** Asks all leaders what they have. `isWhole`: every partition has answered. */
-  async #poll({ group, topicId, worker, request, waitMs, began, checkRights }: Running) {
-    const { clusterView, clock } = this.#broker
-    checkRights()
-    const topic = clusterView.image.topicById(topicId)
+  /** Asks all leaders what they have. Where this node leads, that is one call and no wait. */
+  #poll({ asked: { worker, request, waitMs }, began }: Running, { group, topicId }: Source): Soon<Poll> {
+    const { clusterView, clock, peerClient } = this.#broker
+    const { image, brokerId: own } = clusterView
+    const topic = image.topicById(topicId)
     if (topic === undefined)
       throw new DmqError('UNKNOWN_TOPIC', `the topic of the queue ${group} was deleted`)
-    const leaders = new Set(topic.rows.map(row => clusterView.image.partition(row).leader))
-    const wakes = waitMs > 0 ? clusterView.brokerId : -1
-    const ageMs = Math.floor(clock.monotonic() - began)
-    let hasLeft = false
-    const looking = Array.from(leaders, async brokerId => {
-      if (brokerId === null) return []
-      const asking = this.#broker.peerClient.ask(brokerId, messages.pollJobs, {
-        group,
-        topicId,
-        worker,
-        request,
-        wakes,
-        ageMs,
-        waitMs,
-      })
-      const answer = await (brokerId === clusterView.brokerId
-        ? asking
-        : within(asking, POLL_TIMEOUT_MS, clock, null))
-      if (answer?.isUnknownGroup === true) throw unknownQueue(group)
-      hasLeft ||= answer?.hasLeft === true
-      return answer?.partitions.map((one): PartitionOffer => ({ ...one, brokerId })) ?? []
-    })
-    const offers = (await Promise.all(looking)).flat()
-    return {
-      offers,
-      hasLeft,
-      isWhole: new Set(offers.map(({ partition }) => partition)).size >= topic.rows.length,
+    const leaders: number[] = []
+    for (const row of topic.rows) {
+      const { leader } = image.partition(row)
+      if (leader !== null && !leaders.includes(leader)) leaders.push(leader)
     }
+    const ageMs = Math.floor(clock.monotonic() - began)
+    const question = { group, topicId, worker, request, wakes: waitMs > 0 ? own : -1, ageMs, waitMs }
+    const asking = leaders.map(
+      (brokerId): Soon<ResponseIn<typeof messages.pollJobs> | null> =>
+        brokerId === own
+          ? this.#here.offers(question)
+          : within(peerClient.ask(brokerId, messages.pollJobs, question), POLL_TIMEOUT_MS, clock, null),
+    )
+
+    return after(allOf(asking), answers => {
+      if (answers.some(answer => answer?.isUnknownGroup === true)) throw unknownQueue(group)
+      const offers: PartitionOffer[] = []
+      answers.forEach((answer, i) => {
+        for (const { partition, available, hasRedelivery, suspects, early = 0 } of answer?.partitions ?? [])
+          offers.push({ partition, available, hasRedelivery, suspects, early, brokerId: leaders[i]! })
+      })
+      // Two nodes may both believe that they lead a partition.
+      const served = leaders.length === 1 ? offers.length : new Set(offers.map(one => one.partition)).size
+      return {
+        offers,
+        hasLeft: answers.some(answer => answer?.hasLeft === true),
+        isWhole: served >= topic.rows.length,
+      }
+    })
   }
 
   async #acquireAll(
-    queues: readonly Running[],
+    request: Running,
     plans: readonly (readonly LeaderPlan[])[],
     beside: Receiving['beside'],
   ): Promise<DeliveredJob[][]> {
-    const { checkRights, left, stream } = queues[0]!
-    const isMaking = stream !== undefined && plans.some(plan => plan.length > 0)
+    const { queues } = request
+    const { checkRights, left, stream } = request.asked
     const besides = beside?.()
-    const taking = Promise.all(plans.flatMap((plan, i) => plan.map(take => this.#acquire(queues[i]!, take))))
+    const taking: Promise<Taken>[] = []
+    plans.forEach((plan, queue) => {
+      for (const take of plan) taking.push(this.#acquire(request, queue, take))
+    })
+    const isMaking = stream !== undefined && taking.length > 0
     if (isMaking) this.unsent.making(queues, stream, 1)
     try {
-      const [taken] = await Promise.all([taking, besides])
+      if (besides !== undefined) await besides
+      const taken = taking.length === 1 ? [await taking[0]!] : await Promise.all(taking)
       checkRights()
-      // Another leader may have taken so long that these locks would end before their worker renews them.
       const now = this.#broker.clock.monotonic()
-      const fresh = left.aborted ? [] : taken.filter(({ staleAt }) => now < staleAt)
-      for (const one of taken) if (!fresh.includes(one) && one.jobs.length > 0) one.giveBack()
-      return queues.map(({ group }) => fresh.flatMap(one => (one.group === group ? one.jobs : [])))
+      const all = queues.map((): DeliveredJob[] => [])
+      // Another leader may have taken so long that these locks would end before their worker renews them.
+      for (const { queue, jobs, staleAt, giveBack } of taken)
+        if (!left.aborted && now < staleAt)
+          all[queue] = all[queue]!.length === 0 ? jobs : all[queue]!.concat(jobs)
+        else if (jobs.length > 0) giveBack()
+      return all
     } catch (error) {
-      for (const { giveBack } of await taking) giveBack()
+      for (const { giveBack } of await Promise.all(taking)) giveBack()
       throw error
     } finally {
       if (isMaking) this.unsent.making(queues, stream, -1)
     }
   }
 
-  async #acquire(
-    { group, topicId, worker, request, lockMs, began }: Running,
-    { brokerId, ...take }: LeaderPlan,
-  ): Promise<Taken> {
-    const call = `${this.#broker.clusterView.incarnationId.slice(0, 8)}${(this.#calls++).toString(36)}`
-    const giveBack = (): void =>
-      void this.#leaders.giveBack({ group, topicId, worker, call }, take.partitions)
-    const askedAt = this.#broker.clock.monotonic()
+  #acquire(running: Running, queue: number, plan: LeaderPlan): Promise<Taken> {
+    const { clusterView, clock, peerClient } = this.#broker
+    const { group, topicId } = running.queues[queue]!
+    const { worker, request, lockMs } = running.asked
+    const { brokerId, max, isRedelivery, partitions, suspects, isEarly = false } = plan
+    const call = `${clusterView.incarnationId.slice(0, 8)}${(this.#calls++).toString(36)}`
+    const giveBack = (): void => void this.#leaders.giveBack({ group, topicId, worker, call }, partitions)
+    const askedAt = clock.monotonic()
+    const ageMs = Math.floor(askedAt - running.began)
     const asked = {
       group,
       topicId,
@@ -266,15 +310,24 @@ export class Receiver {
       request,
       call,
       lockMs,
-      ageMs: Math.floor(askedAt - began),
-      ...take,
+      max,
+      isRedelivery,
+      partitions,
+      ageMs,
+      suspects,
+      isEarly,
     }
-    const response = await this.#broker.peerClient.askOnce(brokerId, messages.acquireJobs, asked)
-    // The leader may have locked jobs of which nobody will hear.
-    const isUnknown = response === UNKNOWN || response.isDoubtful
-    if (isUnknown) giveBack()
-    const jobs = isUnknown ? [] : response.jobs
-    return { group, jobs, giveBack, staleAt: askedAt + handOutMs(jobs[0]?.lockMs ?? 0) }
+    const acquiring: Promise<ResponseIn<typeof messages.acquireJobs> | Unknown> =
+      brokerId === clusterView.brokerId
+        ? this.#here.acquire(asked)
+        : peerClient.askOnce(brokerId, messages.acquireJobs, asked)
+    return acquiring.then(response => {
+      // The leader may have locked jobs of which nobody will hear.
+      const isUnknown = response === UNKNOWN || response.isDoubtful
+      if (isUnknown) giveBack()
+      const jobs = isUnknown ? [] : (response.jobs as DeliveredJob[])
+      return { queue, jobs, giveBack, staleAt: askedAt + handOutMs(jobs[0]?.lockMs ?? 0) }
+    })
   }
 }
 

@@ -1,3 +1,5 @@
+import type { EndSignal } from '../../../shared/base/end-signal.ts'
+
 /** A stream gets no more jobs while it has not read so much. */
 const OF_STREAM = 8 * 1024 * 1024
 /** The size of a response is known only when its jobs are locked. So a stream has only this many of one queue in the making. */
@@ -21,7 +23,7 @@ export class UnsentResponses {
   }
 
   /** Counts a response until `over` aborts. `stream` is left out for a plain request: that has its connection to itself. */
-  add(group: string, stream: object | undefined, bytes: number, over: AbortSignal): void {
+  add(group: string, stream: object | undefined, bytes: number, over: EndSignal): void {
     if (over.aborted || bytes === 0) return
     const count = (more: number): void => {
       this.#count(group, more)

@@ -1,3 +1,4 @@
+import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import type { Clock, Timer } from '../../../shared/io/clock.ts'
 
 /**
@@ -11,11 +12,11 @@ export class WaitingLine {
   users = 0
   /** True: the last worker that found nothing had no room for the suspects that are ready. */
   awaitsSuspects = false
-  readonly #clock: Clock
+  readonly #clock: Pick<Clock, 'monotonic' | 'timer'>
   readonly #waiting = new Set<() => void>()
   #poll: { readonly at: number; readonly timer: Timer } | null = null
 
-  constructor(clock: Clock) {
+  constructor(clock: Pick<Clock, 'monotonic' | 'timer'>) {
     this.#clock = clock
   }
 
@@ -32,7 +33,7 @@ export class WaitingLine {
    * Resolves when it is this worker's turn in one of the lines, or after `ms`. A wake may be lost, so one of each line looks after
    * `pollMs` anyway.
    */
-  static wait(lines: readonly WaitingLine[], ms: number, pollMs: number, left: AbortSignal): Promise<void> {
+  static wait(lines: readonly WaitingLine[], ms: number, pollMs: number, left: EndSignal): Promise<void> {
     return new Promise(resolve => {
       const end = (): void => {
         timer.cancel()

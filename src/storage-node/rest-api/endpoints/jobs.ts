@@ -1,3 +1,4 @@
+import { Ending } from '../../../shared/base/end-signal.ts'
 import { DmqError } from '../../../shared/base/errors.ts'
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
@@ -25,6 +26,7 @@ import { unknownQueue } from '../../delivery/workers/receiver.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { requireLevel } from '../queues/level.ts'
+import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
 import { requireServing } from './serving.ts'
 
@@ -34,16 +36,19 @@ export const handleReceiveJobs = storageEndpoint(routes.receiveJobs, async (cont
   const topic = topicOf(context, group, body.topic)
   const acknowledgements = acknowledgementsIn(context, caller, group, body)
   let outcome: AcknowledgeAnswer = { lost: [] }
-  const acknowledgeAll = async (): Promise<void> => {
-    outcome = await acknowledge(context, group, acknowledgements, call)
-  }
+  const acknowledgeAll = (): Promise<void> =>
+    acknowledge(context, group, acknowledgements, call).then(answer => {
+      outcome = answer
+    })
 
   // A job that was acquired beside a hold would slip past it.
   const holds = body.release?.some(({ holdsQueue }) => holdsQueue) === true
   if (holds) await acknowledgeAll()
   const beside = acknowledgements.size === 0 || holds ? undefined : acknowledgeAll
-  const [records] = await receive(context, call, [{ group, topic }], beside)
-  return { records: records!, ...outcome }
+  const records = (await receive(context, call, [{ group, topic }], beside))[0]!
+  nameLeader(context, call, topic)
+  const { lost, undecided } = outcome
+  return undecided === undefined ? { records, lost } : { records, lost, undecided }
 })
 
 export const handleReceiveInOrder = storageEndpoint(routes.receiveInOrder, async (context, call) => {
@@ -65,10 +70,12 @@ async function receive(
 ): Promise<ReceivedJob[][]> {
   const { body, caller } = call
   const client = context.client.as(caller)
-  await awaitQuota(client, fetch, call, brokerId => brokerId === context.node.brokerId)
+  const held = awaitQuota(client, fetch, call, brokerId => brokerId === context.node.brokerId)
+  if (held !== null) await held
   const { receiver } = context.jobs
-  const left = call.left?.()
-  const needs = queues.flatMap(({ group, topic }) => [onGroup('READ', group), onTopic('READ', topic.name)])
+  const left = call.ended ?? call.left?.()
+  const needs: Need[] = []
+  for (const { group, topic } of queues) needs.push(onGroup('READ', group), onTopic('READ', topic.name))
   const all = await receiver.receiveInOrder(
     queues.map(({ group, topic }) => ({ group, topicId: topic.id })),
     {
@@ -78,7 +85,7 @@ async function receive(
       lockMs: body.lockMs ?? 0,
       request: body.requestId?.toWellFormed() ?? '',
       isRepeat: body.isRepeat === true,
-      left: left ?? new AbortController().signal,
+      left: left ?? new Ending(),
       stream: call.stream,
       checkRights: () => requireRights(context, caller, needs),
       beside,
@@ -107,6 +114,8 @@ export const handleAcknowledgeJobs = storageEndpoint(routes.acknowledgeJobs, asy
     if ((await context.jobs.leaders.giveBack(request, [...topic.rows.keys()])) === UNKNOWN)
       throw notConfirmed(group)
   }
+  const [first] = acknowledgements.values()
+  nameLeader(context, call, first && context.node.image.topicById(first.topicId))
   return outcome
 })
 
@@ -157,8 +166,13 @@ function acknowledgementsIn(
         'INVALID_REQUEST',
         `the receipt ${receipt} has two outcomes in this request; give it one`,
       )
+    const { topicId, partition, offset, stateEpoch, lock } = receiptIn(group, receipt)
     all.set(receipt, {
-      ...receiptIn(group, receipt),
+      topicId,
+      partition,
+      offset,
+      stateEpoch,
+      lock,
       type,
       delayMs,
       reason: reason?.slice(0, REASON_LENGTH_MAX),
@@ -176,13 +190,13 @@ function acknowledgementsIn(
   }
   for (const { receipt, reason } of reject) add(receipt, 'reject', undefined, reason)
 
-  const topicIds = new Set(all.values().map(({ topicId }) => topicId))
-  const names = [...topicIds].flatMap(id => image.topicById(id)?.name ?? [])
-  requireRights(
-    context,
-    caller,
-    names.map(name => onTopic('READ', name)),
-  )
+  const needs: Need[] = []
+  for (const { topicId } of all.values()) {
+    const name = image.topicById(topicId)?.name
+    if (name !== undefined && !needs.some(need => need.resourceName === name))
+      needs.push(onTopic('READ', name))
+  }
+  requireRights(context, caller, needs)
   return all
 }
 
@@ -204,7 +218,7 @@ async function acknowledge(
   const results = unheld === null ? ofSent : acknowledgements.map(one => ofSent[sent.indexOf(one)] ?? UNKNOWN)
   if (acknowledgements.length > 0) receiver.acknowledged(group, acknowledgements[0]!.topicId)
   const receiptsWith = (result: AcknowledgeResult): string[] =>
-    [...all.keys()].filter((_, i) => results[i] === result)
+    results.includes(result) ? [...all.keys()].filter((_, i) => results[i] === result) : []
   const lost = receiptsWith('lockLost')
   if (!results.includes(UNKNOWN)) return { lost }
   if (isPartial) return { lost, undecided: receiptsWith(UNKNOWN) }

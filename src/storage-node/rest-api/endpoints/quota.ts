@@ -10,9 +10,20 @@ const WAIT_MS_MAX = 5_000
 
 /**
  * Waits until the caller of `client` is within its quota for this API at the brokers that `isAsked` chooses. Throws
- * THROTTLING_QUOTA_EXCEEDED if that takes long; nothing is done by then.
+ * THROTTLING_QUOTA_EXCEEDED if that takes long; nothing is done by then. Null: the cluster has no quotas.
  */
-export async function awaitQuota(
+export function awaitQuota(
+  client: LeaderClient,
+  api: AnyApi,
+  call: Pick<Call, 'caller' | 'setHeader'>,
+  isAsked: (brokerId: number) => boolean,
+): Promise<void> | null {
+  return client.broker.clusterView.image.cluster.quotas === undefined
+    ? null
+    : waitWhileHeld(client, api, call, isAsked)
+}
+
+async function waitWhileHeld(
   client: LeaderClient,
   api: AnyApi,
   call: Pick<Call, 'caller' | 'setHeader'>,

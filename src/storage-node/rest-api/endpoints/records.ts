@@ -24,6 +24,7 @@ import { withUnstable } from '../records/unstable.ts'
 import { pathsIn } from '../records/where.ts'
 import type { TicketOwner } from '../records/write-ticket.ts'
 import { ticketText } from '../records/write-ticket.ts'
+import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
 import { requireServing } from './serving.ts'
 
@@ -94,9 +95,11 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
   const { params, query } = call
   const { topic } = params
   // The parser of lines leaves them as bytes, so that those that are not UTF-8 can be refused.
-  const body = Buffer.from(call.body as string | Buffer)
+  const body = Buffer.isBuffer(call.body) ? call.body : Buffer.from(call.body as string)
   const client = accessOf(context, topic).client.as(call.caller)
-  if (body.length > 0) await awaitQuota(client, produce, call, brokerId => client.leadsSome(brokerId, topic))
+  const held =
+    body.length > 0 && awaitQuota(client, produce, call, brokerId => client.leadsSome(brokerId, topic))
+  if (held) await held
   // The topic may have been deleted during that wait.
   const { writer } = accessOf(context, topic)
   const written =
@@ -104,6 +107,7 @@ export const handleWriteRecords = storageEndpoint(routes.writeRecords, async (co
       ? await writer.write(topic, body, call.caller)
       : await writeAndPassTicket(context, call, body, query.ticket)
   call.setHeader('content-type', LINES)
+  nameLeader(context, call, context.node.image.topic(topic))
   return written.map(line => `${JSON.stringify(line)}\n`).join('')
 })
 

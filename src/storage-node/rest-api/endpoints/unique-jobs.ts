@@ -11,6 +11,7 @@ import { UNKNOWN } from '../../broker/peer-client.ts'
 import { storageEndpoint } from '../context.ts'
 import { requireLevel } from '../queues/level.ts'
 import { type JobFault, noRoom, otherQueueOf, ownJobsOf } from '../queues/own-job.ts'
+import { nameLeader } from './leader-hint.ts'
 import { awaitQuota } from './quota.ts'
 import { scheduleOf } from './schedules.ts'
 
@@ -65,6 +66,7 @@ export const handleSendUniqueJobs = storageEndpoint(routes.sendUniqueJobs, async
       ? { error: faults[outcome] }
       : { isDuplicate: outcome === 'duplicate' }
   })
+  nameLeader(context, call, schedule)
   return { results }
 })
 

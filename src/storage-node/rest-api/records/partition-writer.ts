@@ -1,16 +1,15 @@
 import { type Deferred, deferred } from '../../../shared/base/deferred.ts'
 import { timeoutOf } from '../../../shared/io/clock.ts'
-import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
 import { BATCH_HEADER_BYTES, type InTransaction } from '../../../shared/protocol/kafka/record-batch.ts'
 import { batchWith, type NewRecord } from '../../../shared/protocol/kafka/records.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
-import { UNKNOWN } from '../../broker/peer-client.ts'
+import { UNKNOWN, type Unknown } from '../../broker/peer-client.ts'
 import type { LeaderClient } from '../../kafka-api/leader-client.ts'
 import type { BatchFault } from '../../kafka-api/records/batch-faults.ts'
+import type { Produced } from '../../kafka-api/records/take-batch.ts'
 import { isNearInTime, type PlannedBatch } from './write-plan.ts'
 
-const ALL = -1
 const COMMIT_MS = 5_000
 const DELIVERY_TIMEOUT_MS = 30_000
 /** A caller with a ticket can go on at another node, and should hear soon that this one gets nowhere. */
@@ -154,39 +153,34 @@ export async function writeInOrder(
 }
 
 /** Sends a batch until it is written or refused, or until the time is over. */
-async function deliver(
+function deliver(
   to: Destination,
   records: readonly NewRecord[],
-  numbers: { readonly producer: InTransaction; readonly baseSequence: number },
+  { producer, baseSequence }: { readonly producer: InTransaction; readonly baseSequence: number },
   timeoutMs: number,
 ): Promise<Delivered> {
   const { clock, peerClient } = to.client.broker
-  const batch = batchWith(records, { ...numbers, timestamp: clock.epoch() })
+  const batch = batchWith(records, { producer, baseSequence, timestamp: clock.epoch() })
   let last: Delivered | undefined
-  await peerClient.retry(async () => {
-    const written = await send(to, batch)
+  const judge = (written: Written): Written | Unknown => {
     last = { written, isRepeated: last !== undefined }
     return 'baseOffset' in written || !PASSING.has(written.errorCode) ? written : UNKNOWN
-  }, timeoutMs)
-  return last!
+  }
+  return peerClient.retry(() => send(to, batch).then(judge), timeoutMs).then(() => last!)
 }
 
 /** Sends a batch once, with `acks=all`. */
-export async function send(
-  { client, topic, partition: index }: Destination,
-  records: Buffer,
-): Promise<Written> {
-  const leader = client.leaderOf(topic, index)
-  const topics = [{ name: topic, partitions: [{ index, records }] }]
-  const request = {
-    transactionalId: null,
-    acks: ALL,
-    timeoutMs: timeoutOf(client.broker.clock, COMMIT_MS),
-    topics,
-  }
-  const answer = leader === null ? null : await client.ask(leader, produce, 9, request)
-  const outcome = answer?.topics[0]?.partitions[0]
-  if (outcome === undefined) return unavailable(`partition ${index} of ${topic} has no leader now`)
+export function send({ client, topic, partition }: Destination, batch: Buffer): Promise<Written> {
+  return client
+    .append(topic, partition, batch, timeoutOf(client.broker.clock, COMMIT_MS))
+    .then(produced =>
+      produced === null
+        ? unavailable(`partition ${partition} of ${topic} has no leader now`)
+        : writtenOf(produced),
+    )
+}
+
+function writtenOf(outcome: Produced): Written {
   const { errorCode, errorMessage, baseOffset } = outcome
   if (errorCode === KAFKA_ERRORS.NONE) return { baseOffset }
   const message = errorMessage ?? 'the record is refused'

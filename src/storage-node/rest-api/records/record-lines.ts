@@ -59,7 +59,7 @@ function beginningOf(bytes: Buffer | null, bytesMax: number): Buffer | null {
 }
 
 /** A record that is to be written, and the partition that its line names. */
-export type AddressedRecord = NewRecord & { readonly partition?: number }
+export type AddressedRecord = NewRecord & { readonly partition?: number | undefined }
 
 export function recordOf(line: NewRecordLine): AddressedRecord {
   const { key = null, value = null, headers = [], partition, offset, timestamp } = line
@@ -68,7 +68,7 @@ export function recordOf(line: NewRecordLine): AddressedRecord {
     value: bytesOf(value),
     headers: headers.map(({ name, value }) => ({ name, value: bytesOf(value) })),
     // A line with an offset was read from a topic. Its partition is where the record lay there, and does not count here.
-    ...(partition === undefined || offset !== undefined ? {} : { partition }),
-    ...(timestamp === undefined ? {} : { timestamp }),
+    partition: offset === undefined ? partition : undefined,
+    timestamp,
   }
 }

@@ -1,4 +1,5 @@
 import { DmqError } from '../../../shared/base/errors.ts'
+import { after } from '../../../shared/base/soon.ts'
 import type { WrittenLine } from '../../../shared/protocol/rest/record-schemas.ts'
 import type { Caller } from '../../../shared/security/caller.ts'
 import type { TopicWriter } from './topic-writer.ts'
@@ -39,7 +40,7 @@ export async function writeWithTicket(writer: TopicWriter, write: TicketWrite): 
   const use = ticket.isOwn ? useOf(ticket, facts, isFirstAttempt) : 'void'
   if (use === 'void') return { written: [], next: await writer.firstTicket(facts), isVoid: true }
   const written = use === 'write' ? await writer.writeOnce(topic, body, ticket, caller) : []
-  return { written, next: await writer.ticketAfter(ticket, facts), isVoid: false }
+  return after(writer.ticketAfter(ticket, facts), next => ({ written, next, isVoid: false }))
 }
 
 async function firstTicket(writer: TopicWriter, { topic, body }: TicketWrite): Promise<Ticket> {

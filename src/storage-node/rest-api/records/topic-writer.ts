@@ -1,3 +1,4 @@
+import type { Soon } from '../../../shared/base/soon.ts'
 import { PRODUCER_IDS_ARE_UNIQUE, supports } from '../../../shared/metadata/features.ts'
 import { isUniqueProducerId } from '../../../shared/metadata/producer-id-ranges.ts'
 import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
@@ -35,8 +36,8 @@ export class TopicWriter {
   /** Writes every good line. Resolves with one result for each line that is not blank, in their order. */
   write(topic: string, body: Buffer, caller: Caller): Promise<WrittenLine[]> {
     const { id } = this.#client.broker.clusterView.image.topic(topic)!
-    const rules = this.#rulesOf(topic)
-    const plan = planWrite(body, { ...rules, turn: this.#turn++, isRepeatable: false })
+    const rules = this.#rulesOf(topic, this.factsOf(topic), this.#turn++, false)
+    const plan = planWrite(body, rules)
     this.#auditCancellations(topic, plan, rules, caller)
     return carryOut(plan, (partition, batches) => {
       const writer = this.#writer(id, partition)
@@ -48,16 +49,8 @@ export class TopicWriter {
 
   /** Writes the first lines once, however often it is asked. Resolves with results for those that it took, and for a bad line at which it stopped. */
   writeOnce(topic: string, body: Buffer, ticket: Ticket, caller: Caller): Promise<WrittenLine[]> {
-    const { partitions, batchBytes, producerId, producerEpoch } = ticket
-    const turn = producerId + producerEpoch
-    const rules = this.#rulesOf(topic)
-    const plan = planWrite(body, {
-      ...rules,
-      partitions,
-      batchBytes,
-      turn,
-      isRepeatable: true,
-    })
+    const rules = this.#rulesOf(topic, ticket, ticket.producerId + ticket.producerEpoch, true)
+    const plan = planWrite(body, rules)
     this.#auditCancellations(topic, plan, rules, caller)
     return carryOut(plan, (partition, batches) =>
       writeInOrder(
@@ -85,11 +78,14 @@ export class TopicWriter {
       })
   }
 
-  factsOf(topic: string): TopicFacts {
-    const { image } = this.#client.broker.clusterView
-    const { partitions, batchBytes } = this.#rulesOf(topic)
-    const hasTags = supports(image.cluster, PRODUCER_IDS_ARE_UNIQUE)
-    return { partitions, batchBytes, topicTag: hasTags ? topicTagOf(image.topic(topic)!.id) : null }
+  factsOf(name: string): TopicFacts {
+    const { image, brokerId } = this.#client.broker.clusterView
+    const topic = image.topic(name)!
+    return {
+      partitions: topic.rows.length,
+      batchBytes: Math.min(BATCH_BYTES, rulesOf(image, topic, brokerId).limits.bytesMax),
+      topicTag: supports(image.cluster, PRODUCER_IDS_ARE_UNIQUE) ? topicTagOf(topic.id) : null,
+    }
   }
 
   /** Null: this node has no producer id left, and no controller gives it more now. */
@@ -102,21 +98,35 @@ export class TopicWriter {
   }
 
   /** Null: a first ticket has to follow. */
-  async ticketAfter(ticket: Ticket, facts: TopicFacts): Promise<Ticket | null> {
+  ticketAfter(ticket: Ticket, facts: TopicFacts): Soon<Ticket | null> {
     // Another cluster may have given out the producer id of a ticket without a tag.
     if (ticket.topicTag === null && facts.topicTag !== null) return this.firstTicket(facts)
     if (!hasSuccessor(ticket)) return null
-    return { ...facts, producerId: ticket.producerId, producerEpoch: ticket.producerEpoch + 1 }
+    const { partitions, batchBytes, topicTag } = facts
+    return {
+      producerId: ticket.producerId,
+      producerEpoch: ticket.producerEpoch + 1,
+      partitions,
+      batchBytes,
+      topicTag,
+    }
   }
 
-  #rulesOf(name: string): Omit<WriteRules, 'turn' | 'isRepeatable'> {
+  #rulesOf(
+    name: string,
+    { partitions, batchBytes }: TopicFacts,
+    turn: number,
+    isRepeatable: boolean,
+  ): WriteRules {
     const { clusterView, expiryClock } = this.#client.broker
     const topic = clusterView.image.topic(name)!
     const { limits } = rulesOf(clusterView.image, topic, clusterView.brokerId)
     return {
-      partitions: topic.rows.length,
+      partitions,
+      batchBytes,
+      turn,
+      isRepeatable,
       jobJudge: jobJudgeOf(clusterView.image, topic, clusterView.brokerId),
-      batchBytes: Math.min(BATCH_BYTES, limits.bytesMax),
       limits: limitsAt(limits, produce.versions.max, expiryClock.epoch(), false),
     }
   }
@@ -138,16 +148,19 @@ async function carryOut(
   const results: WrittenLine[] = []
   for (const fault of refused) results[fault.line] = errorLine(fault, fault.line)
 
-  const writing = Array.from(batches, async ([partition, queue]) => {
-    for (const [i, outcome] of (await write(partition, queue)).entries())
-      for (const [delta, line] of queue[i]!.lines.entries())
+  const writing: Promise<void>[] = []
+  batches.forEach((queue, partition) => {
+    const note = (outcome: Written, i: number): void =>
+      queue[i]!.lines.forEach((line, delta) => {
         results[line] =
           'baseOffset' in outcome
             ? { partition, offset: outcome.baseOffset + delta }
             : errorLine(outcome, line)
+      })
+    writing.push(write(partition, queue).then(outcomes => outcomes.forEach(note)))
   })
-  await Promise.all(writing)
-  return results.flat()
+  await (writing.length === 1 ? writing[0] : Promise.all(writing))
+  return results.filter(Boolean)
 }
 
 function errorLine({ errorCode, message }: BatchFault, line: number): WrittenLine {

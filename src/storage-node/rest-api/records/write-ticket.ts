@@ -39,22 +39,30 @@ export function ticketText(
   { producerId, producerEpoch, partitions, batchBytes, topicTag }: Ticket,
   owner: TicketOwner | null,
 ): string {
-  const proof = owner === null ? [] : [owner.key.prove('ticket', owner.principal, `${producerId}`)]
-  const text = [producerId, producerEpoch, partitions, batchBytes, ...proof].join('.')
-  return topicTag === null ? text : `${text}~${topicTag}`
+  const proof = owner === null ? '' : `.${owner.key.prove('ticket', owner.principal, `${producerId}`)}`
+  return `${producerId}.${producerEpoch}.${partitions}.${batchBytes}${proof}${topicTag === null ? '' : `~${topicTag}`}`
 }
 
 /** `isOwn` is false if the ticket lacks the proof for this owner. */
 export function ticketOf(text: string, owner: TicketOwner | null): Ticket & { readonly isOwn: boolean } {
-  const fields = FORM.exec(text)?.slice(1) ?? []
-  const [producerId = 0, producerEpoch = 0, partitions = 0, batchBytes = 0] = fields.map(Number)
+  const fields = FORM.exec(text) ?? []
+  const producerId = Number(fields[1])
+  const producerEpoch = Number(fields[2])
+  const partitions = Number(fields[3] ?? 0)
   if (partitions === 0 || producerEpoch > EPOCH_MAX || !Number.isSafeInteger(producerId))
     throw new DmqError(
       'INVALID_REQUEST',
       `ticket is ${JSON.stringify(text)}; expected new, or the X-Next-Ticket of the last response`,
     )
-  const isOwn = owner?.key.verify(fields[4] ?? '', 'ticket', owner.principal, `${producerId}`) ?? true
-  return { producerId, producerEpoch, partitions, batchBytes, topicTag: fields[5] ?? null, isOwn }
+  const isOwn = owner?.key.verify(fields[5] ?? '', 'ticket', owner.principal, `${producerId}`) ?? true
+  return {
+    producerId,
+    producerEpoch,
+    partitions,
+    batchBytes: Number(fields[4]),
+    topicTag: fields[6] ?? null,
+    isOwn,
+  }
 }
 
 export function topicTagOf(topicId: string): string {

@@ -17,7 +17,7 @@ function node(leader: number | null | undefined, ask?: () => Promise<object>) {
     peers: { ask },
     clusterView: { image, serves: true },
   } as any)
-  return { clock, known, client, leaders: new Leaders(client) }
+  return { clock, known, client, leaders: new Leaders(client, {} as never) }
 }
 
 const ACCEPT = { topicId: 'id', partition: 0, offset: 0, stateEpoch: 0, lock: 1, type: 'accept' } as const

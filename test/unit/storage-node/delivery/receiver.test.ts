@@ -7,7 +7,7 @@ test('a worker that loses its permission while its jobs are locked gets none, an
   let [mayRead, givenBack] = [true, 0]
   const offer = { partition: 0, available: 1, hasRedelivery: false, suspects: null }
   const image = { topicById: () => ({ rows: [0] }), partition: () => ({ leader: 1 }) }
-  const askOnce = async () => {
+  const acquire = async () => {
     mayRead = false
     return { isDoubtful: false, jobs: [{ lockMs: 3_600_000 }] }
   }
@@ -15,9 +15,12 @@ test('a worker that loses its permission while its jobs are locked gets none, an
     clock: nodeClock,
     clusterView: { brokerId: 1, incarnationId: 'one', image },
     peers: { serve() {} },
-    peerClient: { askOnce, ask: async () => ({ partitions: [offer] }) },
   }
-  const receiver = new Receiver(broker as never, { giveBack: () => givenBack++ } as never)
+  const receiver = new Receiver(
+    broker as never,
+    { giveBack: () => givenBack++ } as never,
+    { acquire, offers: () => ({ partitions: [offer] }) } as never,
+  )
   const asked = {
     group: 'q',
     topicId: 't',

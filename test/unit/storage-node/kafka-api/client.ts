@@ -1,5 +1,4 @@
 import { Loan } from '../../../../src/shared/base/memory-pool.ts'
-import { LazyTimers } from '../../../../src/shared/io/lazy-timers.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../../../src/shared/protocol/kafka/apis/api.ts'
 import { type fetch, plainFetch } from '../../../../src/shared/protocol/kafka/apis/fetch.ts'
 import type { listOffsets } from '../../../../src/shared/protocol/kafka/apis/list-offsets.ts'
@@ -79,7 +78,6 @@ export function contextOf(broker: Broker, fetchedPartitions = 100): KafkaContext
     memory,
     fetchSessions,
     refusedBatches: new RefusedBatches(),
-    timeouts: new LazyTimers(broker.clock),
   } as unknown as KafkaContext
 }
 

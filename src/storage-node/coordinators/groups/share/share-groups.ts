@@ -50,7 +50,7 @@ export type ShareError = 'NOT_COORDINATOR' | 'COORDINATOR_NOT_AVAILABLE'
 export type CreationError = 'UNSUPPORTED_VERSION' | 'GROUP_ID_NOT_FOUND' | 'POLICY_VIOLATION'
 
 export type ShareGroupsParts = {
-  readonly log: Pick<CoordinatorLog<AnyGroupRecord>, 'write' | 'whyNot'>
+  readonly log: Pick<CoordinatorLog<AnyGroupRecord>, 'write' | 'append' | 'whyNot'>
   readonly clock: Clock
   readonly topics: ClusterTopics
   readonly mayAdd: (id: string) => boolean
@@ -228,16 +228,28 @@ export class ShareGroups {
     }
   }
 
-  /** Resolves with whether each write is taken, once that is committed. A repeat of the last write is taken again. */
-  async write(writes: readonly ShareWrite[]): Promise<boolean[] | ShareError> {
+  /** Calls back with whether each write is taken, once that is committed. A repeat of the last write is taken again. */
+  write(writes: readonly ShareWrite[], done: (areTaken: boolean[] | ShareError) => void): void {
+    const { log } = this.#parts
     const records: ShareRecord[] = []
-    const areTaken = writes.map(({ version, change, ...key }) => {
-      const known = this.share(key)
+    const areTaken = writes.map(write => {
+      const known = this.share(write)
+      const { version, change } = write
       if (known?.version === version)
-        records.push(shareRecord({ ...known, version: version + 1 }, false, change))
+        records.push(
+          shareRecord(
+            { key: known.key, version: version + 1, leaderEpoch: known.leaderEpoch },
+            false,
+            change,
+          ),
+        )
       return known?.version === version || known?.version === version + 1
     })
-    return (await this.#commit(records)) ?? areTaken
+    const written = (): void => {
+      for (const record of records) this.apply(record)
+    }
+    const ended = (isCommitted: boolean): void => done(isCommitted ? areTaken : log.whyNot)
+    if (!log.append({ records, transaction: null }, written, ended)) ended(false)
   }
 
   // Requests of operators.

@@ -1,21 +1,32 @@
-import { type Timer, within } from '../../../../shared/io/clock.ts'
+import { type Timer, timeoutOf, within } from '../../../../shared/io/clock.ts'
 import { COPY_OF } from '../../../../shared/metadata/topic-config.ts'
 import { KAFKA_ERRORS } from '../../../../shared/protocol/kafka/error-codes.ts'
 import type { SharePartitionKey } from '../../../../shared/protocol/kafka/share-records.ts'
+import type { ResponseIn } from '../../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../../shared/protocol/peers/messages.ts'
 import type { Broker } from '../../../broker/broker.ts'
+import { COMMIT_TIMEOUT_MS } from '../../../broker/peer-client.ts'
 import { roomForGroup } from '../../../queues/job-memory.ts'
 import { UNFINISHED_MAX } from '../../../queues/share-partition.ts'
 import { JOB_BYTES } from '../../../queues/share-state.ts'
 import type { Shards } from '../../runtime/shards.ts'
 import type { GroupShard } from '../group-shard.ts'
-import type { KeptShareGroup } from './share-groups.ts'
-import { type KeptShare, NOT_LOADED } from './share-groups.ts'
+import { type KeptShare, type KeptShareGroup, NOT_LOADED, type ShareWrite } from './share-groups.ts'
 
 /** Time between two looks for jobs that no leader has loaded. */
 const LOOK_MS = 2_000
 /** A reset does not wait longer for a leader: it is fenced anyway. */
 const REMIND_MS_MAX = 1_000
+
+export type Stored = ResponseIn<typeof messages.writeShares>
+
+function refusal(error: keyof typeof KAFKA_ERRORS): Stored {
+  return { errorCode: KAFKA_ERRORS[error], areTaken: [], isFull: false }
+}
+
+function bytesOfJobs({ shares }: GroupShard): number {
+  return shares.bytes
+}
 
 /** The coordinator's end of the exchange with the leaders of share partitions. They decide, and it stores. */
 export class ShareStore {
@@ -42,24 +53,41 @@ export class ShareStore {
     })
     broker.peers.serve(messages.writeShares, async ({ writes }) => {
       const shard = await shards().shardOf(writes[0]!.group)
-      const refusal = (error: keyof typeof KAFKA_ERRORS) => ({
-        errorCode: KAFKA_ERRORS[error],
-        areTaken: [],
-        isFull: false,
-      })
       if (typeof shard === 'string') return refusal(shard)
-      const areTaken = await shard.shares.write(writes)
-      if (typeof areTaken === 'string') return refusal(areTaken)
+      const writing = new Promise<Stored>(resolve => this.#write(shard, writes, resolve))
+      return within(
+        writing,
+        timeoutOf(broker.clock, COMMIT_TIMEOUT_MS),
+        broker.timeouts,
+        refusal('COORDINATOR_NOT_AVAILABLE'),
+      )
+    })
+  }
+
+  /**
+   * Stores the changes of leaders on this node. Returns false if their coordinator is not loaded here. Otherwise `done` is called
+   * when they are committed, or when this node coordinates no more.
+   */
+  writeHere(writes: readonly ShareWrite[], done: (stored: Stored) => void): boolean {
+    const shard = this.#shards().shardNow(writes[0]!.group)
+    if (typeof shard === 'string' || !shard.log.isLoaded) return false
+    this.#write(shard, writes, done)
+    return true
+  }
+
+  #write({ shares }: GroupShard, writes: readonly ShareWrite[], done: (stored: Stored) => void): void {
+    shares.write(writes, areTaken => {
+      if (typeof areTaken === 'string') return done(refusal(areTaken))
       const used = this.#bytes
       const roomForJobs = writes.map(({ group }) =>
-        Math.min(UNFINISHED_MAX, Math.floor(this.roomOf(shard.shares.group(group), used) / JOB_BYTES)),
+        Math.min(UNFINISHED_MAX, Math.floor(this.roomOf(shares.group(group), used) / JOB_BYTES)),
       )
-      return { errorCode: KAFKA_ERRORS.NONE, areTaken, isFull: used >= this.#bytesMax, roomForJobs }
+      done({ errorCode: KAFKA_ERRORS.NONE, areTaken, isFull: used >= this.#bytesMax, roomForJobs })
     })
   }
 
   get #bytes(): number {
-    return this.#shards().loaded.reduce((sum, { shares }) => sum + shares.bytes, 0)
+    return this.#shards().sumOfLoaded(bytesOfJobs)
   }
 
   /** True: the unfinished jobs of the groups that are coordinated here have used up their memory. */

@@ -17,32 +17,31 @@ const CAUSES: readonly Cause[] = [
 
 export function storedChange({ progress, ranges, deaths }: ShareChange): StoredChange {
   const places = new Map<Job, number>()
-  for (const { job } of ranges) if (job !== null && !places.has(job)) places.set(job, places.size)
-  return {
-    progress,
-    deaths,
-    jobs: Array.from(places.keys(), storedJob),
-    ranges: ranges.map(({ first, count, job, key }) => ({
-      first,
-      count,
-      key,
-      job: job ? places.get(job)! : -1,
-    })),
+  const jobs: StoredJob[] = []
+  const placeOf = (job: Job): number => {
+    const place = places.get(job) ?? jobs.push(storedJob(job)) - 1
+    places.set(job, place)
+    return place
   }
+  const stored = ranges.map(({ first, count, job, key }) => ({
+    first,
+    count,
+    key,
+    job: job ? placeOf(job) : -1,
+  }))
+  return { progress, deaths, jobs, ranges: stored }
 }
 
-export function changeIn({ progress, ranges, deaths, ...stored }: StoredChange): ShareChange {
+export function changeIn(stored: StoredChange): ShareChange {
+  const { progress, deaths } = stored
   const jobs = stored.jobs.map(jobIn)
-  return {
-    progress,
-    ...(deaths && { deaths }),
-    ranges: ranges.map(({ first, count, job, key }) => ({
-      first,
-      count,
-      key,
-      job: job < 0 ? null : jobs[job]!,
-    })),
-  }
+  const ranges = stored.ranges.map(({ first, count, job, key }) => ({
+    first,
+    count,
+    key,
+    job: job < 0 ? null : jobs[job]!,
+  }))
+  return deaths ? { progress, ranges, deaths } : { progress, ranges }
 }
 
 type StoredJob = StoredChange['jobs'][number]

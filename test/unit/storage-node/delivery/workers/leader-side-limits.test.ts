@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { batch } from '../../../../../harness/kafka/requests.ts'
 import { nodeClock } from '../../../../../src/shared/io/node-clock.ts'
 import { shareRulesFrom } from '../../../../../src/shared/metadata/share-config.ts'
-import { acquireJobs } from '../../../../../src/shared/protocol/peers/messages.ts'
 import { OpenedBatch } from '../../../../../src/storage-node/delivery/opened-batch.ts'
 import { LeaderSide } from '../../../../../src/storage-node/delivery/workers/leader-side.ts'
 import { SharePartition } from '../../../../../src/storage-node/queues/share-partition.ts'
@@ -23,18 +22,22 @@ async function leaderWith(...valueBytes: readonly number[]) {
     key: { partition: 0 },
     partition,
     source: { end, known: () => piece },
-    log: { start: 0 },
+    log: {
+      start: 0,
+      highWatermark: end,
+      whenCommitted: (_: number, done: (is: boolean) => void) => done(true),
+    },
+    isOurs: true,
     now: 0,
     isDelivering: true,
     applyLimits() {},
     changed() {},
     commit: async () => true,
   }
-  const served = new Map<unknown, (request: object) => Promise<{ jobs: { offset: number }[] }>>()
-  const broker = { clock: nodeClock, peers: { serve: served.set.bind(served) } }
-  new LeaderSide({ broker, loaded: () => share } as never).serve()
+  const broker = { clock: nodeClock, timeouts: nodeClock }
+  const leader = new LeaderSide({ broker, loaded: () => share } as never, () => {})
   const asked = { group: 'q', topicId: 't', worker: 'w', request: '', call: 'c', partitions: [0], max: 1_000 }
-  const receive = async () => (await served.get(acquireJobs)!(asked)).jobs.map(({ offset }) => offset)
+  const receive = async () => (await leader.acquire(asked as never)).jobs.map(({ offset }) => offset)
   return { partition, receive }
 }
 
