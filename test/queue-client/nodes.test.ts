@@ -9,7 +9,7 @@ test('a node that has waited in vain for a leader is left the second time, and o
   const nodes = new Nodes({ urls: ['http://127.0.0.1:1', 'http://127.0.0.1:2'] })
   const portAfter = (askedAt: number, refusedAt: number) => {
     now = refusedAt
-    nodes.lackedLeader(askedAt)
+    nodes.lackedLeader(askedAt, nodes.urlFor({ path: '/' } as never))
     return /:(\d) /.exec(nodes.silence().message)![1]
   }
   assert.equal(portAfter(0, 5_000), '1')

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timers'
+import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from 'node:timers'
 import { bodyIn } from '../../shared/base/body-text.ts'
 import {
   FrameReader,
@@ -34,6 +34,7 @@ export class CallStream {
   readonly #reader = new FrameReader(RESPONSE_BYTES_MAX)
   readonly #open = new Map<number, OpenCall>()
   readonly #aborts = new AbortWatch<OpenCall>((call, reason) => this.#giveUp(call, reason))
+  #unsent: Buffer[] = []
   #calls = 0
   #pingBytes = 0
   #isRetired = false
@@ -106,9 +107,20 @@ export class CallStream {
       }
       const call: OpenCall = { id, resolve, reject, signal, silence: setTimeout(silent, timeoutMs) }
       this.#open.set(id, call)
-      this.#socket.write(frameOf([id, route.name, path, headers?.prefer ?? null], body))
+      this.#write(frameOf([id, route.name, path, headers?.prefer ?? null], body))
       if (signal !== undefined) this.#aborts.add(signal, call)
     })
+  }
+
+  /** The calls of one turn of the event loop arrive together, and so share a sync: a send, say, and an acknowledgement. */
+  #write(frame: Buffer): void {
+    if (this.#unsent.push(frame) === 1) setImmediate(this.#flush)
+  }
+
+  readonly #flush = (): void => {
+    const frames = this.#unsent
+    this.#unsent = []
+    this.#socket.write(frames.length === 1 ? frames[0]! : Buffer.concat(frames))
   }
 
   /** Closes the stream when its open calls are over. */
@@ -140,7 +152,7 @@ export class CallStream {
   }
 
   #giveUp(call: OpenCall, reason: unknown): void {
-    this.#socket.write(frameOf([call.id]))
+    this.#write(frameOf([call.id]))
     this.#end(call).reject(reason)
   }
 

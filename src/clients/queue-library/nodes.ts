@@ -15,6 +15,7 @@ import * as routes from '../../shared/protocol/rest/routes.ts'
 import { urlsOf } from './addresses.ts'
 import { checked } from './checks.ts'
 import { QueueError, textOf } from './errors.ts'
+import { LeaderRoutes } from './leader-routes.ts'
 import { type Login, loginOf } from './login.ts'
 import { type Call, Transport } from './transport.ts'
 import type { ConnectOptions } from './types.ts'
@@ -35,7 +36,7 @@ type Attempt = { readonly answerMs?: number; readonly signal?: AbortSignal | und
 
 export type Ask = <R extends Route>(request: RestRequest<R>) => Promise<Success<R>>
 
-/** The storage nodes of a connection. All requests go to one of them until it fails, and then to the next. */
+/** The storage nodes of a connection. Requests go to one of them until it fails, and then to the next. Those for a queue go to its leader, if that is one of them. */
 export class Nodes {
   /** How long a call of the user goes on trying. */
   readonly timeoutMs: number
@@ -50,6 +51,10 @@ export class Nodes {
   readonly #storageUrls = new Set<string>()
   /** The addresses whose last request got no answer, each with what became of it. */
   readonly #unanswered = new Map<string, string>()
+  readonly #leaders = new LeaderRoutes({
+    urls: () => this.#urls,
+    brokerAt: url => this.#transport.brokerAt(url),
+  })
   #hasAnswered = false
   /** The last time that a node lacked a leader, and was not left for it. */
   #doubt: { readonly url: string; readonly at: number } | null = null
@@ -66,11 +71,17 @@ export class Nodes {
     this.#urls = [...this.#given.slice(first), ...this.#given.slice(0, first)]
   }
 
+  /** Returns the address that gets this request now. */
+  urlFor(request: RestRequest): string {
+    return this.#leaders.urlFor(request) ?? this.#urls[0]!
+  }
+
   /** Sends a request to one node. Throws `RequestFailed`, or a `QueueError` if there is no token. */
   async ask<R extends Route>(request: RestRequest<R>, attempt: Attempt = {}): Promise<Success<R>> {
-    const url = this.#urls[0]!
+    const url = this.urlFor(request)
     try {
       const answer = await this.#exchange(url, request, attempt)
+      this.#leaders.heard(url, request, answer)
       this.#storageUrls.add(url)
       return answer
     } catch (error) {
@@ -85,7 +96,7 @@ export class Nodes {
   async askAboutJobs<
     R extends typeof routes.receiveJobs | typeof routes.receiveInOrder | typeof routes.acknowledgeJobs,
   >(request: RestRequest<R>, attempt: Attempt): Promise<Success<R>> {
-    const url = this.#urls[0]!
+    const url = this.urlFor(request)
     const answer = await this.ask({ ...request, headers: PREFER_PARTIAL }, attempt)
     const { lost, queues } = (answer.body ?? {}) as { lost?: unknown; queues?: unknown }
     if (Array.isArray(lost ?? queues)) return answer
@@ -163,7 +174,8 @@ export class Nodes {
   }
 
   /** Turns to the next node, though the last one has answered. */
-  moveOn(url = this.#urls[0]!): void {
+  moveOn(url: string): void {
+    this.#leaders.forget(url)
     if (this.#urls[0] === url) this.#urls = [...this.#urls.slice(1), url]
   }
 
@@ -171,7 +183,7 @@ export class Nodes {
    * Notes that a node has waited in vain for a leader. The first time it is kept: that leader has probably fallen silent, and may be
    * the next in the list. `askedAt`: by `performance.now()`; requests that waited side by side count once.
    */
-  lackedLeader(askedAt: number, url = this.#urls[0]!): void {
+  lackedLeader(askedAt: number, url: string): void {
     const now = performance.now()
     const before = this.#doubt
     const isAgain = before?.url === url && now - before.at < FENCE_MS
@@ -192,6 +204,8 @@ export class Nodes {
     } catch (error) {
       const failure = withAdvice(asFailure(error), url)
       if (signal?.aborted) throw failure
+      // An address that refuses where the others serve must not keep its calls.
+      if (failure.answer?.status === 404 || failure.code.startsWith('HTTP_')) this.#leaders.forget(url)
       if (failure.answer === null) this.#unanswered.set(url, failure.message)
       if (failure.answer === null || failure.details?.isCutOff === true) this.moveOn(url)
       else if (failure.answer.status >= 500) this.lackedLeader(askedAt, url)

@@ -56,6 +56,8 @@ export class Sender {
   #waiting = new Set<Send>()
   #waitingLength = 0
   #write: Write | null = null
+  /** Serves one write after the other until it is aborted: a new one for each is dear. */
+  #hangUp = new AbortController()
   /** When a node has last taken lines. Sends behind others do not fail while those move. */
   #movedAt = 0
   /** Of the last attempt since then. */
@@ -122,7 +124,8 @@ export class Sender {
   }
 
   #begin(sends: readonly Send[]): Write {
-    this.#write = { open: new Set(sends), mayBeStored: false, hangUp: new AbortController() }
+    if (this.#hangUp.signal.aborted) this.#hangUp = new AbortController()
+    this.#write = { open: new Set(sends), mayBeStored: false, hangUp: this.#hangUp }
     return this.#write
   }
 
@@ -146,19 +149,21 @@ export class Sender {
     const began = performance.now()
     let failures = 0
     let askedAt = began
+    let url = ''
     const outcome = await this.#writer.write(body, {
       ask: async request => {
         if (!request.isIdempotent || signal.aborted) throw noTicket()
         askedAt = performance.now()
+        url = nodes.urlFor(request)
         try {
           return await nodes.ask(request, { answerMs: nodes.answerMs, signal })
         } catch (error) {
           // Callers with short deadlines would else ask a silent node for ever.
-          if (signal.aborted && performance.now() - askedAt >= SILENT_MS) nodes.moveOn()
+          if (signal.aborted && performance.now() - askedAt >= SILENT_MS) nodes.moveOn(url)
           throw error
         }
       },
-      moveOn: () => nodes.lackedLeader(askedAt),
+      moveOn: () => nodes.lackedLeader(askedAt, url),
       mayBeStored: is => {
         write.mayBeStored = is
       },

@@ -5,6 +5,7 @@ import { bodyIn } from '../../shared/base/body-text.ts'
 import { CONNECT_TIMEOUT } from '../../shared/base/network-errors.ts'
 import type { Sent } from '../../shared/protocol/rest/call.ts'
 import { SEND_PLAINLY } from '../../shared/protocol/rest/call-frames.ts'
+import { BROKER_HEADER } from '../../shared/protocol/rest/job-limits.ts'
 import type { RestAnswer, RestRequest } from '../../shared/protocol/rest/request.ts'
 import { Streams, type StreamsParts } from './streams.ts'
 import type { TlsOptions } from './types.ts'
@@ -22,6 +23,7 @@ export class Transport {
   readonly #plain = new Agent(SOCKETS)
   readonly #secure: SecureAgent
   readonly #streams: Streams | null
+  readonly #request: StreamsParts['request']
 
   /** `silenceMs`: a node that responds to no ping on a stream for so long is gone. */
   constructor({ ca, cert, key }: TlsOptions, usesStreams: boolean, silenceMs: number) {
@@ -34,6 +36,7 @@ export class Transport {
       onSilence: () => this.#dropIdleSockets(),
       silenceMs,
     }
+    this.#request = parts.request
     this.#streams = usesStreams ? new Streams(parts) : null
   }
 
@@ -50,6 +53,27 @@ export class Transport {
     const answer = await this.#sendPlainly(sent, signal)
     if (answer.status === 200) this.#streams?.served(node, login, request)
     return answer
+  }
+
+  /** Resolves with the id of the broker that is ready at an address; null: none is. It does not keep the process alive. */
+  brokerAt(url: string): Promise<string | null> {
+    return new Promise(resolve => {
+      const asking = this.#request(`${url}/health/ready`, {})
+      asking.on('socket', socket => socket.unref())
+      // The timeout of a request begins only when it is connected.
+      const timer = setTimeout(() => asking.destroy(), CONNECT_MS).unref()
+      asking.on('response', ({ statusCode, headers }) => {
+        const id = headers[BROKER_HEADER]
+        resolve(statusCode === 200 && typeof id === 'string' ? id : null)
+        asking.destroy()
+      })
+      asking.on('error', () => {})
+      asking.on('close', () => {
+        clearTimeout(timer)
+        resolve(null)
+      })
+      asking.end()
+    })
   }
 
   /** If a NAT has forgotten one idle socket, it has forgotten the others too. */
