@@ -5,13 +5,14 @@
 
 import { rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { root } from '../harness/program.ts'
 import { withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
 import { startBullMq } from './lib/queues/bullmq.ts'
 import { defineRepeats, latenessOfRuns, sendCost } from './lib/queues/controls.ts'
 import { DmqQueues } from './lib/queues/dmq.ts'
-import { type BenchQueue, idleLatencyOf, latenessOf, rateOf } from './lib/queues/jobs.ts'
+import { type BenchQueue, costOf, idleLatencyOf, latenessOf, rateOf, workerApart } from './lib/queues/jobs.ts'
 import {
   backlogCost,
   finishJobs,
@@ -25,11 +26,14 @@ import {
 } from './lib/queues/own-rows.ts'
 import { startRabbitMq } from './lib/queues/rabbitmq.ts'
 import { PARTITIONS, readFromStart, ShareGroup } from './lib/queues/share-groups.ts'
+import { slowSyncs } from './lib/queues/slow-sync.ts'
 import { built, checkoutOf } from './lib/releases.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
 
 const ROWS = {
   bullmq,
+  processes,
+  volume,
   rabbitmq,
   kafka,
   stuck,
@@ -46,6 +50,7 @@ const ROWS = {
 }
 const CONCURRENCY = 64
 const CUSTOMERS = 50
+const QUEUES_OF_THREE = 4
 /** Of the library. */
 const DEFAULT_TIMEOUT_MS = 30_000
 
@@ -56,7 +61,7 @@ const values = benchOptions(
     only: [Object.keys(ROWS).join(), 'the rows to measure, with commas'],
     beside: [
       '',
-      'a commit or a folder of DMQ, from 0.4 on, that the rows bullmq, unique and scattered measure too',
+      'a commit or a folder of DMQ, from 0.4 on, that the rows bullmq, processes, volume, unique and scattered measure too',
     ],
     rounds: [5, 'measurements of each system'],
     warm: [2, 'rounds before those; Java gets five times as many'],
@@ -69,6 +74,8 @@ const values = benchOptions(
     seconds: [10, 'of a round that measures lateness'],
   },
 )
+
+let builtHere: string | undefined
 
 type Named = { readonly name: string }
 
@@ -99,22 +106,81 @@ function rate(queue: BenchQueue): Promise<Figures> {
   return rateOf(queue, values.jobs, CONCURRENCY)
 }
 
-async function startOlder(folder: string): Promise<DmqQueues | null> {
+async function startOlder(folder: string, nodes = 1): Promise<DmqQueues | null> {
   return values.beside === ''
     ? null
-    : DmqQueues.start(join(folder, 'older'), 1, built(checkoutOf(values.beside)))
+    : DmqQueues.start(join(folder, `older-${nodes}`), nodes, built(checkoutOf(values.beside)))
+}
+
+/** Both versions run as they are published, nodes and library alike. */
+function startPresent(folder: string, nodes = 1): Promise<DmqQueues> {
+  builtHere ??= built(root)
+  return DmqQueues.start(join(folder, `dmq-${nodes}`), nodes, builtHere)
+}
+
+/** Runs `measure` with one queue each of DMQ, BullMQ with fsync, and the older DMQ. */
+async function withOneNode(folder: string, measure: (all: BenchQueue[]) => Promise<void>): Promise<void> {
+  await using dmq = await startPresent(folder)
+  await using theirs = await startBullMq(join(folder, 'redis'))
+  await using older = await startOlder(folder)
+  await measure([
+    await dmq.newQueue('DMQ'),
+    theirs,
+    ...(older === null ? [] : [await older.newQueue(olderName())]),
+  ])
+}
+
+function olderName(): string {
+  return `DMQ at ${basename(values.beside)}`
+}
+
+async function compareSingly(title: string, all: readonly BenchQueue[]): Promise<void> {
+  await compare(`${title}, concurrency 1`, all, queue => rateOf(queue, Math.ceil(values.jobs / 10), 1))
+  await compare(`${title}, an idle queue`, all, queue => idleLatencyOf(queue, Math.ceil(values.jobs / 100)))
 }
 
 async function bullmq(folder: string): Promise<void> {
-  await using dmq = await DmqQueues.start(join(folder, 'dmq'), 1)
-  await using theirs = await startBullMq(join(folder, 'redis'))
-  await using unsynced = await startBullMq(join(folder, 'unsynced'), { syncs: false })
-  await using older = await startOlder(folder)
-  const all: BenchQueue[] = [await dmq.newQueue('DMQ'), theirs, unsynced]
-  if (older !== null) all.push(await older.newQueue(`DMQ at ${basename(values.beside)}`))
-  await compare('one node, concurrency 64', all, rate)
-  await compare('one node, concurrency 1', all, queue => rateOf(queue, Math.ceil(values.jobs / 10), 1))
-  await compare('one node, an idle queue', all, queue => idleLatencyOf(queue, Math.ceil(values.jobs / 100)))
+  await withOneNode(folder, async ([dmq, theirs, ...older]) => {
+    await using unsynced = await startBullMq(join(folder, 'unsynced'), { syncs: false })
+    const all = [dmq!, theirs!, unsynced, ...older]
+    await compare('one node, concurrency 64', all, rate)
+    await compareSingly('one node', all)
+  })
+
+  await using dmq = await startPresent(folder, 3)
+  await using older = await startOlder(folder, 3)
+  // Where a queue's parts lie depends on its name, so each measurement has several.
+  const withQueues = async (cluster: DmqQueues, name: string) => {
+    const queues: BenchQueue[] = []
+    while (queues.length < QUEUES_OF_THREE) queues.push(await cluster.newQueue(name))
+    return { name, queues }
+  }
+  const all = [
+    await withQueues(dmq, 'DMQ'),
+    ...(older === null ? [] : [await withQueues(older, olderName())]),
+  ]
+  const each = Math.ceil(values.jobs / 30 / QUEUES_OF_THREE)
+  await compare('three replicas, a default client, concurrency 1', all, ({ queues }) =>
+    costOf(queues[0]!.servers, async () => {
+      for (const queue of queues) await rateOf(queue, each, 1)
+      return each * queues.length
+    }),
+  )
+}
+
+function processes(folder: string): Promise<void> {
+  return withOneNode(folder, async all => {
+    using stack = new DisposableStack()
+    const apart = (await Promise.all(all.map(workerApart))).map(one => stack.use(one))
+    await compare('sender and worker in two processes, concurrency 1', apart, one =>
+      one.rateOf(Math.ceil(values.jobs / 10)),
+    )
+  })
+}
+
+async function volume(folder: string): Promise<void> {
+  using _ = slowSyncs(folder)
+  await withOneNode(folder, all => compareSingly('syncs that take 1 ms longer', all))
 }
 
 async function rabbitmq(folder: string): Promise<void> {

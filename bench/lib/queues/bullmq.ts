@@ -13,6 +13,7 @@ export async function startBullMq(folder: string, { syncs = true } = {}): Promis
   return {
     name: syncs ? 'BullMQ' : 'BullMQ without fsync',
     servers: [redis],
+    address: { name: 'bench', redis: connection },
     send: value =>
       queue.add(
         'job',

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { NodeProcess } from '../../../harness/node-process.ts'
 import { freePorts } from '../../../harness/ports.ts'
+import { root } from '../../../harness/program.ts'
 import { until } from '../../../harness/until.ts'
 import { type Connection, connect, type Queue } from '../../../src/clients/queue-library/index.ts'
 import type { CreateQueueBody } from '../../../src/shared/protocol/rest/queue-schemas.ts'
@@ -20,6 +21,8 @@ export class DmqQueues {
   readonly storage: readonly NodeProcess[]
   readonly #group: Group
   readonly #connection: Connection
+  /** The built library, for other processes. */
+  readonly #library: string
   #queues = 0
 
   /** `checkout`: another version of DMQ, which is built. Its own library is the client. `timeoutMs`: the longer it is, the longer the library waits for a silent node. */
@@ -32,15 +35,19 @@ export class DmqQueues {
     const ports = await freePorts(storage)
     const release = checkout && releaseOf(checkout)
     const nodes = await startDmq(folder, { storage, release, argsOf: i => ['--kafka-port', `${ports[i]}`] })
-    const library = checkout === undefined ? { connect } : await import(join(checkout, 'dist/queue/index.js'))
-    return new DmqQueues(
-      nodes.group,
-      nodes.storage,
-      library.connect({ urls: nodes.storage.map(({ url }) => url), timeoutMs }),
-    )
+    const library = join(checkout ?? root, 'dist/queue/index.js')
+    const urls = nodes.storage.map(({ url }) => url)
+    const client = checkout === undefined ? { connect } : await import(library)
+    return new DmqQueues(nodes.group, nodes.storage, client.connect({ urls, timeoutMs }), library)
   }
 
-  private constructor(group: Group, storage: readonly NodeProcess[], connection: Connection) {
+  private constructor(
+    group: Group,
+    storage: readonly NodeProcess[],
+    connection: Connection,
+    library: string,
+  ) {
+    this.#library = library
     this.#group = group
     this.storage = storage
     this.#connection = connection
@@ -62,6 +69,7 @@ export class DmqQueues {
       name,
       queue,
       servers: this.storage,
+      address: { name: body.name, library: this.#library, urls: this.storage.map(({ url }) => url) },
       send: value =>
         queue.send(value, { at: value.dueAt, key: keys === undefined ? undefined : `${sent++ % keys}` }),
       async work(concurrency, handle) {

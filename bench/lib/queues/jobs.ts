@@ -1,3 +1,6 @@
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ServerProcess } from '../../../harness/server-process.ts'
 import { within } from '../../../harness/until.ts'
@@ -14,11 +17,18 @@ const ROUND_MS_MAX = 3_600_000
 export type Value = { readonly text: string; readonly dueAt?: number }
 export type Stop = () => Promise<unknown>
 
+/** How a worker in another process finds a queue. */
+export type WorkerAddress = { readonly name: string } & (
+  | { readonly library: string; readonly urls: readonly string[] }
+  | { readonly redis: object }
+)
+
 /** One queue of a system under measurement. */
 export type BenchQueue = {
   readonly name: string
   /** The processes that hold its jobs. */
   readonly servers: readonly ServerProcess[]
+  readonly address?: WorkerAddress
   /** Resolves when the job is stored. With `dueAt` it is for later. */
   send(value: Value): Promise<unknown>
   /** Starts a worker. Its stop resolves when the servers have confirmed the outcomes of all jobs that it has handled. */
@@ -53,6 +63,24 @@ export function rateOf(queue: BenchQueue, count: number, concurrency: number): P
     await stop()
     return count
   })
+}
+
+/** Starts the worker of a queue in another process. `rateOf` is as above with one handler, and its client is only the sender. */
+export async function workerApart(queue: BenchQueue) {
+  const child = fork(join(import.meta.dirname, 'worker-process.ts'), [JSON.stringify(queue.address)])
+  await once(child, 'message')
+  return {
+    name: queue.name,
+    rateOf: (count: number): Promise<Figures> =>
+      costOf(queue.servers, async () => {
+        const done = once(child, 'message')
+        child.send(count)
+        for (let i = 0; i < count; i++) await queue.send({ text: PAYLOAD })
+        await done
+        return count
+      }),
+    [Symbol.dispose]: (): void => child.disconnect(),
+  }
 }
 
 /** Sends a job whenever the worker has been waiting for a moment, and measures the time until its handler begins. */
