@@ -21,6 +21,9 @@ export const PATIENTLY = { withinMs: 150_000 }
 /** `plain-requests.long.test.ts` runs the tests of the library once more without streams. */
 const stream = process.env.DMQ_TEST_STREAM !== 'off'
 
+/** `other-node.long.test.ts` runs them with a client that knows only a node which does not lead its queues. */
+const isFarAway = process.env.DMQ_TEST_NODE === 'other'
+
 /** A cluster with the connections and relays of its tests. */
 export class Scene {
   readonly cluster: Cluster
@@ -29,7 +32,7 @@ export class Scene {
   #queues = 0
 
   static async start(options?: ClusterOptions): Promise<Scene> {
-    return new Scene(await startCluster(options))
+    return new Scene(await startCluster({ ...(isFarAway && { brokers: 2 }), ...options }))
   }
 
   private constructor(cluster: Cluster) {
@@ -37,7 +40,8 @@ export class Scene {
   }
 
   connect(options: Partial<ConnectOptions> = {}): Connection {
-    const connection = connect({ urls: this.cluster.urls, timeoutMs: PATIENTLY.withinMs, stream, ...options })
+    const urls = isFarAway ? this.cluster.urls.slice(0, 1) : this.cluster.urls
+    const connection = connect({ urls, timeoutMs: PATIENTLY.withinMs, stream, ...options })
     this.#connections.push(connection)
     return connection
   }
@@ -46,7 +50,13 @@ export class Scene {
   async newQueue(options: QueueOptions = {}): Promise<string> {
     const name = `queue-${++this.#queues}`
     await this.cluster.createQueue(name, { lockMs: HOUR_MS, backoff: 'off', ...options })
-    return name
+    if (!isFarAway || (options.partitions ?? 1) > 1 || 'topic' in options) return name
+    const { headers } = await fetch(`${this.cluster.urls[0]}/api/v1/storage/records/${name}?ticket=new`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/x-ndjson' },
+      body: '',
+    })
+    return headers.has('x-leader-id') ? name : this.newQueue(options)
   }
 
   async relay(): Promise<Relay> {
