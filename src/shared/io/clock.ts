@@ -30,7 +30,10 @@ export function sleep(clock: Pick<Clock, 'timer'>, ms: number): Promise<void> {
 /** Resolves as the promise does, or with `late` after `ms`. No timer is left behind. */
 export function within<T>(promise: Promise<T>, ms: number, clock: Pick<Clock, 'timer'>, late: T): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = clock.timer(ms, () => resolve(late))
+    const timer = clock.timer(ms, () => {
+      timer.cancel()
+      resolve(late)
+    })
     promise.then(
       value => {
         timer.cancel()

@@ -16,15 +16,14 @@ function leader(errorOf: (values: string) => number = () => KAFKA_ERRORS.NONE) {
   let end = 0
   const clientOf = (caller: string) => ({
     broker: { clock: nodeClock, peerClient: new PeerClient({ clock: nodeClock } as never) },
-    leaderOf: () => 1,
-    async ask(_brokerId: number, _api: unknown, _version: number, request: any) {
-      const values = recordsIn(request.topics[0].partitions[0].records)
+    async append(_topic: string, _partition: number, batch: Buffer) {
+      const values = recordsIn(batch)
         .map(({ value }) => value)
         .join('')
       const [errorCode, baseOffset] = [errorOf(values), end]
       batches.push(`${caller}:${values}`)
       if (errorCode === KAFKA_ERRORS.NONE) end += values.length
-      return { topics: [{ partitions: [{ errorCode, baseOffset, recordErrors: [] }] }] }
+      return { errorCode, baseOffset, recordErrors: [] }
     },
   })
   async function write(values: string, caller = 'ada'): Promise<number | string> {
