@@ -95,6 +95,7 @@ import {
   handleListJobs,
   handleListLetters,
   handleListQueues,
+  handleReadTrackedJobs,
   handleShowOutcomes,
 } from './queues/views.ts'
 import { handleAppend } from './raft/append.ts'
@@ -176,6 +177,7 @@ export const METADATA: readonly Endpoint<Context>[] = [
   handleShowOutcomes,
   handleCountReasons,
   handleFindJob,
+  handleReadTrackedJobs,
   handleRetryJob,
   handleRemoveJob,
   handleLimitQueue,

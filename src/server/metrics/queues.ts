@@ -1,5 +1,6 @@
 import { isRedriveGroup } from '../../shared/metadata/share-config.ts'
 import type { QueueRow } from '../../shared/protocol/rest/queue-schemas.ts'
+import { TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import type { Delivery } from '../../storage-node/delivery/delivery.ts'
 import type { Scheduler } from '../../storage-node/delivery/schedule/scheduler.ts'
 import type { Schedules } from '../../storage-node/delivery/schedule/schedules.ts'
@@ -19,6 +20,30 @@ export function queueMetrics(exposition: Exposition, read: () => readonly QueueR
         const counts = { available, running, waiting, blocked, dying, scheduled: schedule?.count, dead }
         for (const [state, count] of Object.entries(counts)) if (count != null) tell(count, { queue, state })
       }
+    },
+  )
+  exposition.gauges(
+    {
+      name: 'dmq_queue_tracked_jobs',
+      help: 'Tracked jobs of a queue that are delayed, prioritized, waiting or active, or have completed or failed and are still kept.',
+      labels: ['queue', 'state'],
+    },
+    tell => {
+      for (const { name: queue, tracked } of queues())
+        if (tracked !== undefined) for (const state of TRACKED_STATES) tell(tracked[state], { queue, state })
+    },
+  )
+  exposition.counters(
+    {
+      name: 'dmq_queue_tracked_finished_total',
+      help: 'Tracked jobs of a queue that have completed or failed.',
+      labels: ['queue', 'state'],
+    },
+    tell => {
+      for (const { name: queue, tracked } of queues())
+        if (tracked !== undefined)
+          for (const state of ['completed', 'failed'] as const)
+            tell(tracked[`${state}Total`], { queue, state })
     },
   )
   const ofEach = (name: string, help: string, figureOf: (queue: QueueRow) => number): void =>
@@ -126,7 +151,7 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
   exposition.gauge(
     {
       name: 'dmq_schedule_room',
-      help: 'For how many more scheduled jobs, taken ids and repeating jobs this node has room.',
+      help: 'For how many more scheduled, tracked and repeating jobs and taken ids this node has room.',
     },
     () => Math.max(0, schedules.room),
   )

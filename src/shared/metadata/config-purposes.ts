@@ -117,6 +117,11 @@ const OF_BROKERS: Readonly<Record<string, string>> = {
 }
 
 const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
+  'dmq.share.history.max':
+    'How many completed tracked jobs are kept, and how many failed ones. Each stays for a minute at least.',
+  'dmq.share.history.ms': 'How long a finished tracked job is kept. Each stays for a minute at least.',
+  'dmq.share.tracked':
+    'true: a job that was sent without tracking gets its status when a worker over HTTP takes it.',
   'dmq.share.limits.pinned':
     'true: createQueue and dmq queue create leave the rate and the limits of running jobs as they are.',
   'dmq.share.max.running':

@@ -2,6 +2,7 @@ import type { ClusterRow } from './cluster-row.ts'
 import { type ConfigRule, OTHER_TOPIC } from './config-rule.ts'
 import {
   FEATURES,
+  JOBS_ARE_TRACKED,
   LATE_ACCEPTANCES_COUNT,
   LIMITS_CAN_BE_PINNED,
   levelOf,
@@ -44,6 +45,8 @@ function choice(...choices: string[]): ConfigRule {
 
 /** Configs of a share group: Kafka's, some with wider ranges, and those that begin with `dmq.`. */
 export const SHARE_CONFIG = {
+  'dmq.share.history.max': { ...integer(0, 10_000_000, 100_000), since: JOBS_ARE_TRACKED },
+  'dmq.share.history.ms': { ...integer(0, 3_650 * DAY_MS, 7 * DAY_MS), since: JOBS_ARE_TRACKED },
   'dmq.share.limits.pinned': { ...choice('false', 'true'), since: LIMITS_CAN_BE_PINNED },
   'dmq.share.max.running': limit(10_000),
   'dmq.share.max.running.per.key': limit(1_000),
@@ -58,6 +61,7 @@ export const SHARE_CONFIG = {
     since: QUEUES_HAVE_LIMITS,
   },
   'dmq.share.rate.burst': limit(1_000_000),
+  'dmq.share.tracked': { ...choice('false', 'true'), since: JOBS_ARE_TRACKED },
   'errors.deadletterqueue.copy.record.enable': choice('false', 'true'),
   'errors.deadletterqueue.topic.name': { ...OTHER_TOPIC, since },
   'share.assignment.interval.ms': integer(0, 15_000, 1_000),
@@ -107,6 +111,10 @@ export type ShareRules = {
   readonly rate: Rate | null
   readonly areLimitsPinned: boolean
   readonly isPaused: boolean
+  /** True: a job that was sent without a status gets one when a worker over HTTP takes it. */
+  readonly tracksAll: boolean
+  /** How many completed jobs, and how many failed ones, keep their statuses, and for how long. */
+  readonly history: { readonly count: number; readonly ms: number }
   /** Null: a record that dies is dropped. */
   readonly letterTopic: string | null
   readonly copiesRecords: boolean
@@ -144,6 +152,8 @@ export function shareRulesFrom(
     rate: rateIn(text('dmq.share.rate'), Number(text('dmq.share.rate.burst'))),
     areLimitsPinned: text('dmq.share.limits.pinned') === 'true',
     isPaused: text('dmq.share.paused') === 'true',
+    tracksAll: text('dmq.share.tracked') === 'true',
+    history: { count: Number(text('dmq.share.history.max')), ms: Number(text('dmq.share.history.ms')) },
     letterTopic: text('errors.deadletterqueue.topic.name') || null,
     copiesRecords: text('errors.deadletterqueue.copy.record.enable') === 'true',
     sessionMs: Number(text('share.session.timeout.ms')),

@@ -5,6 +5,7 @@ import { Queues } from './operators/queues.ts'
 import { serveSchedules } from './schedule/schedule-requests.ts'
 import { Schedules, type SchedulesParts } from './schedule/schedules.ts'
 import { serveTargets } from './schedule/target-side.ts'
+import { TrackedClient } from './tracked/tracked-client.ts'
 import { LeaderSide } from './workers/leader-side.ts'
 import { Leaders } from './workers/leaders.ts'
 import { Receiver } from './workers/receiver.ts'
@@ -26,6 +27,7 @@ export class Jobs {
   /** The ways of workers and operators to the leaders and coordinators on all nodes. */
   readonly leaders: Leaders
   readonly receiver: Receiver
+  readonly tracked: TrackedClient
   readonly queues: Queues
 
   constructor({ groups, send, newProducerId, ...parts }: JobsParts) {
@@ -38,19 +40,27 @@ export class Jobs {
         return 'message' in written ? written.message : null
       },
     })
-    this.schedules = new Schedules({ broker, budgets, send, newProducerId })
+    this.schedules = new Schedules({
+      broker,
+      budgets,
+      send,
+      newProducerId,
+      followUp: (queue, all) => void this.tracked.followUp(queue, all),
+    })
     serveSchedules(broker, this.schedules)
     serveTargets(broker)
     const here = new LeaderSide(this.delivery, (group, topicId) => this.receiver.wake(group, topicId))
     here.serve()
     this.leaders = new Leaders(broker.peerClient, here)
     this.receiver = new Receiver(broker, this.leaders, here)
-    this.queues = new Queues(this.delivery, groups)
+    this.tracked = new TrackedClient(broker, this.schedules, this.leaders)
+    this.queues = new Queues(this.delivery, groups, this.tracked)
   }
 
   stop(): void {
     this.schedules.stop()
     this.receiver.stop()
+    this.tracked.stop()
     this.delivery.stop()
   }
 }

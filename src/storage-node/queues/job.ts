@@ -78,6 +78,9 @@ export function deadJob({ deliveryCount, lock, firstLock, cause, reason }: Histo
 
 export const NEW_JOB = availableJob({ deliveryCount: 0, lock: 0, firstLock: 0, cause: 'none', reason: '' }, 0)
 
+/** Its reason stays until an attempt fails, also in a copy. It tells a redrive of a tracked job from a second delivery. */
+export const REDRIVEN_JOB = availableJob({ ...NEW_JOB, reason: 'it was redriven' }, 0)
+
 /** Returns the one time that each state has. Logs and backups store it in one field. */
 export function timeOf(job: Job): number {
   return job.state === 'available' ? job.dueAt : job.state === 'acquired' ? job.lockExpiresAt : job.diedAt

@@ -2,17 +2,20 @@ import { assert } from '../../shared/base/assert.ts'
 import type { ShareRules } from '../../shared/metadata/share-config.ts'
 import type { Outcome } from './acknowledgements.ts'
 import { backoffMs } from './backoff.ts'
-import type { AcquiredJob, FinalCause, History } from './job.ts'
 import {
+  type AcquiredJob,
   acquiredJob,
   availableJob,
   type Cause,
   type Consumer,
   deadJob,
+  type FinalCause,
+  type History,
   isFinal,
   type Job,
   type LockOwner,
   NEW_JOB,
+  REDRIVEN_JOB,
 } from './job.ts'
 import { JobTable, requestKey } from './job-table.ts'
 import { afterDelivery, allowanceOf, nextAllowedAt, withinRate } from './rate-limit.ts'
@@ -565,13 +568,13 @@ export class SharePartition {
     if (this.dead.has(offset)) this.#table.set(offset, null)
   }
 
-  /** Makes a finished record available again, with all its attempts. */
-  reopen(offset: number, key: number): 'reopened' | 'notYet' {
+  /** Makes a finished record available again, with all its attempts. `isMarked`: its next worker is to know that. */
+  reopen(offset: number, key: number, isMarked = false): 'reopened' | 'notYet' {
     const job = this.#table.job(offset)
     if (job !== undefined) return job.state === 'dead' ? 'notYet' : 'reopened'
     if (offset >= this.state.progress.nextOffset) return 'reopened'
     if (this.#room === 0) return 'notYet'
-    this.#table.set(offset, NEW_JOB, key)
+    this.#table.set(offset, isMarked ? REDRIVEN_JOB : NEW_JOB, key)
     return 'reopened'
   }
 }

@@ -70,6 +70,11 @@ import {
 import { handleMoveScheduledJob, handleShowSchedule } from './endpoints/schedules.ts'
 import { handleStorageStatus } from './endpoints/status.ts'
 import {
+  handleChangeTrackedJobs,
+  handleReadJobEvents,
+  handleReadTrackedJobs,
+} from './endpoints/tracked-jobs.ts'
+import {
   handleAbortCoordinatedTransaction,
   handleDescribeCoordinatedTransaction,
   handleListCoordinatedTransactions,
@@ -102,6 +107,9 @@ export const STORAGE: readonly Endpoint<StorageContext>[] = [
   handleReceiveJobs,
   handleReceiveInOrder,
   handleAcknowledgeJobs,
+  handleChangeTrackedJobs,
+  handleReadTrackedJobs,
+  handleReadJobEvents,
   handleShowSchedule,
   handleMoveScheduledJob,
   handleSendUniqueJobs,

@@ -59,6 +59,11 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   const keptLimits = pinned.filter(key => key in asked)
   const changes = Object.entries(asked).filter(([key]) => !keptLimits.includes(key))
   const after: Config = { ...usualConfig(name, prefix), ...before, ...Object.fromEntries(changes) }
+  if (after['dmq.share.tracked'] === 'true' && topic !== name)
+    throw new DmqError(
+      'INVALID_CONFIG',
+      `the queue ${name} reads the topic ${topic}. Only the queue with the name of a topic can track its jobs`,
+    )
   const letterTopic = after[LETTER_TOPIC] || null
   if (letterTopic === topic || letterTopic?.startsWith(prefix) === false)
     throw new DmqError(
@@ -217,6 +222,9 @@ function givenConfig(body: CreateQueueBody): Config {
     'share.release.backoff.ms': body.backoffMs,
     'share.release.backoff.max.ms': body.backoffMaxMs,
     'dmq.share.order': body.order,
+    'dmq.share.tracked': body.track,
+    'dmq.share.history.max': body.historyMax,
+    'dmq.share.history.ms': body.historyMs,
     [LIMIT_CONFIGS.rate]: body.rate,
     [LIMIT_CONFIGS.burst]: body.burst,
     [LIMIT_CONFIGS.maxRunning]: body.maxRunning,

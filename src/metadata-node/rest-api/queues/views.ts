@@ -75,6 +75,12 @@ export const handleFindJob = metadataEndpoint(routes.findJob, (context, { params
   )
 })
 
+export const handleReadTrackedJobs = metadataEndpoint(
+  routes.readTrackedJobs,
+  (context, { params, body, caller }) =>
+    askAbout(context, params.groupId, requestOf(routes.readTrackedJobsAtStorage, { params, body }), caller),
+)
+
 export const handleShowOutcomes = metadataEndpoint(
   routes.showOutcomes,
   (context, { params, query, caller }) => {

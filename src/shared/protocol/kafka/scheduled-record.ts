@@ -27,6 +27,13 @@ export const BATCH_PREFIX = Buffer.from('\0dmq-batch:')
 /** The key of a repeating job is this, and its name. */
 export const REPEAT_PREFIX = Buffer.from('\0dmq-repeat:')
 
+/** All keys of tracked jobs begin with this. */
+export const TRACKED_PREFIX = Buffer.from('\0dmq-tracked:')
+
+export function isTrackedKey(key: Buffer): boolean {
+  return key[0] === 0 && TRACKED_PREFIX.compare(key, 0, Math.min(key.length, TRACKED_PREFIX.length)) === 0
+}
+
 const NAMES: ReadonlySet<string> = new Set(Object.values(SCHEDULE_HEADERS))
 
 export function headerIn({ headers = [] }: KeyAndValue, name: string): Buffer | null {

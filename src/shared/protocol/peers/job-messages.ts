@@ -98,6 +98,8 @@ export const acquireJobs = binaryMessage({
         value: content,
         // A name may be longer than a text of Kafka's protocol.
         headers: list(struct({ name: bytes, value: content })),
+        /** Only for a tracked job: an operator has brought it back from its dead letter. */
+        isRedriven: bool.tagged(0, 0).omissible(),
       }),
     ),
   },

@@ -51,6 +51,8 @@ export const showSchedule = binaryMessage({
         /** Of the id that was asked for, if a marker takes it. -1: none does. 0: until its job is finished. */
         takenUntil: i64.or(-1).tagged(5, 0),
         paused: i32.tagged(6, 0),
+        /** The counts of its tracked jobs, as JSON. */
+        tracked: text.or('null').tagged(7, 0),
       }),
     ),
   },

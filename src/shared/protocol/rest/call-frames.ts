@@ -10,6 +10,8 @@ export const STREAMED_ROUTES: ReadonlySet<string> = new Set([
   'receiveJobs',
   'receiveInOrder',
   'acknowledgeJobs',
+  'changeTrackedJobs',
+  'readTrackedJobs',
 ])
 
 /** A larger call goes as a plain request: on a slow link it would hold up the renewals of locks behind it. */

@@ -2,6 +2,7 @@ import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { JOBS_MAX, QUEUES_MAX } from './job-limits.ts'
 import { Content } from './record-schemas.ts'
+import { JobStatus, Result } from './tracked-schemas.ts'
 
 /** What workers and storage nodes say to each other. */
 const closed = { additionalProperties: false }
@@ -27,6 +28,12 @@ const many = { maxItems: JOBS_MAX }
 
 const outcomes = {
   accept: Type.Optional(Type.Array(Receipt, { ...many, description: 'these jobs are done' })),
+  complete: Type.Optional(
+    Type.Array(Type.Object({ receipt: Receipt, result: Result }, closed), {
+      ...many,
+      description: 'the same for tracked jobs, with their results',
+    }),
+  ),
   renew: Type.Optional(Type.Array(Receipt, { ...many, description: 'their locks begin again' })),
   release: Type.Optional(
     Type.Array(
@@ -108,6 +115,7 @@ const receiving = {
       description: 'a request of this worker with the same id gets the same jobs, while it holds them',
     }),
   ),
+  track: Type.Optional(Type.Boolean({ description: 'true: a job that is not tracked yet becomes so' })),
   isRepeat: Type.Optional(
     Type.Boolean({
       description:
@@ -145,6 +153,10 @@ export const ReceivedJob = Type.Object({
   key: Content,
   value: Content,
   headers: Type.Array(Type.Object({ name: Type.String(), value: Content })),
+  attemptsMax: Type.Optional(
+    Type.Integer({ description: 'if the attempt with this deliveryCount fails, the job is dead' }),
+  ),
+  status: Type.Optional(Type.Object(JobStatus.properties, { description: 'only a tracked job has one' })),
 })
 export type ReceivedJob = Static<typeof ReceivedJob>
 

@@ -3,6 +3,7 @@ import { closed, Nullable } from './fields.ts'
 import { OUTCOMES_MAX } from './job-limits.ts'
 import { NameQuery } from './named-path.ts'
 import { Before, JOB_STATES, ShownRecord } from './queue-schemas.ts'
+import { JobStatus } from './tracked-schemas.ts'
 
 /** Finding, retrying and removing a single job. */
 
@@ -35,6 +36,7 @@ export const FoundJob = Type.Object({
   dueAt: Time('when it is due, or its backoff ends'),
   diedAt: Time('when its last attempt has failed'),
   reason: Nullable(Type.String({ description: 'how its last attempt ended' })),
+  status: Type.Optional(Type.Object(JobStatus.properties, { description: 'only a tracked job has one' })),
   record: Nullable(
     Type.Object(ShownRecord.properties, {
       description: 'with up to 1 MiB of its value. It needs READ on the topic that has it',

@@ -3,9 +3,10 @@ import type { RepeatView } from './schedule-schemas.ts'
 
 type Age = 'oldestAvailableMs' | 'oldestRunningMs' | 'oldestBlockedMs'
 
-/** Returns the figures of a queue that has these partitions. */
+/** Returns the figures of a queue that has these partitions. `unsent`: tracked jobs that are due, and not in its topic yet. */
 export function totalsOf(
   partitions: readonly QueuePartition[],
+  unsent = 0,
 ): JobCounts &
   Pick<
     QueueRow,
@@ -18,12 +19,12 @@ export function totalsOf(
     topics: [...new Set(partitions.map(({ topic }) => topic))],
     isComplete: partitions.every(({ end }) => end !== null),
     letterFault: partitions.find(({ letterFault }) => letterFault !== null)?.letterFault ?? null,
-    available: sum('available'),
+    available: sum('available') + unsent,
     running: sum('running'),
     waiting: sum('waiting'),
     blocked: sum('blocked'),
     dying: sum('dying'),
-    lag: sum('lag'),
+    lag: sum('lag') + unsent,
     deleted: sum('deleted'),
     finished: sum('finished'),
     failed: sum('failed'),

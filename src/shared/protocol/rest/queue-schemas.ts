@@ -3,6 +3,7 @@ import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-c
 import { ConfigValue, closed, MapOf, Nullable, Version } from './fields.ts'
 import { NameQuery } from './named-path.ts'
 import { Content } from './record-schemas.ts'
+import { TrackedSummary } from './tracked-schemas.ts'
 
 /** What operators ask about queues, and do with them. `job-schemas.ts` has the requests of workers. */
 
@@ -53,6 +54,16 @@ export const CreateQueueBody = Type.Object(
     backoffMaxMs: Type.Optional(Type.Integer({ minimum: 0, maximum: BACKOFF_MS_MAX })),
     order: Type.Optional(oneOf(['none', 'key'], 'key: one job at a time for each key')),
     ...limits,
+    track: Type.Optional(
+      Type.Boolean({ description: 'true: each job gets a status, at the latest when a worker takes it' }),
+    ),
+    historyMax: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        description: 'how many completed tracked jobs are kept, and how many failed ones. Left out: 100,000',
+      }),
+    ),
+    historyMs: Type.Optional(Type.Integer({ minimum: 0, description: 'and for how long. Left out: 7 days' })),
     config: Type.Optional(Config),
     topicConfig: Type.Optional(Config),
   },
@@ -168,6 +179,7 @@ export const QueueRow = Type.Object({
   ...limitsAndTotals,
   letterTopic: Nullable(Type.String()),
   letterFault: QueuePartition.properties.letterFault,
+  tracked: Type.Optional(TrackedSummary),
   dead: Nullable(count('letters that were not redriven yet; null: not known')),
   schedule: Nullable(
     Type.Object(
@@ -210,6 +222,9 @@ export const QueueView = Type.Object({
         maxRunning: Type.Optional(Nullable(Type.Integer())),
         maxRunningPerKey: Type.Optional(Nullable(Type.Integer())),
         areLimitsPinned: Type.Optional(Type.Boolean()),
+        track: Type.Optional(Type.Boolean()),
+        historyMax: Type.Optional(Type.Integer()),
+        historyMs: Type.Optional(Type.Integer()),
       },
       { description: 'null: the caller may not see the configs of the group' },
     ),

@@ -34,7 +34,12 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
   const sees = (topic: string): boolean => access.sees(onTopic('DESCRIBE', topic))
   return {
     ...row,
-    ...(!row.topics.every(sees) && { ...totalsOf([]), topics: row.topics.filter(sees), isComplete: false }),
+    ...(!row.topics.every(sees) && {
+      ...totalsOf([]),
+      topics: row.topics.filter(sees),
+      isComplete: false,
+      tracked: undefined,
+    }),
     ...(row.letterTopic !== null && !sees(row.letterTopic) && { letterTopic: null, dead: null }),
     ...(row.schedule !== null && !sees(row.schedule.topic) && { schedule: null }),
   }
@@ -43,7 +48,12 @@ export function visibleQueueRow<Row extends QueueRow>(access: Access, row: Row):
 export function visibleQueue(access: Access, queue: QueueView): QueueView {
   const partitions = visibleTopics(access, queue.partitions)
   const settings = access.sees(onGroup('DESCRIBE_CONFIGS', queue.name)) ? queue.settings : null
-  return visibleQueueRow(access, { ...queue, ...totalsOf(partitions), partitions, settings })
+  return visibleQueueRow(access, {
+    ...queue,
+    ...totalsOf(partitions, queue.tracked?.unsent),
+    partitions,
+    settings,
+  })
 }
 
 export function visibleTransaction(access: Access, transaction: TransactionView): TransactionView {

@@ -16,9 +16,11 @@ import type { Broker } from '../../broker/broker.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/group-coordinator.ts'
 import type { Delivery } from '../delivery.ts'
+import type { TrackedClient } from '../tracked/tracked-client.ts'
 import { unknownQueue } from '../workers/receiver.ts'
 import { CoordinatorSide, noCoordinator } from './coordinator-side.ts'
 import { serveLogSide } from './log-side.ts'
+import { purgeTracked } from './purge-tracked.ts'
 import { clearSchedule, scheduleOf } from './schedule-side.ts'
 import { serveSingleJobs } from './single-jobs.ts'
 
@@ -28,8 +30,10 @@ export class Queues {
   readonly redrives = new Semaphore(1)
   readonly #broker: Broker
   readonly #groups: GroupCoordinator
+  readonly #tracked: TrackedClient
 
-  constructor(delivery: Delivery, groups: GroupCoordinator) {
+  constructor(delivery: Delivery, groups: GroupCoordinator, tracked: TrackedClient) {
+    this.#tracked = tracked
     this.#broker = delivery.broker
     this.#groups = groups
     new CoordinatorSide(delivery.broker, groups).serve()
@@ -70,16 +74,16 @@ export class Queues {
 
   async describe(group: string): Promise<QueueView> {
     // Schedule, queue, letters: in the order in which jobs move, so one that moves meanwhile is counted twice, and not never.
-    const schedule = await scheduleOf(this.#broker, await this.topicsOf(group))
+    const scheduled = await scheduleOf(this.#broker, group, await this.topicsOf(group))
     const facts = await this.#ask(messages.describeQueue, { group })
     const rules = shareRulesOf(this.#broker.clusterView.image.cluster, group)
     return {
       name: group,
       ...facts,
-      ...totalsOf(facts.partitions),
+      ...totalsOf(facts.partitions, scheduled.tracked?.unsent),
       isPaused: rules.isPaused,
       letterTopic: rules.letterTopic,
-      schedule,
+      ...scheduled,
       dead: rules.letterTopic === null ? 0 : await this.#countLetters(group, rules.letterTopic),
       settings: {
         attempts: rules.deliveriesMax,
@@ -94,6 +98,9 @@ export class Queues {
         maxRunning: rules.runningMax || null,
         maxRunningPerKey: rules.runningPerKey || null,
         areLimitsPinned: rules.areLimitsPinned,
+        track: rules.tracksAll,
+        historyMax: rules.history.count,
+        historyMs: rules.history.ms,
       },
     }
   }
@@ -140,6 +147,13 @@ export class Queues {
   }
 
   async purge(group: string, { letterTopic, scheduleTopic, state }: CoordinatedPurgeBody): Promise<void> {
+    // Statuses go first, or a job whose record is purged would pass for completed.
+    await purgeTracked(
+      this.#broker,
+      this.#tracked,
+      group,
+      state ?? (letterTopic === undefined ? 'all' : 'dead'),
+    )
     if (state === 'scheduled') return clearSchedule(this.#broker, scheduleTopic ?? '', true)
     if (state !== undefined) return this.#drop(group, state)
     if (letterTopic !== undefined) {

@@ -7,6 +7,7 @@ import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/sched
 import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import type { QueueRow } from '../../../shared/protocol/rest/queue-schemas.ts'
+import type { TrackedSummary } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 
@@ -47,20 +48,26 @@ async function cancelAllIn({ peerClient }: Broker, partition: TopicIdPartition, 
     )
 }
 
-/** Resolves with the state of the schedule that feeds one of these topics. */
-export async function scheduleOf(broker: Broker, topics: readonly string[]): Promise<QueueRow['schedule']> {
+/** Resolves with the state of the schedule that feeds one of a queue's topics, and with the counts of the queue's tracked jobs. */
+export async function scheduleOf(
+  broker: Broker,
+  queue: string,
+  topics: readonly string[],
+): Promise<Pick<QueueRow, 'schedule' | 'tracked'>> {
   const { image } = broker.clusterView
   const target = topics.find(
     one => scheduleTargetOf(image.topic(scheduleNameOf(one)) ?? { config: {} }) === one,
   )
-  if (target === undefined) return null
+  if (target === undefined) return { schedule: null }
   const { id: topicId, name: topic, rows } = image.topic(scheduleNameOf(target))!
   const { leader } = image.partition(rows[0]!)
   const asking = broker.peerClient.ask(leader, messages.showSchedule, { topicId, id: null, limit: 0 })
   const shown = (await within(asking, timeoutOf(broker.clock, LEADER_MS_MAX), broker.clock, null))?.schedule
-  if (shown == null) return { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 }
+  if (shown == null)
+    return { schedule: { topic, count: null, nextDueAt: null, lateMs: 0, fault: null, refused: 0 } }
   const { count, nextDueAt, lateMs, fault, refused, repeating, nextRunAt, skipping, takenIds, isFull } = shown
-  return {
+  const tracked: TrackedSummary | null = JSON.parse(shown.tracked)
+  const schedule = {
     topic,
     count,
     nextDueAt: count === 0 ? null : nextDueAt,
@@ -74,4 +81,5 @@ export async function scheduleOf(broker: Broker, topics: readonly string[]): Pro
     takenIds,
     isFull,
   }
+  return tracked !== null && target === queue ? { schedule, tracked } : { schedule }
 }

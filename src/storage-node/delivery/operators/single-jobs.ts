@@ -1,6 +1,8 @@
 /** What the leader of a partition does with single jobs, for operators and for the leader of a schedule. */
 
+import type { RunFate } from '../../../shared/protocol/peers/job-codes.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
+import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { keyHash, recordOf } from '../acquisition.ts'
 import type { Delivery } from '../delivery.ts'
@@ -51,6 +53,15 @@ export function serveSingleJobs(delivery: Delivery): void {
     return { results }
   })
 
+  peers.serve(messages.inspectRuns, async ({ group, jobs: items }) => {
+    const results = await inShares<JobPosition, RunFate>(
+      delivery,
+      { group, items, ifGone: 'waiting' },
+      (share, own) => own.map(({ offset }) => fateOf(share, offset)),
+    )
+    return { results }
+  })
+
   peers.serve(messages.checkFinished, async ({ group, jobs: items }) => {
     const results = await inShares<JobPosition, FinishedResult>(
       delivery,
@@ -72,7 +83,8 @@ async function reopen(
   if (record === null) return UNKNOWN
   if (typeof record === 'string' || offset < log.start) return 'deleted'
   const key = partition.rules.runningPerKey > 0 ? keyHash(record.key) : 0
-  return partition.reopen(offset, key) === 'reopened' ? 'reopened' : UNKNOWN
+  const isTracked = record.headers.some(({ name }) => name === RUN_HEADER) || partition.rules.tracksAll
+  return partition.reopen(offset, key, isTracked) === 'reopened' ? 'reopened' : UNKNOWN
 }
 
 function change({ log, partition }: SharePartitionLeader, action: JobAction, offset: number): ChangeResult {
@@ -91,4 +103,13 @@ function change({ log, partition }: SharePartitionLeader, action: JobAction, off
 function isFinished({ log, partition }: SharePartitionLeader, offset: number): boolean {
   const isRunning = partition.state.jobs.get(offset)?.state === 'acquired'
   return offset >= log.end || (offset < log.start && !isRunning) || partition.isFinished(offset)
+}
+
+function fateOf({ log, partition }: SharePartitionLeader, offset: number): RunFate {
+  const { jobs, deaths } = partition.state
+  const job = jobs.get(offset)
+  if (job?.state === 'acquired') return 'running'
+  if (job?.state === 'dead' || (job === undefined && deaths.has(offset))) return 'dead'
+  if (offset >= log.end || offset < log.start) return 'lost'
+  return partition.isFinished(offset) ? 'finished' : 'waiting'
 }

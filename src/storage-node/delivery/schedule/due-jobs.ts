@@ -10,9 +10,10 @@ import {
 } from '../../../shared/protocol/kafka/records.ts'
 import { deliveredForm, dueOf } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import { RECORD_OVERHEAD } from './batch-rules.ts'
+import { idHash } from './id-hash.ts'
 import { isSharedRepeatKey, type OwnState, type RepeatState, repeatNameIn, stateIn } from './own-records.ts'
 import { runIdOf } from './run-id.ts'
-import { idHash, type ScheduleLeader, type TableEntry } from './schedule-leader.ts'
+import type { ScheduleLeader, TableEntry } from './schedule-leader.ts'
 
 const ROUND_JOBS = 4_000
 const ROUND_BYTES = 4 * 1024 * 1024

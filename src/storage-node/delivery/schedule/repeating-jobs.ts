@@ -6,6 +6,7 @@ import { deliveredForm } from '../../../shared/protocol/kafka/scheduled-record.t
 import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { DueJob, IdHash } from '../../queues/due-table.ts'
+import { idHash } from './id-hash.ts'
 import {
   type Delivered,
   isSharedRepeatKey,
@@ -27,7 +28,7 @@ import {
   type Settings,
   withExtraRun,
 } from './repeat-rules.ts'
-import { idHash, type ScheduleLeader } from './schedule-leader.ts'
+import type { ScheduleLeader } from './schedule-leader.ts'
 
 /** A list looks at all of them for each page. */
 export const REPEATS_MAX = 100_000

@@ -2,7 +2,7 @@
 // nothing else left of its send, and workers of older releases would show a further header to their handlers.
 
 import type { ReadRecord } from '../../../shared/protocol/kafka/records.ts'
-import { idHash } from './schedule-leader.ts'
+import { idHash } from './id-hash.ts'
 
 const OF_UNTIL_DONE = /^(?:[0-9a-z]+-){3}(u[0-9a-z]*)$/
 

@@ -1,5 +1,4 @@
 import { sleep, timeoutOf, within } from '../../../shared/io/clock.ts'
-import { digestOf } from '../../../shared/io/fingerprint.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { SCHEDULES_KEEP_STATE, STATES_NAME_THEIR_KIND, supports } from '../../../shared/metadata/features.ts'
 import { ownConfigOf } from '../../../shared/metadata/own-config.ts'
@@ -12,7 +11,7 @@ import {
   type KeyAndValue,
   type ReadRecord,
 } from '../../../shared/protocol/kafka/records.ts'
-import { INDEX_ID, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { INDEX_ID, isTrackedKey, RESERVED_ID } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { COMMIT_TIMEOUT_MS } from '../../broker/peer-client.ts'
@@ -22,7 +21,9 @@ import type { BatchCache } from '../batch-cache.ts'
 import type { Access, Piece } from '../job-source.ts'
 import { JobSource } from '../job-source.ts'
 import type { OpenedBatch } from '../opened-batch.ts'
+import { TrackedIndex } from '../tracked/tracked-index.ts'
 import { batchesOf, RECORD_OVERHEAD } from './batch-rules.ts'
+import { idHash } from './id-hash.ts'
 import { meaningOf, type OwnState, type TableName, withState } from './own-records.ts'
 import {
   batchKeyOf,
@@ -36,7 +37,7 @@ import { INDEXED_JOBS_MAX, indexIn, indexValue, offsetsIn, RECORDS_PER_INDEX } f
 const RECORDS_PER_TURN = 2_000
 const REPAIR_MS = 1_000
 const PROOF: KeyAndValue = { key: RESERVED_ID, value: null }
-const TABLE_NAMES: readonly TableName[] = ['jobs', 'timedIds', 'idsUntilDone', 'repeats']
+export const TABLE_NAMES: readonly TableName[] = ['jobs', 'timedIds', 'idsUntilDone', 'repeats']
 
 /** What a record of a schedule does to its id. `due` null: it cancels the job. `table` left out: a job. */
 export type Entry = {
@@ -45,16 +46,6 @@ export type Entry = {
   readonly table?: TableName | undefined
 }
 export type TableEntry = DueJob & { readonly table: TableName }
-
-export function idHash(key: Uint8Array): IdHash {
-  const digest = digestOf(key)
-  const bits = (from: number): number => {
-    let value = digest.charCodeAt(from + 6) & 0xf
-    for (let i = 0; i < 6; i++) value = 256 * value + digest.charCodeAt(from + i)
-    return value
-  }
-  return [bits(0), bits(7)]
-}
 
 /**
  * A schedule at its leader, in one leader epoch. Its table follows the log to its very end: each append here changes it in
@@ -69,6 +60,7 @@ export class ScheduleLeader {
   readonly repeats = new DueTable()
   readonly #tables = TABLE_NAMES.map(name => this[name])
   readonly pending = new PendingBatches()
+  readonly tracked = new TrackedIndex()
   readonly loading: Promise<void>
   isLoaded = false
   /** Called when a job may be due earlier than before. */
@@ -104,6 +96,10 @@ export class ScheduleLeader {
 
   /** The number of all ids. */
   get size(): number {
+    return this.#indexedSize + this.tracked.table.size
+  }
+
+  get #indexedSize(): number {
     return this.jobs.size + this.markers + this.repeats.size
   }
 
@@ -165,21 +161,43 @@ export class ScheduleLeader {
       if (++count % RECORDS_PER_TURN === 0) await nextTurn(this.#broker.clock)
     }
 
-    for await (const piece of this.#piecesBetween(this.#indexedAt, this.#end)) {
-      const opened = await this.#source.open(piece)
-      for (let offset = Math.max(piece.first, this.#indexedAt); offset < piece.end; offset++) {
-        this.#noteStored(opened, offset)
-        if (offset % RECORDS_PER_TURN === 0) await nextTurn(this.#broker.clock)
-      }
-    }
+    await this.#noteBetween(await this.#restoreTracked(), this.#indexedAt, true)
+    await this.#noteBetween(this.#indexedAt, this.#end, false)
     this.isLoaded = this.isOurs
     this.onJobs()
   }
 
-  #noteStored(opened: OpenedBatch, offset: number): void {
+  /** Resolves with the offset from which on the records of tracked jobs are still to be read. */
+  async #restoreTracked(): Promise<number> {
+    const { snapshot } = this.tracked
+    if (snapshot === null) return this.#indexedAt
+    // Compaction may have dropped the tombstone of a job that the snapshot still has.
+    if (snapshot.from < this.#start || this.held.deleteHorizon > snapshot.from) return this.#start
+    const isWhole = await this.tracked.restore(async offset => {
+      const piece = await this.#pieceAt(offset, 'sequential')
+      return piece?.batch == null ? null : (await this.#source.open(piece)).recordAt(offset)
+    })
+    if (isWhole && this.#start > 0) this.tracked.table.deleteBefore(this.#start)
+    return isWhole ? snapshot.from : this.#start
+  }
+
+  async #noteBetween(from: number, end: number, isOnlyTracked: boolean): Promise<void> {
+    for await (const piece of this.#piecesBetween(from, end)) {
+      const opened = await this.#source.open(piece)
+      for (let offset = Math.max(piece.first, from); offset < piece.end; offset++) {
+        this.#noteStored(opened, offset, isOnlyTracked)
+        if (offset % RECORDS_PER_TURN === 0) await nextTurn(this.#broker.clock)
+      }
+    }
+  }
+
+  #noteStored(opened: OpenedBatch, offset: number, isOnlyTracked = false): void {
     const record = opened.recordAt(offset)
-    if (record?.key) this.#note(offset, entryOf(record, record.timestamp))
-    if (record?.key && isBatchKey(record.key)) this.pending.load(offset, record)
+    if (!record?.key) return
+    if (isTrackedKey(record.key)) return this.tracked.note(offset, record)
+    if (isOnlyTracked) return
+    this.#note(offset, entryOf(record, record.timestamp))
+    if (isBatchKey(record.key)) this.pending.load(offset, record)
   }
 
   /** Searches backwards, as far as an index can lie. */
@@ -219,14 +237,22 @@ export class ScheduleLeader {
   }
 
   #indexIfDue(): void {
-    const { size } = this
+    const size = this.#indexedSize
     if (size > INDEXED_JOBS_MAX || this.#end - this.#indexedAt < Math.max(this.#recordsPerIndex, size)) return
     this.#indexedAt = this.#end
     // Not within the append that has made it due.
     this.#broker.clock.afterPending(() => {
-      if (!this.keepsState || !this.isWritable) return
+      const { table, snapshot } = this.tracked
+      // An index without a snapshot says that there are no tracked jobs before it.
+      if (!this.keepsState || !this.isWritable || (table.size > 0 && snapshot === null)) return
       const offsets = this.#tables.values().flatMap(table => table.offsets())
-      const value = indexValue(Float64Array.from([...offsets, ...this.pending.offsets]))
+      const value = indexValue(
+        Float64Array.from([
+          ...offsets,
+          ...this.pending.offsets,
+          ...(snapshot === null ? [] : [snapshot.offset]),
+        ]),
+      )
       if (BATCH_HEADER_BYTES + RECORD_OVERHEAD + INDEX_ID.length + value.length <= this.batchBytesMax)
         this.append([{ key: INDEX_ID, value }])
     })
@@ -272,6 +298,7 @@ export class ScheduleLeader {
     if (this.held.start <= this.#start) return
     this.#start = this.held.start
     for (const table of this.#tables) table.deleteBefore(this.#start)
+    this.tracked.table.deleteBefore(this.#start)
   }
 
   /** Appends records of the leader's own. Returns false if this node leads no more. */
@@ -281,7 +308,9 @@ export class ScheduleLeader {
     const batch = batchWith(records, { timestamp, attributes: APPEND_TIME })
     const result = this.held.appendAsLeader(batch, { needsMinIsr: false })
     if (result.kind !== 'appended') return false
-    for (const record of records) this.#note(this.#end++, entryOf(record, timestamp))
+    for (const record of records)
+      if (isTrackedKey(record.key!)) this.tracked.note(this.#end++, record)
+      else this.#note(this.#end++, entryOf(record, timestamp))
     this.#indexIfDue()
     return true
   }
@@ -336,7 +365,7 @@ export class ScheduleLeader {
     return within(
       this.#whenCommitted(this.#end),
       timeoutOf(this.#broker.clock, COMMIT_TIMEOUT_MS),
-      this.#broker.clock,
+      this.#broker.timeouts,
       false,
     )
   }
@@ -349,7 +378,24 @@ export class ScheduleLeader {
   async prove(): Promise<number | null> {
     const end = this.#end
     if (!this.isWritable) return null
-    return this.append([PROOF]) && (await this.committed()) ? end : null
+    return this.appendProof() && (await this.committed()) ? end : null
+  }
+
+  /** Reads a record if that needs no wait, be it committed or not. */
+  recordAtOnce(offset: number): ReadRecord | null {
+    const source = this.#source
+    const piece = source.known(offset) ?? source.fromMemory(offset, 'scattered')
+    const opened = piece?.batch == null ? null : (piece.opened ?? source.open(piece))
+    return opened === null || opened instanceof Promise ? null : opened.recordAt(offset)
+  }
+
+  get recordsPerIndex(): number {
+    return this.#recordsPerIndex
+  }
+
+  /** Commits nothing but the proof that this node still leads. It works on a full disk too, where jobs must still finish. */
+  appendProof(): boolean {
+    return this.append([PROOF])
   }
 
   /** Reads a committed record. `gone`: it was deleted. Null: it cannot be read now. */

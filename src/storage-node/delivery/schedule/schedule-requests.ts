@@ -1,30 +1,29 @@
 /** What any node asks the leader of a schedule for its clients. The node that asks has checked the rights. */
 
 import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
-import { contentBytes, detached } from '../../../shared/protocol/kafka/records.ts'
-import { deliveredForm, dueOf, movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
+import { contentBytes } from '../../../shared/protocol/kafka/records.ts'
+import { deliveredForm, movedTo } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type { RepeatResult, ShownSchedule } from '../../../shared/protocol/peers/schedule-messages.ts'
+import type { RepeatResult } from '../../../shared/protocol/peers/schedule-messages.ts'
 import { bytesOf, contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import type { RepeatList, RepeatView } from '../../../shared/protocol/rest/schedule-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import { cancelAll } from './cancel-all.ts'
-import { isSharedRepeatKey, NO_VALUE, repeatKeyOf, repeatNameIn, stateOfKind } from './own-records.ts'
+import { idHash } from './id-hash.ts'
+import { isSharedRepeatKey, NO_VALUE, repeatKeyOf, repeatNameIn } from './own-records.ts'
 import { nextUnlessPaused } from './repeat-rules.ts'
 import type { Named, Repeat } from './repeating-jobs.ts'
 import type { ScheduleLeader } from './schedule-leader.ts'
-import { idHash } from './schedule-leader.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Schedules } from './schedules.ts'
+import { LISTED_BYTES, show } from './show-schedule.ts'
 import { runsFrom } from './times/run-times.ts'
 import type { PutResult, UniqueJob } from './unique-jobs.ts'
 import { markerOfRetry } from './unique-rules.ts'
 
-/** A list ends when its jobs have so many bytes. */
-const LISTED_BYTES = 4 * 1024 * 1024
 const RUNS_SHOWN = 3
 
 export function serveSchedules(broker: Broker, schedules: Schedules): void {
@@ -102,70 +101,10 @@ export function serveSchedules(broker: Broker, schedules: Schedules): void {
   })
   broker.peers.serve(messages.clearSchedule, async ({ topicId }) => {
     const scheduler = await schedulerOf(topicId)
-    return scheduler && clear(scheduler)
+    if (scheduler?.trackedIfAny == null) return scheduler && clear(scheduler)
+    // To cut the log would take the finished jobs too.
+    return (await cancelAll(scheduler.schedule, broker.clock, true)) || null
   })
-}
-
-async function show(
-  scheduler: Scheduler,
-  { id, limit }: RequestIn<typeof messages.showSchedule>,
-  isFull: boolean,
-): Promise<ShownSchedule | null> {
-  const { schedule } = scheduler
-  schedule.followStart()
-  const { lateMs, fault } = scheduler
-  const { refused } = scheduler.rounds
-  const { size: count, first } = schedule.jobs
-  const nextRunAt = schedule.repeats.first?.due ?? Number.POSITIVE_INFINITY
-  const wanted =
-    id === null ? [...schedule.jobs.inOrder().take(limit)] : [schedule.jobs.get(idHash(id)) ?? []].flat()
-  if (wanted.some(({ offset }) => offset >= schedule.held.highWatermark) && !(await schedule.committed()))
-    return null
-
-  const jobs: ShownSchedule['jobs'][number][] = []
-  let listedBytes = 0
-  for (const { offset } of wanted) {
-    const record = await schedule.recordAt(offset)
-    if (record === null) return null
-    if (record === 'gone') continue
-    const own = detached(record)
-    const { key, value, headers = [] } = deliveredForm(own)
-    jobs.push({
-      id: own.key!,
-      dueAt: dueOf(record, record.timestamp) as number,
-      scheduledAt: record.timestamp,
-      key,
-      value,
-      headers: headers.slice(0, -1).map(header => ({ ...header, name: Buffer.from(header.name) })),
-    })
-    listedBytes += contentBytes(record)
-    if (listedBytes >= LISTED_BYTES) break
-  }
-  return {
-    count,
-    nextDueAt: Math.ceil(first?.due ?? -1),
-    lateMs,
-    fault,
-    refused,
-    jobs,
-    repeating: schedule.repeats.size,
-    nextRunAt: Number.isFinite(nextRunAt) ? nextRunAt : -1,
-    paused:
-      id === null
-        ? schedule.repeats.all().reduce((sum, { due }) => sum + (Number.isFinite(due) ? 0 : 1), 0)
-        : 0,
-    skipping: scheduler.repeating.skipping,
-    takenIds: schedule.markers,
-    isFull,
-    takenUntil: id === null ? -1 : await takenUntil(schedule, id),
-  }
-}
-
-async function takenUntil(schedule: ScheduleLeader, id: Buffer): Promise<number> {
-  const [record] = (await schedule.recordsOf([schedule.find(idHash(id)) ?? []].flat())).values()
-  const marker = record === undefined ? null : stateOfKind('marker', record)
-  if (marker?.forMs === null) return 0
-  return marker === null || marker.until <= schedule.now ? -1 : marker.until
 }
 
 function namedIn({
@@ -252,7 +191,8 @@ async function move(
   // A leader that was replaced must not call a job missing that its successor has taken.
   if ((await schedule.prove()) === null) return UNKNOWN
   const job = schedule.jobs.get(hash)
-  if (job === undefined) return 'missing'
+  if (job === undefined)
+    return (await scheduler.trackedIfAny?.reschedule(id.toString(), dueAt, version)) ?? 'missing'
   if (isChanged()) return UNKNOWN
   const record = await schedule.recordAt(job.offset)
   if (record === null || schedule.jobs.get(hash)?.offset !== job.offset) return UNKNOWN

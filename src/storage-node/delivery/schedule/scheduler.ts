@@ -1,6 +1,7 @@
 import type { Timer } from '../../../shared/io/clock.ts'
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import type { Broker } from '../../broker/broker.ts'
+import { TrackedJobs, type TrackedParts } from '../tracked/tracked-jobs.ts'
 import { Markers } from './markers.ts'
 import { RepeatingJobs } from './repeating-jobs.ts'
 import { Rounds } from './rounds.ts'
@@ -20,7 +21,7 @@ export type SchedulerParts = {
   /** Called when the table does not follow the log any more, as after the marker of a transaction. */
   readonly renew: () => void
   readonly isRoomShort: () => boolean
-}
+} & Pick<TrackedParts, 'room' | 'followUp'>
 
 /** Runs one schedule: it begins a round whenever jobs are due. */
 export class Scheduler {
@@ -37,8 +38,15 @@ export class Scheduler {
   #timer: { readonly at: number; readonly timer: Timer } | null = null
   #running: Promise<void> = Promise.resolve()
   #queued: Promise<void> | null = null
+  readonly #newTracked: () => TrackedJobs
+  #tracked: TrackedJobs | null = null
 
-  constructor(schedule: ScheduleLeader, { broker, target, renew, isRoomShort }: SchedulerParts) {
+  constructor(
+    schedule: ScheduleLeader,
+    { broker, target, renew, isRoomShort, room, followUp }: SchedulerParts,
+  ) {
+    this.#newTracked = () =>
+      new TrackedJobs(schedule, { broker, writer: new TargetWriter(broker, target), room, followUp })
     this.#renew = renew
     this.schedule = schedule
     this.#broker = broker
@@ -48,9 +56,23 @@ export class Scheduler {
     const writer = new TargetWriter(broker, target)
     this.rounds = new Rounds({ broker, schedule, writer, repeating: this.repeating })
     schedule.onJobs = () => this.#scheduleNextRound()
+    // They have work to do, also if nobody asks.
+    void schedule.loading.then(() => schedule.isOurs && this.trackedIfAny)
+  }
+
+  /** The schedule must be loaded. */
+  get tracked(): TrackedJobs {
+    this.#tracked ??= this.#newTracked()
+    return this.#tracked
+  }
+
+  /** Null: it has never had a tracked job. */
+  get trackedIfAny(): TrackedJobs | null {
+    return this.schedule.isLoaded && this.schedule.tracked.table.size > 0 ? this.tracked : null
   }
 
   stop(): void {
+    this.#tracked?.stop()
     this.schedule.close()
     this.markers.stop()
     this.#timer?.timer.cancel()

@@ -4,6 +4,7 @@ import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { BatchCache } from '../batch-cache.ts'
+import type { TrackedParts } from '../tracked/tracked-jobs.ts'
 import { ScheduleLeader } from './schedule-leader.ts'
 import { Scheduler } from './scheduler.ts'
 import type { TargetParts } from './target-writer.ts'
@@ -15,14 +16,15 @@ const LOAD_MS_MAX = 1_000
 const MAKE_ROOM_MS = 2_000
 const QUICK_SEARCH_IDS = 1_000
 
-export type SchedulesParts = TargetParts & {
-  readonly broker: Broker
-  readonly budgets: {
-    readonly scheduledMax: number
-    readonly jobBatchBytes: number
-    readonly recordsPerIndex?: number
+export type SchedulesParts = TargetParts &
+  Pick<TrackedParts, 'followUp'> & {
+    readonly broker: Broker
+    readonly budgets: {
+      readonly scheduledMax: number
+      readonly jobBatchBytes: number
+      readonly recordsPerIndex?: number
+    }
   }
-}
 
 /** The schedules that this node leads. Each is loaded when the node begins to lead it. */
 export class Schedules {
@@ -32,6 +34,7 @@ export class Schedules {
   readonly #cache: BatchCache
   readonly #recordsPerIndex: number | undefined
   readonly #target: TargetParts
+  readonly #followUp: TrackedParts['followUp']
   /** By the id of the topic. */
   readonly #schedulers = new Map<string, Scheduler>()
   #stopWatching: (() => void) | null = null
@@ -39,7 +42,8 @@ export class Schedules {
   #freeing: Promise<boolean> | null = null
   #searchesAgainAt = Number.NEGATIVE_INFINITY
 
-  constructor({ broker, budgets, ...target }: SchedulesParts) {
+  constructor({ broker, budgets, followUp, ...target }: SchedulesParts) {
+    this.#followUp = followUp
     this.jobsMax = budgets.scheduledMax
     this.#broker = broker
     this.#recordsPerIndex = budgets.recordsPerIndex
@@ -79,6 +83,8 @@ export class Schedules {
     const began = clock.monotonic()
     const ids = this.#schedulers.values().reduce((sum, { schedule }) => sum + schedule.idsUntilDone.size, 0)
     for (const { markers } of [...this.#schedulers.values()]) await markers.free(isNeeded)
+    const longestFirst = [...this.#schedulers.values()].sort((a, b) => historyOf(b) - historyOf(a))
+    for (const { trackedIfAny } of longestFirst) await trackedIfAny?.free(isNeeded)
     if (!isNeeded()) return true
     // Senders that are refused must not keep the node searching.
     if (ids > QUICK_SEARCH_IDS) this.#searchesAgainAt = clock.monotonic() + 4 * (clock.monotonic() - began)
@@ -99,6 +105,8 @@ export class Schedules {
       broker: this.#broker,
       target: this.#target,
       renew: () => this.#schedulers.get(held.topicId) === scheduler && void this.of(held),
+      room: () => this.roomOf(schedule),
+      followUp: this.#followUp,
       isRoomShort: () => this.room < this.jobsMax / 2,
     })
     this.#schedulers.set(held.topicId, scheduler)
@@ -135,4 +143,8 @@ export class Schedules {
     this.#stopWatching?.()
     for (const scheduler of this.#schedulers.values()) scheduler.stop()
   }
+}
+
+function historyOf({ schedule: { tracked } }: Scheduler): number {
+  return tracked.table.count('completed') + tracked.table.count('failed')
 }

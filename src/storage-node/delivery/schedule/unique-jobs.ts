@@ -2,9 +2,10 @@ import type { KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
 import type { PUT_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { DueJob } from '../../queues/due-table.ts'
+import { idHash } from './id-hash.ts'
 import type { Markers } from './markers.ts'
 import { type MarkerState, stateIn, type UniqueState } from './own-records.ts'
-import { idHash, type ScheduleLeader } from './schedule-leader.ts'
+import type { ScheduleLeader } from './schedule-leader.ts'
 import { isSameJob } from './unique-rules.ts'
 
 export type UniqueJob = {

@@ -4,8 +4,7 @@ import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.t
 import type { RequestIn, ResponseIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
 import { acknowledgeClaim } from '../../queues/acknowledgements.ts'
-import type { AcquiredJob } from '../../queues/job.ts'
-import { handOutMs, type LockOwner } from '../../queues/job.ts'
+import { type AcquiredJob, handOutMs, type LockOwner, REDRIVEN_JOB } from '../../queues/job.ts'
 import { availableIn } from '../../queues/share-partition.ts'
 import { acquire, recordOf } from '../acquisition.ts'
 import { bucketWait } from '../bucket-wait.ts'
@@ -270,5 +269,6 @@ function deliveredJob(
     key: record.key,
     value: record.value,
     headers: record.headers.map(({ name, value }) => ({ name: Buffer.from(name), value })),
+    isRedriven: job.reason === REDRIVEN_JOB.reason && job.cause === 'none',
   }
 }

@@ -1,5 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import type { Claim } from '../../queues/acknowledgements.ts'
+import type { IdHash } from '../../queues/due-table.ts'
 
 export type Receipt = Claim & { readonly topicId: string; readonly partition: number }
 
@@ -42,4 +43,19 @@ function hashed(before: number, text: string): number {
   let hash = before
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
   return hash
+}
+
+const TRACKED = /^([^~]*)~([0-9a-z]{1,11})\.([0-9a-z]{1,11})$/
+
+/** The receipt of a tracked job also leads to its status. That counts only if it names the same record and lock. */
+export function trackedReceipt(receipt: string, [high, low]: IdHash): string {
+  return `${receipt}~${high.toString(36)}.${low.toString(36)}`
+}
+
+/** Null: it is the receipt of a job that is not tracked. */
+export function splitTracked(text: string): { readonly plain: string; readonly hash: number[] } | null {
+  const fields = text.includes('~') ? TRACKED.exec(text) : null
+  return (
+    fields && { plain: fields[1]!, hash: [Number.parseInt(fields[2]!, 36), Number.parseInt(fields[3]!, 36)] }
+  )
 }

@@ -25,6 +25,12 @@ export class WaitingLine {
     this.wakeNext()
   }
 
+  /** For those who all get the same. */
+  wakeAll(): void {
+    this.wakes += 1
+    for (const end of [...this.#waiting]) end()
+  }
+
   wakeNext(): void {
     this.#waiting.values().next().value?.()
   }

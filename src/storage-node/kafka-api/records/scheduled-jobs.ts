@@ -17,15 +17,17 @@ import {
   dueOf,
   headerIn,
   INDEX_ID,
+  isTrackedKey,
   RESERVED_ID,
   SCHEDULE_HEADERS,
 } from '../../../shared/protocol/kafka/scheduled-record.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import { HEADERS_MAX } from '../../delivery/opened-batch.ts'
 import { RECORD_OVERHEAD } from '../../delivery/schedule/batch-rules.ts'
+import { idHash } from '../../delivery/schedule/id-hash.ts'
 import { isRepeatKey } from '../../delivery/schedule/own-records.ts'
 import { isBatchKey } from '../../delivery/schedule/pending-batches.ts'
-import { type Entry, idHash } from '../../delivery/schedule/schedule-leader.ts'
+import type { Entry } from '../../delivery/schedule/schedule-leader.ts'
 import type { KafkaContext } from '../handler.ts'
 import type { Admitted } from './admit-batch.ts'
 import type { BatchFault } from './batch-faults.ts'
@@ -57,7 +59,8 @@ export function jobJudgeOf(image: Image, topic: Topic, brokerId: number): JobJud
       record.key.equals(RESERVED_ID) ||
       record.key.equals(INDEX_ID) ||
       isRepeatKey(record.key) ||
-      isBatchKey(record.key)
+      isBatchKey(record.key) ||
+      isTrackedKey(record.key)
     )
       return invalid('this key is reserved for the scheduler; choose another id')
     if (record.value === null) return null
@@ -70,6 +73,11 @@ export function jobJudgeOf(image: Image, topic: Topic, brokerId: number): JobJud
     const message = `the job would have ${bytes} bytes in ${name}, whose max.message.bytes is ${bytesMax}`
     return { errorCode: KAFKA_ERRORS.MESSAGE_TOO_LARGE, message }
   }
+}
+
+const IS_LOADING: BatchFault = {
+  errorCode: KAFKA_ERRORS.NOT_ENOUGH_REPLICAS,
+  message: 'the new leader of the schedule is reading its jobs',
 }
 
 /** Judges the jobs of a batch for a schedule. The batch that it returns enters the schedule's table when it is appended. */
@@ -85,12 +93,9 @@ export async function withJobs(
   if (isTransactional(records)) return invalid('a schedule takes no transactions; write its jobs without one')
   if (header.count > BATCH_JOBS_MAX)
     return tooLarge(`the batch has ${header.count} jobs; a schedule takes ${BATCH_JOBS_MAX} in one`)
-  const schedule = (await schedules.loaded(held))?.schedule
-  if (schedule === undefined)
-    return {
-      errorCode: KAFKA_ERRORS.NOT_ENOUGH_REPLICAS,
-      message: 'the new leader of the schedule is reading its jobs',
-    }
+  const scheduler = await schedules.loaded(held)
+  if (scheduler === null) return IS_LOADING
+  const { schedule, trackedIfAny: tracked } = scheduler
   const batch = await decompressed(records).catch(messageOf)
   if (typeof batch === 'string') return tooLarge(`the jobs of the batch cannot be read: ${batch}`)
 
@@ -104,9 +109,11 @@ export async function withJobs(
     )
 
   const entries: Entry[] = []
+  const cancelled: string[] = []
   const faults: (BatchFault & { readonly batchIndex: number })[] = []
   for (const record of recordsOneByOne(batch)) {
     const due = judge(record, record.timestamp)
+    if (due === null && tracked !== null) cancelled.push(record.key!.toString())
     if (due === null || typeof due === 'number') entries.push({ id: idHash(record.key!), due })
     else if (faults.push({ ...due, batchIndex: entries.length + faults.length }) === NAMED_MAX) break
   }
@@ -126,6 +133,7 @@ export async function withJobs(
       errorCode: KAFKA_ERRORS.POLICY_VIOLATION,
       message: `the schedules at this storage node have no room for more than ${schedules.jobsMax} jobs. Jobs can still be replaced and cancelled. Raise --memory for more`,
     }
+  if (cancelled.length > 0 && !(await tracked!.cancel(cancelled))) return IS_LOADING
   return { ...admitted, onAppend: baseOffset => schedule.appended(baseOffset, entries) }
 }
 

@@ -19,13 +19,18 @@ import { JobActions } from '../queues/job-actions.ts'
 import { type Found, JobFinder, type QueueTopics } from '../queues/job-finder.ts'
 import { lettersKnownSince, outcomesOf } from '../queues/job-outcomes.ts'
 import { requireLevel } from '../queues/level.ts'
+import { actOnTracked, findAny } from '../queues/tracked-job.ts'
+import { bareStatus } from '../queues/tracked-queue.ts'
 import { requireServing } from './serving.ts'
 
 export const handleFindJob = storageEndpoint(
   routes.findJobAtStorage,
   async (context, { params, query, caller }) => {
-    const finder = new JobFinder(context, await topicsOf(context, nameIn(params.groupId, query), caller))
-    const jobs = (await finder.find(query)).map(found => visibleJob(context, caller, found))
+    const topics = await topicsOf(context, nameIn(params.groupId, query), caller)
+    const finder = new JobFinder(context, topics)
+    const jobs = (await findAny(context, topics, finder, query)).map(found =>
+      visibleJob(context, caller, found),
+    )
     return {
       jobs,
       searchedBackTo: finder.searchedBackTo,
@@ -72,14 +77,18 @@ async function act(
   const access = context.security.accessOf(caller)
   const changed = await records.peers.retry<ChangedJob>(async () => {
     const finder = new JobFinder(records, topics)
-    const all = await finder.find(body)
+    const all = await findAny(context, topics, finder, body)
     // A job that is on its way is in the schedule and in the queue for a moment, and must not pass for two.
     const now = context.broker.expiryClock.epoch()
     if (all.length > 1 && all.some(({ job }) => job.state === 'scheduled' && job.dueAt! <= now))
       return UNKNOWN
     const found = onlyOf(all, body, topics.queue, finder)
-    if (found.job.state === 'scheduled') requireAll(access, [onJobs(access, 'WRITE', found.source.name)])
-    const acted = await new JobActions(records, topics)[action](found)
+    const { state, status } = found.job
+    if (state === 'scheduled' || (status !== undefined && state === 'done'))
+      requireAll(access, [onJobs(access, 'WRITE', scheduleNameOf(name))])
+    const acted = await (status === undefined
+      ? new JobActions(records, topics)[action](found)
+      : actOnTracked(context, topics, found, action))
     return acted === 'moved'
       ? UNKNOWN
       : { job: visibleJob(context, caller, found), isChanged: acted === 'changed' }
@@ -155,7 +164,10 @@ async function topicsOf(context: StorageContext, queue: string, caller: Caller):
 }
 
 /** An operator handles jobs without seeing what is in them. */
-function visibleJob({ security }: StorageContext, caller: Caller, { job, source }: Found): FoundJob {
+function visibleJob({ security }: StorageContext, caller: Caller, { job: whole, source }: Found): FoundJob {
+  const schedule = scheduleTargetOf(source) === null ? scheduleNameOf(source.name) : source.name
+  const seesStatus = whole.status === undefined || security.accessOf(caller).sees(onTopic('READ', schedule))
+  const job = seesStatus ? whole : { ...whole, status: bareStatus(whole.status!) }
   const read = onTopic('READ', source.name)
   if (!security.accessOf(caller).sees(read))
     return { ...job, id: job.state === 'scheduled' ? job.id : null, reason: null, record: null }

@@ -8,9 +8,11 @@ import { NOTHING_REDRIVEN } from '../../../shared/protocol/rest/queue-counts.ts'
 import type { CoordinatedRedriveBody, Redriven } from '../../../shared/protocol/rest/queue-schemas.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { PASSING_ERRORS } from '../../../shared/protocol/rest/record-writes.ts'
+import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
 import { THE_CLUSTER } from '../../../shared/security/caller.ts'
 import { UNKNOWN } from '../../broker/peer-client.ts'
 import type { Delivered } from '../../delivery/schedule/own-records.ts'
+import { asRedriven } from '../../delivery/tracked/run-record.ts'
 import { UNFINISHED_MAX } from '../../queues/share-partition.ts'
 import type { RecordAccess } from '../record-access.ts'
 import { DeadIds } from './dead-ids.ts'
@@ -217,7 +219,10 @@ function recordIn(job: DeliveredJob): object {
   return {
     key: contentOf(job.key),
     value: contentOf(job.value),
-    headers: headers.map(({ name, value }) => ({ name, value: contentOf(value) })),
+    headers: headers.map(({ name, value }) => ({
+      name,
+      value: contentOf(name === RUN_HEADER && value !== null ? asRedriven(value) : value),
+    })),
   }
 }
 

@@ -102,6 +102,8 @@ test('a target that is deleted during a round is a fault of the schedule, which 
     target: { send: none, newProducerId: none },
     renew() {},
     isRoomShort: () => false,
+    room: () => 0,
+    followUp() {},
   })
   using _ = { [Symbol.dispose]: () => scheduler.stop() }
   const recordAt = schedule.recordAt.bind(schedule)

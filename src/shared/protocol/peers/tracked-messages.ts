@@ -1,0 +1,118 @@
+// To the leader of a schedule about its tracked jobs, and from there to the leaders of its queue.
+
+import Type, { type Static, type TProperties, type TSchema } from 'typebox'
+import { JOBS_ARE_TRACKED as since } from '../../metadata/features.ts'
+import { i32, i64, list, oneOf, struct, text, uuid } from '../kafka/fields.ts'
+import { Nullable } from '../rest/fields.ts'
+import { Content } from '../rest/record-schemas.ts'
+import {
+  Change,
+  ChangeResult,
+  ChangesBody,
+  EventsAnswer,
+  JobStatus,
+  ReadAnswer,
+  ReadBody,
+} from '../rest/tracked-schemas.ts'
+import { RUN_FATES } from './job-codes.ts'
+import { binaryMessage, jsonMessage } from './message.ts'
+
+const number = Type.Number()
+const position = { partition: number, offset: number }
+
+/** The response is null if the schedule is not led there, is being loaded, or cannot commit. */
+function toSchedule<Request extends TProperties, Response extends TSchema>(
+  name: string,
+  request: Request,
+  response: Response,
+) {
+  const asked = Type.Object({ topicId: Type.String(), ...request })
+  return jsonMessage({
+    name,
+    version: 0,
+    since,
+    isIdempotent: true,
+    request: asked,
+    response: Nullable(response),
+  })
+}
+
+/** What the queue has to hear after a status has changed. The node that has asked sees to it. */
+const FollowUp = Type.Object({
+  ...position,
+  type: Type.Enum(['accept', 'reject', 'release', 'giveBack', 'remove']),
+  stateEpoch: Type.Optional(number),
+  lock: Type.Optional(number),
+  delayMs: Type.Optional(number),
+  reason: Type.Optional(Type.String()),
+})
+export type FollowUp = Static<typeof FollowUp>
+
+const Changed = Type.Object({ results: Type.Array(ChangeResult), followUps: Type.Array(FollowUp) })
+export type Changed = Static<typeof Changed>
+
+export const changeTracked = toSchedule('tracked-change', { body: ChangesBody }, Changed)
+
+/** The end of an attempt, by its receipt. That has the hash of the job's id. */
+const Ending = Type.Object({
+  hash: Type.Array(number),
+  ...position,
+  end: Type.Omit(Type.Required(Change).properties.end, ['id']),
+})
+export type Ending = Static<typeof Ending>
+export const endRuns = toSchedule('tracked-end', { endings: Type.Array(Ending) }, Changed)
+
+const Headers = Type.Array(Type.Object({ name: Type.String(), value: Content }))
+
+/** A record that a worker has locked. `run` null: it is not tracked yet. `record`: only if the leader has asked for it. */
+const Beginning = Type.Object({
+  id: Type.String(),
+  run: Nullable(Type.String()),
+  ...position,
+  stateEpoch: number,
+  lock: number,
+  deliveryCount: number,
+  isRedriven: Type.Boolean(),
+  record: Type.Optional(Type.Object({ key: Content, value: Content, headers: Headers, timestamp: number })),
+})
+export type Beginning = Static<typeof Beginning>
+
+/** `accept`, `reject`: the worker does not get it. `untracked`: it does, without a status. `value`: its data has changed since. */
+const Begun = Type.Union([
+  Type.Enum(['accept', 'reject', 'untracked', 'needsRecord', 'unknown']),
+  Type.Object({ status: JobStatus, value: Type.Optional(Content) }),
+])
+export type Begun = Static<typeof Begun>
+export const beginRuns = toSchedule(
+  'tracked-begin',
+  { worker: Type.String(), jobs: Type.Array(Beginning) },
+  Type.Array(Begun),
+)
+
+export const readTracked = toSchedule('tracked-read', { body: ReadBody }, ReadAnswer)
+
+/** `wakes`: the node that is to get {@link wakeEventReaders} at the next event; -1: none. */
+export const readEvents = toSchedule(
+  'tracked-events',
+  { after: Nullable(Type.String()), wakes: number },
+  EventsAnswer,
+)
+
+export const wakeEventReaders = binaryMessage({
+  name: 'tracked-wake',
+  version: 0,
+  since,
+  isIdempotent: true,
+  request: { topicId: uuid },
+  response: {},
+})
+
+/** Asks what has become of records in a queue. */
+export const inspectRuns = binaryMessage({
+  name: 'tracked-inspect',
+  version: 0,
+  since,
+  isIdempotent: true,
+  request: { group: text, jobs: list(struct({ topicId: uuid, partition: i32, offset: i64 })) },
+  response: { results: list(oneOf(RUN_FATES)) },
+})

@@ -1,0 +1,26 @@
+// It stands apart from the schemas, so that a worker loads no schema library.
+
+export const TRACKED_STATES = ['delayed', 'prioritized', 'waiting', 'active', 'completed', 'failed'] as const
+export type TrackedState = (typeof TRACKED_STATES)[number]
+
+/** Lengths are in characters. */
+export const TRACKED_LIMITS = {
+  changes: 1_000,
+  page: 1_000,
+  idLength: 500,
+  priority: 2_097_152,
+  attempts: 1_000_000,
+  resultLength: 128 * 1024,
+  progressLength: 16 * 1024,
+  fieldsLength: 64 * 1024,
+  noteLength: 128 * 1024,
+  /** Of the last failures, and of the reason of each. */
+  failures: 10,
+  reasonLength: 4_096,
+  logLines: 1_000,
+  logLength: 256 * 1024,
+} as const
+
+/** The record of a tracked job has its run in this header, and its name in the other. */
+export const RUN_HEADER = 'dmq-tracked'
+export const NAME_HEADER = 'dmq-job-name'

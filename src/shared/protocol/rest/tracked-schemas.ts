@@ -1,0 +1,396 @@
+// Tracked jobs: their statuses, the changes of those, and their events.
+
+import Type, { type Static, type TProperties } from 'typebox'
+import { DELAY_MS_MAX } from '../../base/due-time.ts'
+import { closed, Nullable } from './fields.ts'
+import { Content } from './record-schemas.ts'
+import { TRACKED_LIMITS as LIMITS, TRACKED_STATES } from './tracked-limits.ts'
+
+const optional = Type.Optional
+const flag = (description: string) => optional(Type.Boolean({ description }))
+const whole = (description: string, maximum = Number.MAX_SAFE_INTEGER) =>
+  Type.Integer({ minimum: 0, maximum, description })
+const time = (description: string) => whole(`${description}, in epoch milliseconds`)
+const text = (description: string, maxLength: number) => Type.String({ maxLength, description })
+const object = <T extends TProperties>(description: string, fields: T) =>
+  Type.Object(fields, { ...closed, description })
+
+export const TrackedId = Type.String({ minLength: 1, maxLength: LIMITS.idLength, description: 'of the job' })
+export const State = Type.Enum([...TRACKED_STATES], {
+  description: 'delayed: also in a backoff. prioritized: it waits, and has a priority',
+})
+const NoteName = Type.String({ minLength: 1, maxLength: 1_000, description: 'of the note' })
+const Headers = Type.Array(Type.Object({ name: Type.String(), value: Content }), {
+  maxItems: 1_000,
+  description: 'as those of a record',
+})
+const Priority = whole('1 is the most urgent. 0: none, and such jobs go first', LIMITS.priority)
+const Fields = Type.Record(Type.String(), Type.String(), {
+  description:
+    'texts of the client, which the cluster only keeps. Those that are given replace the stored ones',
+})
+export const Result = text('what the handler has returned, usually as JSON', LIMITS.resultLength)
+const Lock = optional(
+  whole("from the job's status, as its worker has got it. It counts only while that attempt does"),
+)
+const when = {
+  delayMs: optional(whole('it is due after this time', DELAY_MS_MAX)),
+  deliverAt: optional(time('when it is due')),
+}
+const Keep = object('which finished jobs of this state stay when this one has finished', {
+  count: optional(whole('the newest so many. 0: not this one, and all others stay')),
+  ms: optional(whole('those that have finished within this time')),
+})
+export type Keep = Static<typeof Keep>
+
+export const Failure = Type.Object({
+  at: time('when the attempt has ended'),
+  worker: Nullable(Type.String({ description: 'that had the job' })),
+  reason: Type.String({ description: 'as its worker has given it' }),
+})
+
+export const JobStatus = Type.Object({
+  id: Type.String({ description: 'of the job' }),
+  name: Nullable(Type.String({ description: 'as it was sent' })),
+  state: State,
+  priority: Priority,
+  addedAt: time('when it was sent'),
+  dueAt: Nullable(time('when it is due, or its backoff ends')),
+  startedAt: Nullable(time('when its last attempt has begun')),
+  finishedAt: Nullable(time('when it has completed or failed')),
+  attempts: whole('that have ended, and count'),
+  attemptsMax: Nullable(whole('null: those of its queue')),
+  starts: whole('how often a worker has got it'),
+  stalls: whole('how often its lock has expired'),
+  worker: Nullable(Type.String({ description: 'of its last attempt' })),
+  position: Nullable(
+    Type.Object(
+      { partition: Type.Integer(), offset: Type.Integer() },
+      { description: 'of its last record in the queue; null: it has none now' },
+    ),
+  ),
+  lock: Nullable(whole('names its running attempt. Only its worker is told')),
+  progress: Nullable(Type.String({ description: 'as its handler has last told it' })),
+  result: Nullable(Result),
+  failures: Type.Array(Failure, { description: `the last ${LIMITS.failures}, the oldest first` }),
+  logLines: whole('in its log'),
+  fields: Fields,
+  data: optional(
+    Type.Object({ key: Content, value: Content, headers: Headers }, { description: 'if that was asked for' }),
+  ),
+})
+export type JobStatus = Static<typeof JobStatus>
+
+const Add = object('adds a job, unless one with its id is still known', {
+  id: optional(Type.String({ ...TrackedId, description: 'left out: the next number' })),
+  name: optional(text('says what kind of job it is', 1_000)),
+  value: Content,
+  key: optional(Content),
+  headers: optional(Headers),
+  priority: optional(Priority),
+  ...when,
+  addedAt: optional(time('left out: now')),
+  attempts: optional(
+    Type.Integer({
+      minimum: 1,
+      maximum: LIMITS.attempts,
+      description: "in the place of the queue's. A crash uses none",
+    }),
+  ),
+  backoff: optional(
+    object("in the place of the queue's", {
+      mode: Type.Enum(['off', 'fixed', 'exponential'], { description: 'how it grows' }),
+      firstMs: whole('after the first attempt', DELAY_MS_MAX),
+      maxMs: whole('the longest', DELAY_MS_MAX),
+    }),
+  ),
+  replaces: optional(
+    Type.Array(State, {
+      description: 'a job with this id in one of these states is removed first. One in a backoff is not',
+    }),
+  ),
+  keepCompleted: optional(Keep),
+  keepFailed: optional(Keep),
+  fields: optional(Fields),
+  unless: optional(
+    object('nothing is added while this note exists. Else the note gets the id of the job', {
+      note: NoteName,
+      forMs: optional(whole('how long the note stays. Left out: until the job is finished or removed')),
+    }),
+  ),
+})
+
+const End = object('ends the attempt of an active job', {
+  id: TrackedId,
+  lock: Lock,
+  outcome: Type.Enum(['completed', 'failed', 'released', 'retried', 'postponed'], {
+    description:
+      'released: it is retried if it has an attempt left. retried: in any case. postponed: the same, and the attempt does not count',
+  }),
+  result: optional(Result),
+  reason: optional(Type.String({ description: `the first ${LIMITS.reasonLength} characters are kept` })),
+  ...when,
+  keep: optional(Keep),
+  fields: optional(Fields),
+  hasNoLetter: flag('true: a failed job gets no dead letter'),
+})
+
+const many = {
+  state: State,
+  from: optional(whole('so many of the oldest are left out: the `passed` of the last response')),
+  isInBackoff: flag('true: only jobs that wait for a retry. false: only the others'),
+  before: optional(time('only jobs that have finished, or else were sent, by then')),
+  limit: optional(
+    Type.Integer({ minimum: 1, maximum: LIMITS.page, description: `left out: ${LIMITS.page}` }),
+  ),
+}
+
+export const Change = Type.Object(
+  {
+    add: optional(Add),
+    end: optional(End),
+    update: optional(
+      object('changes a job in any state', {
+        id: TrackedId,
+        lock: Lock,
+        value: optional(Content),
+        progress: optional(text('usually a number or an object, as JSON', LIMITS.progressLength)),
+        fields: optional(Fields),
+      }),
+    ),
+    log: optional(
+      object("adds a line to a job's log, or shortens that", {
+        id: TrackedId,
+        lock: Lock,
+        line: optional(text('the new line', LIMITS.logLength)),
+        keep: optional(whole('only the last so many lines stay', LIMITS.logLines)),
+      }),
+    ),
+    move: optional(
+      object('gives a job that does not run another time or priority. A finished one runs again', {
+        id: TrackedId,
+        from: optional(Type.Array(State, { description: 'nothing is done in another state' })),
+        ...when,
+        priority: optional(Priority),
+        resets: optional(
+          Type.Array(Type.Enum(['attempts', 'starts']), { description: 'these counts begin at 0' }),
+        ),
+        fields: optional(Fields),
+      }),
+    ),
+    remove: optional(
+      object('removes a job with its data and log', {
+        id: TrackedId,
+        evenIfActive: flag('true: its worker loses its lock'),
+      }),
+    ),
+    moveAll: optional(object('makes the oldest jobs of a state due now', many)),
+    removeAll: optional(
+      object('removes the oldest jobs of a state', {
+        ...many,
+        unlessField: optional(text('jobs with this field stay', 1_000)),
+      }),
+    ),
+    note: optional(
+      object('sets or deletes a text that the queue keeps for its clients', {
+        name: NoteName,
+        value: Nullable(text('null deletes it', LIMITS.noteLength)),
+        forMs: optional(whole('it expires after this time')),
+        sortKey: optional(
+          Type.Number({ description: 'with it the note is in the sorted list, and does not expire' }),
+        ),
+      }),
+    ),
+    publish: optional(object('adds an event', { event: text('its name', 1_000), fields: optional(Fields) })),
+    count: optional(
+      object('moves the counter from which jobs get their ids', {
+        lastId: whole('the next job gets the number after it'),
+      }),
+    ),
+  },
+  { ...closed, minProperties: 1, maxProperties: 1, description: 'one of these' },
+)
+export type Change = Static<typeof Change>
+export type ChangeOf<Name extends keyof Change> = NonNullable<Change[Name]>
+
+export const ChangesBody = Type.Object(
+  {
+    changes: Type.Array(Change, { minItems: 1, maxItems: LIMITS.changes, description: 'in their order' }),
+    client: optional(
+      object('with it a request is carried out once, however often it is sent', {
+        id: Type.String({
+          minLength: 1,
+          maxLength: 64,
+          description: 'such as a UUID. It has one request under way at a time',
+        }),
+        request: whole('higher than that of its last request'),
+      }),
+    ),
+    ifNotes: optional(
+      Type.Array(
+        object('a note as it was read', {
+          name: NoteName,
+          value: Nullable(Type.String({ description: 'null: there is none' })),
+        }),
+        {
+          maxItems: 100,
+          description:
+            'nothing is done unless all are so. With it, all changes are stored together or not at all',
+        },
+      ),
+    ),
+    untilQueued: flag('true: the response waits a moment, until workers can get the jobs that are due'),
+  },
+  closed,
+)
+export type ChangesBody = Static<typeof ChangesBody>
+
+export const ChangeResult = Type.Object({
+  id: optional(Type.String({ description: 'of the job. For a duplicate, that of the first one' })),
+  duplicateOf: optional(Type.Enum(['id', 'note'], { description: 'why nothing was added' })),
+  state: optional(State),
+  at: optional(time('when an attempt has ended')),
+  count: optional(whole('of log lines, or of the jobs that are left to do')),
+  passed: optional(whole('jobs that were looked at, and stay')),
+  cursor: optional(Type.String({ description: 'of an event that was published' })),
+  ids: optional(Type.Array(Type.String(), { description: 'of the jobs that were moved or removed' })),
+  error: optional(
+    Type.Object(
+      { code: Type.String(), message: Type.String() },
+      { description: 'nothing of this change is done' },
+    ),
+  ),
+})
+export type ChangeResult = Static<typeof ChangeResult>
+
+export const ChangesAnswer = Type.Object({
+  results: Type.Array(ChangeResult, {
+    description:
+      'for the first changes, as many as one write takes. Send the others again. Empty: a note is not as it was read',
+  }),
+})
+
+const span = {
+  from: optional(whole('so many are left out')),
+  limit: optional(
+    Type.Integer({
+      minimum: 1,
+      maximum: LIMITS.page,
+      description: 'left out: 100. Large ones end the page early',
+    }),
+  ),
+  isReversed: flag('true: from the other end, which has the newest'),
+}
+
+export const ReadBody = Type.Object(
+  {
+    ids: optional(Type.Array(TrackedId, { maxItems: LIMITS.page, description: 'these jobs' })),
+    page: optional(
+      object('the jobs of a state, in the order in which they run or have finished', {
+        state: State,
+        ...span,
+      }),
+    ),
+    withData: flag('true: with key, value and headers'),
+    priorities: optional(
+      Type.Array(Priority, { maxItems: LIMITS.page, description: 'counts the jobs that wait with each' }),
+    ),
+    log: optional(object('the whole log of a job', { id: TrackedId })),
+    notes: optional(Type.Array(NoteName, { maxItems: 100, description: 'these notes' })),
+    sortedNotes: optional(object('the notes with a sortKey', span)),
+  },
+  closed,
+)
+export type ReadBody = Static<typeof ReadBody>
+
+export const TrackedCounts = Type.Object(
+  {
+    delayed: whole('until their time, or in a backoff'),
+    prioritized: whole('that wait with a priority'),
+    waiting: whole('that wait without one'),
+    active: whole('that a worker holds'),
+    completed: whole('that are still kept'),
+    failed: whole('that are still kept'),
+    completedTotal: whole('ever'),
+    failedTotal: whole('ever'),
+  },
+  { description: 'of tracked jobs' },
+)
+export type TrackedCounts = Static<typeof TrackedCounts>
+
+export const TrackedSummary = Type.Object(
+  {
+    ...TrackedCounts.properties,
+    unsent: whole('of those that wait: so many are not in the topic yet. The queue counts them as available'),
+    nextDueAt: Nullable(time('when the first delayed one is due')),
+  },
+  { description: 'left out: the queue has never had a tracked job' },
+)
+export type TrackedSummary = Static<typeof TrackedSummary>
+
+const Note = Type.Object({
+  name: Type.String(),
+  value: Type.String(),
+  expiresAt: Nullable(time('when it expires')),
+  sortKey: Nullable(Type.Number()),
+})
+export type Note = Static<typeof Note>
+
+export const ReadAnswer = Type.Object({
+  counts: TrackedCounts,
+  tracksAll: Type.Boolean({
+    description: 'true: each job of the queue gets a status when a worker takes it',
+  }),
+  lastId: whole('the last number that a job has got as its id'),
+  sortedNoteCount: whole('of all notes with a sortKey'),
+  jobs: Type.Array(Nullable(JobStatus), {
+    description: 'those of `ids`, with null for an unknown one, or the page. Large ones end the list early',
+  }),
+  priorities: optional(Type.Array(Type.Integer(), { description: 'a count for each' })),
+  log: optional(Type.Array(Type.String(), { description: 'the oldest line first' })),
+  notes: optional(Type.Array(Nullable(Note), { description: 'those of `notes`, or of `sortedNotes`' })),
+})
+export type ReadAnswer = Static<typeof ReadAnswer>
+
+export const EventsBody = Type.Object(
+  {
+    after: optional(
+      Type.String({
+        pattern: '^\\d{1,15}(-\\d{1,6})?$',
+        description: 'the cursor of an event, or `next`. Left out: from now on. 0: all that are kept',
+      }),
+    ),
+    waitMs: optional(whole('how long to wait for one; left out: 0', 60_000)),
+  },
+  closed,
+)
+export type EventsBody = Static<typeof EventsBody>
+
+export const JobEvent = Type.Object({
+  cursor: Type.String({ description: 'pass it as `after` to go on behind this event' }),
+  at: time('when it has happened'),
+  event: Type.String({
+    description:
+      'added, delayed, waiting, active, progress, stalled, completed, failed, removed, duplicated, drained, or one that a client has published',
+  }),
+  id: optional(Type.String({ description: 'of the job' })),
+  name: optional(Type.String({ description: 'of a job that is added' })),
+  from: optional(State),
+  dueAt: optional(time('of a delayed job')),
+  attempts: optional(whole('of a job that has failed')),
+  progress: optional(Type.String({ description: 'as it was told' })),
+  result: optional(Result),
+  reason: optional(Type.String({ description: 'why it has failed' })),
+  duplicateOf: optional(Type.String({ description: 'the note that has kept a job from being added' })),
+  fields: optional(Fields),
+})
+export type JobEvent = Static<typeof JobEvent>
+
+export const EventsAnswer = Type.Object({
+  events: Type.Array(JobEvent),
+  next: Type.String({ description: 'pass it as `after`' }),
+  hasGap: Type.Boolean({
+    description: 'true: events before these are no longer kept. Read the statuses that you wait for',
+  }),
+})
+export type EventsAnswer = Static<typeof EventsAnswer>

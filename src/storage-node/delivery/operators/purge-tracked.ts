@@ -1,0 +1,52 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import type { ChangeOf } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { statusesOf } from '../tracked/statuses-of.ts'
+import type { TrackedClient } from '../tracked/tracked-client.ts'
+
+/** The metadata node that has asked waits for 30 s. */
+const PURGE_MS = 15_000
+
+/** In the order in which jobs move, so that none slips through. */
+const PURGED = {
+  all: [{ state: 'delayed' }, { state: 'prioritized' }, { state: 'waiting' }, { state: 'active' }],
+  scheduled: [{ state: 'delayed', isInBackoff: false }],
+  waiting: [
+    { state: 'delayed', isInBackoff: true },
+    { state: 'waiting', isInBackoff: true },
+  ],
+  available: [{ state: 'prioritized' }, { state: 'waiting', isInBackoff: false }],
+  dead: [{ state: 'failed' }],
+} as const satisfies Record<string, readonly ChangeOf<'removeAll'>[]>
+
+/** Removes the tracked jobs that a purge means. Completed ones stay. */
+export async function purgeTracked(
+  broker: Broker,
+  tracked: TrackedClient,
+  queue: string,
+  which: keyof typeof PURGED,
+): Promise<void> {
+  const { clock, clusterView, expiryClock } = broker
+  const schedule = statusesOf(clusterView.image, queue)
+  if (schedule === null) return
+  const end = clock.monotonic() + PURGE_MS
+  const before = Math.ceil(expiryClock.epoch() - clusterView.clockAheadMs)
+  for (const filter of PURGED[which])
+    for (let from = 0, left = 1; left > 0; ) {
+      const changed = await tracked.change(
+        schedule,
+        queue,
+        { changes: [{ removeAll: { ...filter, before, from } }] },
+        true,
+      )
+      const result = changed === UNKNOWN || clock.monotonic() > end ? undefined : changed.results[0]
+      if (result?.count === undefined)
+        throw new DmqError(
+          'COMMIT_TIMEOUT',
+          `${queue} may still have some tracked jobs: ${schedule.name} has no leader that is ready, or very many. Purge again`,
+        )
+      left = result.count
+      from = result.passed!
+    }
+}

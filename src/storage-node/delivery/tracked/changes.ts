@@ -1,0 +1,362 @@
+// What clients can do with tracked jobs. Each change is judged before any of it is done.
+
+import { DELAY_MS_MAX } from '../../../shared/base/due-time.ts'
+import { configNumber } from '../../../shared/metadata/topic-config.ts'
+import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Change, ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import {
+  endRule,
+  isFinished,
+  isInBackoff,
+  isScheduled,
+  listsOf,
+  type Status,
+  stateOf,
+} from '../../queues/tracked/status.ts'
+import { end } from './attempts.ts'
+import { isOwnHeader, RUN_BYTES } from './run-record.ts'
+import {
+  dataRecord,
+  dropLogLines,
+  dueAtOf,
+  forget,
+  isRefusal,
+  logLineKey,
+  refusal,
+  runAnew,
+  unknownJob,
+  withdraw,
+  withFields,
+} from './steps.ts'
+import { offsetAt, type Transaction } from './transaction.ts'
+import { pageOf, type StoredLine } from './views.ts'
+
+/** One request looks at no more jobs to find those that it means. */
+const SCANNED_MAX = 10_000
+
+/** The response is stored too, for a repeat of its request. */
+const FOLLOW_UP_BYTES = 80
+
+/** Returns why nothing more can be stored now; null: it can. `isNew`: it would take another row. */
+export type RoomCheck = (isNew: boolean) => ChangeResult | null
+
+export async function apply(
+  transaction: Transaction,
+  change: Change,
+  noRoom: RoomCheck,
+): Promise<ChangeResult> {
+  if (change.add) return add(transaction, change.add, noRoom)
+  if (change.moveAll)
+    return forOldest(
+      transaction,
+      change.moveAll,
+      status => status.list !== 'active' && !move(transaction, status, { id: status.id }).error,
+    )
+  if (change.removeAll) return removeAll(transaction, change.removeAll)
+  if (change.note) return note(transaction, change.note, noRoom)
+  if (change.publish) return publish(transaction, change.publish, noRoom)
+  if (change.count) {
+    transaction.counters = { ...transaction.counters, lastId: change.count.lastId }
+    return {}
+  }
+
+  const { id } = (change.end ?? change.update ?? change.log ?? change.move ?? change.remove)!
+  const status = await transaction.status(id.toWellFormed())
+  if (status === undefined) return unknownJob(id)
+  if (change.end) return timeFault(transaction, change.end) ?? end(transaction, status, change.end)
+  if (change.move) return move(transaction, status, change.move)
+  if (change.remove) return remove(transaction, status, change.remove)
+  const { lock } = (change.update ?? change.log)!
+  if (lock !== undefined && endRule(status, lock) !== 'end')
+    return wrongState(status, 'LOCK_LOST', 'and this attempt counts no more')
+  return (
+    noRoom(false) ??
+    (change.update ? update(transaction, status, change.update) : log(transaction, status, change.log!))
+  )
+}
+
+function wrongState(status: Status, code: string, rest: string): ChangeResult {
+  const state = stateOf(status)
+  return { ...refusal(code, `the job ${JSON.stringify(status.id)} is ${state}, ${rest}`), state }
+}
+
+function timeFault(
+  { now }: Transaction,
+  { delayMs, deliverAt }: { delayMs?: number; deliverAt?: number },
+): ChangeResult | null {
+  if (delayMs !== undefined && deliverAt !== undefined)
+    return refusal('INVALID_REQUEST', 'give either deliverAt or delayMs')
+  if ((deliverAt ?? 0) <= now + DELAY_MS_MAX) return null
+  return refusal(
+    'INVALID_REQUEST',
+    `deliverAt is ${deliverAt}; expected epoch milliseconds within ${DELAY_MS_MAX / 86_400_000} days`,
+  )
+}
+
+/** The data must fit into the queue with the headers of a run, and into the schedule beside its status. */
+function sizeFault({ store }: Transaction, data: KeyAndValue): ChangeResult | null {
+  const { image, brokerId } = store.broker.clusterView
+  const { target } = store
+  const bytesMax = Math.min(
+    store.schedule.batchBytesMax,
+    configNumber(target === undefined ? {} : image.configOf(target, brokerId), 'max.message.bytes'),
+  )
+  const bytes = contentBytes(data) + 2 * data.key!.length + RUN_BYTES
+  return bytes <= bytesMax
+    ? null
+    : refusal(
+        'MESSAGE_TOO_LARGE',
+        `the job would have ${bytes} bytes with its status, and max.message.bytes of its queue is ${bytesMax}`,
+      )
+}
+
+/** Where keys matter, a job keeps its one record in the queue, and that has its order and counts its attempts. */
+function keyFault(
+  { store: { rules } }: Transaction,
+  { priority = 0, attempts = 0 }: { priority?: number; attempts?: number },
+): ChangeResult | null {
+  if (rules.runningPerKey === 0 || (priority === 0 && attempts <= rules.deliveriesMax)) return null
+  const what = priority > 0 ? 'no priority' : `at most the queue's ${rules.deliveriesMax} attempts`
+  return refusal(
+    'INVALID_REQUEST',
+    `the queue has order by key or a limit for each key, so a job can have ${what}`,
+  )
+}
+
+async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomCheck): Promise<ChangeResult> {
+  const own = job.headers?.find(({ name }) => isOwnHeader(name))
+  if (own !== undefined)
+    return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
+  if (job.value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
+  const fault = timeFault(transaction, job) ?? keyFault(transaction, job)
+  if (fault !== null) return fault
+
+  let id = job.id?.toWellFormed() ?? `${transaction.count('lastId')}`
+  if (job.id === undefined)
+    while ((await transaction.status(id)) !== undefined) id = `${transaction.count('lastId')}`
+  const known = job.id === undefined ? undefined : await transaction.status(id)
+  if (known !== undefined && !isReplaced(known, job)) {
+    transaction.tell({ event: 'duplicated', id })
+    return { id, duplicateOf: 'id' }
+  }
+  const holder = job.unless && (await transaction.note(job.unless.note))
+  if (holder !== undefined) {
+    transaction.tell({ event: 'duplicated', id: holder.value, duplicateOf: holder.name, fields: { id } })
+    return { id: holder.value, duplicateOf: 'note' }
+  }
+
+  const data = dataRecord(id, job)
+  const {
+    name,
+    priority = 0,
+    addedAt = transaction.now,
+    attempts: attemptsMax,
+    backoff,
+    keepCompleted,
+    keepFailed,
+    unless,
+  } = job
+  const status = withFields(
+    {
+      id,
+      name,
+      list: 'ready',
+      turn: 0,
+      priority,
+      addedAt,
+      dataAt: 0,
+      revision: 0,
+      run: '',
+      isNew: true,
+      attempts: 0,
+      starts: 0,
+      stalls: 0,
+      attemptsMax,
+      backoff,
+      keepCompleted,
+      keepFailed,
+      note: unless?.note,
+    },
+    job.fields,
+  )
+  if (isRefusal(status)) return status
+  const refused = sizeFault(transaction, data) ?? noRoom(true)
+  if (refused !== null) return refused
+
+  if (known !== undefined) {
+    withdraw(transaction, known)
+    await forget(transaction, known)
+  }
+  if (unless !== undefined) {
+    const expiresAt = unless.forMs === undefined ? null : transaction.now + unless.forMs
+    transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })
+  }
+  transaction.tell(name === undefined ? { event: 'added', id } : { event: 'added', id, name })
+  runAnew(transaction, { ...status, dataAt: transaction.add(data) }, dueAtOf(transaction, job), true)
+  return { id }
+}
+
+function isReplaced(known: Status, { replaces = [] }: ChangeOf<'add'>): boolean {
+  return replaces.includes(stateOf(known)) && (known.list !== 'delayed' || isScheduled(known))
+}
+
+async function update(
+  transaction: Transaction,
+  before: Status,
+  { value, progress, fields }: ChangeOf<'update'>,
+): Promise<ChangeResult> {
+  const { id } = before
+  let status = withFields(before, fields)
+  if (isRefusal(status)) return status
+  if (value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
+  if (value !== undefined) {
+    const data = {
+      ...dataRecord(id, { value }),
+      headers: (await transaction.record(status.dataAt))?.headers ?? [],
+    }
+    const fault = sizeFault(transaction, data)
+    if (fault !== null) return fault
+    status = { ...status, dataAt: transaction.add(data), revision: status.revision + 1 }
+  }
+  transaction.put(progress === undefined ? status : { ...status, progress })
+  if (progress !== undefined) transaction.tell({ event: 'progress', id, progress })
+  return { id }
+}
+
+async function log(
+  transaction: Transaction,
+  status: Status,
+  { line, keep }: ChangeOf<'log'>,
+): Promise<ChangeResult> {
+  const { id, log: before = { first: 0, end: 0, length: 0, lastAt: 0 } } = status
+  const end = before.end + (line === undefined ? 0 : 1)
+  const first = Math.max(before.first, end - (keep ?? end))
+  // The lengths of single lines are not kept, so those that go count as average ones.
+  const keptLength = Math.round(
+    (before.length * Math.max(0, before.end - first)) / Math.max(1, before.end - before.first),
+  )
+  const length = keptLength + (first < end ? (line?.length ?? 0) : 0)
+  if (end - first > TRACKED_LIMITS.logLines || length > TRACKED_LIMITS.logLength)
+    return refusal(
+      'MESSAGE_TOO_LARGE',
+      `the log of the job would have ${end - first} lines with ${length} characters; the limits are ${TRACKED_LIMITS.logLines} and ${TRACKED_LIMITS.logLength}`,
+    )
+
+  dropLogLines(transaction, status, Math.min(first, before.end))
+  let { lastAt } = before
+  if (line !== undefined && first < end) {
+    const key = logLineKey(id, before.end)
+    const valueAt = (base: number): Buffer =>
+      Buffer.from(JSON.stringify({ line, before: offsetAt(before.lastAt, base) } satisfies StoredLine))
+    lastAt = transaction.add(base => ({ key, value: valueAt(base) }), key.length + valueAt(0).length)
+  }
+  transaction.put({ ...status, log: first === end ? undefined : { first, end, length, lastAt } })
+  return { id, count: end - first }
+}
+
+function move(transaction: Transaction, before: Status, given: ChangeOf<'move'>): ChangeResult {
+  const { id } = before
+  if (given.from !== undefined && !given.from.includes(stateOf(before)))
+    return wrongState(before, 'WRONG_JOB_STATE', `and not ${given.from.join(' or ')}`)
+  const fielded =
+    timeFault(transaction, given) ?? keyFault(transaction, given) ?? withFields(before, given.fields)
+  if (isRefusal(fielded)) return fielded
+  const { priority = before.priority, resets = [] } = given
+  const status = {
+    ...fielded,
+    priority,
+    attempts: resets.includes('attempts') ? 0 : before.attempts,
+    starts: resets.includes('starts') ? 0 : before.starts,
+  }
+
+  const hasTime = given.delayMs !== undefined || given.deliverAt !== undefined
+  const isWaiting = stateOf(before) === 'waiting' || stateOf(before) === 'prioritized'
+  if (given.priority !== undefined && !hasTime && !isWaiting) {
+    // It counts when the job waits the next time.
+    transaction.put(status)
+    return { id, state: stateOf(status) }
+  }
+  if (before.list === 'active')
+    return wrongState(before, 'WRONG_JOB_STATE', 'and cannot be moved until its attempt has ended')
+  withdraw(transaction, before)
+  return { id, state: stateOf(runAnew(transaction, status, dueAtOf(transaction, given))) }
+}
+
+export async function remove(
+  transaction: Transaction,
+  status: Status,
+  { evenIfActive }: ChangeOf<'remove'>,
+): Promise<ChangeResult> {
+  if (status.list === 'active' && evenIfActive !== true)
+    return wrongState(status, 'WRONG_JOB_STATE', 'and its worker holds it')
+  withdraw(transaction, status)
+  await forget(transaction, status)
+  transaction.tell({ event: 'removed', id: status.id, from: stateOf(status) })
+  return { id: status.id, state: stateOf(status) }
+}
+
+function removeAll(transaction: Transaction, given: ChangeOf<'removeAll'>): Promise<ChangeResult> {
+  return forOldest(transaction, given, async status => {
+    if (given.unlessField !== undefined && Object.hasOwn(status.fields ?? {}, given.unlessField)) return false
+    withdraw(transaction, status)
+    await forget(transaction, status)
+    return true
+  })
+}
+
+/** `count` in its result: the jobs of the state that it has not come to look at, and that may be meant too. */
+async function forOldest(
+  transaction: Transaction,
+  {
+    state,
+    before = Number.POSITIVE_INFINITY,
+    limit = TRACKED_LIMITS.page,
+    from = 0,
+    ...filter
+  }: ChangeOf<'moveAll'>,
+  act: (status: Status) => boolean | Promise<boolean>,
+): Promise<ChangeResult> {
+  const { table } = transaction.store
+  const lists = listsOf(state)
+  const isByEnd = state === 'completed' || state === 'failed'
+  const total = isByEnd
+    ? table.countUpTo(state, before)
+    : lists.reduce((sum, list) => sum + table.count(list), 0)
+  const ids: string[] = []
+  let seen = from
+  for (const row of pageOf(table, lists, { from, limit: Math.max(0, Math.min(SCANNED_MAX, total - from)) })) {
+    if (ids.length === limit || (seen > from && transaction.isHalfFull)) break
+    seen += 1
+    const status = await transaction.statusAt(row)
+    if (status === undefined || stateOf(status) !== state || (!isFinished(status) && status.addedAt > before))
+      continue
+    if (filter.isInBackoff === !isInBackoff(status, transaction.now) || !(await act(status))) continue
+    ids.push(status.id)
+    transaction.reserve(3 * status.id.length + FOLLOW_UP_BYTES)
+  }
+  return { ids, count: Math.max(0, total - seen), passed: seen - ids.length }
+}
+
+function note(
+  transaction: Transaction,
+  { name, value, forMs, sortKey }: ChangeOf<'note'>,
+  noRoom: RoomCheck,
+): ChangeResult {
+  const refused = value === null ? null : noRoom(transaction.store.rowOf('note', name) === undefined)
+  if (refused !== null) return refused
+  const expiresAt = forMs === undefined || sortKey !== undefined ? null : transaction.now + forMs
+  transaction.setNote(name, value === null ? null : { name, value, expiresAt, sortKey: sortKey ?? null })
+  return {}
+}
+
+function publish(
+  transaction: Transaction,
+  { event, fields = {} }: ChangeOf<'publish'>,
+  noRoom: RoomCheck,
+): ChangeResult {
+  const refused = noRoom(false)
+  if (refused !== null) return refused
+  transaction.tell({ event, fields })
+  return { cursor: `${transaction.counters.lastEvents + 1}-${transaction.events.length - 1}` }
+}

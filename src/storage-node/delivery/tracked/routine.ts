@@ -1,0 +1,60 @@
+import type { Clock, Timer } from '../../../shared/io/clock.ts'
+import { NotNow } from './store.ts'
+
+const RETRY_MS = 200
+
+/** Work that runs when it is asked to, and when it has said so itself, but never twice at a time. */
+export class Routine {
+  readonly #clock: Clock
+  readonly #work: () => Promise<number>
+  #running: Promise<void> | null = null
+  #queued: Promise<void> | null = null
+  #timer: { readonly at: number; readonly timer: Timer } | null = null
+  #isStopped = false
+
+  /** `work` resolves with the milliseconds until it is due again. */
+  constructor(clock: Clock, work: () => Promise<number>) {
+    this.#clock = clock
+    this.#work = work
+  }
+
+  /** Resolves when the work has run once more from its beginning. */
+  run(): Promise<void> {
+    if (this.#running === null) {
+      this.#running = this.#runOnce()
+      return this.#running
+    }
+    this.#queued ??= this.#running.then(() => {
+      this.#queued = null
+      return this.run()
+    })
+    return this.#queued
+  }
+
+  async #runOnce(): Promise<void> {
+    // So that it begins after its caller's turn, and `run` has noted it.
+    await undefined
+    const nextMs = this.#isStopped
+      ? Number.POSITIVE_INFINITY
+      : await this.#work().catch(error => (error instanceof NotNow ? RETRY_MS : Promise.reject(error)))
+    this.#running = null
+    this.runWithin(nextMs)
+  }
+
+  runWithin(ms: number): void {
+    const at = this.#clock.monotonic() + ms
+    if (this.#isStopped || at >= (this.#timer?.at ?? Number.POSITIVE_INFINITY)) return
+    this.#timer?.timer.cancel()
+    // A clock that a test moves waits for the work.
+    const timer = this.#clock.timer(ms, () => {
+      this.#timer = null
+      return this.run()
+    })
+    this.#timer = { at, timer }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.timer.cancel()
+  }
+}

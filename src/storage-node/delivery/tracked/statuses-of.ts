@@ -1,0 +1,13 @@
+import { JOBS_ARE_TRACKED, supports } from '../../../shared/metadata/features.ts'
+import type { Image } from '../../../shared/metadata/image.ts'
+import { scheduleNameOf, scheduleTargetOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+
+/** Returns the schedule that has the statuses of a queue's jobs. Null: it can have no tracked jobs now. */
+export function statusesOf(image: Image, queue: string): Topic | null {
+  const schedule = supports(image.cluster, JOBS_ARE_TRACKED) ? image.topic(scheduleNameOf(queue)) : undefined
+  return schedule !== undefined && scheduleTargetOf(schedule) === queue && !schedule.config[COPY_OF]
+    ? schedule
+    : null
+}

@@ -1,0 +1,348 @@
+import { within } from '../../../shared/io/clock.ts'
+import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type {
+  Beginning,
+  Begun,
+  Changed,
+  Ending,
+  FollowUp,
+} from '../../../shared/protocol/peers/tracked-messages.ts'
+import type {
+  ChangeResult,
+  ChangesBody,
+  EventsAnswer,
+  ReadAnswer,
+  ReadBody,
+  TrackedSummary,
+} from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { Broker } from '../../broker/broker.ts'
+import { isAt, isScheduled } from '../../queues/tracked/status.ts'
+import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
+import type { TargetWriter } from '../schedule/target-writer.ts'
+import { begin, end } from './attempts.ts'
+import { apply, type RoomCheck, remove } from './changes.ts'
+import { Dispatcher } from './dispatcher.ts'
+import { keyOf } from './keys.ts'
+import { Routine } from './routine.ts'
+import { Settler } from './settler.ts'
+import { dueAtOf, refusal, runAnew } from './steps.ts'
+import { NotNow, Store, unlessNotNow } from './store.ts'
+import type { Transaction, Trim } from './transaction.ts'
+import { expire, HISTORY_MS_MIN, needsSnapshot, trim, writeSnapshot } from './upkeep.ts'
+import { countOf, countsOf, eventsAfter, read } from './views.ts'
+
+/** A client's last request is remembered for longer than it is repeated. */
+const CLIENT_MS = 600_000
+const UNTIL_QUEUED_MS = 1_000
+const UPKEEP_MS = 1_000
+/** The queue is asked soon again when it has had news, and else ever more rarely. */
+const SETTLE_MS = { min: 20, max: 2_000 }
+/** What the stored response takes for each change. */
+const RESULT_BYTES = 200
+
+export type TrackedParts = {
+  readonly broker: Broker
+  readonly writer: TargetWriter
+  /** For how many more rows the node has room. */
+  readonly room: () => number
+  /** Tells the queue what no request waits for. */
+  readonly followUp: (queue: string, all: readonly FollowUp[]) => void
+}
+
+type MoveResult = (typeof MOVE_RESULTS)[number]
+type StoredRequest = Changed & { readonly request: number }
+
+/** The tracked jobs of one schedule, at its leader. Its methods resolve when their answers hold for ever, and throw {@link NotNow}. */
+export class TrackedJobs {
+  readonly store: Store
+  readonly dispatcher: Dispatcher
+  readonly #parts: TrackedParts
+  readonly #upkeep: Routine
+  readonly #settling: Routine
+  #settleMs = SETTLE_MS.max
+  /** The nodes at which readers wait for events. */
+  readonly #readers = new Set<number>()
+  /** The transactions of requests. Their callers see to the follow-ups. */
+  readonly #ofRequests = new WeakSet<Transaction>()
+  readonly #trims = new Map<string, Trim>()
+
+  constructor(schedule: ScheduleLeader, parts: TrackedParts) {
+    const { broker } = parts
+    this.#parts = parts
+    this.store = new Store(broker, schedule, transaction => this.#written(transaction))
+    this.dispatcher = new Dispatcher(this.store, parts.writer)
+    const settler = new Settler(this.store)
+    this.#upkeep = new Routine(broker.expiryClock, () => this.#keepUp())
+    this.#settling = new Routine(broker.expiryClock, () => this.#settle(settler))
+    for (const routine of this.#routines) routine.runWithin(0)
+  }
+
+  get #routines(): Routine[] {
+    return [this.dispatcher.routine, this.#upkeep, this.#settling]
+  }
+
+  stop(): void {
+    for (const routine of this.#routines) routine.stop()
+    this.#wakeReaders()
+  }
+
+  // Requests.
+
+  async change({ changes, client, ifNotes, untilQueued }: ChangesBody): Promise<Changed> {
+    const changed = await this.#serve(async transaction => {
+      const last = client && (await this.store.valueAt<StoredRequest>(this.store.rowOf('client', client.id)))
+      if (last !== undefined && last.request >= client!.request) return repeatOf(last, client!.request)
+      for (const { name, value } of ifNotes ?? [])
+        if (((await transaction.note(name))?.value ?? null) !== value) return { results: [], followUps: [] }
+
+      const results = await this.#applyAll(transaction, changes, ifNotes !== undefined)
+      const followUps = [...transaction.followUps]
+      if (client !== undefined && !transaction.isEmpty) {
+        const stored: StoredRequest = { request: client.request, results, followUps }
+        transaction.addRow(keyOf('client', client.id), stored, {
+          list: 'notes',
+          sortKey: transaction.now + CLIENT_MS,
+          turn: 0,
+        })
+      }
+      return { results, followUps }
+    })
+    if (untilQueued === true)
+      await within(this.dispatcher.routine.run(), UNTIL_QUEUED_MS, this.#parts.broker.timeouts, undefined)
+    return changed
+  }
+
+  async #applyAll(
+    transaction: Transaction,
+    changes: ChangesBody['changes'],
+    isWhole: boolean,
+  ): Promise<ChangeResult[]> {
+    const noRoom = this.#roomCheck()
+    const results: ChangeResult[] = []
+    const applyNext = async (): Promise<void> => {
+      const followUps = transaction.followUps.length
+      const result = await apply(transaction, changes[results.length]!, noRoom)
+      const texts =
+        (result.id?.length ?? 0) +
+        (result.error?.message.length ?? 0) +
+        (transaction.followUps[followUps]?.reason?.length ?? 0)
+      transaction.reserve(RESULT_BYTES + 6 * texts)
+      results.push(result)
+    }
+    const tooLarge = refusal(
+      'MESSAGE_TOO_LARGE',
+      `it does not fit into one write of the schedule, whose max.message.bytes is ${this.store.schedule.batchBytesMax}`,
+    )
+    if (isWhole) {
+      const fits = await transaction.ifItFits(async () => {
+        while (results.length < changes.length) await applyNext()
+      })
+      return fits ? results : changes.map(() => tooLarge)
+    }
+    while (results.length < changes.length)
+      if (!(await transaction.ifItFits(applyNext)))
+        return results.length === 1 ? [tooLarge] : results.slice(0, -1)
+    return results
+  }
+
+  #roomCheck(): RoomCheck {
+    const { broker } = this.#parts
+    let room: number | undefined
+    return isNew => {
+      if (broker.writeFault !== null) return refusal('KAFKA_STORAGE_ERROR', broker.writeFault)
+      room ??= this.#parts.room()
+      if (!isNew || room-- > 0) return null
+      return refusal(
+        'SCHEDULE_FULL',
+        `the leader of the schedule of ${this.store.queue} has no room for another tracked job, and forgets no unfinished one. Let workers catch up, send jobs without tracking, or raise its --memory`,
+      )
+    }
+  }
+
+  async begin(worker: string, jobs: readonly Beginning[]): Promise<Begun[]> {
+    const noRoom = this.#roomCheck()
+    const beginner = { worker, hasRoom: () => noRoom(true) === null }
+    // One that does not fit into a write has no status yet, and goes without.
+    const results = jobs.map((): Begun => 'untracked')
+    const since = this.store.schedule.held.end
+    await this.store.writeEach(
+      [...jobs.keys()],
+      (transaction, i) => begin(transaction, jobs[i]!, beginner),
+      (i, begun) => (results[i] = begun),
+    )
+    await this.store.confirmed(since)
+    return results
+  }
+
+  async end(endings: readonly Ending[]): Promise<Changed> {
+    const { store } = this
+    const changed: Changed = {
+      results: endings.map(() => refusal('MESSAGE_TOO_LARGE', 'the status would not fit into the schedule')),
+      followUps: [],
+    }
+    const since = store.schedule.held.end
+    await store.writeEach(
+      [...endings.keys()],
+      async (transaction, i) => {
+        const { hash, end: given, ...position } = endings[i]!
+        const status = await transaction.statusAt(store.table.get([hash[0]!, hash[1]!]))
+        const isMeant = status !== undefined && (isAt(position, status.claim) || isAt(position, status.ended))
+        const result = isMeant
+          ? await end(transaction, status, given)
+          : refusal(status === undefined ? 'UNKNOWN_JOB' : 'LOCK_LOST', '')
+        return { result, followUps: transaction.followUps.splice(0) }
+      },
+      (i, { result, followUps }) => {
+        changed.results[i] = result
+        changed.followUps.push(...followUps)
+      },
+    )
+    await this.#afterRequest()
+    await store.confirmed(since)
+    return changed
+  }
+
+  async read(body: ReadBody): Promise<ReadAnswer> {
+    const { store } = this
+    const since = store.schedule.held.end
+    store.schedule.followStart()
+    const answer = await read(store, body)
+    await store.confirmed(since)
+    return answer
+  }
+
+  /** Removes those of these jobs that wait for their first run. It is committed with the caller's next append. Resolves with false if it is not done. */
+  cancel(ids: readonly string[]): Promise<boolean> {
+    const cancelling = this.store.writeEach(
+      ids.filter(id => this.store.rowOf('status', id)?.list === 'delayed'),
+      async (transaction, id) => {
+        const status = await transaction.status(id)
+        if (status !== undefined && isScheduled(status)) await remove(transaction, status, { id })
+      },
+    )
+    return unlessNotNow(
+      cancelling.then(() => true),
+      false,
+    )
+  }
+
+  /** Gives a job that waits for its first run another time. `version`: an end offset of the schedule; -1: any. */
+  async reschedule(id: string, dueAt: number, version: number): Promise<MoveResult> {
+    const { store } = this
+    let result: MoveResult = 'missing'
+    const moving = this.#serve(async transaction => {
+      const status = await transaction.status(id)
+      if (status !== undefined && isScheduled(status))
+        result = version >= 0 && store.rowOf('status', id)!.offset >= version ? 'changed' : 'moved'
+      if (result === 'moved') runAnew(transaction, status!, dueAtOf(transaction, { deliverAt: dueAt }))
+      return { results: [], followUps: [] }
+    })
+    return unlessNotNow(
+      moving.then(() => result),
+      'unknown',
+    )
+  }
+
+  /** For those who watch a queue. It may lack a commit. Undefined: it is not known now. */
+  async summary(): Promise<{ counts: TrackedSummary; lateMs: number; fault: string | null } | undefined> {
+    const { table, schedule } = this.store
+    const counts = await unlessNotNow(countsOf(this.store), undefined)
+    const nextDueAt = table.first('delayed')?.sortKey ?? null
+    const unsent = table.count('ready') + table.count('prioritized')
+    const lateMs = Math.max(0, Math.floor(schedule.now - (nextDueAt ?? schedule.now)))
+    return counts && { counts: { ...counts, unsent, nextDueAt }, lateMs, fault: this.dispatcher.fault }
+  }
+
+  /** `wakes`: the node that is told of the next event; -1: none. */
+  events(after: string | null, wakes: number): Promise<EventsAnswer> {
+    if (wakes >= 0) this.#readers.add(wakes)
+    return eventsAfter(this.store, after)
+  }
+
+  /** Removes finished jobs while room is needed, the oldest first. */
+  async free(isNeeded: () => boolean): Promise<void> {
+    try {
+      for (const list of ['completed', 'failed'] as const)
+        while (isNeeded() && (await trim(this.store, { list, count: 0 }, HISTORY_MS_MIN)));
+    } catch (error) {
+      if (!(error instanceof NotNow)) throw error
+    }
+  }
+
+  async #serve(work: (transaction: Transaction) => Promise<Changed>): Promise<Changed> {
+    const since = this.store.schedule.held.end
+    const changed = await this.store.write(transaction => {
+      this.#ofRequests.add(transaction)
+      return work(transaction)
+    })
+    await this.#afterRequest()
+    await this.store.confirmed(since)
+    return changed
+  }
+
+  /** Jobs that a finished one has asked to go are gone in the same commit. */
+  async #afterRequest(): Promise<void> {
+    const trims = [...this.#trims.values()]
+    this.#trims.clear()
+    for (const one of trims) await trim(this.store, one)
+  }
+
+  // What follows by itself.
+
+  #written(transaction: Transaction): void {
+    const { store } = this
+    const { followUps, events, trims } = transaction
+    for (const one of trims) this.#trims.set(`${one.list} ${one.count} ${one.ms}`, one)
+    const hasFollowUps = followUps.length > 0 && !this.#ofRequests.has(transaction)
+    if (hasFollowUps || events.length > 0)
+      store.schedule.held.whenCommitted(store.schedule.held.end, isCommitted =>
+        // Not within the commit.
+        queueMicrotask(() => {
+          if (isCommitted && hasFollowUps) this.#parts.followUp(store.queue, followUps)
+          if (events.length > 0) this.#wakeReaders()
+        }),
+      )
+    this.dispatcher.written(transaction)
+    this.#upkeep.runWithin(needsSnapshot(store) ? 0 : UPKEEP_MS)
+    this.#settling.runWithin(SETTLE_MS.max)
+  }
+
+  #wakeReaders(): void {
+    const { topicId } = this.store.schedule.held
+    for (const brokerId of this.#readers)
+      void this.#parts.broker.peerClient.ask(brokerId, messages.wakeEventReaders, { topicId })
+    this.#readers.clear()
+  }
+
+  async #keepUp(): Promise<number> {
+    const { store } = this
+    if (!store.schedule.isOurs || store.table.size === 0) return Number.POSITIVE_INFINITY
+    await this.#afterRequest()
+    while (await expire(store));
+    if (needsSnapshot(store) && store.schedule.isWritable) await writeSnapshot(store)
+    return UPKEEP_MS
+  }
+
+  async #settle(settler: Settler): Promise<number> {
+    const { store, dispatcher } = this
+    const inQueue =
+      store.table.count('waiting') + store.table.count('offered') + countOf(store.table, 'active')
+    if (!store.schedule.isOurs || inQueue === 0) return Number.POSITIVE_INFINITY
+    const { ended, unknown } = await settler.check()
+    dispatcher.window.stuck = unknown
+    // For share consumers, this is all that tells how fast jobs begin.
+    dispatcher.window.count(2 * ended, store.broker.clock.monotonic())
+    if (ended + unknown > 0) void dispatcher.routine.run()
+    this.#settleMs = ended > 0 ? SETTLE_MS.min : Math.min(SETTLE_MS.max, 2 * this.#settleMs)
+    return this.#settleMs
+  }
+}
+
+function repeatOf({ request, results, followUps }: StoredRequest, asked: number): Changed {
+  if (request === asked) return { results, followUps }
+  return {
+    results: [refusal('INVALID_REQUEST', `the client has sent request ${request} since; this is ${asked}`)],
+    followUps: [],
+  }
+}

@@ -1,0 +1,268 @@
+import { after, type Soon } from '../../../shared/base/soon.ts'
+import { BATCH_HEADER_BYTES } from '../../../shared/protocol/kafka/record-batch.ts'
+import { contentBytes, type KeyAndValue } from '../../../shared/protocol/kafka/records.ts'
+import type { FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { JobEvent } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { type JobList, type Keep, type Status, sortKeyOf } from '../../queues/tracked/status.ts'
+import type { Row } from '../../queues/tracked/status-table.ts'
+import { RECORD_OVERHEAD } from '../schedule/batch-rules.ts'
+import { type Counters, runOf } from './counters.ts'
+import { keyOf, type Placing, rowRecord, tombstone } from './keys.ts'
+import type { Store } from './store.ts'
+
+/** The events of so many transactions are kept. Each takes the key of the one that many before it. */
+export const EVENT_RECORDS = 4_096
+/** Consumers and copies fetch a megabyte at a time. */
+const BYTES_USUAL = 900_000
+/** For the counters, and for the keys and headers of the records that come last. */
+const RESERVED_BYTES = 2_048
+const ROW_OVERHEAD = RECORD_OVERHEAD + 96
+
+export type NewEvent = Omit<JobEvent, 'cursor' | 'at'>
+export type StoredEvents = { readonly at: number; readonly events: readonly NewEvent[] }
+export type StoredNote = {
+  readonly name: string
+  readonly value: string
+  readonly expiresAt: number | null
+  readonly sortKey: number | null
+}
+export type Trim = Keep & { readonly list: 'completed' | 'failed' }
+
+/** `base`: the offset of the batch. */
+type NewRecord = KeyAndValue | ((base: number) => KeyAndValue)
+
+/** Returns an offset that {@link Transaction.add} has given, or a real one, as it is once the batch lies at `base`. */
+export function offsetAt(offset: number, base: number): number {
+  return offset < 0 ? base - offset - 1 : offset
+}
+
+/** Changes of tracked jobs that are stored in one batch. It reads its own writes, but the lists of the table show none of them yet. */
+export class Transaction {
+  readonly store: Store
+  readonly now: number
+  counters: Counters
+  /** What the queue has to hear once this is committed. */
+  readonly followUps: FollowUp[] = []
+  /** Runs that count no more, and may be on their way to the queue. */
+  readonly withdrawn: string[] = []
+  /** How many runs have begun, and which finished jobs are to go now. */
+  begins = 0
+  readonly trims: Trim[] = []
+  readonly events: NewEvent[] = []
+  readonly #before: Counters
+  readonly #records: NewRecord[] = []
+  /** In the order of the changes. Null: it is removed. */
+  readonly #statuses: (readonly [id: string, Status | null, json: string])[] = []
+  readonly #notes: (readonly [name: string, StoredNote | null])[] = []
+  #latest = new Map<string, Status | null>()
+  #bytes = BATCH_HEADER_BYTES + RESERVED_BYTES
+  readonly #bytesMax: number
+
+  constructor(store: Store, counters: Counters) {
+    this.store = store
+    this.now = store.schedule.now
+    this.counters = this.#before = counters
+    this.#bytesMax = store.schedule.batchBytesMax
+  }
+
+  get isEmpty(): boolean {
+    return (
+      this.#records.length + this.#statuses.length + this.events.length === 0 &&
+      this.counters === this.#before
+    )
+  }
+
+  /** True: work on many jobs should stop here, and leave the rest to the next transaction. */
+  get isHalfFull(): boolean {
+    return this.#bytes > Math.min(BYTES_USUAL, this.#bytesMax) / 2
+  }
+
+  /** Counts bytes that will be stored at the end. */
+  reserve(bytes: number): void {
+    this.#bytes += bytes
+  }
+
+  /** Runs `work`, and takes back what it has done if the batch would be too large then. Resolves with whether it stays. */
+  ifItFits(work: () => Soon<unknown>): Soon<boolean> {
+    const lists = [
+      this.#records,
+      this.#statuses,
+      this.#notes,
+      this.events,
+      this.followUps,
+      this.withdrawn,
+      this.trims,
+    ]
+    const lengths = lists.map(list => list.length)
+    const { counters, begins, isEmpty } = this
+    const bytes = this.#bytes
+    return after(work(), () => {
+      if (this.#bytes <= (isEmpty ? this.#bytesMax : Math.min(BYTES_USUAL, this.#bytesMax))) return true
+      for (const [i, list] of lists.entries()) list.length = lengths[i]!
+      this.#latest = new Map(this.#statuses.map(([id, status]) => [id, status]))
+      this.#bytes = bytes
+      this.counters = counters
+      this.begins = begins
+      return false
+    })
+  }
+
+  count(name: Exclude<keyof Counters, 'eras'>): number {
+    this.counters = { ...this.counters, [name]: this.counters[name] + 1 }
+    return this.counters[name]
+  }
+
+  nextTurn(): number {
+    const { lastTurn, lastId, lastEvents, completed, failed, eras } = this.counters
+    this.counters = { lastTurn: lastTurn + 1, lastId, lastEvents, completed, failed, eras }
+    return lastTurn + 1
+  }
+
+  runOf(turn: number): string {
+    return runOf(this.counters, turn)
+  }
+
+  // Statuses.
+
+  status(id: string): Soon<Status | undefined> {
+    const own = this.#latest.get(id)
+    return own === undefined ? this.store.statusAt(this.store.rowOf('status', id)) : (own ?? undefined)
+  }
+
+  statusAt(row: Row | undefined): Soon<Status | undefined> {
+    return after(this.store.statusAt(row), stored => {
+      const own = stored && this.#latest.get(stored.id)
+      return own === undefined ? stored : (own ?? undefined)
+    })
+  }
+
+  put(status: Status): void {
+    this.#setStatus(status.id, status, JSON.stringify(status))
+  }
+
+  delete(id: string): void {
+    this.#setStatus(id, null, '')
+  }
+
+  #setStatus(id: string, status: Status | null, json: string): void {
+    this.#statuses.push([id, status, json])
+    this.#latest.set(id, status)
+    this.#bytes += ROW_OVERHEAD + 3 * id.length + Buffer.byteLength(json)
+  }
+
+  // All else.
+
+  /** Returns a stand-in for the offset of the record, which a status can keep. `bytes`: of a record that is made at the end. */
+  add(record: NewRecord, bytes = typeof record === 'function' ? 0 : contentBytes(record)): number {
+    this.#bytes += RECORD_OVERHEAD + 16 + bytes
+    return -this.#records.push(record)
+  }
+
+  /** Reads the data of a job, which this transaction may have written. */
+  record(offset: number): Soon<KeyAndValue | null> {
+    return offset < 0 ? (this.#records[-offset - 1] as KeyAndValue) : this.store.recordAt(offset)
+  }
+
+  addRow(key: Buffer, value: object, placing: Placing): void {
+    this.add(rowRecord(key, JSON.stringify(value), placing))
+  }
+
+  tell(event: NewEvent): void {
+    this.events.push(event)
+    this.#bytes += Buffer.byteLength(JSON.stringify(event)) + 1
+  }
+
+  /** Undefined too if it has expired. */
+  async note(name: string): Promise<StoredNote | undefined> {
+    const own = this.#notes.findLast(([one]) => one === name)
+    const note =
+      own === undefined ? await this.store.valueAt<StoredNote>(this.store.rowOf('note', name)) : own[1]
+    return note != null && (note.expiresAt ?? Number.POSITIVE_INFINITY) > this.now ? note : undefined
+  }
+
+  setNote(name: string, note: StoredNote | null): void {
+    const key = keyOf('note', name)
+    this.#notes.push([name, note])
+    if (note === null) return void this.add(tombstone(key))
+    const list = note.sortKey === null ? 'notes' : 'sortedNotes'
+    this.addRow(key, note, {
+      list,
+      sortKey: note.sortKey ?? note.expiresAt ?? Number.POSITIVE_INFINITY,
+      turn: 0,
+    })
+  }
+
+  /** Tells of it if the last job that was left to run has finished. */
+  #tellIfDrained(): void {
+    if (this.counters.completed + this.counters.failed === this.#before.completed + this.#before.failed)
+      return
+    const lists: readonly string[] = [
+      'ready',
+      'waiting',
+      'prioritized',
+      'offered',
+      'active',
+    ] satisfies JobList[]
+    const { table } = this.store
+    let left = lists.reduce((sum, list) => sum + table.count(list as JobList), 0)
+    if (left > this.#latest.size) return
+    for (const [id, status] of this.#latest)
+      left +=
+        Number(lists.includes(status?.list ?? '')) -
+        Number(lists.includes(this.store.rowOf('status', id)?.list ?? ''))
+    if (left === 0) this.tell({ event: 'drained' })
+  }
+
+  /** Returns false if this node leads no more. */
+  append(): boolean {
+    const { store, now, events } = this
+    this.#tellIfDrained()
+    const base = store.schedule.held.end
+    const records = this.#records.map(record => (typeof record === 'function' ? record(base) : record))
+    const remembered: (readonly [number, Status, number])[] = []
+    for (const [id, changed, text] of this.#statuses) {
+      if (this.#latest.get(id) !== changed) continue
+      const key = keyOf('status', id)
+      if (changed === null) {
+        records.push(tombstone(key))
+        continue
+      }
+      const status = placedAt(changed, base)
+      const json = status === changed ? text : JSON.stringify(status)
+      remembered.push([base + records.length, status, json.length])
+      records.push(rowRecord(key, json, { list: status.list, sortKey: sortKeyOf(status), turn: status.turn }))
+    }
+    if (events.length > 0) {
+      const number = this.count('lastEvents')
+      const json = JSON.stringify({ at: now, events } satisfies StoredEvents)
+      records.push(
+        rowRecord(keyOf('events', number % EVENT_RECORDS), json, {
+          list: 'events',
+          sortKey: number,
+          turn: now,
+        }),
+      )
+    }
+    if (this.counters !== this.#before)
+      records.push(
+        rowRecord(keyOf('counters'), JSON.stringify(this.counters), {
+          list: 'counters',
+          sortKey: 0,
+          turn: 0,
+        }),
+      )
+    if (!store.schedule.append(records)) return false
+    for (const [offset, status, length] of remembered) store.remember(offset, status, length)
+    return true
+  }
+}
+
+function placedAt(status: Status, base: number): Status {
+  const { dataAt, log } = status
+  if (dataAt >= 0 && (log?.lastAt ?? 0) >= 0) return status
+  return {
+    ...status,
+    dataAt: offsetAt(dataAt, base),
+    log: log && { ...log, lastAt: offsetAt(log.lastAt, base) },
+  }
+}

@@ -1,0 +1,86 @@
+// What a leader deletes and writes by itself, so that a schedule with tracked jobs stays small, and is quick to load.
+
+import { nextTurn } from '../../../shared/io/in-steps.ts'
+import type { Row } from '../../queues/tracked/status-table.ts'
+import { keyOf, tombstone } from './keys.ts'
+import { forget } from './steps.ts'
+import { NotNow, type Store } from './store.ts'
+import type { Snapshot } from './tracked-index.ts'
+import type { Trim } from './transaction.ts'
+
+/** A finished job is kept this long at least, so that its sender can read its result. Only a job itself can ask for less. */
+export const HISTORY_MS_MIN = 60_000
+const EVENTS_MS = 3_600_000
+const AT_ONCE = 2_000
+/** The key and the batch of a snapshot's part take no more. */
+const PART_OVERHEAD = 256
+
+/** Removes the oldest finished jobs. Resolves with whether more are to go. `keptMs`: younger ones stay in any case. */
+export async function trim(
+  store: Store,
+  { list, count = Number.POSITIVE_INFINITY, ms }: Trim,
+  keptMs = 0,
+): Promise<boolean> {
+  const { table } = store
+  const { now } = store.schedule
+  const tooOld = ms === undefined ? 0 : table.countUpTo(list, now - ms)
+  const wanted = Math.max(table.count(list) - count, tooOld)
+  const going = wanted <= 0 || keptMs === 0 ? wanted : Math.min(wanted, table.countUpTo(list, now - keptMs))
+  if (going <= 0) return false
+  await store.writeEach(table.slice(list, 0, Math.min(going, AT_ONCE)), async (transaction, row) => {
+    const status = isCurrent(store, row) ? await transaction.statusAt(row) : undefined
+    if (status !== undefined) await forget(transaction, status)
+  })
+  return going > AT_ONCE
+}
+
+function isCurrent({ table }: Store, { id, offset }: Row): boolean {
+  return table.get(id)?.offset === offset
+}
+
+/** Deletes what has expired. Resolves with whether there is more of that. */
+export async function expire(store: Store): Promise<boolean> {
+  const { table, rules } = store
+  const { now } = store.schedule
+  const rows = [
+    ...table.slice('notes', 0, Math.min(AT_ONCE, table.countUpTo('notes', now))),
+    // The turn of events is their time.
+    ...((table.first('events')?.turn ?? now) < now - EVENTS_MS
+      ? table.slice('events', 0, AT_ONCE).filter(({ turn }) => turn < now - EVENTS_MS)
+      : []),
+  ]
+  await store.writeEach(rows, async (transaction, row) => {
+    const key = isCurrent(store, row) ? (await store.recordAt(row.offset))?.key : undefined
+    if (key != null) transaction.add(tombstone(Buffer.from(key)))
+  })
+  const more = [
+    await trim(store, { ...rules.history, list: 'completed' }, HISTORY_MS_MIN),
+    await trim(store, { ...rules.history, list: 'failed' }, HISTORY_MS_MIN),
+  ]
+  return rows.length >= AT_ONCE || more.includes(true)
+}
+
+/** A snapshot is due after a quarter as many records as it has rows. So it costs some bytes for each, and a load reads few of them. */
+export function needsSnapshot({ table, schedule }: Store): boolean {
+  const { held, tracked, recordsPerIndex } = schedule
+  const from = tracked.snapshot?.from ?? held.start
+  const isOutdated = tracked.snapshot !== null && (held.deleteHorizon > from || held.start > from)
+  return table.size > 0 && (isOutdated || held.end - from >= Math.max(recordsPerIndex / 2, table.size / 4))
+}
+
+export async function writeSnapshot({ schedule, broker }: Store): Promise<void> {
+  const { held, tracked } = schedule
+  const from = held.end
+  const partsBefore = tracked.snapshot?.parts.length ?? 0
+  const parts: number[] = []
+  for (const part of tracked.snapshotParts(schedule.batchBytesMax - PART_OVERHEAD)) {
+    parts.push(held.end)
+    if (!schedule.append([part]) || !(await schedule.committed())) throw new NotNow()
+    await nextTurn(broker.clock)
+  }
+  const unused = Array.from({ length: Math.max(0, partsBefore - parts.length) }, (_, i) =>
+    tombstone(keyOf('snapshotPart', parts.length + i)),
+  )
+  const value = Buffer.from(JSON.stringify({ from, parts } satisfies Snapshot))
+  schedule.appendAll([{ key: keyOf('snapshot'), value }, ...unused])
+}

@@ -1,0 +1,230 @@
+import type { IdHash } from '../due-table.ts'
+import { SortedRows } from './sorted-rows.ts'
+
+/**
+ * The lists of jobs: `ready` and `prioritized` ones are still to be sent to the queue, where they are `waiting` and `offered`. The
+ * other lists have what else the leader stores. Snapshots have the places in this list, so new ones go to its end.
+ */
+export const LISTS = [
+  'delayed',
+  'ready',
+  'waiting',
+  'prioritized',
+  'offered',
+  'active',
+  'completed',
+  'failed',
+  'notes',
+  'sortedNotes',
+  'events',
+  'batches',
+  'counters',
+] as const
+export type List = (typeof LISTS)[number]
+
+/** Where the last record of a key lies. A list is sorted by `sortKey`, and then by `turn`. */
+export type Row = {
+  readonly id: IdHash
+  readonly offset: number
+  readonly list: List
+  readonly sortKey: number
+  readonly turn: number
+}
+
+// The numbers of a row.
+const ID = 0
+const OFFSET = 2
+const SORT_KEY = 3
+const TURN = 4
+const WIDTH = 5
+/** In a snapshot it also has its list. */
+export const SNAPSHOT_WIDTH = WIDTH + 1
+const ROWS_MIN = 16
+const NONE = -1
+
+/** The rows of a schedule's tracked jobs, by id and in their lists. A row takes about 55 bytes, and a million no object. */
+export class StatusTable {
+  size = 0
+  #numbers = new Float64Array(0)
+  #lists = new Uint8Array(0)
+  /** The next row with the same bucket, or the next free one. */
+  #next = new Int32Array(0)
+  #buckets = Int32Array.of(NONE)
+  #firstFree = NONE
+  #sorted = this.#newLists()
+
+  #newLists(): SortedRows[] {
+    const isBefore = (a: number, b: number): boolean => {
+      const numbers = this.#numbers
+      const atA = WIDTH * a
+      const atB = WIDTH * b
+      if (numbers[atA + SORT_KEY] !== numbers[atB + SORT_KEY])
+        return numbers[atA + SORT_KEY]! < numbers[atB + SORT_KEY]!
+      return numbers[atA + TURN] === numbers[atB + TURN]
+        ? numbers[atA + OFFSET]! < numbers[atB + OFFSET]!
+        : numbers[atA + TURN]! < numbers[atB + TURN]!
+    }
+    return LISTS.map(() => new SortedRows(isBefore))
+  }
+
+  #listOf(list: List): SortedRows {
+    return this.#sorted[LISTS.indexOf(list)]!
+  }
+
+  get(id: IdHash): Row | undefined {
+    const row = this.#find(id[0], id[1])
+    return row === NONE ? undefined : this.#rowAt(row)
+  }
+
+  count(list: List): number {
+    return this.#listOf(list).size
+  }
+
+  /** Counts the rows of a list whose sort key is at most this. */
+  countUpTo(list: List, sortKey: number): number {
+    return this.#listOf(list).countWhile(row => this.#numbers[WIDTH * row + SORT_KEY]! <= sortKey)
+  }
+
+  /** Returns the rows of a list from one rank up to another. */
+  slice(list: List, from: number, end: number): Row[] {
+    return this.#listOf(list)
+      .slice(from, end)
+      .map(row => this.#rowAt(row))
+  }
+
+  first(list: List): Row | undefined {
+    return this.slice(list, 0, 1)[0]
+  }
+
+  set({ id, offset, list, sortKey, turn }: Row): void {
+    this.#set(id[0], id[1], offset, sortKey, turn, LISTS.indexOf(list))
+  }
+
+  #set(high: number, low: number, offset: number, sortKey: number, turn: number, list: number): void {
+    let row = this.#find(high, low)
+    if (row === NONE) row = this.#add(high, low)
+    else this.#sorted[this.#lists[row]!]!.delete(row)
+    this.#numbers[WIDTH * row + OFFSET] = offset
+    this.#numbers[WIDTH * row + SORT_KEY] = sortKey
+    this.#numbers[WIDTH * row + TURN] = turn
+    this.#lists[row] = list
+    this.#sorted[list]!.add(row)
+  }
+
+  delete(id: IdHash): void {
+    const row = this.#find(id[0], id[1])
+    if (row === NONE) return
+    this.#sorted[this.#lists[row]!]!.delete(row)
+    const bucket = this.#bucketOf(id[0])
+    let before = this.#buckets[bucket]!
+    if (before === row) this.#buckets[bucket] = this.#next[row]!
+    else {
+      while (this.#next[before] !== row) before = this.#next[before]!
+      this.#next[before] = this.#next[row]!
+    }
+    this.#next[row] = this.#firstFree
+    this.#firstFree = row
+    this.size -= 1
+    if (this.#lists.length > Math.max(4 * this.size, 1_024)) this.deleteBefore(0)
+  }
+
+  /** Removes the rows whose records lie before an offset, and gives back the memory of all removed ones. */
+  deleteBefore(offset: number): void {
+    const all = this.snapshot()
+    this.size = 0
+    this.#numbers = new Float64Array(0)
+    this.#lists = new Uint8Array(0)
+    this.#next = new Int32Array(0)
+    this.#buckets = Int32Array.of(NONE)
+    this.#firstFree = NONE
+    this.#sorted = this.#newLists()
+    this.load(all, offset)
+  }
+
+  /** Returns all rows, list by list and in their order. */
+  snapshot(): Float64Array {
+    const all = new Float64Array(SNAPSHOT_WIDTH * this.size)
+    let at = 0
+    for (const [list, sorted] of this.#sorted.entries())
+      for (const row of sorted.slice(0, sorted.size)) {
+        for (let i = 0; i < WIDTH; i++) all[at++] = this.#numbers[WIDTH * row + i]!
+        all[at++] = list
+      }
+    return all
+  }
+
+  /** Takes rows of a snapshot, but for those before an offset. */
+  load(rows: Float64Array, fromOffset = 0): void {
+    for (let at = 0; at < rows.length; at += SNAPSHOT_WIDTH)
+      if (rows[at + OFFSET]! >= fromOffset)
+        this.#set(
+          rows[at + ID]!,
+          rows[at + ID + 1]!,
+          rows[at + OFFSET]!,
+          rows[at + SORT_KEY]!,
+          rows[at + TURN]!,
+          rows[at + WIDTH]!,
+        )
+  }
+
+  #rowAt(row: number): Row {
+    const numbers = this.#numbers
+    const at = WIDTH * row
+    return {
+      id: [numbers[at + ID]!, numbers[at + ID + 1]!],
+      offset: numbers[at + OFFSET]!,
+      list: LISTS[this.#lists[row]!]!,
+      sortKey: numbers[at + SORT_KEY]!,
+      turn: numbers[at + TURN]!,
+    }
+  }
+
+  // The hash table.
+
+  #bucketOf(high: number): number {
+    return (high >>> 1) % this.#buckets.length
+  }
+
+  #find(high: number, low: number): number {
+    let row = this.#buckets[this.#bucketOf(high)]!
+    while (
+      row !== NONE &&
+      (this.#numbers[WIDTH * row + ID] !== high || this.#numbers[WIDTH * row + ID + 1] !== low)
+    )
+      row = this.#next[row]!
+    return row
+  }
+
+  #add(high: number, low: number): number {
+    if (this.#firstFree === NONE) this.#grow()
+    const row = this.#firstFree
+    this.#firstFree = this.#next[row]!
+    this.#numbers[WIDTH * row + ID] = high
+    this.#numbers[WIDTH * row + ID + 1] = low
+    this.#link(row)
+    this.size += 1
+    return row
+  }
+
+  #link(row: number): void {
+    const bucket = this.#bucketOf(this.#numbers[WIDTH * row + ID]!)
+    this.#next[row] = this.#buckets[bucket]!
+    this.#buckets[bucket] = row
+  }
+
+  /** All rows are in use, and keep their numbers. */
+  #grow(): void {
+    const capacity = Math.max(ROWS_MIN, Math.ceil(1.25 * this.size))
+    const numbers = new Float64Array(WIDTH * capacity)
+    const lists = new Uint8Array(capacity)
+    numbers.set(this.#numbers)
+    lists.set(this.#lists)
+    this.#numbers = numbers
+    this.#lists = lists
+    this.#next = new Int32Array(capacity)
+    this.#buckets = new Int32Array(capacity).fill(NONE)
+    for (let row = 0; row < this.size; row++) this.#link(row)
+    for (let row = this.size; row < capacity; row++) this.#next[row] = row + 1 < capacity ? row + 1 : NONE
+    this.#firstFree = this.size
+  }
+}

@@ -1,0 +1,72 @@
+import { Ending } from '../../../shared/base/end-signal.ts'
+import { produce } from '../../../shared/protocol/kafka/apis/produce.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { Change, ReadAnswer } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { refusal } from '../../../shared/rest/rights/judge.ts'
+import { onTopic } from '../../../shared/security/acl.ts'
+import { UNKNOWN } from '../../broker/peer-client.ts'
+import { storageEndpoint } from '../context.ts'
+import { bareStatus, requireStatuses, statusesNotServed } from '../queues/tracked-queue.ts'
+import { nameLeader } from './leader-hint.ts'
+import { awaitQuota } from './quota.ts'
+
+/** What an operator would want to find in the audit log. Senders and workers are there by their use of the queue. */
+const AUDITED: Readonly<Partial<Record<keyof Change, string>>> = {
+  remove: 'remove tracked jobs',
+  removeAll: 'remove tracked jobs',
+  move: 'move tracked jobs',
+  moveAll: 'move tracked jobs',
+}
+
+export const handleChangeTrackedJobs = storageEndpoint(routes.changeTrackedJobs, async (context, call) => {
+  const { params, body, caller } = call
+  const queue = params.groupId
+  const schedule = requireStatuses(context, queue)
+  const client = context.client.as(caller)
+  await awaitQuota(client, produce, call, brokerId => brokerId === context.node.brokerId)
+  client.countProduced(call.rawBody?.length ?? 0)
+
+  const { audit } = context.security
+  if (audit.isOn)
+    for (const action of new Set(
+      body.changes.flatMap(change => AUDITED[Object.keys(change)[0] as keyof Change] ?? []),
+    ))
+      audit.changed(caller, { action, resourceType: 'GROUP', resourceName: queue })
+  const changed = await context.jobs.tracked.change(schedule, queue, body)
+  if (changed === UNKNOWN) throw statusesNotServed(schedule, 'COMMIT_TIMEOUT')
+  nameLeader(context, call, schedule)
+  return { results: changed.results }
+})
+
+export const handleReadTrackedJobs = storageEndpoint(
+  routes.readTrackedJobsAtStorage,
+  async (context, call) => {
+    const schedule = requireStatuses(context, call.params.groupId)
+    const answer = await context.jobs.tracked.read(schedule, call.body)
+    if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+    nameLeader(context, call, schedule)
+    return context.security.accessOf(call.caller).sees(onTopic('READ', schedule.name))
+      ? answer
+      : withoutContent(answer)
+  },
+)
+
+function withoutContent({ log: _, notes: __, jobs, ...counts }: ReadAnswer): ReadAnswer {
+  return { ...counts, jobs: jobs.map(job => job && bareStatus(job)) }
+}
+
+export const handleReadJobEvents = storageEndpoint(routes.readJobEvents, async (context, call) => {
+  const { params, body, caller } = call
+  const schedule = requireStatuses(context, params.groupId)
+  const need = onTopic('READ', schedule.name)
+  const answer = await context.jobs.tracked.events(schedule, {
+    after: body.after ?? null,
+    waitMs: body.waitMs ?? 0,
+    left: call.left?.() ?? new Ending(),
+    check() {
+      if (!context.security.accessOf(caller).sees(need)) throw refusal(caller, need)
+    },
+  })
+  if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
+  return answer
+})

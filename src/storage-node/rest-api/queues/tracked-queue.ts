@@ -1,0 +1,47 @@
+import { DmqError } from '../../../shared/base/errors.ts'
+import { ownConfigOf } from '../../../shared/metadata/own-config.ts'
+import { scheduleNameOf } from '../../../shared/metadata/schedule-topic.ts'
+import type { Topic } from '../../../shared/metadata/topic.ts'
+import { COPY_OF } from '../../../shared/metadata/topic-config.ts'
+import * as messages from '../../../shared/protocol/peers/messages.ts'
+import type { JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { statusesOf } from '../../delivery/tracked/statuses-of.ts'
+import { unknownQueue } from '../../delivery/workers/receiver.ts'
+import type { StorageContext } from '../context.ts'
+import { requireServing } from '../endpoints/serving.ts'
+import { requireLevel } from './level.ts'
+
+/** Returns the schedule that has the statuses of a queue's jobs, or throws an error that says why there is none. */
+export function requireStatuses(context: StorageContext, queue: string): Topic {
+  requireServing(context)
+  requireLevel(context, messages.changeTracked, 'tracked jobs need')
+  const { image } = context.node
+  const schedule = statusesOf(image, queue)
+  if (schedule !== null) return schedule
+  const name = scheduleNameOf(queue)
+  if (image.topic(name)?.config[COPY_OF])
+    throw new DmqError('INVALID_TOPIC', `${name} is being copied. Run first: dmq topic promote ${name}`)
+  if (ownConfigOf(image.cluster, { kind: 'group', name: queue }) === undefined) throw unknownQueue(queue)
+  throw new DmqError(
+    'INVALID_REQUEST',
+    image.topic(queue) === undefined
+      ? `the queue ${queue} reads a topic of another name. Only the queue with the name of a topic can track its jobs`
+      : `the queue ${queue} has no schedule, which keeps the statuses of its jobs. Run: dmq queue create ${queue}`,
+  )
+}
+
+export function statusesNotServed(
+  { name }: Pick<Topic, 'name'>,
+  code: 'COORDINATOR_NOT_AVAILABLE' | 'COMMIT_TIMEOUT',
+): DmqError {
+  return new DmqError(
+    code,
+    `${name}, which has the statuses of the jobs, or its queue has no leader that is ready. Try again; dmq explain says more`,
+  )
+}
+
+/** As an operator sees it, who may not read the schedule. */
+export function bareStatus({ data: _, ...job }: JobStatus): JobStatus {
+  const failures = job.failures.map(failure => ({ ...failure, reason: '' }))
+  return { ...job, name: null, progress: null, result: null, failures, fields: {} }
+}
