@@ -8,6 +8,9 @@ import type { JobView, QueueView, ShownRecord } from '../shared/protocol/rest/qu
 import { bytesOf } from '../shared/protocol/rest/record-line.ts'
 import type { Content } from '../shared/protocol/rest/record-schemas.ts'
 import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
+import { foundJobOf } from '../shared/protocol/rest/tracked-as-found.ts'
+import { RUN_HEADER } from '../shared/protocol/rest/tracked-limits.ts'
+import type { JobStatus } from '../shared/protocol/rest/tracked-schemas.ts'
 import type { DeadLetter, JobContent, StoredRecord, UnfinishedJob } from './types.ts'
 
 const SHOWN_MAX = 10
@@ -26,7 +29,7 @@ function textsOf({ key, value, headers }: Pick<ShownRecord, 'key' | 'value' | 'h
 
 /** `usualId`: for a record without an id of its own. */
 function contentOf({ key, value, headers: all }: Texts, usualId: string): JobContent {
-  const { [SCHEDULE_HEADERS.id]: id = usualId, ...headers } = all
+  const { [SCHEDULE_HEADERS.id]: id = usualId, [RUN_HEADER]: _, ...headers } = all
   return { id, key, value: bodyIn(value ?? ''), headers }
 }
 
@@ -46,6 +49,17 @@ export function unfinishedJobOf(job: JobView, whole: Texts | undefined): Unfinis
 export function scheduledJobOf(job: ScheduleView['jobs'][number]): UnfinishedJob {
   const content = contentOf(textsOf(job), textOf(job.id) ?? '')
   return { ...content, state: 'scheduled', attempts: 0, dueAt: job.dueAt, reason: null }
+}
+
+export function trackedJobOf(status: JobStatus, now: number): UnfinishedJob {
+  const { state, attempts, dueAt, reason } = foundJobOf(status, now)
+  return {
+    ...contentOf(textsOf(status.data!), status.id),
+    state: state as UnfinishedJob['state'],
+    attempts: attempts!,
+    dueAt,
+    reason,
+  }
 }
 
 export function deadLetterOf({ key, value, headers: all }: StoredRecord): DeadLetter {
@@ -77,7 +91,8 @@ export function whyUnfinished(
       view.running === 0 &&
       'No worker takes them. Is one started?',
     view.running > 0 && 'A handler has not returned, or its worker is gone and its lock has not ended.',
-    view.waiting > 0 && 'cluster.advance(ms) ends a backoff, and cluster.idle() does not wait for one.',
+    jobs.some(({ state }) => state === 'waiting') &&
+      'cluster.advance(ms) ends a backoff, and cluster.idle() does not wait for one.',
     schedule?.fault,
     ...view.partitions.map(({ letterFault }) => letterFault),
   ]

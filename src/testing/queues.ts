@@ -7,7 +7,7 @@ import { asFailure, RequestFailed } from '../shared/protocol/rest/request-failed
 import type { AnswerOf, Route } from '../shared/protocol/rest/route.ts'
 import type { ScheduleView } from '../shared/protocol/rest/routes/schedules.ts'
 import * as routes from '../shared/protocol/rest/routes.ts'
-import { deadLetterOf, scheduledJobOf, unfinishedJobOf, whyUnfinished } from './job-views.ts'
+import { deadLetterOf, scheduledJobOf, trackedJobOf, unfinishedJobOf, whyUnfinished } from './job-views.ts'
 import { claimsFor } from './secure.ts'
 import type { DeadLetter, QueueOptions, RecordsQuery, StoredRecord, UnfinishedJob, Within } from './types.ts'
 import { PATIENCE_MS, until, WITHIN_MS } from './until.ts'
@@ -75,11 +75,37 @@ export class Queues {
     const jobs = listed.map(job =>
       unfinishedJobOf(job, whole.get(`${job.topic} ${job.partition} ${job.offset}`)),
     )
-    return [...jobs, ...scheduled]
+    const tracked = await this.#tracked(view)
+    const ids = new Set(tracked.map(({ id }) => id))
+    return [
+      ...jobs.filter(({ id }) => !ids.has(id)),
+      ...tracked,
+      ...scheduled.filter(({ id }) => !ids.has(id)),
+    ]
+  }
+
+  /** In the order in which jobs move. */
+  async #tracked({ name: groupId, tracked }: QueueView): Promise<UnfinishedJob[]> {
+    const all = new Map<string, UnfinishedJob>()
+    for (const state of tracked === undefined
+      ? []
+      : (['delayed', 'prioritized', 'waiting', 'active'] as const))
+      for (let from = 0, count = 1; count > 0; from += count) {
+        const body = { page: { state, from, limit: LISTED_MAX }, withData: true }
+        const { jobs } = await this.#ask(routes.readTrackedJobsAtStorage, { params: { groupId }, body })
+        for (const job of jobs) all.set(job!.id, trackedJobOf(job!, this.#parts.now()))
+        count = jobs.length
+      }
+    return [...all.values()]
   }
 
   drained(queue: string, within: Within): Promise<void> {
-    return this.#until(queue, 'drained', within, ({ lag }) => lag === 0)
+    return this.#until(queue, 'drained', within, async view => {
+      if (view.lag > 0) return false
+      // A tracked job waits for its retry in the schedule, and its status may be a moment behind a share consumer.
+      const left = await this.#tracked(view)
+      return left.every(({ state }) => state === 'scheduled')
+    })
   }
 
   idle(queue: string, within: Within): Promise<void> {
@@ -100,7 +126,7 @@ export class Queues {
     queue: string,
     what: string,
     { withinMs = WITHIN_MS }: Within,
-    isDone: (view: QueueView) => boolean,
+    isDone: (view: QueueView) => boolean | Promise<boolean>,
   ): Promise<void> {
     const look = async (): Promise<string | null> => {
       // A view counts the schedule before the queue, so a job that moves meanwhile is not missed.
@@ -108,7 +134,7 @@ export class Queues {
       const { count, nextDueAt, nextRunAt } = view.schedule ?? {}
       if (count === null || [nextDueAt, nextRunAt].some(at => at != null && at <= this.#parts.now()))
         return null
-      return view.isComplete && isDone(view) ? view.partitions.map(({ end }) => end).join() : null
+      return view.isComplete && (await isDone(view)) ? view.partitions.map(({ end }) => end).join() : null
     }
     await until(
       async () => {

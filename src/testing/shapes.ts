@@ -102,6 +102,9 @@ const SHAPES = {
     burst: WHOLE,
     maxRunning: WHOLE,
     maxRunningPerKey: WHOLE,
+    track: FLAG,
+    historyMax: WHOLE,
+    historyMs: WHOLE,
     config: TEXTS,
   } satisfies Shape<QueueOptions>,
   record: {

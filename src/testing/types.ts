@@ -90,6 +90,10 @@ export type QueueOptions = {
   readonly burst?: number
   readonly maxRunning?: number
   readonly maxRunningPerKey?: number
+  /** True: each job gets a status, at the latest when a worker takes it. */
+  readonly track?: boolean
+  readonly historyMax?: number
+  readonly historyMs?: number
   /** Further configs of the share group. */
   readonly config?: Readonly<Record<string, string>>
 }
