@@ -168,6 +168,7 @@ function holdsQueue({ verdict }: Acknowledgement): boolean {
 }
 
 function lengthOf({ receipt, verdict }: Acknowledgement): number {
+  if (verdict.type === 'complete') return FRAME_LENGTH + receipt.length + 2 * verdict.result.length
   return FRAME_LENGTH + receipt.length + (('reason' in verdict && verdict.reason?.length) || 0)
 }
 
@@ -177,7 +178,7 @@ export function bodyOf(taken: readonly Acknowledgement[]): Pick<AcknowledgeBody,
     const { type, ...details } = verdict
     body[type] ??= []
     if (type === 'accept') body.accept!.push(receipt)
-    else body[type]!.push({ receipt, ...details })
+    else (body[type] as object[]).push({ receipt, ...details })
   }
   return body
 }

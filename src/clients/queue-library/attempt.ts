@@ -3,14 +3,22 @@ import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.t
 import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
 import { bytesOf } from '../../shared/protocol/rest/record-line.ts'
 import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
+import { NAME_HEADER } from '../../shared/protocol/rest/tracked-limits.ts'
 import { QueueError, textOf } from './errors.ts'
 import type { Locks } from './locks.ts'
 import { messageOf, reasonOf } from './reasons.ts'
 import { traceAttempt } from './tracing.ts'
+import { NO_REPORTS, Reports, verdictOf } from './tracked/reports.ts'
+import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { Handler, Job, QueueOptions } from './types.ts'
 import { chosenVerdict, type Verdict } from './verdicts.ts'
 
-const OWN_HEADERS: readonly string[] = [SCHEDULE_HEADERS.id, SCHEDULE_HEADERS.runId, SCHEDULE_HEADERS.dueAt]
+const OWN_HEADERS: readonly string[] = [
+  SCHEDULE_HEADERS.id,
+  SCHEDULE_HEADERS.runId,
+  SCHEDULE_HEADERS.dueAt,
+  NAME_HEADER,
+]
 
 const GIVE_BACK: Verdict = { type: 'release', counts: false }
 
@@ -20,6 +28,7 @@ export type AttemptParts<Value> = {
   readonly parse: QueueOptions<Value>['parse']
   readonly timeoutMs: number | undefined
   readonly locks: Locks
+  readonly calls: TrackedCalls
   readonly report: (error: unknown, job?: Job<Value>) => void
   /** Called once. The slot of the job is free then. */
   readonly ended: (attempt: Attempt<Value>, verdict: Verdict) => void
@@ -58,10 +67,18 @@ export class Attempt<Value> {
     }
     if (this.#isOver || this.#isLost || !mayBegin()) return void this.#end(GIVE_BACK)
 
-    this.#job = jobOf(queue, this.record, value, this.#abort)
+    const { status } = this.record
+    const reports = status && new Reports(this.#parts.calls, status, error => report(error, this.#job))
+    this.#job = jobOf(queue, this.record, value, this.#abort, reports ?? NO_REPORTS)
     try {
-      await traceAttempt(this.#job, handler)
-      this.#end({ type: 'accept' })
+      const running = traceAttempt(this.#job, handler)
+      // Progress that the handler has not awaited must arrive before the end of its attempt.
+      if (reports !== undefined)
+        this.#end(verdictOf(await Promise.resolve(running).finally(() => reports.sent)))
+      else {
+        await running
+        this.#end({ type: 'accept' })
+      }
     } catch (error) {
       // A handler that obeys its signal has not failed. If the lock has expired, the cluster has counted that.
       const usual: Verdict = this.#isLost ? GIVE_BACK : { type: 'release', reason: reasonOf(error) }
@@ -127,12 +144,18 @@ export function textIn(content: Content): string | null {
   return content === null || typeof content === 'string' ? content : bytesOf(content)!.toString()
 }
 
-function jobOf<Value>(queue: string, record: ReceivedJob, value: Value, abort: AbortController): Job<Value> {
+function jobOf<Value>(
+  queue: string,
+  record: ReceivedJob,
+  value: Value,
+  abort: AbortController,
+  { progress, log, update }: typeof NO_REPORTS,
+): Job<Value> {
   const { partition, offset, timestamp, deliveryCount } = record
   const own = (name: string): string | null =>
     textIn(record.headers.findLast(header => header.name === name)?.value ?? null)
   const others = record.headers.filter(({ name }) => !OWN_HEADERS.includes(name))
-  const id = own(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
+  const id = record.status?.id ?? own(SCHEDULE_HEADERS.id) ?? `${partition}-${offset}`
   const dueAt = Number(own(SCHEDULE_HEADERS.dueAt) ?? timestamp)
   return {
     value,
@@ -142,7 +165,12 @@ function jobOf<Value>(queue: string, record: ReceivedJob, value: Value, abort: A
     dueAt: Number.isFinite(dueAt) ? dueAt : timestamp,
     key: textIn(record.key),
     headers: Object.fromEntries(others.map(({ name, value }) => [name, textIn(value) ?? ''])),
+    name: own(NAME_HEADER),
     attempt: deliveryCount,
+    isLastAttempt: deliveryCount >= (record.attemptsMax ?? Number.POSITIVE_INFINITY),
+    progress,
+    log,
+    update,
     partition,
     offset,
     timestamp,

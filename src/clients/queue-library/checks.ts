@@ -1,10 +1,13 @@
 // Programs in JavaScript may give anything, and an option with a misspelt name would be as good as none.
 
 import { inspect } from 'node:util'
+import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
+import { TRACKED_LIMITS, TRACKED_STATES } from '../../shared/protocol/rest/tracked-limits.ts'
 import { invalid } from './errors.ts'
 import type {
   ConnectOptions,
   DeadFilter,
+  EventOptions,
   JobFilter,
   PurgeOptions,
   QueueOptions,
@@ -12,8 +15,10 @@ import type {
   RepeatOptions,
   RetryOptions,
   SendOptions,
+  StatusFilter,
   StopOptions,
   TlsOptions,
+  WaitOptions,
   When,
   WorkOptions,
 } from './types.ts'
@@ -59,12 +64,25 @@ const HEADERS: Rule = {
   expected: 'texts by name',
   fits: value => isObject(value) && !(Symbol.iterator in value) && Object.values(value).every(isText),
 }
-const QUEUE = { parse: FUNCTION, topic: NAME, lossyJson: BOOLEAN } satisfies Shape<QueueOptions<unknown>>
+const QUEUE = { parse: FUNCTION, topic: NAME, lossyJson: BOOLEAN, track: BOOLEAN } satisfies Shape<
+  QueueOptions<unknown>
+>
 /** The cluster knows their ranges. */
 const COUNT = whole(0, TIMER_MS_MAX)
 
 function oneOf(...words: string[]): Rule {
   return { expected: `one of ${words.join(', ')}`, fits: value => words.includes(value as string) }
+}
+
+const BACKOFF = oneOf('off', 'fixed', 'exponential')
+const KEEP: Rule = {
+  expected: '{ count, ms }, with one or both as whole numbers',
+  fits: value =>
+    isObject(value) &&
+    Object.entries(value).every(
+      ([name, one]) =>
+        ['count', 'ms'].includes(name) && (one === undefined || (Number.isSafeInteger(one) && one >= 0)),
+    ),
 }
 
 const SHAPES = {
@@ -91,7 +109,7 @@ const SHAPES = {
     replicationFactor: COUNT,
     attempts: COUNT,
     lockMs: COUNT,
-    backoff: oneOf('off', 'fixed', 'exponential'),
+    backoff: BACKOFF,
     backoffMs: COUNT,
     backoffMaxMs: COUNT,
     order: oneOf('none', 'key'),
@@ -99,6 +117,8 @@ const SHAPES = {
     burst: COUNT,
     maxRunning: COUNT,
     maxRunningPerKey: COUNT,
+    historyMax: COUNT,
+    historyMs: whole(0, Number.MAX_SAFE_INTEGER),
     ...QUEUE,
   } satisfies Shape<QueueSettings & QueueOptions<unknown>>,
   repeat: {
@@ -115,7 +135,22 @@ const SHAPES = {
     state: oneOf('scheduled', 'available', 'running', 'waiting', 'blocked', 'dying', 'dead'),
     limit: whole(1, 1_000),
   } satisfies Shape<JobFilter>,
-  purge: { state: oneOf('available', 'waiting', 'scheduled', 'dead') } satisfies Shape<PurgeOptions>,
+  purge: {
+    state: oneOf('available', 'waiting', 'scheduled', 'dead', 'completed'),
+  } satisfies Shape<PurgeOptions>,
+  statuses: {
+    state: oneOf(...TRACKED_STATES),
+    skip: COUNT,
+    limit: whole(1, TRACKED_LIMITS.page),
+  } satisfies Shape<StatusFilter>,
+  result: { signal: SIGNAL } satisfies Shape<WaitOptions>,
+  events: {
+    after: {
+      expected: "the cursor of an event, or '0'",
+      fits: value => isText(value) && /^\d{1,15}(-\d{1,6})?$/.test(value),
+    },
+    signal: SIGNAL,
+  } satisfies Shape<EventOptions>,
   send: {
     key: TEXT,
     id: NAME,
@@ -124,6 +159,18 @@ const SHAPES = {
     headers: HEADERS,
     ...WHEN,
     signal: SIGNAL,
+    track: BOOLEAN,
+    name: {
+      expected: 'a text of up to 1,000 characters',
+      fits: value => isText(value) && value.length <= 1_000,
+    },
+    priority: whole(0, TRACKED_LIMITS.priority),
+    attempts: whole(1, TRACKED_LIMITS.attempts),
+    backoff: { ...BACKOFF, expected: `${BACKOFF.expected}; give its time as backoffMs` },
+    backoffMs: whole(0, DELAY_MS_MAX),
+    backoffMaxMs: whole(0, DELAY_MS_MAX),
+    keepCompleted: KEEP,
+    keepFailed: KEEP,
   } satisfies Shape<SendOptions>,
   sendMany: { signal: SIGNAL },
   reschedule: WHEN satisfies Shape<When>,
@@ -166,14 +213,12 @@ const LIMITER_ADVICE = '. A rate belongs to the queue: dmq queue create NAME --r
 
 /** For the habits of BullMQ's users. */
 function sendAdvice(option: string): string {
-  if (['attempts', 'backoff'].includes(option))
-    return '. Attempts and backoff belong to the queue: dmq queue create NAME --attempts 3'
+  if (option.startsWith('removeOn'))
+    return '. For that there are keepCompleted and keepFailed: { keepCompleted: { count: 100 } }'
   if (['jobId', 'deduplication'].includes(option))
     return ". To drop duplicates: { id: 'receipt-17', unique: 'untilDone' }"
   if (option === 'repeat') return ". For that there is repeat(name, value, { cron: '30 2 * * *' })"
-  if (option === 'priority')
-    return '. Give each priority a queue, and one worker to all: connection.work([urgent, bulk], handler)'
-  return '. A job has no name: send(value, options)'
+  return ''
 }
 
 export function checkedName(what: string, name: string): string {

@@ -6,6 +6,8 @@ import { invalid, QueueError } from './errors.ts'
 import { Nodes } from './nodes.ts'
 import { JobQueue, type Shared } from './queue.ts'
 import type { Sender } from './sender.ts'
+import { TrackedCalls } from './tracked/tracked-calls.ts'
+import { TrackedJobs } from './tracked/tracked-jobs.ts'
 import type {
   Connection,
   ConnectOptions,
@@ -27,6 +29,7 @@ export class ClusterConnection implements Connection, Shared {
   readonly nodes: Nodes
   readonly #workers = new Set<Worker>()
   readonly #senders = new Map<string, Sender>()
+  readonly #tracked = new Map<string, TrackedJobs>()
   #isClosing = false
   #isClosed = false
 
@@ -48,7 +51,12 @@ export class ClusterConnection implements Connection, Shared {
     const { topic } = (
       await this.nodes.retry(ask => ask(requestOf(routes.createQueueAtStorage, { body })), CREATE_MS)
     ).body
-    return this.queue(name, { parse, lossyJson, topic: topic === name ? undefined : topic })
+    return this.queue(name, {
+      parse,
+      lossyJson,
+      track: rest.track,
+      topic: topic === name ? undefined : topic,
+    })
   }
 
   work<Value>(
@@ -59,7 +67,10 @@ export class ClusterConnection implements Connection, Shared {
     const own = this.#checkedQueues(queues)
     if (typeof handler !== 'function') throw invalid(`the handler is ${shown(handler)}; expected a function`)
     this.requireOpen('work')
-    const worker = new QueueWorker({ nodes: this.nodes, queues: own, handler }, checked('work', options))
+    const worker = new QueueWorker(
+      { nodes: this.nodes, queues: own, handler, callsOf: queue => this.tracked(queue).calls },
+      checked('work', options),
+    )
     this.#workers.add(worker)
     void worker.stopped.then(() => this.#workers.delete(worker))
     return worker
@@ -82,6 +93,17 @@ export class ClusterConnection implements Connection, Shared {
     return sender
   }
 
+  tracked(queue: string): TrackedJobs {
+    const known = this.#tracked.get(queue)
+    if (known !== undefined) return known
+    const isUnfinished = async (id: string): Promise<boolean> =>
+      !['done', 'dead', undefined].includes((await this.queue(queue).job(id))?.state)
+    const tracked = new TrackedJobs(new TrackedCalls(this.nodes, queue), isUnfinished)
+    this.#tracked.set(queue, tracked)
+    this.#senders.set(`tracked ${queue}`, tracked.calls.sender)
+    return tracked
+  }
+
   /** Handlers may still send while their workers stop. */
   requireOpen(to: 'send' | 'work'): void {
     if (to === 'send' ? this.#isClosed : this.#isClosing)
@@ -92,6 +114,7 @@ export class ClusterConnection implements Connection, Shared {
     this.#isClosing = true
     await Promise.all(Array.from(this.#workers, worker => worker.stop(options)))
     this.#isClosed = true
+    for (const tracked of this.#tracked.values()) tracked.close()
     await Promise.all(Array.from(this.#senders.values(), ({ draining }) => draining))
     this.nodes.close()
   }

@@ -1,13 +1,15 @@
 import { randomUUID } from 'node:crypto'
 import { SCHEDULE_HEADERS } from '../../shared/protocol/kafka/scheduled-record.ts'
 import { WRITE_BYTES_MAX } from '../../shared/protocol/rest/record-writes.ts'
+import { NAME_HEADER, RUN_HEADER, TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
 import { checked } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import { jsonOf } from './job-value.ts'
+import { type Tracking, trackingOf } from './tracked/new-job.ts'
 import type { SendOptions } from './types.ts'
 import { type Due, dueOf } from './when.ts'
 
-const OWN_HEADERS: readonly string[] = Object.values(SCHEDULE_HEADERS)
+const OWN_HEADERS: readonly string[] = [...Object.values(SCHEDULE_HEADERS), RUN_HEADER, NAME_HEADER]
 
 /** A job whose options are checked. `due` null: it goes straight to the topic of its queue. */
 export type CheckedJob = Pick<SendOptions, 'key' | 'unique' | 'signal' | 'onDuplicate'> & {
@@ -15,29 +17,41 @@ export type CheckedJob = Pick<SendOptions, 'key' | 'unique' | 'signal' | 'onDupl
   readonly json: string
   readonly headers: Record<string, string>
   readonly due: Due | null
+  readonly tracking: Tracking | null
 }
 
 /** Which sender takes a line. */
-export type Way = 'now' | 'later' | 'unique'
+export type Way = 'now' | 'later' | 'unique' | 'tracked'
 
-export function checkedJob(value: unknown, options: SendOptions, isLossy: boolean): CheckedJob {
+export function checkedJob(
+  value: unknown,
+  options: SendOptions,
+  isLossy: boolean,
+  tracks: boolean,
+): CheckedJob {
   const { key, id = randomUUID(), headers = {}, unique, signal, onDuplicate } = checked('send', options)
   const json = jsonOf(value, isLossy)
   checkHeaders(headers)
   if (unique !== undefined && options.id === undefined)
     throw invalid("unique needs an id, by which jobs are told apart: { id: 'receipt-17', unique: '24h' }")
+  const tracking = trackingOf(options, tracks)
+  if (tracking !== null && id.length > TRACKED_LIMITS.idLength)
+    throw invalid(
+      `the id has ${id.length} characters; that of a tracked job may have ${TRACKED_LIMITS.idLength}`,
+    )
   // Only the schedule knows ids. So a job with an id of the caller's passes through it, and replaces one that waits there.
   const due = dueOf(options) ?? (options.id === undefined ? null : { delayMs: 0 })
-  return { id, json, key, headers, due, unique, signal, onDuplicate }
+  return { id, json, key, headers, due, unique, signal, onDuplicate, tracking }
 }
 
 export function checkHeaders(headers: Readonly<Record<string, string>>): void {
   const own = Object.keys(headers).find(name => OWN_HEADERS.includes(name))
   if (own !== undefined)
-    throw invalid(`the header ${own} is set by the library; use the options id, key, delay and at`)
+    throw invalid(`the header ${own} is set by the library; use the options id, name, key, delay and at`)
 }
 
-export function wayOf({ unique, due }: CheckedJob): Way {
+export function wayOf({ unique, due, tracking }: CheckedJob): Way {
+  if (tracking !== null) return 'tracked'
   return unique !== undefined ? 'unique' : due === null ? 'now' : 'later'
 }
 
@@ -45,8 +59,9 @@ export function listed(headers: Readonly<Record<string, string>>): { name: strin
   return Object.entries(headers).map(([name, value]) => ({ name, value }))
 }
 
-export function jobLine({ id, json: value, key, headers: named, due, unique }: CheckedJob): string {
+export function jobLine({ id, json: value, key, headers: named, due, unique, tracking }: CheckedJob): string {
   const headers = listed(named)
+  if (tracking !== null) return lineOf({ add: { id, key, value, headers, ...tracking, ...due } })
   if (unique !== undefined) return lineOf({ id, key, value, headers, unique, sendId: randomUUID(), ...due })
   if (due === null) {
     headers.push({ name: SCHEDULE_HEADERS.id, value: id })
@@ -67,7 +82,7 @@ function headerOf(due: Due): { name: string; value: string } {
     : { name: SCHEDULE_HEADERS.deliverAt, value: `${due.deliverAt}` }
 }
 
-function lineOf(record: object): string {
+export function lineOf(record: object): string {
   const line = JSON.stringify(record)
   if (3 * line.length <= WRITE_BYTES_MAX || Buffer.byteLength(line) <= WRITE_BYTES_MAX) return line
   const message = `the job takes ${Buffer.byteLength(line)} bytes, and a request at most ${WRITE_BYTES_MAX}. Store large data elsewhere, and send its address`

@@ -115,6 +115,7 @@ export class Nodes {
   async retry<T>(
     call: (ask: Ask, countLost: () => number) => Promise<T>,
     answerMs = this.answerMs,
+    signal?: AbortSignal,
   ): Promise<T> {
     const began = performance.now()
     const leftMs = (): number => Math.ceil(began + this.timeoutMs - performance.now())
@@ -122,13 +123,13 @@ export class Nodes {
     const ask: Ask = async request => {
       for (let failures = 1; ; failures++) {
         try {
-          return await this.ask(request, { answerMs: Math.max(1, Math.min(answerMs, leftMs())) })
+          return await this.ask(request, { answerMs: Math.max(1, Math.min(answerMs, leftMs())), signal })
         } catch (error) {
           if (error instanceof RequestFailed && error.isOutcomeUnknown) lost += 1
           // A search of a topic is refused while one of its partitions waits for a new leader.
           const mayPass = mayRetry(error) || (error as RequestFailed).code === 'LEADER_NOT_AVAILABLE'
-          if (!mayPass || this.pauseMs(failures, error) >= leftMs()) throw error
-          await this.pauseAfter(failures, error)
+          if (!mayPass || signal?.aborted || this.pauseMs(failures, error) >= leftMs()) throw error
+          await this.pauseAfter(failures, error, signal)
         }
       }
     }
@@ -272,7 +273,8 @@ function adviceFor({ cause, code, message, answer }: RequestFailed, url: string)
     return `${url} wants TLS; write https://, and give the cluster's ca.crt as tls.ca`
   if (code === 'NOT_FOUND' && new URL(url).pathname !== '/')
     return `${url} has no such endpoint; leave its path out`
-  if (code === 'NOT_FOUND') return `${message}. If ${url} is a node of DMQ 0.4, this call needs its upgrade`
+  if (code === 'NOT_FOUND')
+    return `${message}. If ${url} is a node of an earlier release, this call needs its upgrade`
   if (/socket hang up/.test(message))
     return `${message}. If that is the port for Kafka's clients, give the one for REST`
   if (code === 'HTTP_413')

@@ -18,7 +18,11 @@ export async function setPaused(shared: Shared, groupId: string, isPaused: boole
   await shared.nodes.retry(ask => ask(request), CHANGE_MS)
 }
 
-export async function purge(shared: Shared, groupId: string, { state }: PurgeOptions): Promise<number> {
+export async function purge(
+  shared: Shared,
+  groupId: string,
+  state: Exclude<PurgeOptions['state'], 'completed'>,
+): Promise<number> {
   shared.requireOpen('send')
   const body = state === 'dead' ? { dead: true } : { state }
   const request = requestOf(routes.purgeQueueAtStorage, { params: { groupId }, body })

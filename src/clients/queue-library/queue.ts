@@ -12,12 +12,16 @@ import { Repeats } from './repeats.ts'
 import { Sender } from './sender.ts'
 import { SingleJobs } from './single-jobs.ts'
 import { traceSend } from './tracing.ts'
+import type { TrackedJobs } from './tracked/tracked-jobs.ts'
 import type {
   DeadFilter,
+  EventOptions,
   Handler,
   JobCounts,
+  JobEvent,
   JobFilter,
   JobInfo,
+  JobStatus,
   NewJob,
   PurgeOptions,
   Queue,
@@ -25,6 +29,8 @@ import type {
   RepeatingJob,
   RepeatOptions,
   SendOptions,
+  StatusFilter,
+  WaitOptions,
   When,
   WhichJob,
   Worker,
@@ -39,6 +45,7 @@ export type Shared = {
   readonly nodes: Nodes
   /** Returns the one sender with this name. */
   sender(name: string, make: () => Sender): Sender
+  tracked(queue: string): TrackedJobs
   requireOpen(to: 'send' | 'work'): void
   work<Value>(queues: readonly Queue<Value>[], handler: Handler<Value>, options?: WorkOptions<Value>): Worker
 }
@@ -49,16 +56,22 @@ export class JobQueue<Value> implements Queue<Value> {
   readonly parse: QueueOptions<Value>['parse']
   readonly shared: Shared
   readonly #isLossy: boolean
+  readonly #tracks: boolean
   readonly #senders: Readonly<Record<Way, Sender>>
   readonly #repeats: Repeats
   readonly #jobs: SingleJobs<Value>
 
-  constructor(shared: Shared, name: string, { parse, topic, lossyJson = false }: QueueOptions<Value>) {
+  constructor(
+    shared: Shared,
+    name: string,
+    { parse, topic, lossyJson = false, track = false }: QueueOptions<Value>,
+  ) {
     this.name = name
     this.topic = topic
     this.shared = shared
     this.parse = parse
     this.#isLossy = lossyJson
+    this.#tracks = track
     const remedy = `Look for it with dmq queue list, or create it with: dmq queue create ${name}${topic === undefined ? '' : ` --topic ${topic}`}`
     const own = topic ?? name
     const schedule = scheduleNameOf(topic ?? name)
@@ -69,6 +82,7 @@ export class JobQueue<Value> implements Queue<Value> {
     this.#senders = {
       now: shared.sender(own, () => new Sender(nodes, own, `there is no queue ${name}. ${remedy}`)),
       later: shared.sender(schedule, () => new Sender(nodes, schedule, noSchedule)),
+      tracked: shared.tracked(name).calls.sender,
       unique: shared.sender(
         `${schedule} ${name}`,
         () => new Sender(nodes, schedule, noSchedule, new UniqueWriter(schedule, queue)),
@@ -79,7 +93,7 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async send(value: Value, options: SendOptions = {}): Promise<string> {
-    const job = checkedJob(value, options, this.#isLossy)
+    const job = checkedJob(value, options, this.#isLossy, this.#tracks)
     await traceSend(this.name, [job], async ([traced]) => {
       if ((await this.#write(wayOf(job), jobLine(traced!), job.signal)) === 'duplicate')
         job.onDuplicate?.(job.id)
@@ -113,7 +127,7 @@ export class JobQueue<Value> implements Queue<Value> {
       if (typeof job !== 'object' || job === null || !('value' in job))
         throw invalid(`it is ${shown(job)}; expected { value }, with any options of send beside it`)
       const { value, ...own } = job
-      return checkedJob(value, own, this.#isLossy)
+      return checkedJob(value, own, this.#isLossy, this.#tracks)
     })
     return traceSend(this.name, jobs, traced => this.#writeAll(traced, signal))
   }
@@ -211,7 +225,33 @@ export class JobQueue<Value> implements Queue<Value> {
   }
 
   async purge(options: PurgeOptions = {}): Promise<number> {
-    return purge(this.shared, this.name, checked('purge', options))
+    const { state } = checked('purge', options)
+    return state === 'completed' ? this.#tracked.purgeCompleted() : purge(this.shared, this.name, state)
+  }
+
+  get #tracked(): TrackedJobs {
+    this.shared.requireOpen('send')
+    return this.shared.tracked(this.name)
+  }
+
+  async status(id: string): Promise<JobStatus<Value> | null> {
+    return this.#tracked.status(id)
+  }
+
+  async statuses(filter: StatusFilter): Promise<JobStatus<Value>[]> {
+    return this.#tracked.statuses(filter)
+  }
+
+  async log(id: string): Promise<string[]> {
+    return this.#tracked.log(id)
+  }
+
+  async result<Result>(id: string, options: WaitOptions = {}): Promise<Result> {
+    return this.#tracked.result(id, options) as Promise<Result>
+  }
+
+  async events(options: EventOptions = {}): Promise<AsyncIterable<JobEvent>> {
+    return this.#tracked.events(options)
   }
 
   counts(): Promise<JobCounts> {

@@ -4,11 +4,13 @@ import type { WrittenLine } from '../../shared/protocol/rest/record-schemas.ts'
 import type { UniqueResult } from '../../shared/protocol/rest/schedule-schemas.ts'
 import type { WriteOutcome } from '../../shared/protocol/rest/ticket-writer.ts'
 import { TicketWriter } from '../../shared/protocol/rest/ticket-writer.ts'
+import type { ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
 import type { UniqueWriter } from '../../shared/protocol/rest/unique-writer.ts'
 import { AbortWatch } from './abort-watch.ts'
 import { QueueError } from './errors.ts'
 import { type Nodes, queueErrorOf } from './nodes.ts'
 import { isTooLarge, RequestSize } from './request-size.ts'
+import { ChangeWriter } from './tracked/change-writer.ts'
 
 /** Sends are refused while this many characters wait, or an outage would use up the memory of the process. */
 const WAITING_LENGTH_MAX = 2 ** 27
@@ -21,7 +23,9 @@ const SILENT_MS = 200
 /** `duplicate`: it is a unique job whose id is taken. */
 export type SendResult = 'stored' | 'duplicate' | QueueError
 
-type Outcome = WriteOutcome<WrittenLine | UniqueResult>
+type LineResult = WrittenLine | UniqueResult | ChangeResult
+type Outcome = WriteOutcome<LineResult>
+type Writer = TicketWriter | UniqueWriter | ChangeWriter
 
 type Send = {
   readonly line: string
@@ -29,6 +33,7 @@ type Send = {
   readonly signal: AbortSignal | undefined
   /** The most lines of a request that has this one. */
   linesMax: number
+  readonly hear: ((result: LineResult) => void) | undefined
   readonly settle: (result: SendResult) => void
 }
 
@@ -47,7 +52,7 @@ type Write = {
 export class Sender {
   readonly #nodes: Nodes
   readonly #topic: string
-  readonly #writer: TicketWriter | UniqueWriter
+  readonly #writer: Writer
   readonly #ifMissing: string
   readonly #size = new RequestSize()
   readonly #signals = new AbortWatch<Send>((send, cause) =>
@@ -67,12 +72,7 @@ export class Sender {
   draining: Promise<void> | null = null
 
   /** `ifMissing`: the message for a topic that does not exist. */
-  constructor(
-    nodes: Nodes,
-    topic: string,
-    ifMissing: string,
-    writer: TicketWriter | UniqueWriter = new TicketWriter(topic),
-  ) {
+  constructor(nodes: Nodes, topic: string, ifMissing: string, writer: Writer = new TicketWriter(topic)) {
     this.#nodes = nodes
     this.#topic = topic
     this.#writer = writer
@@ -85,9 +85,17 @@ export class Sender {
     throw new QueueError('OVERLOADED', message)
   }
 
-  send(line: string, signal?: AbortSignal): Promise<SendResult> {
+  /** `hear` gets all that the node has said of the line. */
+  send(line: string, signal?: AbortSignal, hear?: Send['hear']): Promise<SendResult> {
     return new Promise(settle => {
-      const send = { line, signal, since: performance.now(), linesMax: Number.POSITIVE_INFINITY, settle }
+      const send = {
+        line,
+        signal,
+        since: performance.now(),
+        linesMax: Number.POSITIVE_INFINITY,
+        hear,
+        settle,
+      }
       this.#waiting.add(send)
       this.#waitingLength += line.length
       this.draining ??= this.#drain()
@@ -196,10 +204,14 @@ export class Sender {
     for (const [i, send] of sends.entries()) {
       const result = results[i]
       if (!write.open.has(send)) continue
+      if (result !== undefined) send.hear?.(result)
       if (result === undefined) {
         if (!goesAgain) this.#end(send, this.#errorOf(failure, isDoubtful))
-      } else if (!('error' in result))
-        this.#end(send, 'isDuplicate' in result && result.isDuplicate ? 'duplicate' : 'stored')
+      } else if (!('error' in result) || result.error === undefined)
+        this.#end(
+          send,
+          ('isDuplicate' in result && result.isDuplicate) || 'duplicateOf' in result ? 'duplicate' : 'stored',
+        )
       // A leader refuses a whole batch for one record. Halving finds that one, and lets the others through.
       else if (refusals > 1 && !isDoubtful) send.linesMax = Math.ceil(refusals / 2)
       else
@@ -250,7 +262,8 @@ export class Sender {
   #errorOf(failure: unknown, mayBeStored: boolean): QueueError {
     const error = queueErrorOf(failure, mayBeStored)
     if (error.code === 'UNKNOWN_TOPIC') return new QueueError(error.code, this.#ifMissing, { mayBeStored })
-    error.message += mayBeStored ? '. The job may be stored, or not' : '. The job is not stored'
+    const what = this.#writer instanceof ChangeWriter ? 'It' : 'The job'
+    error.message += mayBeStored ? `. ${what} may be stored, or not` : `. ${what} is not stored`
     return error
   }
 }

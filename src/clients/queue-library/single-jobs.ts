@@ -9,7 +9,7 @@ import { jsonIn, textIn } from './attempt.ts'
 import { checkedName, shown } from './checks.ts'
 import { invalid, QueueError } from './errors.ts'
 import type { Shared } from './queue.ts'
-import type { DeadFilter, JobCounts, JobFilter, JobInfo, WhichJob } from './types.ts'
+import type { DeadFilter, JobCounts, JobFilter, JobInfo, TrackedCounts, WhichJob } from './types.ts'
 
 /** A node may search three topics before it responds. */
 const SEARCH_MS = 30_000
@@ -92,6 +92,7 @@ export class SingleJobs<Value> {
       this.#shared.nodes.answerMs,
     )
     const { available, running, waiting, blocked, dying, dead, schedule, isComplete, isPaused } = view
+    const { unsent: _, nextDueAt: __, ...tracked } = view.tracked ?? {}
     return {
       available,
       running,
@@ -101,6 +102,7 @@ export class SingleJobs<Value> {
       dead: dead === null ? null : dead + dying,
       isComplete,
       isPaused,
+      ...(view.tracked && { tracked: tracked as TrackedCounts }),
     }
   }
 
@@ -183,7 +185,7 @@ function deadJobOf({
   }
 }
 
-function infoOf<Value>({ record, ...facts }: FoundJob): JobInfo<Value> {
+function infoOf<Value>({ record, status: _, ...facts }: FoundJob): JobInfo<Value> {
   const info = { ...facts, key: textIn(record?.key ?? null) }
   try {
     return { ...info, value: jsonIn(record?.value ?? null) as Value }

@@ -52,6 +52,8 @@ export type QueueOptions<Value> = {
   readonly parse?: ((json: unknown) => Value | Promise<Value>) | undefined
   /** True: `send` takes a Set, Map, Error, Promise or NaN, which then arrives as `{}` or null. Default: it refuses them. */
   readonly lossyJson?: boolean | undefined
+  /** True: `send` tracks each job. With `createQueue`, the jobs of all other senders are tracked too, from when a worker takes them. */
+  readonly track?: boolean | undefined
 }
 
 export type QueueSettings = {
@@ -71,6 +73,10 @@ export type QueueSettings = {
   /** The most jobs that run at a time, in all workers together; and with one key. 0: no limit. */
   readonly maxRunning?: number | undefined
   readonly maxRunningPerKey?: number | undefined
+  /** How many completed tracked jobs are kept, and how many failed ones. Default: 100,000. */
+  readonly historyMax?: number | undefined
+  /** And for how long. Default: 7 days. Each is kept for a minute at least. */
+  readonly historyMs?: number | undefined
 }
 
 export interface Queue<Value> {
@@ -107,6 +113,16 @@ export interface Queue<Value> {
   /** Drops the jobs in a state. Without one it drops all unfinished and scheduled jobs, running ones too. Resolves with how many there were just before. */
   purge(options?: PurgeOptions): Promise<number>
   counts(): Promise<JobCounts>
+  /** Resolves with the status of a tracked job. Null: there is none, or it is no longer kept. */
+  status(id: string): Promise<JobStatus<Value> | null>
+  /** Lists the tracked jobs in a state: finished ones from the newest on, and others in the order in which they run. */
+  statuses(filter: StatusFilter): Promise<JobStatus<Value>[]>
+  /** Resolves with the lines that a tracked job has logged, the oldest first. */
+  log(id: string): Promise<string[]>
+  /** Waits for a tracked job, and resolves with what its handler has returned. Fails with `JOB_FAILED`, `JOB_REMOVED`, `UNKNOWN_JOB` or `ABORTED`. */
+  result<Result = unknown>(id: string, options?: WaitOptions): Promise<Result>
+  /** Follows the tracked jobs. No event after it has resolved is missed without a `gap`. */
+  events(options?: EventOptions): Promise<AsyncIterable<JobEvent>>
   /** Runs the handler for each job, until the worker is stopped. To return accepts the job; to throw has it tried again. */
   work(handler: Handler<Value>, options?: WorkOptions<Value>): Worker
 }
@@ -124,19 +140,45 @@ export type When = Delay & {
   readonly at?: Date | string | number | undefined
 }
 
-export type SendOptions = When & {
-  /** Jobs with one key go to one partition. In a queue with order by key they run one after the other. */
-  readonly key?: string | undefined
-  /** The job replaces a scheduled one with this id that still waits. Default: a random id. */
-  readonly id?: string | undefined
-  /** With `id`: the first job wins, and later ones are not stored. The id is taken while the job waits, and then for a time such as `24h`, or until it is finished. */
-  readonly unique?: 'untilDone' | (string & {}) | undefined
-  /** Called before `send` resolves, if the job is not stored since its id is taken. */
-  readonly onDuplicate?: ((id: string) => void) | undefined
-  readonly headers?: Readonly<Record<string, string>> | undefined
-  /** Ends the send at once, with `ABORTED`. The error's `mayBeStored` says whether the job can still run. */
-  readonly signal?: AbortSignal | undefined
+/** Each of these makes a tracked job, which has a status. */
+export type TrackOptions = {
+  readonly track?: boolean | undefined
+  /** Says what kind of job it is. */
+  readonly name?: string | undefined
+  /** 1 is the most urgent, and 2,097,152 the least. Jobs without a priority go before all others. */
+  readonly priority?: number | undefined
+  /** In the place of the queue's. A crash uses none, so 1 means: do not repeat an error, but survive a crash. */
+  readonly attempts?: number | undefined
+  /** In the place of the queue's backoff. What is left out of the three: exponential, from 2 s up to 1 min. */
+  readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
+  readonly backoffMs?: number | undefined
+  readonly backoffMaxMs?: number | undefined
+  /** Which completed jobs stay when this one has completed. The queue's history is the most. */
+  readonly keepCompleted?: Keep | undefined
+  readonly keepFailed?: Keep | undefined
 }
+
+export type Keep = {
+  /** The newest so many. 0: this job is removed at once, and all others stay. */
+  readonly count?: number | undefined
+  /** Those that have finished within this time. */
+  readonly ms?: number | undefined
+}
+
+export type SendOptions = When &
+  TrackOptions & {
+    /** Jobs with one key go to one partition. In a queue with order by key they run one after the other. */
+    readonly key?: string | undefined
+    /** The job replaces a scheduled one with this id that still waits. Default: a random id. */
+    readonly id?: string | undefined
+    /** With `id`: the first job wins, and later ones are not stored. The id is taken while the job waits, and then for a time such as `24h`, or until it is finished. */
+    readonly unique?: 'untilDone' | (string & {}) | undefined
+    /** Called before `send` resolves, if the job is not stored since its id is taken. */
+    readonly onDuplicate?: ((id: string) => void) | undefined
+    readonly headers?: Readonly<Record<string, string>> | undefined
+    /** Ends the send at once, with `ABORTED`. The error's `mayBeStored` says whether the job can still run. */
+    readonly signal?: AbortSignal | undefined
+  }
 
 export type NewJob<Value> = SendOptions & { readonly value: Value }
 
@@ -209,8 +251,8 @@ export type JobFilter = {
 }
 
 export type PurgeOptions = {
-  /** `available` has the blocked jobs too. `waiting`: those in a backoff. */
-  readonly state?: 'available' | 'waiting' | 'scheduled' | 'dead' | undefined
+  /** `available` has the blocked jobs too. `waiting`: those in a backoff. `completed`: the history of tracked jobs. */
+  readonly state?: 'available' | 'waiting' | 'scheduled' | 'dead' | 'completed' | undefined
 }
 
 export type DeadFilter = {
@@ -235,7 +277,99 @@ export type JobCounts = {
   /** False: a partition has no leader, so there may be more. */
   readonly isComplete: boolean
   readonly isPaused: boolean
+  /** Left out: the queue has never had a tracked job. Unfinished ones are in the counts above too. */
+  readonly tracked?: TrackedCounts
 }
+
+/** `delayed`: until its time, or in a backoff. `prioritized`: it waits, and has a priority. */
+export type TrackedState = 'delayed' | 'prioritized' | 'waiting' | 'active' | 'completed' | 'failed'
+
+/** The totals have the jobs that are no longer kept too. */
+export type TrackedCounts = Readonly<Record<TrackedState | 'completedTotal' | 'failedTotal', number>>
+
+/** Times are epoch milliseconds. */
+export type JobStatus<Value> = {
+  readonly id: string
+  readonly name: string | null
+  readonly state: TrackedState
+  /** `parse` is not applied. */
+  readonly value: Value
+  readonly key: string | null
+  /** 0: it has none. */
+  readonly priority: number
+  readonly addedAt: number
+  readonly dueAt: number | null
+  /** Of its last attempt. */
+  readonly startedAt: number | null
+  readonly finishedAt: number | null
+  /** Those that have ended, and count. */
+  readonly attempts: number
+  /** Null: those of its queue. */
+  readonly attemptsMax: number | null
+  /** How often a worker has got it. */
+  readonly starts: number
+  /** How often its lock has expired. */
+  readonly stalls: number
+  readonly worker: string | null
+  readonly progress: unknown
+  readonly result: unknown
+  /** The last ten, the oldest first. */
+  readonly failures: readonly {
+    readonly at: number
+    readonly worker: string | null
+    readonly reason: string
+  }[]
+  readonly logLines: number
+}
+
+export type StatusFilter = {
+  readonly state: TrackedState
+  /** So many are left out. Default: 0. */
+  readonly skip?: number | undefined
+  /** Up to 1,000. Default: 100. */
+  readonly limit?: number | undefined
+}
+
+export type WaitOptions = {
+  /** Ends the wait, and not the job. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export type EventOptions = {
+  /** The cursor of the last event that was handled, or `'0'` for all that are kept. Default: from now on. */
+  readonly after?: string | undefined
+  /** Ends the iteration. */
+  readonly signal?: AbortSignal | undefined
+}
+
+export type JobEvent = {
+  /** `gap`: events before the next one are no longer kept. `drained`: no job waits or runs. */
+  readonly event: TrackedEvent | (string & {})
+  readonly cursor: string
+  /** In epoch milliseconds. */
+  readonly at: number
+  readonly id?: string
+  /** Of a job that is added. */
+  readonly name?: string
+  /** The state that the job has left. */
+  readonly from?: TrackedState
+  readonly dueAt?: number
+  readonly progress?: unknown
+  readonly result?: unknown
+  /** Of a job that has failed. */
+  readonly reason?: string
+  readonly attempts?: number
+}
+
+export type TrackedEvent =
+  | Exclude<TrackedState, 'prioritized'>
+  | 'added'
+  | 'duplicated'
+  | 'progress'
+  | 'stalled'
+  | 'removed'
+  | 'drained'
+  | 'gap'
 
 export type Job<Value> = {
   readonly value: Value
@@ -252,6 +386,16 @@ export type Job<Value> = {
   readonly headers: Readonly<Record<string, string>>
   /** 1 at the first delivery. */
   readonly attempt: number
+  /** True: if the handler throws, the job is dead. */
+  readonly isLastAttempt: boolean
+  /** As it was sent. */
+  readonly name: string | null
+  /** Stores how far a tracked job has come: a percentage, or any JSON. It need not be awaited. */
+  progress(progress: unknown): Promise<void>
+  /** Adds a line to the log of a tracked job. It need not be awaited. */
+  log(line: string): Promise<void>
+  /** Replaces the value of a tracked job. Its next attempt gets the new one. */
+  update(value: Value): Promise<void>
   readonly partition: number
   readonly offset: number
   /** Of the record, in epoch milliseconds. */
@@ -260,6 +404,7 @@ export type Job<Value> = {
   readonly signal: AbortSignal
 }
 
+/** What it returns is the result of a tracked job. */
 export type Handler<Value> = (job: Job<Value>) => unknown
 
 export type WorkOptions<Value = unknown> = {

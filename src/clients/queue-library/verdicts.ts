@@ -13,6 +13,7 @@ const VERDICT = Symbol.for('dmq.queue.verdict')
 /** What a worker says of a job. */
 export type Verdict =
   | { readonly type: 'accept' }
+  | { readonly type: 'complete'; readonly result: string }
   | { readonly type: 'reject'; readonly reason: string }
   | {
       readonly type: 'release'

@@ -16,6 +16,7 @@ import { Intake } from './intake.ts'
 import { Locks } from './locks.ts'
 import { mayRetry, type Nodes } from './nodes.ts'
 import { messageOf, reasonOf } from './reasons.ts'
+import type { TrackedCalls } from './tracked/tracked-calls.ts'
 import type { Handler, Job, QueueOptions, StopOptions, Worker, WorkerStatus, WorkOptions } from './types.ts'
 import type { Verdict } from './verdicts.ts'
 
@@ -34,6 +35,7 @@ type Parts<Value> = {
   /** The most urgent first. */
   readonly queues: readonly Source<Value>[]
   readonly handler: Handler<Value>
+  readonly callsOf: (queue: string) => TrackedCalls
 }
 
 /** What a worker has for each of its queues. `prefetched`: jobs that wait for a slot, in the order in which they came. */
@@ -66,7 +68,7 @@ export class QueueWorker<Value> implements Worker {
   #isReceiving = false
   #isFilling = false
 
-  constructor({ nodes, queues, handler }: Parts<Value>, options: WorkOptions<Value>) {
+  constructor({ nodes, queues, handler, callsOf }: Parts<Value>, options: WorkOptions<Value>) {
     const {
       concurrency = 1,
       prefetch = 0,
@@ -98,6 +100,7 @@ export class QueueWorker<Value> implements Worker {
           parse,
           timeoutMs,
           locks: new Locks({ ...common, queue }),
+          calls: callsOf(queue),
           report,
           ended,
         },

@@ -1,0 +1,67 @@
+import { randomUUID } from 'node:crypto'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import { RequestFailed } from '../../../shared/protocol/rest/request-failed.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type { Failover, WriteOutcome } from '../../../shared/protocol/rest/ticket-writer.ts'
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+
+/** Sends changes of tracked jobs, one request at a time. Each request has a number, so its repeat at any node is carried out once. */
+export class ChangeWriter {
+  readonly hasTicket = true
+  readonly #queue: string
+  readonly #untilQueued: boolean
+  readonly #id = randomUUID()
+  #request = 0
+
+  /** `untilQueued`: a response waits until workers can get the jobs that were added. */
+  constructor(queue: string, untilQueued = false) {
+    this.#queue = queue
+    this.#untilQueued = untilQueued
+  }
+
+  /** `body` has a change in each line. */
+  async write(body: string, failover: Failover): Promise<WriteOutcome<ChangeResult>> {
+    const lines = body.split('\n', TRACKED_LIMITS.changes)
+    const outcome = await this.#writeOnce(lines, failover)
+    const { failure, isDoubtful } = outcome
+    if (!(failure instanceof RequestFailed && failure.answer?.status === 403) || isDoubtful) return outcome
+    // A request is refused whole. A user who may send jobs must not lose those for a removal beside them.
+    const others = lines.findIndex(line => kindOf(line) !== kindOf(lines[0]!))
+    if (others > 0) return this.write(lines.slice(0, others).join('\n'), failover)
+    const error = { code: failure.code, message: failure.message }
+    return { results: lines.map(() => ({ error })), failure: null, isDoubtful }
+  }
+
+  async #writeOnce(lines: readonly string[], failover: Failover): Promise<WriteOutcome<ChangeResult>> {
+    const client = { id: this.#id, request: ++this.#request }
+    const empty = requestOf(routes.changeTrackedJobs, {
+      params: { groupId: this.#queue },
+      body: { client, ...(this.#untilQueued && { untilQueued: true }), changes: [] },
+    })
+    // The lines are JSON already.
+    const body = `${String(empty.body).slice(0, -']}'.length)}${lines.join()}]}`
+    for (let isDoubtful = false; ; )
+      try {
+        failover.mayBeStored?.(true)
+        const answer = await failover.ask({ ...empty, body, isIdempotent: true })
+        const { results } = (answer.body ?? {}) as { results?: ChangeResult[] }
+        if (Array.isArray(results) && results.length > 0) return { results, failure: null, isDoubtful: false }
+        failover.moveOn()
+        const message = 'the response to tracked jobs is not that of a node of DMQ'
+        throw new RequestFailed('UNREACHABLE', message, undefined, { mayRetry: true, isOutcomeUnknown: true })
+      } catch (failure) {
+        const isRequest = failure instanceof RequestFailed
+        isDoubtful ||= isRequest && (failure.isOutcomeUnknown || failure.answer?.status === 500)
+        failover.mayBeStored?.(isDoubtful)
+        if (!isRequest || !failure.mayRetry || !(await failover.backOff(failure)))
+          return { results: [], failure, isDoubtful }
+      }
+  }
+}
+
+/** Changes of one kind need the same permissions. */
+function kindOf(line: string): string {
+  const [name, fields] = Object.entries<object>(JSON.parse(line))[0]!
+  return `${name} ${'lock' in fields}`
+}

@@ -1,0 +1,79 @@
+// What the handler of a tracked job tells: its progress, log lines, new data, and at last its result.
+
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { Change, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { shown } from '../checks.ts'
+import { invalid, QueueError, textOf } from '../errors.ts'
+import { jsonOf } from '../job-value.ts'
+import type { Job } from '../types.ts'
+import { Reject, type Verdict } from '../verdicts.ts'
+import type { TrackedCalls } from './tracked-calls.ts'
+
+type Reporting = Pick<Job<unknown>, 'progress' | 'log' | 'update'>
+
+async function notTracked(): Promise<void> {
+  throw new QueueError(
+    'NOT_TRACKED',
+    'this job has no status. Send it with { track: true }, or create its queue with that',
+  )
+}
+
+export const NO_REPORTS: Reporting = { progress: notTracked, log: notTracked, update: notTracked }
+
+export class Reports implements Reporting {
+  /** Resolves when all so far are stored or refused. */
+  sent: Promise<unknown> | undefined
+  readonly #calls: TrackedCalls
+  readonly #job: { readonly id: string; readonly lock: number }
+  readonly #report: (error: unknown) => void
+
+  constructor(calls: TrackedCalls, { id, lock }: JobStatus, report: (error: unknown) => void) {
+    this.#calls = calls
+    this.#job = { id, lock: lock! }
+    this.#report = report
+  }
+
+  readonly progress = (value: unknown): Promise<void> =>
+    this.#send(() => ({
+      update: {
+        ...this.#job,
+        progress: within('progress', jsonOf(value, false), TRACKED_LIMITS.progressLength),
+      },
+    }))
+
+  readonly log = (line: string): Promise<void> =>
+    this.#send(() => {
+      if (typeof line !== 'string') throw invalid(`the line is ${shown(line)}; expected a text`)
+      return { log: { ...this.#job, line: within('line', line, TRACKED_LIMITS.logLength) } }
+    })
+
+  readonly update = (value: unknown): Promise<void> =>
+    this.#send(() => ({ update: { ...this.#job, value: jsonOf(value, false) } }))
+
+  #send(changeOf: () => Change): Promise<void> {
+    const sending = (async () => void (await this.#calls.change(changeOf())))()
+    // Handlers seldom await their progress, and its failure must not end their process.
+    this.sent = Promise.all([this.sent, sending.catch(this.#report)]).then(() => {})
+    return sending
+  }
+}
+
+function within(what: string, text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text
+  throw new QueueError(
+    'MESSAGE_TOO_LARGE',
+    `the ${what} has ${text.length} characters; the limit is ${lengthMax}. Store large data elsewhere, and tell its address`,
+  )
+}
+
+/** Throws `Reject` for a result that cannot be stored: another attempt would do the work again, and return the same. */
+export function verdictOf(returned: unknown): Verdict {
+  try {
+    const json: string | undefined = JSON.stringify(returned)
+    return json === undefined
+      ? { type: 'accept' }
+      : { type: 'complete', result: within('result', json, TRACKED_LIMITS.resultLength) }
+  } catch (cause) {
+    throw new Reject(`the handler has returned, but its result cannot be stored: ${textOf(cause)}`)
+  }
+}

@@ -1,0 +1,164 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { JobEvent, JobStatus } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { AbortWatch } from '../abort-watch.ts'
+import { shown } from '../checks.ts'
+import { QueueError } from '../errors.ts'
+import type { TrackedCalls } from './tracked-calls.ts'
+
+/** A purge tells of no single job, so statuses are read again after this time. */
+const RECHECK_MS = 5_000
+const ENDS: readonly string[] = ['completed', 'failed', 'removed']
+
+type Waiter = {
+  readonly id: string
+  readonly signal: AbortSignal | undefined
+  readonly resolve: (json: string | null) => void
+  readonly reject: (error: unknown) => void
+  /** All that is left of a job that was not to be kept. */
+  end?: JobEvent
+  hasHadStatus?: true
+}
+
+/** Waits for the results of one queue's jobs. All who wait share one request for events, which says when to read a status. */
+export class Results {
+  readonly #calls: TrackedCalls
+  readonly #isUnfinished: (id: string) => Promise<boolean>
+  readonly #waiters = new Map<string, Set<Waiter>>()
+  readonly #unchecked = new Set<string>()
+  readonly #signals = new AbortWatch<Waiter>((waiter, cause) =>
+    this.#end(waiter, new QueueError('ABORTED', 'the signal was aborted; the job goes on', { cause })),
+  )
+  /** Null: nobody waits. */
+  #following: { readonly hangUp: AbortController; cursor: string | undefined } | null = null
+  #isChecking = false
+
+  /** `isUnfinished` searches for a job that has no status yet. */
+  constructor(calls: TrackedCalls, isUnfinished: (id: string) => Promise<boolean>) {
+    this.#calls = calls
+    this.#isUnfinished = isUnfinished
+  }
+
+  /** Resolves with the JSON of the result; null: the handler has returned none. */
+  wait(id: string, signal: AbortSignal | undefined): Promise<string | null> {
+    return new Promise((resolve, reject) => {
+      const waiter = { id, signal, resolve, reject }
+      this.#waiters.set(id, (this.#waiters.get(id) ?? new Set()).add(waiter))
+      if (this.#following === null) void this.#follow()
+      this.#check([id])
+      if (signal !== undefined) this.#signals.add(signal, waiter)
+    })
+  }
+
+  failAll(error: unknown): void {
+    for (const waiter of [...this.#waiters.values()].flatMap(all => [...all]))
+      this.#end(waiter, error as Error)
+  }
+
+  async #follow(): Promise<void> {
+    const following = { hangUp: new AbortController(), cursor: undefined as string | undefined }
+    const { signal } = following.hangUp
+    this.#following = following
+    try {
+      let checkedAt = Number.NEGATIVE_INFINITY
+      while (!signal.aborted) {
+        const { events, next, hasGap } = await this.#calls.events(following.cursor, signal)
+        following.cursor = next
+        const ends = events.filter(({ event, id }) => ENDS.includes(event) && this.#waiters.has(id ?? ''))
+        for (const end of ends) for (const waiter of this.#waiters.get(end.id!)!) waiter.end = end
+        const checksAll = hasGap || performance.now() > checkedAt + RECHECK_MS
+        if (checksAll) checkedAt = performance.now()
+        this.#check(checksAll ? this.#waiters.keys() : ends.map(({ id }) => id!))
+      }
+    } catch (error) {
+      if (!signal.aborted) this.failAll(error)
+    }
+  }
+
+  #check(ids: Iterable<string>): void {
+    for (const id of ids) this.#unchecked.add(id)
+    if (this.#isChecking) return
+    this.#isChecking = true
+    void this.#checkAll().catch(error => this.failAll(error))
+  }
+
+  /** A status is read only after the cursor is known, so no end falls between the two. */
+  async #checkAll(): Promise<void> {
+    try {
+      for (await nextTurn(); this.#unchecked.size > 0 && this.#following?.cursor !== undefined; ) {
+        const ids = this.#unchecked.values().take(TRACKED_LIMITS.page).toArray()
+        const waiters = ids.map(id => [...(this.#waiters.get(id) ?? [])])
+        for (const id of ids) this.#unchecked.delete(id)
+        const { jobs, tracksAll } = await this.#calls.read({ ids })
+        for (const id of ids.slice(jobs.length)) this.#unchecked.add(id)
+        for (const [i, status] of jobs.entries())
+          for (const waiter of waiters[i]!)
+            if (status === null)
+              void this.#withoutStatus(waiter, tracksAll).catch(error => this.#end(waiter, error))
+            else this.#withStatus(waiter, status)
+      }
+    } finally {
+      this.#isChecking = false
+    }
+  }
+
+  #withStatus(waiter: Waiter, { state, result, failures }: JobStatus): void {
+    waiter.hasHadStatus = true
+    if (state === 'completed') this.#end(waiter, result)
+    else if (state === 'failed') this.#end(waiter, failure(waiter.id, failures.at(-1)?.reason))
+  }
+
+  async #withoutStatus(waiter: Waiter, tracksAll: boolean): Promise<void> {
+    const { id } = waiter
+    // In such a queue, a job that was sent without tracking gets its status when it begins.
+    if (tracksAll && !waiter.hasHadStatus && waiter.end === undefined && (await this.#isUnfinished(id)))
+      return
+    if (tracksAll && waiter.end === undefined && (await this.#calls.read({ ids: [id] })).jobs[0] != null)
+      return this.#check([id])
+    // The event of its end may still be on its way.
+    const late = await this.#lateEnd(id)
+    const end = waiter.end ?? late
+    if (end?.event === 'completed') return this.#end(waiter, end.result ?? null)
+    if (end?.event === 'failed') return this.#end(waiter, failure(id, end.reason))
+    if (end !== undefined || waiter.hasHadStatus)
+      return this.#end(
+        waiter,
+        new QueueError('JOB_REMOVED', `the job ${shown(id)} was removed before it had a result`),
+      )
+    this.#end(
+      waiter,
+      new QueueError(
+        'UNKNOWN_JOB',
+        `no tracked job has the id ${shown(id)}. It was sent without { track: true }, or is finished and no longer kept`,
+      ),
+    )
+  }
+
+  async #lateEnd(id: string): Promise<JobEvent | undefined> {
+    let found: JobEvent | undefined
+    for (let after = this.#following?.cursor, count = 1; after !== undefined && count > 0; ) {
+      const { events, next } = await this.#calls.events(after, undefined, 0)
+      found = events.findLast(one => one.id === id && ENDS.includes(one.event)) ?? found
+      after = next
+      count = events.length
+    }
+    return found
+  }
+
+  #end(waiter: Waiter, outcome: string | null | Error): void {
+    const all = this.#waiters.get(waiter.id)
+    if (!all?.delete(waiter)) return
+    if (all.size === 0) this.#waiters.delete(waiter.id)
+    if (waiter.signal !== undefined) this.#signals.delete(waiter.signal, waiter)
+    if (typeof outcome === 'string' || outcome === null) waiter.resolve(outcome)
+    else waiter.reject(outcome)
+    if (this.#waiters.size > 0) return
+    this.#unchecked.clear()
+    this.#following?.hangUp.abort()
+    this.#following = null
+  }
+}
+
+function failure(id: string, reason = ''): QueueError {
+  return new QueueError('JOB_FAILED', `the job ${shown(id)} has failed: ${reason}`)
+}

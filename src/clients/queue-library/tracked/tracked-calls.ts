@@ -1,0 +1,69 @@
+import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
+import { requestOf } from '../../../shared/protocol/rest/request.ts'
+import * as routes from '../../../shared/protocol/rest/routes.ts'
+import type {
+  Change,
+  ChangeResult,
+  EventsAnswer,
+  ReadAnswer,
+  ReadBody,
+} from '../../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../errors.ts'
+import { lineOf } from '../job-lines.ts'
+import type { Nodes } from '../nodes.ts'
+import { Sender } from '../sender.ts'
+import { ChangeWriter } from './change-writer.ts'
+
+/** A short wait, because a node that has gone silent is noticed only after it. */
+const WAIT_MS = 5_000
+
+/** The requests about the tracked jobs of one queue. Changes are carried out once each, and in the order of their calls. */
+export class TrackedCalls {
+  readonly sender: Sender
+  readonly #nodes: Nodes
+  readonly #params: { readonly groupId: string }
+
+  constructor(nodes: Nodes, queue: string, untilQueued = false) {
+    this.#nodes = nodes
+    this.#params = { groupId: queue }
+    this.sender = new Sender(
+      nodes,
+      scheduleNameOf(queue),
+      `there is no queue ${queue}`,
+      new ChangeWriter(queue, untilQueued),
+    )
+  }
+
+  /** Resolves with what the cluster has said, also if that is a refusal. Throws if it has said nothing. */
+  async tryChange(change: Change): Promise<ChangeResult> {
+    let heard: ChangeResult | undefined
+    this.sender.requireRoom()
+    const result = await this.sender.send(lineOf(change), undefined, one => {
+      heard = one as ChangeResult
+    })
+    if (heard === undefined) throw result
+    return heard
+  }
+
+  async change(change: Change): Promise<ChangeResult> {
+    const result = await this.tryChange(change)
+    if (result.error !== undefined) throw new QueueError(result.error.code, result.error.message)
+    return result
+  }
+
+  async read(body: ReadBody): Promise<ReadAnswer> {
+    const request = requestOf(routes.readTrackedJobsAtStorage, { params: this.#params, body })
+    return (await this.#nodes.retry(ask => ask(request))).body
+  }
+
+  /** Without `after` it resolves at once, with the cursor of now. */
+  async events(after: string | undefined, signal?: AbortSignal, waitMsMax = WAIT_MS): Promise<EventsAnswer> {
+    const nodes = this.#nodes
+    const waitMs = Math.floor(Math.min(WAIT_MS, waitMsMax, nodes.timeoutMs / 3))
+    const request = requestOf(routes.readJobEvents, {
+      params: this.#params,
+      body: after === undefined ? {} : { after, waitMs },
+    })
+    return (await nodes.retry(ask => ask(request), waitMs + nodes.answerMs, signal)).body
+  }
+}

@@ -1,0 +1,325 @@
+import assert from 'node:assert/strict'
+import { after, afterEach, before, test } from 'node:test'
+import { until } from '../../harness/until.ts'
+import { type JobEvent, type Queue, Reject, Retry } from '../../src/clients/queue-library/index.ts'
+import { TRACKED_LIMITS } from '../../src/shared/protocol/rest/tracked-limits.ts'
+import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene, untilAborted } from './scene.ts'
+
+let scene: Scene
+before(async () => {
+  scene = await Scene.start()
+})
+afterEach(() => scene.clear())
+after(() => scene?.[Symbol.asyncDispose]())
+
+const newQueue = async (options = {}) =>
+  scene.connect().queue<any>(await scene.newQueue(options), { track: true })
+const drained = (queue: Queue<unknown>) => scene.cluster.drained(queue.name, PATIENTLY)
+const inState = (queue: Queue<unknown>, id: string, state: string) =>
+  until(`${id} is ${state}`, async () => (await queue.status(id))?.state === state)
+
+async function runAll(queue: Queue<any>): Promise<unknown[]> {
+  const ran: unknown[] = []
+  await using _ = queue.work(({ value }) => void ran.push(value))
+  await drained(queue)
+  return ran
+}
+
+async function eventsUntil(events: AsyncIterable<JobEvent>, last: string): Promise<JobEvent[]> {
+  const all: JobEvent[] = []
+  for await (const event of events) if (all.push(event) && event.event === last) break
+  return all
+}
+
+test('a tracked job has progress, a log, new data, its failures and a result; its events tell all that', async () => {
+  const queue = await newQueue()
+  const events = await queue.events()
+  const id = await queue.send({ page: 1 }, { name: 'report', key: 'k', headers: { from: 'web' } })
+  const result = queue.result(id)
+  const seen: unknown[] = []
+  queue.work(async job => {
+    seen.push([job.name, job.value, job.attempt, job.key, job.headers, job.id])
+    void job.log(`attempt ${job.attempt}`)
+    void job.progress(50 * job.attempt)
+    if (job.attempt === 2) return { pages: 2 }
+    await job.update({ page: 2 })
+    throw new Error('out of paper')
+  }, QUIETLY)
+
+  assert.deepEqual(await result, { pages: 2 })
+  assert.deepEqual(
+    seen,
+    [1, 2].map(n => ['report', { page: n }, n, 'k', { from: 'web' }, id]),
+  )
+  const { state, value, progress, attempts, failures, ...status } = (await queue.status(id))!
+  assert.deepEqual(
+    [state, value, progress, attempts, status.result, failures.length],
+    ['completed', { page: 2 }, 100, 2, { pages: 2 }, 1],
+  )
+  assert.match(failures[0]!.reason, /out of paper/)
+  assert.deepEqual(await queue.log(id), ['attempt 1', 'attempt 2'])
+  const all = await eventsUntil(events, 'drained')
+  assert.equal(
+    all.map(({ event }) => event).join(),
+    'added,waiting,active,progress,waiting,active,progress,completed,drained',
+  )
+  assert.deepEqual(await eventsUntil(await queue.events({ after: all[5]!.cursor }), 'drained'), all.slice(6))
+  assert.deepEqual([(await queue.job(id))?.state, (await queue.counts()).tracked?.completed], ['done', 1])
+})
+
+test('jobs run by priority, those without one first; an urgent job passes a backlog', async () => {
+  const queue = await newQueue()
+  const priorities = [5, 1, 0, 3, 1, 0, 5, 2]
+  for (const [i, priority] of priorities.entries()) await queue.send([priority, i], { priority })
+  assert.equal((await queue.counts()).available, priorities.length)
+  await until(
+    'no job in the topic is ahead of a more urgent one',
+    async () => (await queue.jobs({ state: 'available' })).length === 2,
+  )
+  const sorted = priorities.map((priority, i) => [priority, i]).sort((a, b) => a[0]! - b[0]!)
+  assert.deepEqual(
+    (await queue.statuses({ state: 'prioritized' })).map(({ value }) => value),
+    sorted.slice(2),
+  )
+  assert.deepEqual(await runAll(queue), sorted)
+})
+
+test('a job has its own attempts and backoff, and knows its last attempt; a crash uses none', async () => {
+  const queue = await newQueue({ attempts: 2 })
+  const id = await queue.send('a', { attempts: 3, backoff: 'fixed', backoffMs: HOUR_MS })
+  const lasts: boolean[] = []
+  const worker = queue.work(({ isLastAttempt }) => {
+    lasts.push(isLastAttempt)
+    throw new Error('no')
+  }, QUIETLY)
+  for (const attempts of [1, 2]) {
+    await until('it waits', async () => (await queue.status(id))?.attempts === attempts)
+    assert.equal((await scene.cluster.jobs(queue.name))[0]!.state, 'waiting')
+    await scene.cluster.advance(2 * HOUR_MS)
+  }
+  assert.equal((await failureOf(queue.result(id))).code, 'JOB_FAILED')
+  assert.deepEqual(lasts, [false, false, true])
+  assert.deepEqual(
+    (await scene.cluster.deadLetters(queue.name, { atLeast: 1 })).map(one => one.id),
+    [id],
+  )
+  await worker.stop()
+
+  const once = await queue.send('b', { attempts: 1 })
+  queue.work(({ signal }) => untilAborted(signal), QUIETLY)
+  await inState(queue, once, 'active')
+  await scene.cluster.advance(2 * HOUR_MS, { endLocks: true })
+  queue.work(() => 'done')
+  assert.equal(await queue.result(once), 'done')
+  assert.equal((await queue.status(once))!.stalls, 1)
+})
+
+test('a job that is not tracked knows its last attempt too, and says that it can have no progress', async () => {
+  const queue = await newQueue({ attempts: 2 })
+  const id = await queue.send('a', { track: false })
+  const lasts: boolean[] = []
+  queue.work(job => lasts.push(job.isLastAttempt) && job.progress(1), QUIETLY)
+  assert.match(
+    (await scene.cluster.deadLetters(queue.name, { atLeast: 1 }))[0]!.reason,
+    /no status.*track: true/,
+  )
+  assert.deepEqual([lasts, (await failureOf(queue.result(id))).code], [[false, true], 'UNKNOWN_JOB'])
+})
+
+test('a queue that tracks gives a status to the jobs of any sender', async () => {
+  const queue = scene.connect().queue<number>(await scene.newQueue({ track: true }))
+  const result = queue.result(await queue.send(1))
+  await scene.cluster.produce(queue.name, { value: '2' })
+  queue.work(({ value }) => 10 * value)
+  assert.deepEqual([await result, await queue.result('0-1')], [10, 20])
+})
+
+test('remove, cancel, reschedule and retry work on tracked jobs', async () => {
+  const queue = await newQueue()
+  for (const id of ['removed', 'kept']) await queue.send(id, { id })
+  for (const id of ['cancelled', 'moved', 'retried']) await queue.send(id, { id, delay: '1h' })
+  const waiting = failureOf(queue.result('removed'))
+  assert.equal((await queue.jobs({ state: 'scheduled' })).length, 3)
+  assert.equal(await queue.remove('removed'), true)
+  await queue.cancel('cancelled')
+  await queue.cancel('kept')
+  await queue.reschedule('moved', { delayMs: 0 })
+  await queue.retry('retried')
+  assert.equal((await waiting).code, 'JOB_REMOVED')
+  await scene.cluster.advance(2 * HOUR_MS)
+  assert.deepEqual(await runAll(queue), ['kept', 'moved', 'retried'])
+})
+
+test('a failed job runs again after a retry or a redrive, and a removal ends a running one', async () => {
+  const queue = await newQueue()
+  const ids = await queue.sendMany([{ value: 1 }, { value: 2 }])
+  let handler = (_: AbortSignal): unknown => Promise.reject(new Reject('no'))
+  queue.work(({ signal }) => handler(signal), { ...QUIETLY, lockMs: 1_000 })
+  await until('both are dead', async () => (await queue.jobs({ state: 'dead' })).length === 2)
+  handler = () => 'fixed'
+  assert.equal(await queue.retry(ids[0]!), true)
+  assert.equal(await queue.result(ids[0]!), 'fixed')
+  assert.equal((await queue.counts()).dead, 1)
+  await fetch(`${scene.cluster.restUrl}/api/v1/metadata/queues/${queue.name}/redrive`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: '{}',
+  })
+  await inState(queue, ids[1]!, 'completed')
+
+  const aborted = Promise.withResolvers<void>()
+  handler = signal => untilAborted(signal).catch(aborted.resolve)
+  const id = await queue.send(3)
+  await inState(queue, id, 'active')
+  await queue.remove(id)
+  await aborted.promise
+  await drained(queue)
+  assert.equal(await queue.status(id), null)
+})
+
+test('ids mean what they mean for any job', async () => {
+  const queue = await newQueue()
+  const duplicates: string[] = []
+  const send = (value: string, options: object) =>
+    queue.send(value, { id: value[0], ...options, onDuplicate: () => duplicates.push(value) })
+  for (const round of [1, 2]) {
+    await send(`a${round}`, round === 1 ? { delay: '1h' } : {})
+    await send(`b${round}`, { unique: 'untilDone' })
+    await send(`c${round}`, { unique: '1h' })
+  }
+  assert.deepEqual((await runAll(queue)).sort(), ['a2', 'b1', 'c1'])
+  await send('b3', { unique: 'untilDone' })
+  await send('c3', { unique: '1h' })
+  assert.deepEqual([await runAll(queue), duplicates], [['b3'], ['b2', 'c2', 'c3']])
+})
+
+test('a purge takes the unfinished tracked jobs of its state, and leaves the history', async () => {
+  const queue = await newQueue()
+  await queue.sendMany(['done', 'dead', 'backoff'].map(value => ({ value, id: value })))
+  const worker = queue.work(({ value }) => {
+    if (value !== 'done') throw value === 'dead' ? new Reject('no') : new Retry('busy', { delayMs: HOUR_MS })
+  }, QUIETLY)
+  await inState(queue, 'backoff', 'delayed')
+  await worker.stop()
+  const fill = () =>
+    queue.sendMany([
+      { value: 1, id: 'later', delay: '1h' },
+      { value: 1, id: 'now' },
+      { value: 1, id: 'ranked', priority: 2 },
+    ])
+  const left = async () => {
+    const ids = ['done', 'dead', 'backoff', 'later', 'now', 'ranked']
+    return (await Promise.all(ids.map(id => queue.status(id)))).flatMap(status => status?.id ?? []).join()
+  }
+  await fill()
+  for (const [state, expected] of [
+    ['available', 'done,dead,backoff,later'],
+    ['scheduled', 'done,dead,backoff'],
+    ['waiting', 'done,dead'],
+    ['dead', 'done'],
+  ] as const) {
+    await queue.purge({ state })
+    assert.equal(await left(), expected)
+  }
+  await fill()
+  await queue.send('plain', { track: false, id: 'plain', unique: '1h' })
+  await queue.purge()
+  assert.equal(await left(), 'done')
+  await queue.send('free again', { track: false, id: 'plain', unique: '1h' })
+  assert.deepEqual(await runAll(queue), ['free again'])
+  assert.deepEqual([await queue.purge({ state: 'completed' }), await left()], [1, ''])
+})
+
+test('history is trimmed by count and age, but a result stays for a minute unless its job asks for less', async () => {
+  const queue = await newQueue({ historyMax: 2, historyMs: HOUR_MS })
+  const kept = async () => (await queue.statuses({ state: 'completed' })).map(({ value }) => value)
+  await queue.sendMany([1, 2, 3, 4].map(value => ({ value })))
+  const gone = queue.result(await queue.send(5, { keepCompleted: { count: 0 }, delayMs: 10_000 }))
+  await queue.status('has asked by now')
+  queue.work(({ value }) => value)
+  await drained(queue)
+  assert.deepEqual(await kept(), [4, 3, 2, 1])
+  await scene.cluster.advance(61_000)
+  assert.equal(await gone, 5)
+  await until('two are left', async () => (await kept()).join() === '4,3')
+  await queue.result(await queue.send(6, { keepCompleted: { count: 1 } }))
+  assert.deepEqual(await kept(), [6])
+  await scene.cluster.advance(2 * HOUR_MS)
+  await until('none is left', async () => (await kept()).length === 0)
+  const [first] = await eventsUntil(await queue.events({ after: '1' }), 'gap')
+  assert.equal(first!.event, 'gap')
+})
+
+test('what is too large is refused, and nothing else is lost for it', async () => {
+  const queue = await newQueue()
+  const { outcomes } = await failureOf(queue.sendMany([{ value: 'x'.repeat(2 ** 20) }, { value: 'small' }]))
+  assert.equal((outcomes![0] as any).code, 'MESSAGE_TOO_LARGE')
+  const codes: string[] = []
+  queue.work(async job => {
+    await job.log('x'.repeat(TRACKED_LIMITS.logLength))
+    for (const call of [job.log('more'), job.progress('x'.repeat(TRACKED_LIMITS.progressLength))])
+      codes.push((await failureOf(call)).code)
+    return 'x'.repeat(TRACKED_LIMITS.resultLength)
+  }, QUIETLY)
+  assert.match(
+    (await failureOf(queue.result(outcomes![1] as string))).message,
+    /result cannot be stored.*limit is 131072/,
+  )
+  assert.deepEqual(codes, ['MESSAGE_TOO_LARGE', 'MESSAGE_TOO_LARGE'])
+})
+
+test('a signal ends the wait for a result, and not the job', async () => {
+  const queue = await newQueue()
+  const [id, abort] = [await queue.send(1), new AbortController()]
+  const waiting = failureOf(queue.result(id, { signal: abort.signal }))
+  abort.abort()
+  assert.equal((await waiting).code, 'ABORTED')
+  assert.deepEqual(await runAll(queue), [1])
+})
+
+test('a send, a line of the log and a result whose responses are lost are stored once', async () => {
+  const relay = await scene.relay()
+  const queue = scene.connect({ urls: relay.url }).queue(await scene.newQueue())
+  const dropOnce = (text: string) =>
+    relay.once('drop', ({ body, answer }) => answer !== undefined && body.includes(text))
+  dropOnce('"add"')
+  const id = await queue.send(1, { id: 'a', track: true, onDuplicate: assert.fail })
+  const worker = queue.work(
+    async job => {
+      dropOnce('"log"')
+      await job.log('once')
+      dropOnce('"complete"')
+      return 7
+    },
+    { onError: assert.ifError },
+  )
+  assert.equal(await queue.result(id), 7)
+  await worker.stop()
+  assert.deepEqual([await queue.log(id), (await queue.counts()).tracked?.completedTotal], [['once'], 1])
+})
+
+test('a queue with order by key keeps that through a retry, and refuses priorities', async () => {
+  const queue = await newQueue({ order: 'key' })
+  assert.match((await failureOf(queue.send(1, { priority: 1 }))).message, /order by key.*no priority/)
+  await queue.sendMany([1, 2].map(value => ({ value, key: 'k' })))
+  const ran: number[] = []
+  queue.work(({ value }) => ran.push(value) === 1 && Promise.reject(new Error('once')), {
+    ...QUIETLY,
+    concurrency: 2,
+  })
+  await drained(queue)
+  assert.deepEqual(ran, [1, 1, 2])
+})
+
+test('a second queue on the topic runs each job once, and cannot track', async () => {
+  const queue = await newQueue()
+  const second = await scene.connect().createQueue(`${queue.name}-too`, { topic: queue.name })
+  assert.match(
+    (await failureOf(second.send(1, { track: true }))).message,
+    /Only the queue with the name of a topic/,
+  )
+  const id = await queue.send('twice')
+  queue.work(({ attempt }) => attempt === 1 && Promise.reject(new Error('once')), QUIETLY)
+  await queue.result(id)
+  assert.deepEqual(await runAll(second), ['twice'])
+})
