@@ -21,6 +21,8 @@ export type Session = {
   readonly verbatim: RestClient
   readonly credentials: Credentials
   readonly print: (value: unknown, forPeople: () => string) => void
+  /** The same for one of many values: its JSON takes one line. */
+  readonly printLine: Session['print']
   /** Prints something that must be known about the answer, on the standard error output. */
   readonly note: (code: string, message: string) => void
   /** Addresses at which storage nodes may be, for when no metadata node tells. */
@@ -97,6 +99,8 @@ export async function inSession(
       verbatim: client.with({ http }),
       credentials,
       print,
+      printLine: (value, forPeople) =>
+        json === true ? printJson(JSON.stringify(value)) : printText(forPeople()),
       note,
       storageUrls,
       timeoutMs: timeout,

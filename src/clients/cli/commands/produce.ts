@@ -182,7 +182,7 @@ async function writeInput(writer: LineWriter): Promise<void> {
 }
 
 /** Node puts U+FFFD in the place of bytes of an argument that are not UTF-8. */
-function wholeText(text: string): string {
+export function wholeText(text: string): string {
   if (!text.includes('\ufffd')) return text
   throw new InvalidArgumentError(
     'it has U+FFFD, or bytes that are not UTF-8. The standard input takes any bytes.',

@@ -15,6 +15,7 @@ import type { Session } from '../session.ts'
 import { inSession } from '../session.ts'
 import { table } from '../table.ts'
 import { recordOptions, writeRecords } from './produce.ts'
+import { isTracked, sendTracked, trackOptions } from './queue-send-tracked.ts'
 
 type ReceiveFlags = {
   readonly max: number
@@ -31,10 +32,11 @@ Examples:
   dmq queue send emails --value '{"to":"ada@example.com"}'
   dmq queue send emails --value '{"to":"ada@example.com"}' --delay 3d --id remind-ada
   dmq queue send emails --value '{"order":17}' --id receipt-17 --unique 24h
+  dmq queue send reports --value '{"month":5}' --priority 1 --job-name monthly
   cat jobs.ndjson | dmq queue send emails`
 
 export function jobCommands(group: Command): void {
-  recordOptions(group.command('send <queue>'))
+  trackOptions(recordOptions(group.command('send <queue>')))
     .description('send jobs: the lines of the standard input, or one value')
     .option('--text', 'jobs may be any text or bytes, and a blank line is one too')
     .option(
@@ -43,11 +45,11 @@ export function jobCommands(group: Command): void {
     )
     .addHelpText('after', SEND_EXAMPLES)
     .action((queue: string, { unique }: { readonly unique?: string }, command: Command) =>
-      inSession(command, session =>
-        unique === undefined
-          ? withTopic(session, queue, topic => writeRecords(session, command, topic, 'job'))
-          : sendUnique(session, command, queue, unique),
-      ),
+      inSession(command, session => {
+        if (isTracked(command)) return sendTracked(session, command, queue)
+        if (unique !== undefined) return sendUnique(session, command, queue, unique)
+        return withTopic(session, queue, topic => writeRecords(session, command, topic, 'job'))
+      }),
     )
 
   queueCommand(

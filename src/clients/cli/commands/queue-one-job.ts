@@ -62,6 +62,7 @@ function retriedText({ state }: FoundJob): string {
 }
 
 function removedText({ state }: FoundJob): string {
+  if (state === 'done') return 'had completed, and is removed with its result'
   return state === 'running'
     ? 'is removed. It is running: its signal aborts at the next renewal of its lock, and it gets no further attempt'
     : `was ${state}, and is removed`

@@ -17,6 +17,7 @@ import { listJobs, purge, redrive } from './queue-many-jobs.ts'
 import { oneJobCommands } from './queue-one-job.ts'
 import { repeatCommands } from './queue-repeats.ts'
 import { scheduleCommands } from './queue-schedule.ts'
+import { trackedCommands } from './queue-tracked.ts'
 import { configEntry } from './topic.ts'
 
 export function queue(program: Command): void {
@@ -28,6 +29,7 @@ export function queue(program: Command): void {
   listJobs(group)
   oneJobCommands(group)
   jobCommands(group)
+  trackedCommands(group)
   scheduleCommands(group)
   repeatCommands(group)
   pause(group)
@@ -39,6 +41,7 @@ export function queue(program: Command): void {
 
 type CreateFlags = Omit<CreateQueueBody, 'name'> & {
   readonly lock?: number
+  readonly history?: number
   readonly backoffFirst?: number
   readonly backoffMax?: number
 }
@@ -94,6 +97,14 @@ function create(group: Command): void {
       duration,
     )
     .addOption(new Option('--order <order>', 'key: one job at a time for each key').choices(['none', 'key']))
+    .option('--track', 'give each job a status, with its progress and result')
+    .option('--no-track', 'track only the jobs that ask for it (the default)')
+    .option(
+      '--history-max <n>',
+      'how many completed tracked jobs are kept, and how many failed ones (default: 100000)',
+      wholeNumber,
+    )
+    .option('--history <duration>', 'how long a finished tracked job is kept (default: 7d)', duration)
   limitOptions(command)
     .option('-c, --config <key=value>', 'a config of the share group; may be repeated', configText, {})
     .option('--topic-config <key=value>', 'a config of the topic; may be repeated', configText, {})
@@ -117,6 +128,9 @@ function create(group: Command): void {
           burst: flags.burst,
           maxRunning: flags.maxRunning,
           maxRunningPerKey: flags.maxRunningPerKey,
+          track: flags.track,
+          historyMax: flags.historyMax,
+          historyMs: flags.history,
           config,
           topicConfig,
         }

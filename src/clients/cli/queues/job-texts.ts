@@ -29,19 +29,42 @@ export function foundText({ jobs, searchedBackTo, isIdTaken, takenUntil }: Found
 }
 
 function jobText(
-  { id, state, partition, offset, attempts, worker, runningSince, dueAt, diedAt, reason, record }: FoundJob,
+  {
+    id,
+    state,
+    partition,
+    offset,
+    attempts,
+    worker,
+    runningSince,
+    dueAt,
+    diedAt,
+    reason,
+    record,
+    status,
+  }: FoundJob,
   now: number,
 ): string {
   const rows: [string, string | number | null][] = [
     ['id', id],
-    ['state', STATES[state] ?? state],
+    ['name', status?.name ?? null],
+    ['state', status?.state === 'completed' ? 'completed' : (STATES[state] ?? state)],
+    ['priority', status?.priority || null],
     ['at', offset === null ? null : `${partition}:${offset}`],
     ['attempts', attempts],
     ['worker', worker],
     ['running for', runningSince === null ? null : durationText(Math.max(0, now - runningSince))],
     ['due', timeText(dueAt)],
     ['died', timeText(diedAt)],
+    ['completed', status?.state === 'completed' ? timeText(status.finishedAt) : null],
+    ...(status?.failures.slice(0, -1) ?? []).map(({ at, reason }): [string, string] => [
+      'failure',
+      `${timeText(at)} ${reason}`,
+    ]),
     ['last failure', reason],
+    ['progress', cell(status?.progress, VALUE_LENGTH)],
+    ['result', cell(status?.result, VALUE_LENGTH)],
+    ['log lines', status?.logLines || null],
     ['key', cell(record?.key, VALUE_LENGTH)],
     ['value', cell(record?.value, VALUE_LENGTH)],
   ]

@@ -11,6 +11,8 @@ import type {
   Redriven,
 } from '../../../shared/protocol/rest/queue-schemas.ts'
 import type { Content } from '../../../shared/protocol/rest/record-schemas.ts'
+import { TRACKED_STATES } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { TrackedCounts } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { sheet, table } from '../table.ts'
 
 const CELL_LENGTH = 60
@@ -59,6 +61,10 @@ function stateOf({ isPaused, isComplete, limitedBy }: QueueRow): string {
   return limitedBy == null ? 'active' : limitedBy === 'hold' ? 'held' : 'limited'
 }
 
+export function trackedCountsText(counts: TrackedCounts): string {
+  return TRACKED_STATES.map(state => `${counts[state]} ${state}`).join(', ')
+}
+
 export function queueText(queue: QueueView): string {
   const { schedule, letterTopic, workers, partitions } = queue
   const next = schedule?.nextDueAt == null ? '' : `, the next at ${timeText(schedule.nextDueAt)}`
@@ -71,6 +77,7 @@ export function queueText(queue: QueueView): string {
       ? [['repeating', `${schedule.repeating}, the next at ${timeText(schedule.nextRunAt ?? null)}`] as const]
       : []),
     ...(schedule?.takenIds ? [['taken ids', schedule.takenIds] as const] : []),
+    ...(queue.tracked ? [['tracked', trackedCountsText(queue.tracked)] as const] : []),
     ['dead', letterTopic && `${queue.dead ?? '?'} in ${letterTopic}`],
     ...(queue.deleted === 0
       ? []
@@ -100,7 +107,7 @@ export function queueText(queue: QueueView): string {
   ].join('\n\n')
 }
 
-function settingsOf({ settings }: QueueView): [string, string | number][] {
+function settingsOf({ settings, tracked }: QueueView): [string, string | number][] {
   if (settings === null) return []
   const {
     attempts,
@@ -118,6 +125,13 @@ function settingsOf({ settings }: QueueView): [string, string | number][] {
     ['rate', rate && `${rate}, in bursts of ${burst}`],
     ['max running', maxRunning],
     ['max running per key', order === 'key' ? null : maxRunningPerKey],
+    ['tracks', settings.track ? 'all jobs' : null],
+    [
+      'history',
+      settings.track || tracked
+        ? `${settings.historyMax} jobs, for ${durationText(settings.historyMs!)}`
+        : null,
+    ],
     ['limits', settings.areLimitsPinned ? 'pinned: createQueue leaves them alone' : null],
   ]
   const span = (ms: number): string => (ms < 2_000 ? `${ms} ms` : durationText(ms))
