@@ -53,7 +53,7 @@ export function useRead<R extends Route>(
       forget()
       left.abort()
     }
-  }, [request?.path, again, round])
+  }, [request?.path, request?.body, again, round])
   return state
 }
 

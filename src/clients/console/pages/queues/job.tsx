@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
 import { printable } from '../../../../shared/base/printable.ts'
 import type { FoundJob, WhichJob } from '../../../../shared/protocol/rest/one-job-schemas.ts'
 import * as routes from '../../../../shared/protocol/rest/routes.ts'
@@ -6,11 +7,12 @@ import { ofGroup, typedRequest, write } from '../../api/client.ts'
 import { useRead } from '../../api/use-read.ts'
 import { Copy, Empty, Facts, Problem, Time } from '../../parts/basics.tsx'
 import { ActionForm, type Closable, Dialog, Opener } from '../../parts/dialog.tsx'
-import { href } from '../../state/route.ts'
+import { href, useQuery } from '../../state/route.ts'
 import { dmq } from '../../text/commands.ts'
 import { shown } from '../../text/content.ts'
 import { count, span } from '../../text/numbers.ts'
 import { lineOf, STATES } from './jobs.tsx'
+import { Progress, TrackedDetails } from './tracked.tsx'
 
 const VALUE_CHARACTERS = 64 * 1024
 const RETRIES: Readonly<Partial<Record<FoundJob['state'], string>>> = {
@@ -30,13 +32,19 @@ type Props = Closable & {
 }
 
 export function JobDialog({ job, close, ...props }: Props): VNode {
-  const [, partition, offset] = /^(\d{1,7}):(\d{1,15})$/.exec(job) ?? []
+  const [, partition, offset] = (useQuery().by !== 'id' && /^(\d{1,7}):(\d{1,15})$/.exec(job)) || []
   const which = offset === undefined ? { id: job } : { partition, offset }
   const { params, query } = ofGroup(props.queue)
+  // A search is too dear to be repeated. A status is not, and its job is followed by its id: a retry has another position.
+  const [trackedId, setTrackedId] = useState<string>()
+  const asked = trackedId === undefined ? { ...which, before: props.before } : { id: trackedId }
   const { data, error } = useRead(
-    typedRequest(routes.findJob, { params, query: { ...query, ...which, before: props.before } }),
-    'never',
+    typedRequest(routes.findJob, { params, query: { ...query, ...asked } }),
+    trackedId === undefined ? 'never' : 'pulse',
   )
+  useEffect(() => {
+    if (data !== null) setTrackedId(data.jobs[0]?.status?.id)
+  }, [data])
   return (
     <Dialog title={`Job ${job}`} close={close} isWide>
       <Problem error={error} />
@@ -47,7 +55,12 @@ export function JobDialog({ job, close, ...props }: Props): VNode {
         </Empty>
       )}
       {data?.jobs.map(found => (
-        <OneJob key={`${found.partition} ${found.offset}`} {...props} found={found} close={close} />
+        <OneJob
+          key={found.status?.id ?? `${found.partition} ${found.offset}`}
+          {...props}
+          found={found}
+          close={close}
+        />
       ))}
       {data?.searchedBackTo != null && (
         <p class="faint">
@@ -68,9 +81,12 @@ function OneJob({
 }: Omit<Props, 'job'> & { readonly found: FoundJob }): VNode {
   const { id, state, partition, offset, attempts, worker, runningSince, dueAt, diedAt, reason, record } =
     found
+  const { status } = found
   const position = offset === null ? null : `${partition}:${offset}`
   const body: WhichJob =
-    offset === null ? { id: id! } : { partition: partition!, offset, ...(before !== undefined && { before }) }
+    offset === null || (status !== undefined && id !== null)
+      ? { id: id! }
+      : { partition: partition!, offset, ...(before !== undefined && { before }) }
   const action = (verb: 'Retry' | 'Remove', text: string): VNode => (
     <Opener label={verb}>
       {done => (
@@ -93,13 +109,19 @@ function OneJob({
   const removal =
     state === 'running'
       ? 'Its signal aborts at the next renewal of its lock, and it gets no further attempt.'
-      : 'The job will not run.'
+      : state === 'done'
+        ? 'Its result and its log are deleted.'
+        : 'The job will not run.'
   return (
     <section aria-label={`Job ${position ?? id}`}>
       <div class="title">
         <Facts
           of={{
-            State: STATES[state as keyof typeof STATES] ?? state,
+            State:
+              status?.state === 'completed' ? 'completed' : (STATES[state as keyof typeof STATES] ?? state),
+            ...(status?.name != null && { Name: printable(status.name) }),
+            ...(status?.priority && { Priority: count(status.priority) }),
+            ...(status?.progress != null && { Progress: <Progress json={status.progress} /> }),
             ...(id !== null && { Id: printable(id) }),
             ...(position !== null &&
               topic !== undefined && {
@@ -110,16 +132,19 @@ function OneJob({
             ...(runningSince !== null && { 'Running for': span(Math.max(0, Date.now() - runningSince)) }),
             ...(dueAt !== null && { Due: <Time at={dueAt} ago /> }),
             ...(diedAt !== null && { Died: <Time at={diedAt} ago /> }),
+            ...(status && { Sent: <Time at={status.addedAt} ago /> }),
+            ...(status?.state === 'completed' && { Completed: <Time at={status.finishedAt!} ago /> }),
             ...(record?.key != null && { Key: lineOf(record.key) }),
           }}
         />
         <div class="tools">
           <Copy text={location.href} label="Copy link" />
           {mayChange && RETRIES[state] !== undefined && action('Retry', RETRIES[state])}
-          {mayChange && state !== 'done' && action('Remove', removal)}
+          {mayChange && (state !== 'done' || status !== undefined) && action('Remove', removal)}
         </div>
       </div>
-      {reason !== null && (
+      {status !== undefined && <TrackedDetails queue={queue} status={status} />}
+      {reason !== null && status === undefined && (
         <>
           <h3>Last failure</h3>
           <pre>{printable(reason)}</pre>

@@ -21,9 +21,11 @@ import { Limits, limitFacts } from './limits.tsx'
 import { FIGURES, QueueMark } from './queues.tsx'
 import { Repeating } from './repeating.tsx'
 import { Scheduled } from './scheduled.tsx'
+import { TrackedJobs } from './tracked.tsx'
 
 const TABS = {
   jobs: 'Jobs',
+  tracked: 'Tracked',
   scheduled: 'Scheduled',
   repeating: 'Repeating',
   dead: 'Dead',
@@ -72,6 +74,18 @@ export function QueuePage({
                 ...Object.fromEntries(Object.entries(FIGURES).map(([title, of]) => [title, of(queue)])),
                 ...(queue.running > 0 && { 'Longest running': span(queue.oldestRunningMs ?? 0) }),
                 ...(queue.blocked > 0 && { 'Oldest blocked': span(queue.oldestBlockedMs ?? 0) }),
+                ...(queue.tracked && {
+                  Completed: (
+                    <a href={href(['queues', name, 'tracked'], { state: 'completed' })}>
+                      {count(queue.tracked.completed)}
+                    </a>
+                  ),
+                  Failed: (
+                    <a href={href(['queues', name, 'tracked'], { state: 'failed' })}>
+                      {count(queue.tracked.failed)}
+                    </a>
+                  ),
+                }),
                 ...limitFacts(queue.settings),
               }}
             />
@@ -96,7 +110,7 @@ export function QueuePage({
               job={job}
               before={letter}
               mayChange={mayChange}
-              close={() => leave({ job: null, letter: null })}
+              close={() => leave({ job: null, letter: null, by: null })}
             />
           )}
         </>
@@ -124,6 +138,7 @@ function Tab({
   mayChange,
 }: OfQueue & { readonly tab: string; readonly mayChange: boolean }): VNode {
   if (tab === 'dead') return <DeadJobs queue={queue} mayChange={mayChange} />
+  if (tab === 'tracked') return <TrackedJobs queue={queue} />
   if (tab === 'workers') return <Workers queue={queue} />
   if (tab === 'partitions') return <Partitions queue={queue} />
   if (tab !== 'scheduled' && tab !== 'repeating') return <Jobs queue={queue} />
