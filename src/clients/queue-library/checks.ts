@@ -85,23 +85,30 @@ const KEEP: Rule = {
     ),
 }
 
+const CONNECT = {
+  urls: {
+    expected: "one or more addresses, such as 'http://127.0.0.1:9091'",
+    fits: value => isText(value) || (Array.isArray(value) && value.every(isText)),
+  },
+  user: NAME,
+  password: { ...TEXT, isSecret: true },
+  token: {
+    expected: 'a text, or a function that returns one',
+    fits: value => isText(value) || FUNCTION.fits(value),
+    isSecret: true,
+  },
+  tls: { expected: '{ ca, cert, key }', fits: isObject, isSecret: true },
+  timeoutMs: whole(1, TIMER_MS_MAX),
+  stream: BOOLEAN,
+} satisfies Shape<ConnectOptions>
+
 const SHAPES = {
-  connect: {
-    urls: {
-      expected: "one or more addresses, such as 'http://127.0.0.1:9091'",
-      fits: value => isText(value) || (Array.isArray(value) && value.every(isText)),
-    },
-    user: NAME,
-    password: { ...TEXT, isSecret: true },
-    token: {
-      expected: 'a text, or a function that returns one',
-      fits: value => isText(value) || FUNCTION.fits(value),
-      isSecret: true,
-    },
-    tls: { expected: '{ ca, cert, key }', fits: isObject, isSecret: true },
-    timeoutMs: whole(1, TIMER_MS_MAX),
-    stream: BOOLEAN,
-  } satisfies Shape<ConnectOptions>,
+  connect: CONNECT,
+  dmqBackend: {
+    ...CONNECT,
+    newQueues: { expected: '{ replicationFactor, historyMax, historyMs }', fits: isObject },
+  },
+  newQueues: { replicationFactor: COUNT, historyMax: COUNT, historyMs: whole(0, Number.MAX_SAFE_INTEGER) },
   tls: { ca: PEM, cert: PEM, key: PEM } satisfies Shape<TlsOptions>,
   queue: QUEUE,
   createQueue: {

@@ -8,8 +8,8 @@ declare global {
 }
 
 export type ConnectOptions = {
-  /** REST addresses of storage nodes, as a list or with commas. A metadata node will do too: it names the storage nodes. */
-  readonly urls: string | readonly string[]
+  /** REST addresses of storage nodes, as a list or with commas. A metadata node will do too: it names the storage nodes. Undefined, as from an unset variable, is refused. */
+  readonly urls: string | readonly string[] | undefined
   readonly user?: string | undefined
   readonly password?: string | undefined
   /** In place of user and password. A function is called for each request, so it should keep its token until that expires. */
@@ -159,7 +159,7 @@ export type TrackOptions = {
 }
 
 export type Keep = {
-  /** The newest so many. 0: this job is removed at once, and all others stay. */
+  /** The maximum number of jobs, from the newest on. 0: this job is removed at once, and all others stay. */
   readonly count?: number | undefined
   /** Those that have finished within this time. */
   readonly ms?: number | undefined
@@ -324,7 +324,7 @@ export type JobStatus<Value> = {
 
 export type StatusFilter = {
   readonly state: TrackedState
-  /** So many are left out. Default: 0. */
+  /** The number of jobs to skip. Default: 0. */
   readonly skip?: number | undefined
   /** Up to 1,000. Default: 100. */
   readonly limit?: number | undefined

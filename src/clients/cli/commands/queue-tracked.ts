@@ -26,7 +26,7 @@ export function trackedCommands(group: Command): void {
         .choices(TRACKED_STATES)
         .default('active'),
     )
-    .option('--skip <n>', 'leave out so many', wholeNumber, 0)
+    .option('--skip <n>', 'number of jobs to skip', wholeNumber, 0)
     .option('-n, --limit <n>', 'maximum number of jobs, up to 1000', wholeNumber, 100)
     .action(
       onQueue<ListFlags>(async ({ client, print }, groupId, { state, skip: from, limit }) => {

@@ -10,14 +10,11 @@ import type { ChangeResult } from '../../../shared/protocol/rest/tracked-schemas
 export class ChangeWriter {
   readonly hasTicket = true
   readonly #queue: string
-  readonly #untilQueued: boolean
   readonly #id = randomUUID()
   #request = 0
 
-  /** `untilQueued`: a response waits until workers can get the jobs that were added. */
-  constructor(queue: string, untilQueued = false) {
+  constructor(queue: string) {
     this.#queue = queue
-    this.#untilQueued = untilQueued
   }
 
   /** `body` has a change in each line. */
@@ -37,7 +34,7 @@ export class ChangeWriter {
     const client = { id: this.#id, request: ++this.#request }
     const empty = requestOf(routes.changeTrackedJobs, {
       params: { groupId: this.#queue },
-      body: { client, ...(this.#untilQueued && { untilQueued: true }), changes: [] },
+      body: { client, changes: [] },
     })
     // The lines are JSON already.
     const body = `${String(empty.body).slice(0, -']}'.length)}${lines.join()}]}`

@@ -1,9 +1,11 @@
+import { randomUUID } from 'node:crypto'
 import { scheduleNameOf } from '../../../shared/base/schedule-name.ts'
 import { requestOf } from '../../../shared/protocol/rest/request.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
 import type {
   Change,
   ChangeResult,
+  ChangesBody,
   EventsAnswer,
   ReadAnswer,
   ReadBody,
@@ -21,16 +23,18 @@ const WAIT_MS = 5_000
 export class TrackedCalls {
   readonly sender: Sender
   readonly #nodes: Nodes
+  /** Those without a request under way. */
+  readonly #clients: { readonly id: string; request: number }[] = []
   readonly #params: { readonly groupId: string }
 
-  constructor(nodes: Nodes, queue: string, untilQueued = false) {
+  constructor(nodes: Nodes, queue: string) {
     this.#nodes = nodes
     this.#params = { groupId: queue }
     this.sender = new Sender(
       nodes,
       scheduleNameOf(queue),
       `there is no queue ${queue}`,
-      new ChangeWriter(queue, untilQueued),
+      new ChangeWriter(queue),
     )
   }
 
@@ -49,6 +53,22 @@ export class TrackedCalls {
     const result = await this.tryChange(change)
     if (result.error !== undefined) throw new QueueError(result.error.code, result.error.message)
     return result
+  }
+
+  /** Makes all changes or none, beside those of `change`. Null: a note or a job is not as it was read. */
+  async changeIf(
+    conditions: Pick<ChangesBody, 'ifNotes' | 'ifJobs'>,
+    changes: Change[],
+  ): Promise<ChangeResult[] | null> {
+    const client = this.#clients.pop() ?? { id: randomUUID(), request: 0 }
+    client.request += 1
+    const request = requestOf(routes.changeTrackedJobs, {
+      params: this.#params,
+      body: { ifNotes: [], ...conditions, changes, client },
+    })
+    const { results } = (await this.#nodes.retry(ask => ask({ ...request, isIdempotent: true }))).body
+    this.#clients.push(client)
+    return results.length === 0 ? null : results
   }
 
   async read(body: ReadBody): Promise<ReadAnswer> {

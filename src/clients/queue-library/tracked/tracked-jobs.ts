@@ -61,7 +61,7 @@ export class TrackedJobs {
         .catch(error => (signal.aborted ? null : Promise.reject(error)))
       if (answer === null) return
       if (answer.hasGap) yield { event: 'gap', cursor: after, at: Date.now() }
-      for (const { progress, result, fields: _, ...event } of answer.events) {
+      for (const { progress, result, fields: _, attemptsMax: __, ...event } of answer.events) {
         if (signal.aborted) return
         yield {
           ...event,

@@ -11,6 +11,7 @@ import {
   ChangesBody,
   EventsAnswer,
   JobStatus,
+  RateWindow,
   ReadAnswer,
   ReadBody,
 } from '../rest/tracked-schemas.ts'
@@ -77,17 +78,21 @@ const Beginning = Type.Object({
 })
 export type Beginning = Static<typeof Beginning>
 
-/** `accept`, `reject`: the worker does not get it. `untracked`: it does, without a status. `value`: its data has changed since. */
+/** `accept`, `reject`: the worker does not get it. `untracked`: it does, without a status. `value`: its data has changed since. `heldMs`: its worker's window is full. */
 const Begun = Type.Union([
   Type.Enum(['accept', 'reject', 'untracked', 'needsRecord', 'unknown']),
+  Type.Object({ heldMs: number }),
   Type.Object({ status: JobStatus, value: Type.Optional(Content) }),
 ])
 export type Begun = Static<typeof Begun>
 export const beginRuns = toSchedule(
   'tracked-begin',
-  { worker: Type.String(), jobs: Type.Array(Beginning) },
+  { worker: Type.String(), window: Type.Optional(RateWindow), jobs: Type.Array(Beginning) },
   Type.Array(Begun),
 )
+
+/** Waits a moment for the runs that are on their way to the queue. The response says whether any job waits. */
+export const flushRuns = toSchedule('tracked-flush', {}, Type.Boolean())
 
 export const readTracked = toSchedule('tracked-read', { body: ReadBody }, ReadAnswer)
 

@@ -2,7 +2,7 @@ import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { JOBS_MAX, QUEUES_MAX } from './job-limits.ts'
 import { Content } from './record-schemas.ts'
-import { JobStatus, Result } from './tracked-schemas.ts'
+import { JobStatus, RateWindow, Result } from './tracked-schemas.ts'
 
 /** What workers and storage nodes say to each other. */
 const closed = { additionalProperties: false }
@@ -124,7 +124,10 @@ const receiving = {
   ),
 }
 
-export const ReceiveBody = Type.Object({ topic: Type.Optional(Topic), ...receiving, ...outcomes }, closed)
+export const ReceiveBody = Type.Object(
+  { topic: Type.Optional(Topic), ...receiving, window: Type.Optional(RateWindow), ...outcomes },
+  closed,
+)
 export type ReceiveBody = Static<typeof ReceiveBody>
 
 export const ReceiveInOrderBody = Type.Object(
@@ -160,7 +163,12 @@ export const ReceivedJob = Type.Object({
 })
 export type ReceivedJob = Static<typeof ReceivedJob>
 
-export const ReceiveAnswer = Type.Object({ records: Type.Array(ReceivedJob), lost, undecided })
+export const ReceiveAnswer = Type.Object({
+  records: Type.Array(ReceivedJob),
+  lost,
+  undecided,
+  heldMs: Type.Optional(Type.Integer({ description: 'jobs wait, and the `window` is full for this long' })),
+})
 
 export const ReceiveInOrderAnswer = Type.Object({
   queues: Type.Array(Type.Object({ records: Type.Array(ReceivedJob) }), {

@@ -24,3 +24,6 @@ export const TRACKED_LIMITS = {
 /** The record of a tracked job has its run in this header, and its name in the other. */
 export const RUN_HEADER = 'dmq-tracked'
 export const NAME_HEADER = 'dmq-job-name'
+
+/** The notes of a rate limit with fixed windows. */
+export const WINDOW_NOTES = { rule: 'window rule', count: 'window count' } as const

@@ -4,7 +4,7 @@ import Type, { type Static, type TProperties } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
 import { closed, Nullable } from './fields.ts'
 import { Content } from './record-schemas.ts'
-import { TRACKED_LIMITS as LIMITS, TRACKED_STATES } from './tracked-limits.ts'
+import { TRACKED_LIMITS as LIMITS, TRACKED_STATES, WINDOW_NOTES } from './tracked-limits.ts'
 
 const optional = Type.Optional
 const flag = (description: string) => optional(Type.Boolean({ description }))
@@ -38,7 +38,9 @@ const when = {
   deliverAt: optional(time('when it is due')),
 }
 const Keep = object('which finished jobs of this state stay when this one has finished', {
-  count: optional(whole('the newest so many. 0: not this one, and all others stay')),
+  count: optional(
+    whole('the maximum number of jobs, from the newest on. 0: not this one, and all others stay'),
+  ),
   ms: optional(whole('those that have finished within this time')),
 })
 export type Keep = Static<typeof Keep>
@@ -89,6 +91,9 @@ const Add = object('adds a job, unless one with its id is still known', {
   headers: optional(Headers),
   priority: optional(Priority),
   ...when,
+  sentAt: optional(
+    time("the sender's time. If that is seconds off the cluster's, deliverAt is moved by the difference"),
+  ),
   addedAt: optional(time('left out: now')),
   attempts: optional(
     Type.Integer({
@@ -112,6 +117,14 @@ const Add = object('adds a job, unless one with its id is still known', {
   keepCompleted: optional(Keep),
   keepFailed: optional(Keep),
   fields: optional(Fields),
+  past: optional(
+    object('of a job that is moved here from another system', {
+      attempts: whole('that have ended'),
+      starts: whole('how often a worker has got it'),
+      progress: optional(text('as its handler has last told it', LIMITS.progressLength)),
+      failure: optional(Type.String({ description: 'with this reason it has failed, and does not run' })),
+    }),
+  ),
   unless: optional(
     object('nothing is added while this note exists. Else the note gets the id of the job', {
       note: NoteName,
@@ -132,12 +145,13 @@ const End = object('ends the attempt of an active job', {
   ...when,
   keep: optional(Keep),
   fields: optional(Fields),
+  wasUnseen: flag('true, with postponed: no handler has got it, and its start does not count either'),
   hasNoLetter: flag('true: a failed job gets no dead letter'),
 })
 
 const many = {
   state: State,
-  from: optional(whole('so many of the oldest are left out: the `passed` of the last response')),
+  from: optional(whole('the number of the oldest to skip: the `passed` of the last response')),
   isInBackoff: flag('true: only jobs that wait for a retry. false: only the others'),
   before: optional(time('only jobs that have finished, or else were sent, by then')),
   limit: optional(
@@ -163,7 +177,7 @@ export const Change = Type.Object(
         id: TrackedId,
         lock: Lock,
         line: optional(text('the new line', LIMITS.logLength)),
-        keep: optional(whole('only the last so many lines stay', LIMITS.logLines)),
+        keep: optional(whole('the maximum number of lines; the oldest go', LIMITS.logLines)),
       }),
     ),
     move: optional(
@@ -182,13 +196,16 @@ export const Change = Type.Object(
       object('removes a job with its data and log', {
         id: TrackedId,
         evenIfActive: flag('true: its worker loses its lock'),
+        isSilent: flag('true: no event tells of it'),
       }),
     ),
-    moveAll: optional(object('makes the oldest jobs of a state due now', many)),
+    moveAll: optional(
+      object('makes the oldest jobs of a state due now', { ...many, fields: optional(Fields) }),
+    ),
     removeAll: optional(
       object('removes the oldest jobs of a state', {
         ...many,
-        unlessField: optional(text('jobs with this field stay', 1_000)),
+        unlessField: optional(text('jobs stay in which this field is not empty', 1_000)),
       }),
     ),
     note: optional(
@@ -201,10 +218,12 @@ export const Change = Type.Object(
         ),
       }),
     ),
+    removeNotes: optional(object('deletes the first notes', { from: many.from })),
     publish: optional(object('adds an event', { event: text('its name', 1_000), fields: optional(Fields) })),
     count: optional(
       object('moves the counter from which jobs get their ids', {
         lastId: whole('the next job gets the number after it'),
+        onlyRaises: flag('true: a higher count stays'),
       }),
     ),
   },
@@ -239,7 +258,12 @@ export const ChangesBody = Type.Object(
         },
       ),
     ),
-    untilQueued: flag('true: the response waits a moment, until workers can get the jobs that are due'),
+    ifJobs: optional(
+      Type.Array(object('a job as it was read', { id: TrackedId, state: Nullable(State) }), {
+        maxItems: 100,
+        description: 'the same for the states of jobs; null: there is none',
+      }),
+    ),
   },
   closed,
 )
@@ -266,12 +290,12 @@ export type ChangeResult = Static<typeof ChangeResult>
 export const ChangesAnswer = Type.Object({
   results: Type.Array(ChangeResult, {
     description:
-      'for the first changes, as many as one write takes. Send the others again. Empty: a note is not as it was read',
+      'for the first changes, as many as one write takes. Send the others again. Empty: a note or a job is not as it was read',
   }),
 })
 
 const span = {
-  from: optional(whole('so many are left out')),
+  from: optional(whole('the number to skip')),
   limit: optional(
     Type.Integer({
       minimum: 1,
@@ -295,6 +319,7 @@ export const ReadBody = Type.Object(
     priorities: optional(
       Type.Array(Priority, { maxItems: LIMITS.page, description: 'counts the jobs that wait with each' }),
     ),
+    dueBy: optional(time('counts the delayed jobs that are due by then')),
     log: optional(object('the whole log of a job', { id: TrackedId })),
     notes: optional(Type.Array(NoteName, { maxItems: 100, description: 'these notes' })),
     sortedNotes: optional(object('the notes with a sortKey', span)),
@@ -321,7 +346,7 @@ export type TrackedCounts = Static<typeof TrackedCounts>
 export const TrackedSummary = Type.Object(
   {
     ...TrackedCounts.properties,
-    unsent: whole('of those that wait: so many are not in the topic yet. The queue counts them as available'),
+    unsent: whole('those that wait, and are not in the topic yet. The queue counts them as available'),
     nextDueAt: Nullable(time('when the first delayed one is due')),
   },
   { description: 'left out: the queue has never had a tracked job' },
@@ -338,15 +363,17 @@ export type Note = Static<typeof Note>
 
 export const ReadAnswer = Type.Object({
   counts: TrackedCounts,
+  now: time("the cluster's time"),
   tracksAll: Type.Boolean({
     description: 'true: each job of the queue gets a status when a worker takes it',
   }),
-  lastId: whole('the last number that a job has got as its id'),
+  lastId: whole('counts the jobs that were added. One without an id gets its number'),
   sortedNoteCount: whole('of all notes with a sortKey'),
   jobs: Type.Array(Nullable(JobStatus), {
     description: 'those of `ids`, with null for an unknown one, or the page. Large ones end the list early',
   }),
   priorities: optional(Type.Array(Type.Integer(), { description: 'a count for each' })),
+  due: optional(whole('for `dueBy`')),
   log: optional(Type.Array(Type.String(), { description: 'the oldest line first' })),
   notes: optional(Type.Array(Nullable(Note), { description: 'those of `notes`, or of `sortedNotes`' })),
 })
@@ -378,6 +405,7 @@ export const JobEvent = Type.Object({
   from: optional(State),
   dueAt: optional(time('of a delayed job')),
   attempts: optional(whole('of a job that has failed')),
+  attemptsMax: optional(whole('of that job, if it has its own')),
   progress: optional(Type.String({ description: 'as it was told' })),
   result: optional(Result),
   reason: optional(Type.String({ description: 'why it has failed' })),
@@ -394,3 +422,12 @@ export const EventsAnswer = Type.Object({
   }),
 })
 export type EventsAnswer = Static<typeof EventsAnswer>
+
+export const RateWindow = object(
+  `with track: the maximum number of jobs that begin in a window of time, among the workers that give this. The note ${WINDOW_NOTES.rule} goes before it, as the same JSON. The note ${WINDOW_NOTES.count} has the count of the open window`,
+  {
+    max: optional(Type.Integer({ minimum: 1, description: 'left out: no limit' })),
+    ms: optional(whole('the window opens with its first job')),
+  },
+)
+export type RateWindow = Static<typeof RateWindow>

@@ -3,7 +3,7 @@
 import type { Beginning, Begun, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import { contentOf } from '../../../shared/protocol/rest/record-line.ts'
 import { NAME_HEADER, TRACKED_LIMITS } from '../../../shared/protocol/rest/tracked-limits.ts'
-import type { ChangeOf, ChangeResult } from '../../../shared/protocol/rest/tracked-schemas.ts'
+import type { ChangeOf, ChangeResult, RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { backoffMs } from '../../queues/backoff.ts'
 import { REASON_LENGTH_MAX } from '../../queues/share-partition.ts'
 import {
@@ -17,6 +17,7 @@ import {
   type Verdict,
 } from '../../queues/tracked/status.ts'
 import { isKnownRun } from './counters.ts'
+import { enterWindow } from './rate-window.ts'
 import { isOwnHeader, type RunHeader, runHeaderIn } from './run-record.ts'
 import {
   dataRecord,
@@ -33,7 +34,11 @@ import {
 import type { Transaction } from './transaction.ts'
 import { viewOf } from './views.ts'
 
-export type Beginner = { readonly worker: string; readonly hasRoom: () => boolean }
+export type Beginner = {
+  readonly worker: string
+  readonly window: RateWindow | undefined
+  readonly hasRoom: () => boolean
+}
 
 /** Decides whether the worker that has locked a record gets it. */
 export async function begin(transaction: Transaction, job: Beginning, beginner: Beginner): Promise<Begun> {
@@ -61,7 +66,7 @@ async function beginRun(
   transaction: Transaction,
   status: Status,
   job: Beginning,
-  { worker }: Beginner,
+  { worker, window }: Beginner,
   revision: number,
 ): Promise<Begun> {
   const { partition, offset, stateEpoch, lock, deliveryCount } = job
@@ -69,6 +74,9 @@ async function beginRun(
   const rule = beginRule(status, claim, job.isRedriven)
   if (rule === 'accept' || rule === 'reject') return rule
   if (rule === 'repeat' && lock < status.claim!.lock) return 'unknown'
+
+  const heldMs = rule === 'begin' && window !== undefined ? await enterWindow(transaction, window) : 0
+  if (heldMs > 0) return { heldMs }
 
   const from = status.list === 'failed' ? { ...status, attempts: 0, claim: undefined } : status
   const active =
@@ -124,7 +132,12 @@ async function adopt(
     starts: 0,
     stalls: 0,
   }
-  return beginRun(transaction, status, { ...job, isRedriven: false }, beginner, status.revision)
+  const begun = await beginRun(transaction, status, { ...job, isRedriven: false }, beginner, status.revision)
+  if (typeof begun === 'object' && 'heldMs' in begun)
+    transaction.put(
+      inQueue({ ...status, turn: transaction.nextTurn() }, { partition: job.partition, offset: job.offset }),
+    )
+  return begun
 }
 
 export type End = Omit<ChangeOf<'end'>, 'id'>
@@ -185,7 +198,13 @@ export async function end(transaction: Transaction, before: Status, given: End):
   if (rules.runningPerKey > 0 || (given.outcome === 'postponed' && dueAt === undefined)) {
     const type = given.outcome === 'postponed' ? 'giveBack' : 'release'
     const status = inQueue(ended({ type, delayMs: (dueAt ?? now) - now }), before.position!)
-    transaction.put({ ...status, dueAt })
+    transaction.put({
+      ...status,
+      dueAt,
+      // It is at the head of the queue, and so of its list.
+      turn: -transaction.nextTurn(),
+      starts: status.starts - (given.wasUnseen === true && type === 'giveBack' ? 1 : 0),
+    })
     transaction.tell({ event: 'waiting', id, from: 'active' })
     return { id, state: stateOf(status), at: now }
   }

@@ -15,18 +15,22 @@ import {
   stateOf,
 } from '../../queues/tracked/status.ts'
 import { end } from './attempts.ts'
+import { note, publish, removeNotes } from './notes.ts'
 import { isOwnHeader, RUN_BYTES } from './run-record.ts'
 import {
   dataRecord,
   dropLogLines,
   dueAtOf,
+  finish,
   forget,
   isRefusal,
   logLineKey,
+  type RoomCheck,
   refusal,
   runAnew,
   unknownJob,
   withdraw,
+  withFailure,
   withFields,
 } from './steps.ts'
 import { offsetAt, type Transaction } from './transaction.ts'
@@ -34,12 +38,10 @@ import { pageOf, type StoredLine } from './views.ts'
 
 /** One request looks at no more jobs to find those that it means. */
 const SCANNED_MAX = 10_000
+const CLOCKS_DIFFER_MS = 2_000
 
 /** The response is stored too, for a repeat of its request. */
 const FOLLOW_UP_BYTES = 80
-
-/** Returns why nothing more can be stored now; null: it can. `isNew`: it would take another row. */
-export type RoomCheck = (isNew: boolean) => ChangeResult | null
 
 export async function apply(
   transaction: Transaction,
@@ -51,13 +53,22 @@ export async function apply(
     return forOldest(
       transaction,
       change.moveAll,
-      status => status.list !== 'active' && !move(transaction, status, { id: status.id }).error,
+      status =>
+        status.list !== 'active' &&
+        !move(transaction, status, {
+          id: status.id,
+          ...(change.moveAll!.fields && { fields: change.moveAll!.fields }),
+        }).error,
     )
   if (change.removeAll) return removeAll(transaction, change.removeAll)
   if (change.note) return note(transaction, change.note, noRoom)
+  if (change.removeNotes) return removeNotes(transaction, change.removeNotes)
   if (change.publish) return publish(transaction, change.publish, noRoom)
   if (change.count) {
-    transaction.counters = { ...transaction.counters, lastId: change.count.lastId }
+    transaction.counters = {
+      ...transaction.counters,
+      lastId: Math.max(change.count.lastId, change.count.onlyRaises ? transaction.counters.lastId : 0),
+    }
     return {}
   }
 
@@ -129,10 +140,12 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
   if (own !== undefined)
     return refusal('INVALID_REQUEST', `the header ${own.name} is set by the queue; leave it out`)
   if (job.value === null) return refusal('INVALID_REQUEST', 'the value is null; expected the job')
-  const fault = timeFault(transaction, job) ?? keyFault(transaction, job)
+  const when = byClusterClock(transaction, job)
+  const fault = timeFault(transaction, when) ?? keyFault(transaction, job)
   if (fault !== null) return fault
 
-  let id = job.id?.toWellFormed() ?? `${transaction.count('lastId')}`
+  const number = transaction.count('lastId')
+  let id = job.id?.toWellFormed() ?? `${number}`
   if (job.id === undefined)
     while ((await transaction.status(id)) !== undefined) id = `${transaction.count('lastId')}`
   const known = job.id === undefined ? undefined : await transaction.status(id)
@@ -169,8 +182,9 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
       revision: 0,
       run: '',
       isNew: true,
-      attempts: 0,
-      starts: 0,
+      attempts: job.past?.attempts ?? 0,
+      starts: job.past?.starts ?? 0,
+      progress: job.past?.progress,
       stalls: 0,
       attemptsMax,
       backoff,
@@ -193,8 +207,21 @@ async function add(transaction: Transaction, job: ChangeOf<'add'>, noRoom: RoomC
     transaction.setNote(unless.note, { name: unless.note, value: id, expiresAt, sortKey: null })
   }
   transaction.tell(name === undefined ? { event: 'added', id } : { event: 'added', id, name })
-  runAnew(transaction, { ...status, dataAt: transaction.add(data) }, dueAtOf(transaction, job), true)
+  const stored = { ...status, dataAt: transaction.add(data) }
+  if (job.past?.failure === undefined) runAnew(transaction, stored, dueAtOf(transaction, when), true)
+  else await finish(transaction, withFailure(stored, job.past.failure, transaction.now), 'failed')
   return { id }
+}
+
+/** A small difference is the time on the way. To heed it would change the order of jobs that are due at one time. */
+function byClusterClock(
+  { now }: Transaction,
+  job: ChangeOf<'add'>,
+): Pick<ChangeOf<'add'>, 'delayMs' | 'deliverAt'> {
+  const { deliverAt, sentAt = now } = job
+  return deliverAt !== undefined && Math.abs(now - sentAt) > CLOCKS_DIFFER_MS
+    ? { deliverAt: deliverAt + now - sentAt }
+    : job
 }
 
 function isReplaced(known: Status, { replaces = [] }: ChangeOf<'add'>): boolean {
@@ -286,19 +313,24 @@ function move(transaction: Transaction, before: Status, given: ChangeOf<'move'>)
 export async function remove(
   transaction: Transaction,
   status: Status,
-  { evenIfActive }: ChangeOf<'remove'>,
+  { evenIfActive, isSilent }: ChangeOf<'remove'>,
 ): Promise<ChangeResult> {
   if (status.list === 'active' && evenIfActive !== true)
     return wrongState(status, 'WRONG_JOB_STATE', 'and its worker holds it')
   withdraw(transaction, status)
   await forget(transaction, status)
-  transaction.tell({ event: 'removed', id: status.id, from: stateOf(status) })
+  if (isSilent !== true) transaction.tell({ event: 'removed', id: status.id, from: stateOf(status) })
   return { id: status.id, state: stateOf(status) }
 }
 
 function removeAll(transaction: Transaction, given: ChangeOf<'removeAll'>): Promise<ChangeResult> {
   return forOldest(transaction, given, async status => {
-    if (given.unlessField !== undefined && Object.hasOwn(status.fields ?? {}, given.unlessField)) return false
+    if (
+      given.unlessField !== undefined &&
+      Object.hasOwn(status.fields ?? {}, given.unlessField) &&
+      status.fields![given.unlessField] !== ''
+    )
+      return false
     withdraw(transaction, status)
     await forget(transaction, status)
     return true
@@ -336,27 +368,4 @@ async function forOldest(
     transaction.reserve(3 * status.id.length + FOLLOW_UP_BYTES)
   }
   return { ids, count: Math.max(0, total - seen), passed: seen - ids.length }
-}
-
-function note(
-  transaction: Transaction,
-  { name, value, forMs, sortKey }: ChangeOf<'note'>,
-  noRoom: RoomCheck,
-): ChangeResult {
-  const refused = value === null ? null : noRoom(transaction.store.rowOf('note', name) === undefined)
-  if (refused !== null) return refused
-  const expiresAt = forMs === undefined || sortKey !== undefined ? null : transaction.now + forMs
-  transaction.setNote(name, value === null ? null : { name, value, expiresAt, sortKey: sortKey ?? null })
-  return {}
-}
-
-function publish(
-  transaction: Transaction,
-  { event, fields = {} }: ChangeOf<'publish'>,
-  noRoom: RoomCheck,
-): ChangeResult {
-  const refused = noRoom(false)
-  if (refused !== null) return refused
-  transaction.tell({ event, fields })
-  return { cursor: `${transaction.counters.lastEvents + 1}-${transaction.events.length - 1}` }
 }

@@ -1,7 +1,7 @@
 import { nextTurn } from '../../../shared/io/in-steps.ts'
 import { withNewRun } from '../../queues/tracked/status.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
-import { PriorityWindow, QUIET_MS } from './priority-window.ts'
+import { PriorityWindow, QUIET_MS, RECALLS_BELOW } from './priority-window.ts'
 import { Routine } from './routine.ts'
 import { type Fault, RunSender } from './run-sender.ts'
 import { runAnew, withdraw } from './steps.ts'
@@ -49,7 +49,7 @@ export class Dispatcher {
   }
 
   get #shouldRecall(): boolean {
-    return this.window.count(0, this.#monotonic) === 0 && this.window.isOvertaken(this.#store.table)
+    return this.window.count(0, this.#monotonic) < RECALLS_BELOW && this.window.isOvertaken(this.#store.table)
   }
 
   get #nextMs(): number {

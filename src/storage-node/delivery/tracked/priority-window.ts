@@ -3,10 +3,12 @@ import type { StatusTable } from '../../queues/tracked/status-table.ts'
 /** Begins are counted in two periods of this length. */
 const PERIOD_MS = 50
 export const QUIET_MS = 2 * PERIOD_MS
+/** With more begins in a moment, the jobs in the queue are gone before they could be taken back. */
+export const RECALLS_BELOW = 16
 
 /**
  * A queue hands out its records in their order. So jobs with a priority wait in the schedule, and only about as many are in the
- * queue as its workers take in a moment. While no job begins that is one, and it is taken back if a more urgent one comes.
+ * queue as its workers take in a moment. While few jobs begin, those in the queue are taken back if a more urgent one comes.
  */
 export class PriorityWindow {
   /** Jobs in partitions without a leader. They must not keep the others out. */

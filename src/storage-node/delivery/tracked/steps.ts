@@ -9,6 +9,9 @@ import { isFinished, type Keep, type Status, stateOf, withNewRun } from '../../q
 import { keyOf, tombstone } from './keys.ts'
 import type { Transaction } from './transaction.ts'
 
+/** Returns why nothing more can be stored now; null: it can. `isNew`: it would take another row. */
+export type RoomCheck = (isNew: boolean) => ChangeResult | null
+
 export function refusal(code: string, message: string): ChangeResult {
   return { error: { code, message } }
 }
@@ -85,7 +88,14 @@ export async function finish(
   const kept = keep ?? (list === 'completed' ? status.keepCompleted : status.keepFailed)
   transaction.count(list)
   if (list === 'failed')
-    transaction.tell({ event: list, id, from, attempts, reason: status.failures?.at(-1)?.reason ?? '' })
+    transaction.tell({
+      event: list,
+      id,
+      from,
+      attempts,
+      ...(status.attemptsMax !== undefined && { attemptsMax: status.attemptsMax }),
+      reason: status.failures?.at(-1)?.reason ?? '',
+    })
   else transaction.tell(result === undefined ? { event: list, id, from } : { event: list, id, from, result })
   if (kept?.count === 0) return forget(transaction, status)
 

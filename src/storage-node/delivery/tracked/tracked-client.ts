@@ -1,14 +1,8 @@
 import type { EndSignal } from '../../../shared/base/end-signal.ts'
 import type { Topic } from '../../../shared/metadata/topic.ts'
-import type { PeerMessage } from '../../../shared/protocol/peers/message.ts'
+import type { PeerMessage, RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type {
-  Beginning,
-  Begun,
-  Changed,
-  Ending,
-  FollowUp,
-} from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type {
   ChangesBody,
   EventsAnswer,
@@ -40,6 +34,7 @@ export class TrackedClient {
 
   readonly #change
   readonly #begin
+  readonly #flush
   readonly #end
   readonly #read
   readonly #events
@@ -52,7 +47,10 @@ export class TrackedClient {
       await schedules.makeRoom(tracked.store.schedule, body.changes.filter(({ add }) => add).length)
       return tracked.change(body)
     })
-    this.#begin = this.#call(messages.beginRuns, (tracked, { worker, jobs }) => tracked.begin(worker, jobs))
+    this.#begin = this.#call(messages.beginRuns, (tracked, { worker, jobs, window }) =>
+      tracked.begin(worker, jobs, window),
+    )
+    this.#flush = this.#call(messages.flushRuns, tracked => tracked.flush())
     this.#end = this.#call(messages.endRuns, (tracked, { endings }) => tracked.end(endings))
     this.#read = this.#call(messages.readTracked, (tracked, { body }) => tracked.read(body))
     this.#events = this.#call(messages.readEvents, (tracked, { after, wakes }) =>
@@ -107,11 +105,15 @@ export class TrackedClient {
 
   begin(
     { id: topicId }: Topic,
-    worker: string,
-    jobs: Beginning[],
+    request: Omit<RequestIn<typeof messages.beginRuns>, 'topicId'>,
     timeoutMs: number,
   ): Promise<Begun[] | Unknown> {
-    return this.#begin({ topicId, worker, jobs }, timeoutMs)
+    return this.#begin({ topicId, ...request }, timeoutMs)
+  }
+
+  /** Resolves with whether a job is known to wait in the queue. */
+  async flush({ id: topicId }: Topic): Promise<boolean> {
+    return (await this.#flush({ topicId }, 0)) === true
   }
 
   /** The caller sees to the follow-ups. */

@@ -12,21 +12,22 @@ import type {
   ChangeResult,
   ChangesBody,
   EventsAnswer,
+  RateWindow,
   ReadAnswer,
   ReadBody,
   TrackedSummary,
 } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import type { Broker } from '../../broker/broker.ts'
-import { isAt, isScheduled } from '../../queues/tracked/status.ts'
+import { isAt, isScheduled, stateOf } from '../../queues/tracked/status.ts'
 import type { ScheduleLeader } from '../schedule/schedule-leader.ts'
 import type { TargetWriter } from '../schedule/target-writer.ts'
 import { begin, end } from './attempts.ts'
-import { apply, type RoomCheck, remove } from './changes.ts'
+import { apply, remove } from './changes.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { keyOf } from './keys.ts'
 import { Routine } from './routine.ts'
 import { Settler } from './settler.ts'
-import { dueAtOf, refusal, runAnew } from './steps.ts'
+import { dueAtOf, type RoomCheck, refusal, runAnew } from './steps.ts'
 import { NotNow, Store, unlessNotNow } from './store.ts'
 import type { Transaction, Trim } from './transaction.ts'
 import { expire, HISTORY_MS_MIN, needsSnapshot, trim, writeSnapshot } from './upkeep.ts'
@@ -34,7 +35,7 @@ import { countOf, countsOf, eventsAfter, read } from './views.ts'
 
 /** A client's last request is remembered for longer than it is repeated. */
 const CLIENT_MS = 600_000
-const UNTIL_QUEUED_MS = 1_000
+const FLUSH_MS = 1_000
 const UPKEEP_MS = 1_000
 /** The queue is asked soon again when it has had news, and else ever more rarely. */
 const SETTLE_MS = { min: 20, max: 2_000 }
@@ -89,14 +90,18 @@ export class TrackedJobs {
 
   // Requests.
 
-  async change({ changes, client, ifNotes, untilQueued }: ChangesBody): Promise<Changed> {
-    const changed = await this.#serve(async transaction => {
+  change({ changes, client, ifNotes, ifJobs }: ChangesBody): Promise<Changed> {
+    return this.#serve(async transaction => {
       const last = client && (await this.store.valueAt<StoredRequest>(this.store.rowOf('client', client.id)))
       if (last !== undefined && last.request >= client!.request) return repeatOf(last, client!.request)
       for (const { name, value } of ifNotes ?? [])
         if (((await transaction.note(name))?.value ?? null) !== value) return { results: [], followUps: [] }
+      for (const { id, state } of ifJobs ?? []) {
+        const status = await transaction.status(id)
+        if ((status === undefined ? null : stateOf(status)) !== state) return { results: [], followUps: [] }
+      }
 
-      const results = await this.#applyAll(transaction, changes, ifNotes !== undefined)
+      const results = await this.#applyAll(transaction, changes, (ifNotes ?? ifJobs) !== undefined)
       const followUps = [...transaction.followUps]
       if (client !== undefined && !transaction.isEmpty) {
         const stored: StoredRequest = { request: client.request, results, followUps }
@@ -108,9 +113,14 @@ export class TrackedJobs {
       }
       return { results, followUps }
     })
-    if (untilQueued === true)
-      await within(this.dispatcher.routine.run(), UNTIL_QUEUED_MS, this.#parts.broker.timeouts, undefined)
-    return changed
+  }
+
+  /** Resolves with whether any job waits, when those that are on their way have reached the queue. */
+  async flush(): Promise<boolean> {
+    const { table } = this.store
+    if (table.count('ready') + table.count('prioritized') > 0)
+      await within(this.dispatcher.routine.run(), FLUSH_MS, this.#parts.broker.timeouts, undefined)
+    return table.count('waiting') + table.count('offered') > 0
   }
 
   async #applyAll(
@@ -136,9 +146,12 @@ export class TrackedJobs {
     )
     if (isWhole) {
       const fits = await transaction.ifItFits(async () => {
-        while (results.length < changes.length) await applyNext()
+        while (results.length < changes.length && results.at(-1)?.error === undefined) await applyNext()
+        // So that all of it is taken back.
+        if (results.at(-1)!.error !== undefined) transaction.reserve(Number.POSITIVE_INFINITY)
       })
-      return fits ? results : changes.map(() => tooLarge)
+      const refused = results.at(-1)!.error === undefined ? tooLarge : results.at(-1)!
+      return fits ? results : changes.map(() => refused)
     }
     while (results.length < changes.length)
       if (!(await transaction.ifItFits(applyNext)))
@@ -160,9 +173,9 @@ export class TrackedJobs {
     }
   }
 
-  async begin(worker: string, jobs: readonly Beginning[]): Promise<Begun[]> {
+  async begin(worker: string, jobs: readonly Beginning[], window?: RateWindow): Promise<Begun[]> {
     const noRoom = this.#roomCheck()
-    const beginner = { worker, hasRoom: () => noRoom(true) === null }
+    const beginner = { worker, window, hasRoom: () => noRoom(true) === null }
     // One that does not fit into a write has no status yet, and goes without.
     const results = jobs.map((): Begun => 'untracked')
     const since = this.store.schedule.held.end

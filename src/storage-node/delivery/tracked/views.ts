@@ -98,12 +98,15 @@ export async function read(store: Store, body: ReadBody): Promise<ReadAnswer> {
   const answer: ReadAnswer = {
     counts,
     lastId,
+    now: store.schedule.now,
     tracksAll: store.rules.tracksAll,
     sortedNoteCount: table.count('sortedNotes'),
     jobs: [],
   }
   if (body.priorities !== undefined)
     answer.priorities = body.priorities.map(priority => countWith(table, priority))
+
+  if (body.dueBy !== undefined) answer.due = table.countUpTo('delayed', body.dueBy)
 
   let bytes = 0
   for (const row of rows) {

@@ -8,6 +8,7 @@ import { fetch } from '../../../shared/protocol/kafka/apis/fetch.ts'
 import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.ts'
 import type {
   AcknowledgeAnswer,
+  ReceiveBody,
   ReceivedJob,
   ReceiveInOrderBody,
 } from '../../../shared/protocol/rest/job-schemas.ts'
@@ -45,10 +46,12 @@ export const handleReceiveJobs = storageEndpoint(routes.receiveJobs, async (cont
   const holds = body.release?.some(({ holdsQueue }) => holdsQueue) === true
   if (holds) await acknowledgeAll()
   const beside = acknowledgements.size === 0 || holds ? undefined : acknowledgeAll
-  const records = (await receive(context, call, [{ group, topic }], beside))[0]!
+  const { received, heldMs } = await receive(context, call, [{ group, topic }], beside)
+  const records = received[0]!
   nameLeader(context, call, topic)
   const { lost, undecided } = outcome
-  return undecided === undefined ? { records, lost } : { records, lost, undecided }
+  const answer = undecided === undefined ? { records, lost } : { records, lost, undecided }
+  return heldMs === 0 ? answer : { ...answer, heldMs }
 })
 
 export const handleReceiveInOrder = storageEndpoint(routes.receiveInOrder, async (context, call) => {
@@ -59,15 +62,15 @@ export const handleReceiveInOrder = storageEndpoint(routes.receiveInOrder, async
   const twice = queues.find(({ group }, i) => queues.findIndex(other => other.group === group) < i)
   if (twice !== undefined)
     throw new DmqError('INVALID_REQUEST', `the queue ${twice.group} is named twice; name each once`)
-  return { queues: (await receive(context, call, queues)).map(records => ({ records })) }
+  return { queues: (await receive(context, call, queues)).received.map(records => ({ records })) }
 })
 
 async function receive(
   context: StorageContext,
-  call: Call<unknown, unknown, Omit<ReceiveInOrderBody, 'queues'>>,
+  call: Call<unknown, unknown, Omit<ReceiveInOrderBody, 'queues'> & Pick<ReceiveBody, 'window'>>,
   queues: readonly { readonly group: string; readonly topic: Topic }[],
   beside?: () => Promise<void>,
-): Promise<ReceivedJob[][]> {
+): Promise<{ readonly received: ReceivedJob[][]; readonly heldMs: number }> {
   const { body, caller } = call
   const client = context.client.as(caller)
   const held = awaitQuota(client, fetch, call, brokerId => brokerId === context.node.brokerId)
@@ -79,7 +82,8 @@ async function receive(
   const { clock, node } = context
   const worker = (body.worker ?? caller.address).toWellFormed()
   const began = clock.monotonic()
-  if (body.track === true) for (const { group } of queues) requireStatuses(context, group)
+  // A worker that asks for tracking, and does not wait, expects to get a job that has just been added.
+  let unflushed = body.track === true ? queues.map(({ group }) => requireStatuses(context, group)) : []
   for (let waitMs = body.waitMs ?? 0, alongside = beside; ; alongside = undefined) {
     const all = await receiver.receiveInOrder(
       queues.map(({ group, topic }) => ({ group, topicId: topic.id })),
@@ -98,6 +102,7 @@ async function receive(
     )
     const received: ReceivedJob[][] = []
     let undecided: string | null = null
+    let heldMs = 0
     for (const [i, { group, topic }] of queues.entries()) {
       const jobs = all[i] ?? []
       const bytes = jobs.reduce((sum, job) => sum + bytesOf(job), 0)
@@ -108,16 +113,24 @@ async function receive(
       received[i] = jobs.map(job => receivedJob(group, topic.id, job, rules.deliveriesMax))
       if (jobs.length === 0 || !(tracks || received[i].some(hasRun))) continue
       const locked = jobs.map((job, at) => ({ job, received: received[i]![at]! }))
-      const begun = await beginTracked(context, { group, topic, worker, tracks }, locked)
+      const begun = await beginTracked(context, { group, topic, worker, tracks, window: body.window }, locked)
       received[i] = begun.jobs
+      heldMs ||= begun.heldMs
       if (begun.isUndecided) undecided = group
     }
-    if (received.some(jobs => jobs.length > 0) || all.every(jobs => jobs.length === 0)) return received
+    if (heldMs > 0 || received.some(jobs => jobs.length > 0)) return { received, heldMs }
+    if (all.every(jobs => jobs.length === 0)) {
+      if (unflushed.length === 0 || (body.waitMs ?? 0) > 0) return { received, heldMs }
+      const areWaiting = await Promise.all(unflushed.map(schedule => context.jobs.tracked.flush(schedule)))
+      unflushed = []
+      if (areWaiting.includes(true)) continue
+      return { received, heldMs }
+    }
     if (undecided !== null)
       throw statusesNotServed({ name: scheduleNameOf(undecided) }, 'COORDINATOR_NOT_AVAILABLE')
     // All were records of jobs that are removed or finished. Others may lie behind them.
     waitMs = (body.waitMs ?? 0) - (clock.monotonic() - began)
-    if (waitMs < -PASS_OVER_MS || left?.aborted) return received
+    if (waitMs < -PASS_OVER_MS || left?.aborted) return { received, heldMs }
     waitMs = Math.max(0, Math.floor(waitMs))
   }
 }

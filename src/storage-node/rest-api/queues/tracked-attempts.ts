@@ -5,6 +5,7 @@ import type { DeliveredJob } from '../../../shared/protocol/peers/job-messages.t
 import type { Beginning, Begun, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type { ReceivedJob } from '../../../shared/protocol/rest/job-schemas.ts'
 import { RUN_HEADER } from '../../../shared/protocol/rest/tracked-limits.ts'
+import type { RateWindow } from '../../../shared/protocol/rest/tracked-schemas.ts'
 import { RETRY_TIMEOUT_MS, UNKNOWN } from '../../broker/peer-client.ts'
 import { idHash } from '../../delivery/schedule/id-hash.ts'
 import { keyOf } from '../../delivery/tracked/keys.ts'
@@ -24,6 +25,7 @@ export type Taker = {
   readonly topic: Topic
   readonly worker: string
   readonly tracks: boolean
+  readonly window: RateWindow | undefined
 }
 
 function runOf({ received }: Locked): string | null {
@@ -40,7 +42,7 @@ export async function beginTracked(
   context: StorageContext,
   taker: Taker,
   all: readonly Locked[],
-): Promise<{ readonly jobs: ReceivedJob[]; readonly isUndecided: boolean }> {
+): Promise<{ readonly jobs: ReceivedJob[]; readonly isUndecided: boolean; readonly heldMs: number }> {
   const { group, topic } = taker
   const schedule = group === topic.name ? statusesOf(context.node.image, group) : null
   const results = schedule === null ? all.map(forOtherQueue) : await begin(context, schedule, taker, all)
@@ -50,7 +52,7 @@ export async function beginTracked(
     const result = results[i]!
     const headers = received.headers.filter(({ name }) => name !== RUN_HEADER)
     if (result === 'untracked') jobs.push({ ...received, headers })
-    else if (typeof result === 'object') {
+    else if (typeof result === 'object' && 'status' in result) {
       const { status, value = received.value } = result
       const receipt = trackedReceipt(received.receipt, idHash(keyOf('status', status.id)))
       const attemptsMax = status.attemptsMax ?? received.attemptsMax!
@@ -73,11 +75,12 @@ export async function beginTracked(
           type: result,
           reason: 'its last attempt has failed; its status has the reason',
         })
-      else passed.push({ ...claim, type: 'giveBack', delayMs: UNDECIDED_MS })
+      else passed.push({ ...claim, type: 'giveBack', delayMs: typeof result === 'object' ? 0 : UNDECIDED_MS })
     }
   }
   if (passed.length > 0) await context.jobs.leaders.acknowledge(group, passed, true)
-  return { jobs, isUndecided: passed.some(({ type }) => type === 'giveBack') }
+  const heldMs = results.find(result => typeof result === 'object' && 'heldMs' in result)?.heldMs ?? 0
+  return { jobs, isUndecided: passed.some(({ delayMs }) => delayMs === UNDECIDED_MS), heldMs }
 }
 
 /** Another queue on the topic runs each job once, and knows nothing of its retries in the first. */
@@ -89,7 +92,7 @@ function forOtherQueue(locked: Locked): Begun {
 async function begin(
   context: StorageContext,
   schedule: Topic,
-  { worker, tracks }: Taker,
+  { worker, tracks, window }: Taker,
   all: readonly Locked[],
 ): Promise<Begun[]> {
   const { clock } = context
@@ -102,8 +105,7 @@ async function begin(
     const jobs = indexes.map(i => beginningOf(all[i]!, wanted === 'needsRecord'))
     const begun = await context.jobs.tracked.begin(
       schedule,
-      worker,
-      jobs,
+      { worker, jobs, ...(window && { window }) },
       Math.min(RETRY_TIMEOUT_MS, end - clock.monotonic()),
     )
     for (const [j, i] of indexes.entries()) results[i] = begun === UNKNOWN ? UNKNOWN : begun[j]!

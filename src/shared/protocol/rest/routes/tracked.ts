@@ -1,7 +1,6 @@
 import { scheduleNameOf } from '../../../base/schedule-name.ts'
-import { onJobs } from '../../../rest/rights/queue-needs.ts'
 import type { Access } from '../../../security/access.ts'
-import { type Need, onGroup, onTopic } from '../../../security/acl.ts'
+import { type Need, onCluster, onGroup, onTopic } from '../../../security/acl.ts'
 import { QueueParams } from '../job-schemas.ts'
 import { rights, textIn } from '../needs.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
@@ -17,8 +16,9 @@ import {
 const BODY_BYTES_MAX = 16 * 1024 * 1024
 const ONLY_WRITE = ['add', 'note', 'publish']
 
+/** An operator handles jobs without seeing what is in them. */
 function onStatuses(access: Access, operation: 'READ' | 'WRITE', queue: string): Need {
-  return onJobs(access, operation, scheduleNameOf(queue))
+  return onTopic(access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : operation, scheduleNameOf(queue))
 }
 
 /** Senders add, and workers change the jobs whose locks they name. All else is for those who may also read the statuses. */
