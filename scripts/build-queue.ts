@@ -1,5 +1,5 @@
-// Runs before `npm start`, so that a script in the clone can import the queue library.
+// Runs before `npm start`, so that a script in the clone can import the libraries for jobs.
 
-import { bundleQueue } from './bundle.ts'
+import { bundleBullMq, bundleQueue } from './bundle.ts'
 
-await bundleQueue()
+await Promise.all([bundleQueue(), bundleBullMq()])

@@ -1,8 +1,16 @@
-// npm run build: compiles src/ to dist/, which the server's package runs, and to the package of the queue library.
+// npm run build: compiles src/ to dist/, which the server's package runs, and to the packages of the libraries.
 
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { bundleProgram, bundleQueue, bundleTesting, QUEUE_FOLDERS, writeConsole } from './bundle.ts'
+import {
+  BULLMQ_FOLDER,
+  bundleBullMq,
+  bundleProgram,
+  bundleQueue,
+  bundleTesting,
+  QUEUE_FOLDERS,
+  writeConsole,
+} from './bundle.ts'
 import { bundledPackages, licencesOf } from './bundled-packages.ts'
 import { run } from './run.ts'
 
@@ -14,9 +22,11 @@ const status = run('tsc', ['-p', 'tsconfig.build.json'])
 if (status !== 0) process.exit(status)
 const inputs = await bundleProgram()
 writeFileSync(join(root, 'dist', 'THIRD-PARTY-LICENSES.txt'), licencesOf(bundledPackages(inputs)))
-copyFileSync(join(root, 'LICENSE'), join(root, 'packages', 'dmq-queue', 'LICENSE'))
+for (const name of ['dmq-queue', 'dmq-bullmq'])
+  copyFileSync(join(root, 'LICENSE'), join(root, 'packages', name, 'LICENSE'))
 await bundleTesting()
 await bundleQueue()
+await bundleBullMq()
 await writeConsole()
 
 const DECLARED = [
@@ -26,12 +36,19 @@ const DECLARED = [
     folder,
     names: ['index', 'types', 'errors', 'verdicts'],
   })),
+  {
+    room: 'clients/bullmq-backend',
+    folder: BULLMQ_FOLDER,
+    names: ['index', 'types', 'names', 'move-from-redis', '../queue-library/types'],
+  },
 ]
 // Both entry points of a library, `import` and `require`, have types of their own.
 for (const { room, folder, names } of DECLARED)
   for (const name of names) {
-    const text = readFileSync(join(types, room, `${name}.d.ts`), 'utf8')
-    const target = join(folder, name)
+    // Types of another room lie beside the own ones.
+    const flat = (path: string): string => path.replaceAll('../queue-library/', './queue-')
+    const text = flat(readFileSync(join(types, room, `${name}.d.ts`), 'utf8'))
+    const target = join(folder, flat(name))
     writeFileSync(`${target}.d.ts`, text)
     writeFileSync(`${target}.d.cts`, text.replaceAll(/('\.\/[\w-]+)\.ts'/g, "$1.cts'"))
   }

@@ -114,14 +114,25 @@ export async function bundleTesting(): Promise<void> {
 export const QUEUE_FOLDERS = [join(root, 'packages', 'dmq-queue', 'dist'), join(root, 'dist', 'queue')]
 
 /** Bundles the queue library for `import` and `require`. Resolves with the sources that it is made of. */
-export async function bundleQueue(folders = QUEUE_FOLDERS): Promise<string[]> {
+export function bundleQueue(folders = QUEUE_FOLDERS): Promise<string[]> {
+  return bundleLibrary('queue-library', folders)
+}
+
+export const BULLMQ_FOLDER = join(root, 'packages', 'dmq-bullmq', 'dist')
+
+/** Does the same for the backend of BullMQ, which takes only types from BullMQ. */
+export function bundleBullMq(folder = BULLMQ_FOLDER): Promise<string[]> {
+  return bundleLibrary('bullmq-backend', [folder])
+}
+
+async function bundleLibrary(room: string, folders: readonly string[]): Promise<string[]> {
   const common = {
     ...COMMON,
     write: false as const,
     outdir: folders[0]!,
-    entryPoints: [source('clients/queue-library/index')],
+    entryPoints: [source(`clients/${room}/index`)],
     target: 'node20',
-    plugins: [leanRoutes(/\/src\/clients\/queue-library\//)],
+    plugins: [leanRoutes(/\/src\/clients\/(queue-library|bullmq-backend)\//)],
   }
   const results = await Promise.all([
     build({ ...common, format: 'esm' }),

@@ -105,7 +105,7 @@ test('files, sockets and clocks are reached through io alone', () => {
   const world = /^node:(?!zlib|path|util)/
   // The log in a database has its driver in the same folder. Only nodes with such a log load it.
   const mayTouchTheWorld =
-    /^src\/(shared\/io|server|testing|clients\/(cli|queue-library|console)|metadata-node\/raft-log\/sql)\//
+    /^src\/(shared\/io|server|testing|clients\/(cli|queue-library|bullmq-backend|console)|metadata-node\/raft-log\/sql)\//
   for (const file of files.filter(name => !mayTouchTheWorld.test(name))) {
     const isAllowed = (name: string) =>
       NODE_EVERYWHERE.includes(name) || (name === 'node:crypto' && roomOf(file) === 'shared/security')

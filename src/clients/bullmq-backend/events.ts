@@ -1,0 +1,123 @@
+// The events of tracked jobs, as BullMQ's QueueEvents expects them.
+
+import type { IQueueBackend } from 'bullmq'
+import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { JobEvent } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { deduplicationIdIn } from './adding.ts'
+import { type Fields, within } from './job-json.ts'
+import type { Link } from './link.ts'
+
+const CURSOR = /^\d{1,15}(-\d{1,6})?$/
+
+function eventsOf({ event, id: jobId, from, fields, ...facts }: JobEvent): Fields[] {
+  if (jobId === undefined) return [{ ...fields, event }]
+  switch (event) {
+    case 'added':
+      return [{ event, jobId, name: facts.name ?? '' }]
+    case 'waiting':
+      // Only its priority has changed.
+      return from === 'waiting' || from === 'prioritized'
+        ? []
+        : [{ event, jobId, ...(from && { prev: from }) }]
+    case 'active':
+      return [{ event, jobId, prev: 'waiting' }]
+    case 'delayed':
+      return [{ event, jobId, delay: `${facts.dueAt}` }]
+    case 'progress':
+      return [{ event, jobId, data: asJson(facts.progress!) }]
+    case 'completed':
+      return [{ event, jobId, returnvalue: asJson(facts.result ?? 'null'), prev: 'active' }]
+    case 'failed': {
+      const { reason = '', attempts = 0, attemptsMax = 0 } = facts
+      const failed = { event, jobId, failedReason: reason, prev: 'active' }
+      return attempts < attemptsMax
+        ? [failed]
+        : [failed, { event: 'retries-exhausted', jobId, attemptsMade: `${attempts}` }]
+    }
+    case 'removed':
+      return [{ event, jobId, prev: from === 'waiting' ? 'wait' : from! }]
+    case 'duplicated': {
+      const deduplicationId = deduplicationIdIn(facts.duplicateOf ?? '')
+      return [
+        deduplicationId === null
+          ? { event, jobId }
+          : { event: 'deduplicated', jobId, deduplicationId, deduplicatedJobId: fields!.id! },
+      ]
+    }
+    default:
+      return [{ event, jobId }]
+  }
+}
+
+/** A worker of another client may store any text, and BullMQ would stop reading at it. */
+function asJson(text: string): string {
+  try {
+    JSON.parse(text)
+    return text
+  } catch {
+    return JSON.stringify(text)
+  }
+}
+
+export class EventReader {
+  readonly #link: Link
+  readonly #closing: AbortSignal
+  /** BullMQ asks with `$` until it has got an event, and then with the id of the last one. Either would lose or repeat some. */
+  #cursor: Promise<string> | null = null
+  #hasRead = false
+
+  constructor(link: Link, closing: AbortSignal) {
+    this.#link = link
+    this.#closing = closing
+  }
+
+  /** Resolves when no later event can be missed. */
+  begin(): Promise<string> {
+    this.#cursor ??= this.#link
+      .call('manage', () => this.#link.calls.events(undefined, this.#closing))
+      .then(
+        ({ next }) => next,
+        error => {
+          this.#cursor = null
+          throw error
+        },
+      )
+    return this.#cursor
+  }
+
+  readonly read: IQueueBackend['readEvents'] = async (id, waitMs) => {
+    try {
+      const after = !this.#hasRead && CURSOR.test(id) ? id : await this.begin()
+      const { events, next, hasGap } = await this.#link.call('manage', () =>
+        this.#link.calls.events(after, this.#closing, waitMs || undefined),
+      )
+      this.#cursor = Promise.resolve(next)
+      this.#hasRead = true
+      const all = events.flatMap(one =>
+        eventsOf(one).map(fields => [one.cursor, Object.entries(fields).flat()]),
+      )
+      if (hasGap) all.unshift([after, ['event', 'gap']])
+      return (all.length === 0 ? null : [['events', all]]) as Awaited<ReturnType<IQueueBackend['readEvents']>>
+    } catch (error) {
+      if (this.#closing.aborted) return null
+      throw error
+    }
+  }
+}
+
+export function publishing(link: Link) {
+  return {
+    async publishEvent({ event, ...given }) {
+      const fields = Object.fromEntries(Object.entries(given).map(([name, value]) => [name, `${value}`]))
+      within('event', JSON.stringify(fields), TRACKED_LIMITS.fieldsLength)
+      return (
+        await link.change('send', {
+          publish: { event: within('name of the event', `${event}`, 1_000), fields },
+        })
+      ).cursor!
+    },
+
+    // The cluster bounds events by itself, so there are none to trim.
+    trimEvents: async () => 0,
+  } satisfies Partial<IQueueBackend>
+}

@@ -1,0 +1,201 @@
+import { randomUUID } from 'node:crypto'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { WorkerOptions } from 'bullmq'
+import { type Deferred, deferred } from '../../shared/base/deferred.ts'
+import { JOBS_MAX } from '../../shared/protocol/rest/job-limits.ts'
+import type { ReceivedJob } from '../../shared/protocol/rest/job-schemas.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import type { RateWindow } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../queue-library/errors.ts'
+import { workerText } from './job-json.ts'
+import type { Link } from './link.ts'
+
+/** A short wait, because a node that has gone silent is noticed only after it. */
+const WAIT_MS = 5_000
+/** A worker with free slots takes its jobs within a turn. One that has not by now was paused, or has fewer slots. */
+const SPARE_MS = 50
+const LOCK_MS = { min: 1_000, usual: 30_000, max: 12 * 3_600_000 }
+const TOKEN_OF_LOOP = /^([0-9a-f-]{36}):\d+$/
+
+/** `heldMs`: no job may begin for so long. */
+export type Fetched = { readonly job: ReceivedJob | null; readonly heldMs: number }
+
+/** Returns the id of the worker whose own loop has made a token. Null: a program has, which fetches its jobs by hand. */
+export function ownerOf(token: string): string | null {
+  return TOKEN_OF_LOOP.exec(token)?.[1] ?? null
+}
+
+/**
+ * Receives jobs for one worker. BullMQ asks for one at a time, and waits without taking any. DMQ hands out many at once, and a wait
+ * ends with locked jobs. So those are kept here for the calls that follow.
+ */
+export class Fetcher {
+  readonly lockMs: number
+  readonly #link: Link
+  readonly #options: Partial<WorkerOptions>
+  readonly #running: () => number
+  #worker: string | null = null
+  /** The most jobs that the worker is thought to run at a time. */
+  #slots = 1
+  #requests = 0
+  readonly #spare: ReceivedJob[] = []
+  #spareTimer: NodeJS.Timeout | undefined
+  readonly #asking: Deferred<Fetched>[] = []
+  #serving: Promise<void> | null = null
+  #wait: { readonly hangUp: AbortController; readonly ended: Promise<unknown> } | null = null
+  #heldMs = 0
+  /** True: a response with jobs may have been lost. */
+  #isInDoubt = false
+
+  /** `running`: how many jobs the worker has that have not ended. */
+  constructor(link: Link, options: Partial<WorkerOptions>, running: () => number) {
+    this.#link = link
+    this.#options = options
+    this.#running = running
+    this.lockMs = Math.ceil(
+      Math.min(LOCK_MS.max, Math.max(LOCK_MS.min, options.lockDuration ?? LOCK_MS.usual)),
+    )
+  }
+
+  next(token: string): Promise<Fetched> {
+    if (this.#worker === null) {
+      const owner = ownerOf(token)
+      this.#worker = workerText(this.#options.name, owner ?? randomUUID())
+      if (owner !== null) this.#slots = this.#options.concurrency ?? 1
+    }
+    const job = this.#spare.shift() ?? null
+    // While a wait is open, it gets the next job.
+    if (job !== null || this.#heldMs > 0 || this.#wait !== null)
+      return Promise.resolve({ job, heldMs: job === null ? this.#takeHeldMs() : 0 })
+    const asking = deferred<Fetched>()
+    this.#asking.push(asking)
+    this.#serving ??= this.#serve()
+    return asking.promise
+  }
+
+  #takeHeldMs(): number {
+    const heldMs = this.#heldMs
+    this.#heldMs = 0
+    return heldMs
+  }
+
+  /** For a job that was fetched for a call which has then failed. */
+  keep(...jobs: readonly ReceivedJob[]): void {
+    this.#spare.push(...jobs)
+    if (this.#spare.length === 0) return
+    this.#spareTimer ??= setTimeout(() => void this.#giveBackIfStale(this.#spare[0]), SPARE_MS)
+  }
+
+  async #giveBackIfStale(first: ReceivedJob | undefined): Promise<void> {
+    // The timer may be late because the process was busy, and the worker about to go on.
+    await nextTurn()
+    this.#spareTimer = undefined
+    if (first === undefined || first !== this.#spare[0]) return this.keep()
+    this.#slots = Math.max(1, this.#running())
+    await this.#giveBack()
+  }
+
+  /** If that fails, their locks end by themselves. */
+  async #giveBack(): Promise<void> {
+    const ends = this.#spare.splice(0).map(({ status }) => ({
+      id: status!.id,
+      lock: status!.lock!,
+      outcome: 'postponed' as const,
+      wasUnseen: true,
+    }))
+    await Promise.allSettled(ends.map(end => this.#link.tryChange('work', { end })))
+  }
+
+  async #serve(): Promise<void> {
+    for (await nextTurn(); this.#asking.length > 0; ) {
+      const asking = this.#asking.splice(0, JOBS_MAX)
+      try {
+        await this.#receive(asking.length, 0)
+        const heldMs = this.#takeHeldMs()
+        for (const { resolve } of asking)
+          resolve(this.#spare.length > 0 ? { job: this.#spare.shift()!, heldMs: 0 } : { job: null, heldMs })
+        while (this.#spare.length > 0 && this.#asking.length > 0)
+          this.#asking.shift()!.resolve({ job: this.#spare.shift()!, heldMs: 0 })
+      } catch (error) {
+        for (const { reject } of asking) reject(error)
+      }
+    }
+    this.#serving = null
+  }
+
+  /** Resolves with whether there is a job, or word of a rate limit. */
+  async wait(ms: number): Promise<boolean> {
+    await this.#serving
+    if (this.#spare.length === 0 && this.#wait === null) {
+      const hangUp = new AbortController()
+      const waitMs = Math.ceil(Math.min(ms, WAIT_MS, this.#link.nodes.timeoutMs / 3))
+      const ended = this.#receive(1, waitMs, hangUp.signal).finally(() => {
+        this.#wait = null
+      })
+      this.#wait = { hangUp, ended: ended.catch(() => {}) }
+      await ended.catch(error => (hangUp.signal.aborted ? undefined : Promise.reject(error)))
+    }
+    return this.#spare.length > 0 || this.#heldMs > 0
+  }
+
+  async #receive(wanted: number, waitMs: number, signal?: AbortSignal): Promise<void> {
+    const link = this.#link
+    this.#worker ??= workerText(this.#options.name, randomUUID())
+    const max = Math.min(JOBS_MAX, Math.max(wanted, Math.floor(this.#slots) - this.#running()))
+    const requestId = (this.#requests++).toString(36)
+    const body = {
+      worker: this.#worker,
+      requestId,
+      max,
+      waitMs,
+      lockMs: this.lockMs,
+      track: true,
+      window: windowOf(this.#options),
+    }
+    const request = requestOf(routes.receiveJobs, { params: link.params, body })
+    const { records, heldMs = 0 } = await link
+      .ask('work', request, waitMs + link.nodes.answerMs, signal)
+      .catch(error => {
+        this.#isInDoubt = true
+        throw error
+      })
+    this.#heldMs = heldMs
+    this.keep(...records.filter(({ status }) => status !== undefined))
+    const release = records
+      .filter(({ status }) => status === undefined)
+      .map(({ receipt }) => ({ receipt, counts: false, delayMs: WAIT_MS }))
+    if (release.length === 0) return
+    await link.ask('work', requestOf(routes.acknowledgeJobs, { params: link.params, body: { release } }))
+    throw new QueueError(
+      'SCHEDULE_FULL',
+      `${release.length} records of ${link.queue} get no status, and wait: the leader of its schedule has no room, or they are too large, or their ids are`,
+    )
+  }
+
+  async interrupt(): Promise<void> {
+    this.#wait?.hangUp.abort()
+    await this.#wait?.ended
+  }
+
+  /** Gives back what was received and has not begun. */
+  async release(): Promise<void> {
+    await this.#serving
+    clearTimeout(this.#spareTimer)
+    this.#spareTimer = undefined
+    await this.#giveBack()
+    if (!this.#isInDoubt || this.#running() > 0 || this.#wait !== null) return
+    this.#isInDoubt = false
+    const request = requestOf(routes.acknowledgeJobs, {
+      params: this.#link.params,
+      body: { leave: { worker: this.#worker! } },
+    })
+    await this.#link.nodes.ask(request, { answerMs: this.#link.nodes.answerMs }).catch(() => {})
+  }
+}
+
+function windowOf({ limiter }: Partial<WorkerOptions>): RateWindow {
+  return limiter?.max
+    ? { max: Math.max(1, Math.floor(limiter.max)), ms: Math.floor(Math.abs(limiter.duration ?? 0)) }
+    : {}
+}

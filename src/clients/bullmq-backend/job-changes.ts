@@ -1,0 +1,178 @@
+// Changes of single jobs, and of all in a state.
+
+import type { IQueueBackend } from 'bullmq'
+import { TRACKED_LIMITS, type TrackedState } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { Change, ChangeOf, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../queue-library/errors.ts'
+import { removeKey } from './adding.ts'
+import type { Claims } from './claims.ts'
+import { delayMsOf, jobJsonOf, priorityOf, within } from './job-json.ts'
+import { isPossibleId, type Link } from './link.ts'
+import { stateNamed } from './lookups.ts'
+import { missingJob, noLifo, notInState } from './refusals.ts'
+import { NEXT_RUN } from './schedulers.ts'
+
+/** Marks a job that was retried by hand. */
+const RETRIED = { failedReason: '' }
+
+export function jobChanges(link: Link, claims: Claims) {
+  /** With its lock a worker needs no further permission. But BullMQ also lets it tell of a job whose attempt has ended. */
+  async function tell(
+    id: string,
+    command: string,
+    changeOf: (job: { id: string; lock?: number }) => Change,
+  ): Promise<ChangeResult> {
+    if (!isPossibleId(id)) throw missingJob(id, command)
+    const lock = claims.own(id)?.lock
+    const locked = lock === undefined ? null : await link.tryChange('work', changeOf({ id, lock }))
+    const result =
+      locked === null || locked.error?.code === 'LOCK_LOST'
+        ? await link.tryChange('manage', changeOf({ id }))
+        : locked
+    if (result.error !== undefined) throw missingJob(id, command)
+    return result
+  }
+
+  async function move(command: string, given: ChangeOf<'move'>): Promise<void> {
+    const { id, from } = given
+    const { error } = await link.tryChange('manage', { move: given })
+    if (error !== undefined)
+      throw error.code === 'UNKNOWN_JOB' && command !== 'promote'
+        ? missingJob(id, command)
+        : notInState(id, from![0]!, command)
+  }
+
+  async function moveAll(given: ChangeOf<'moveAll'>): Promise<number> {
+    return (await link.change('manage', { moveAll: given })).count! > 0 ? 1 : 0
+  }
+
+  return {
+    async updateData({ id }, data) {
+      await tell(id!, 'updateData', job => ({ update: { ...job, value: JSON.stringify(data) ?? '{}' } }))
+    },
+
+    async updateProgress(id, given) {
+      const progress = within('progress', JSON.stringify(given) ?? 'null', TRACKED_LIMITS.progressLength)
+      await tell(id, 'updateProgress', job => ({ update: { ...job, progress } }))
+    },
+
+    async addLog(id, row, keepLogs) {
+      const line = within('line of the log', `${row}`, TRACKED_LIMITS.logLength)
+      return (
+        await tell(id, 'addLog', job => ({
+          log: { ...job, line, ...(keepLogs && { keep: linesOf(keepLogs) }) },
+        }))
+      ).count!
+    },
+
+    async clearLogs(id, keepLogs = 0) {
+      await tell(id, 'clearLogs', job => ({ log: { ...job, keep: linesOf(keepLogs) } })).catch(
+        error => error.code === 'UNKNOWN_JOB' || Promise.reject(error),
+      )
+    },
+
+    changeDelay: async (id, delay) =>
+      move('changeDelay', {
+        id,
+        from: ['delayed'],
+        delayMs: delayMsOf(delay),
+        fields: { delay: `${delay}` },
+      }),
+
+    async changePriority(id, priority, lifo) {
+      if (lifo) throw noLifo()
+      await move('changePriority', { id, priority: priorityOf(priority) })
+    },
+
+    promote: id => move('promote', { id, from: ['delayed'] }),
+
+    retryFinishedJob({ id }, state, { resetAttemptsMade, resetAttemptsStarted } = {}) {
+      const resets = [
+        ...(resetAttemptsMade ? ['attempts' as const] : []),
+        ...(resetAttemptsStarted ? ['starts' as const] : []),
+      ]
+      return move('reprocessJob', { id: id!, from: [state], resets, fields: RETRIED })
+    },
+
+    async remove(id) {
+      const status = await link.status(id)
+      if (status === null) return 1
+      if (status.fields[NEXT_RUN])
+        throw new QueueError(
+          'WRONG_JOB_STATE',
+          `Job ${id} belongs to a job scheduler and cannot be removed directly. removeJob`,
+        )
+      if ((await link.tryChange('manage', { remove: { id: status.id } })).error?.code === 'WRONG_JOB_STATE')
+        return 0
+      const { deduplicationId } = jobJsonOf(status, status.data!.value)
+      if (deduplicationId !== undefined) await removeKey(link, deduplicationId, status.id)
+      return 1
+    },
+
+    // All are done in one call, up to a fixed time: jobs that fail again meanwhile must not keep it going.
+    async retryFinishedJobs(state = 'failed', count = TRACKED_LIMITS.page, timestamp) {
+      const [newest] = (await link.read({ page: { state, limit: 1, isReversed: true } })).jobs
+      const before = Math.floor(timestamp ?? newest?.finishedAt ?? 0)
+      while (await moveAll({ state, before, limit: pageOf(count), fields: RETRIED }));
+      return 0
+    },
+
+    promoteJobs: (count = TRACKED_LIMITS.page) => moveAll({ state: 'delayed', limit: pageOf(count) }),
+
+    async drain(hasDelayed) {
+      for (const state of [
+        ...(hasDelayed ? ['delayed' as const] : []),
+        'prioritized' as const,
+        'waiting' as const,
+      ])
+        await removeAll(link, { state, unlessField: NEXT_RUN })
+    },
+
+    async cleanJobsByState(name, timestamp, limit) {
+      const state = stateNamed(name)
+      const isFinished = state === 'completed' || state === 'failed'
+      const filter = {
+        before: Math.max(0, Math.floor(timestamp)),
+        ...(!isFinished && { unlessField: NEXT_RUN }),
+      }
+      // BullMQ leaves the active jobs that have a lock, and here all have one.
+      const ids =
+        state === null || state === 'active'
+          ? []
+          : await removeAll(link, { state, ...filter }, limit || undefined)
+      await link.change('send', { publish: { event: 'cleaned', fields: { count: `${ids.length}` } } })
+      return ids
+    },
+
+    // A job has no parts that could outlive it.
+    removeOrphanedJobs: async () => 0,
+    removeDeprecatedPriorityKey: async () => 0,
+  } satisfies Partial<IQueueBackend>
+}
+
+function linesOf(count: number): number {
+  return Math.max(0, Math.min(TRACKED_LIMITS.logLines, Math.floor(count) || 0))
+}
+
+function pageOf(count: number): number {
+  return Math.max(1, Math.min(TRACKED_LIMITS.page, Math.floor(count) || 1))
+}
+
+/** Resolves with the ids of the removed jobs. Those that come into the state meanwhile do not keep it going. */
+export async function removeAll(
+  link: Link,
+  filter: ChangeOf<'removeAll'> & { state: TrackedState },
+  max = Number.POSITIVE_INFINITY,
+): Promise<string[]> {
+  const all: string[] = []
+  for (let from = 0, left = 1, limit = max; left > 0 && all.length < limit; ) {
+    const { ids, count, passed } = await link.change('manage', {
+      removeAll: { ...filter, from, limit: pageOf(limit - all.length) },
+    })
+    all.push(...ids!)
+    limit = Math.min(limit, all.length + count!)
+    left = count!
+    from = passed!
+  }
+  return all
+}

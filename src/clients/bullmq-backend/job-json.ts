@@ -1,0 +1,166 @@
+// A job of BullMQ as a tracked job, and back. Its data is the value, so that any consumer can read it. What only BullMQ knows lies in
+// the fields of its status.
+
+import type { JobJson, JobsOptions, KeepJobs } from 'bullmq'
+import { DELAY_MS_MAX } from '../../shared/base/due-time.ts'
+import type { Content } from '../../shared/protocol/rest/record-schemas.ts'
+import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, JobStatus, Keep } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { jsonIn, textIn } from '../queue-library/attempt.ts'
+import { shown } from '../queue-library/checks.ts'
+import { invalid, QueueError, textOf } from '../queue-library/errors.ts'
+import { isPossibleId } from './link.ts'
+import { noFlows, noLifo, unsupported } from './refusals.ts'
+
+/** The rest of the fields is left to the options. */
+const STACKS_LENGTH = 32 * 1024
+const REASON_LENGTH = 8 * 1024
+const NAME_LENGTH = 1_000
+
+export type Fields = Record<string, string>
+export type NewJob = Pick<JobJson, 'name' | 'data' | 'opts' | 'timestamp' | 'repeatJobKey'>
+
+export function within(what: string, text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text
+  throw new QueueError(
+    'MESSAGE_TOO_LARGE',
+    `the ${what} has ${text.length} characters, and DMQ's limit is ${lengthMax}. Store large data elsewhere, and pass its address`,
+  )
+}
+
+/** Returns a delay that the cluster takes, and that leaves a job delayed for a moment at least. */
+export function delayMsOf(ms: number): number {
+  if (Number.isNaN(Number(ms))) throw invalid(`the delay is ${shown(ms)}; expected milliseconds`)
+  if (ms > DELAY_MS_MAX)
+    throw unsupported(`a delay of ${ms} ms, which is over a year`, 'Let a job with a shorter delay add it')
+  return Math.max(1, Math.ceil(ms))
+}
+
+export function priorityOf(priority: number | undefined): number {
+  const number = Number(priority ?? 0)
+  if (Number.isInteger(number) && number >= 0 && number <= TRACKED_LIMITS.priority) return number
+  throw invalid(`Priority should be between 0 and ${TRACKED_LIMITS.priority - 1}`)
+}
+
+/** Throws for whatever the cluster would refuse a whole request for: other jobs share that. */
+export function addOf(
+  { name, data, opts, timestamp, repeatJobKey }: NewJob,
+  id: string | undefined,
+): ChangeOf<'add'> {
+  if (opts.parent) throw noFlows('the option parent')
+  if (opts.lifo) throw noLifo()
+  if (id && !isPossibleId(`${id}`))
+    throw invalid(`the jobId has ${id.length} characters; DMQ takes ${TRACKED_LIMITS.idLength}`)
+  const addedAt = Math.floor(timestamp)
+  if (!(Number.isSafeInteger(addedAt) && addedAt >= 0))
+    throw invalid(`the timestamp is ${shown(timestamp)}; expected epoch milliseconds`)
+  const sentAt = Date.now()
+  const delay = opts.delay ? delayMsOf(addedAt + Number(opts.delay) - sentAt) : 0
+  return {
+    ...(id && { id: `${id}` }),
+    name: within('name of the job', `${name ?? ''}`, NAME_LENGTH),
+    value: data,
+    addedAt,
+    priority: priorityOf(opts.priority),
+    attempts: Math.min(TRACKED_LIMITS.attempts, Math.max(1, Math.ceil(opts.attempts ?? 0) || 1)),
+    ...(delay > 0 && { deliverAt: Math.max(0, Math.ceil(addedAt + Number(opts.delay))), sentAt }),
+    fields: {
+      opts: JSON.stringify(opts),
+      ...(delay > 0 && { delay: `${opts.delay}` }),
+      ...(repeatJobKey && { scheduler: repeatJobKey }),
+    },
+  }
+}
+
+export function keepOf(
+  given: boolean | number | KeepJobs | undefined,
+  ofWorker: KeepJobs | undefined,
+): Keep | undefined {
+  const keep = given === undefined || given === null ? ofWorker : given === true ? 0 : given
+  const { count = -1, age = -1 }: { count?: number; age?: number } =
+    typeof keep === 'number' ? { count: keep } : keep || {}
+  const whole = (number: number): number => Math.min(Number.MAX_SAFE_INTEGER, Math.floor(number))
+  if (!(count >= 0 || age >= 0)) return undefined
+  return { ...(count >= 0 && { count: whole(count) }), ...(age >= 0 && { ms: whole(1_000 * age) }) }
+}
+
+/** The oldest stacks give way where many attempts have failed. */
+export function failureFields({ failedReason, stacktrace, tm }: Record<string, unknown> = {}): Fields {
+  if (stacktrace === undefined) return {}
+  const stacks: string[] = (JSON.parse(`${stacktrace}`) ?? []).map((stack: unknown) =>
+    `${stack}`.slice(0, STACKS_LENGTH / 8),
+  )
+  while (JSON.stringify(stacks).length > STACKS_LENGTH) stacks.shift()
+  return {
+    failedReason: `${failedReason ?? ''}`.slice(0, REASON_LENGTH),
+    stacktrace: JSON.stringify(stacks),
+    ...(typeof tm === 'string' && { tm }),
+  }
+}
+
+/** A job that another client has sent has no options, and may have any bytes. */
+export function jobJsonOf(status: JobStatus, value: Content): JobJson {
+  const { id, state, fields, attemptsMax } = status
+  const opts: JobsOptions =
+    fields.opts === undefined ? { attempts: attemptsMax ?? 0 } : JSON.parse(fields.opts)
+  const fault = fields.opts === undefined ? faultIn(value) : undefined
+  const lastFailure = status.failures.at(-1)?.reason
+  const isRetried = fields.failedReason === '' && (state === 'waiting' || state === 'prioritized')
+  const json = {
+    id,
+    name: status.name ?? '',
+    data: fault === undefined ? textIn(value)! : JSON.stringify(textIn(value)),
+    opts,
+    progress: status.progress === null ? 0 : parsed(status.progress),
+    attemptsMade: status.attempts,
+    attemptsStarted: status.starts,
+    stalledCounter: status.stalls,
+    timestamp: status.addedAt,
+    processedOn: isRetried ? undefined : (status.startedAt ?? (Number(fields.processedOn) || undefined)),
+    finishedOn:
+      status.finishedAt === null
+        ? undefined
+        : status.startedAt === null
+          ? Number(fields.finishedOn) || status.finishedAt
+          : status.finishedAt,
+    delay: state === 'delayed' ? Number(fields.delay ?? status.dueAt! - status.addedAt) : 0,
+    priority: status.priority,
+    failedReason:
+      state === 'failed'
+        ? fields.failedReason || lastFailure
+        : (fields.failedReason ?? lastFailure) || undefined,
+    stacktrace: fields.stacktrace,
+    returnvalue: state === 'completed' ? (status.result ?? 'null') : undefined,
+    repeatJobKey: fields.scheduler,
+    deduplicationId: opts.deduplication?.id,
+    deferredFailure: state === 'active' ? fault : undefined,
+    processedBy: workerIn(status.worker).name,
+  }
+  return json as JobJson
+}
+
+function faultIn(value: Content): string | undefined {
+  try {
+    jsonIn(value)
+    return undefined
+  } catch (error) {
+    return textOf(error)
+  }
+}
+
+function parsed(text: string): unknown {
+  return faultIn(text) === undefined ? JSON.parse(text) : text
+}
+
+/** DMQ knows a worker by one text. `owner`: what the tokens of its jobs begin with. */
+export function workerText(name: string | undefined, owner: string): string {
+  return name ? `${name.slice(0, 60)} (${owner})` : owner
+}
+
+export function workerIn(text: string | null): {
+  readonly name: string | undefined
+  readonly owner: string | null
+} {
+  const [, name, owner = text] = /^(.*) \(([0-9a-f-]{36})\)$/s.exec(text ?? '') ?? []
+  return { name, owner }
+}

@@ -1,0 +1,118 @@
+// What is read of jobs and of their queue.
+
+import type { IQueueBackend } from 'bullmq'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import {
+  TRACKED_LIMITS,
+  TRACKED_STATES,
+  type TrackedState,
+} from '../../shared/protocol/rest/tracked-limits.ts'
+import { jobJsonOf, priorityOf, workerIn } from './job-json.ts'
+import { isPossibleId, type Link } from './link.ts'
+
+/** Null: no job is ever in that state, such as `waiting-children`. */
+export function stateNamed(name: string): TrackedState | null {
+  return TRACKED_STATES.find(state => state === (name === 'wait' ? 'waiting' : name)) ?? null
+}
+
+/** Returns the first index of a range, and the one behind its last. As in Redis, negative ones count from the end. */
+export function rangeOf(start: number, end: number, length: number): readonly [from: number, end: number] {
+  const indexOf = (given: number): number => Math.floor(given < 0 ? length + given : given)
+  return [Math.max(0, indexOf(start)), Math.max(0, Math.min(length, indexOf(end) + 1))]
+}
+
+export function lookups(link: Link, clientName: string, qualifiedName: string) {
+  async function idsIn(
+    state: TrackedState,
+    start: number,
+    end: number,
+    isReversed: boolean,
+  ): Promise<string[]> {
+    const length = start < 0 || end < -1 ? (await link.read({})).counts[state] : Number.MAX_SAFE_INTEGER
+    const [first, last] = rangeOf(start, end, length)
+    const ids: string[] = []
+    for (let from = first; from < last; from = first + ids.length) {
+      const { jobs, counts } = await link.read({
+        page: { state, from, limit: Math.min(TRACKED_LIMITS.page, last - from), isReversed },
+      })
+      ids.push(...jobs.map(job => job!.id))
+      if (jobs.length === 0 || first + ids.length >= counts[state]) break
+    }
+    return ids
+  }
+
+  const stateOf = async (id: string): Promise<TrackedState | undefined> => (await link.status(id))?.state
+
+  return {
+    async getJobData(id) {
+      const status = await link.status(id)
+      return status === null ? undefined : jobJsonOf(status, status.data!.value)
+    },
+
+    getState: async id => (await stateOf(id)) ?? 'unknown',
+
+    isJobInState: async (name, id) => (await stateOf(id)) === stateNamed(name),
+
+    async isFinished(id, withValue) {
+      const status = await link.status(id)
+      const { returnvalue = '', failedReason = '' } =
+        status === null ? {} : jobJsonOf(status, status.data!.value)
+      const outcomes: Record<string, [number, string]> = {
+        completed: [1, returnvalue],
+        failed: [2, failedReason],
+      }
+      const outcome: [number, string] =
+        status === null
+          ? [-1, `Missing key for job ${qualifiedName}:${id}. isFinished`]
+          : (outcomes[status.state] ?? [0, ''])
+      return withValue ? outcome : outcome[0]
+    },
+
+    async getJobLogs(id, start, end, isAscending) {
+      const { log = [] } = isPossibleId(`${id}`) ? await link.read({ log: { id: `${id}` } }) : {}
+      return {
+        logs: (isAscending ? log : log.toReversed()).slice(...rangeOf(start, end, log.length)),
+        count: log.length,
+      }
+    },
+
+    async getCounts(types, dueBy) {
+      const { counts, due, sortedNoteCount } = await link.read(
+        dueBy === undefined ? {} : { dueBy: Math.max(0, dueBy) },
+      )
+      const all = { ...counts, delayed: due ?? counts.delayed }
+      return types.map(type =>
+        type === 'repeat' ? sortedNoteCount : stateNamed(type) === null ? 0 : all[stateNamed(type)!],
+      )
+    },
+
+    getCountsPerPriority: async priorities =>
+      (await link.read({ priorities: priorities.map(priorityOf) })).priorities!,
+
+    async getRanges(types, start = 0, end = 1, isAscending = false) {
+      const lists = types.map(async type => {
+        const state = stateNamed(type)
+        const ids = state === null ? [] : await idsIn(state, start, end, !isAscending)
+        // BullMQ reverses these two, since Redis has them the other way round.
+        return isAscending && (state === 'waiting' || state === 'active') ? ids.reverse() : ids
+      })
+      return Promise.all(lists) as Promise<[string][]>
+    },
+
+    // Counts by the minute are left to Prometheus.
+    getMetrics: async type => [[`${(await link.read({})).counts[`${type}Total`]}`], [], 0],
+
+    async getClientList() {
+      const { workers } = await link.ask(
+        'work',
+        requestOf(routes.describeQueueAtStorage, { params: link.params }),
+      )
+      const lines = workers.map(worker => {
+        const { name, owner } = workerIn(worker.name)
+        return `id=${owner?.replace(/\s/g, '_')} name=${clientName}${name === undefined ? '' : `:w:${name.replace(/\s/g, '_')}`}`
+      })
+      return [lines.join('\n')]
+    },
+  } satisfies Partial<IQueueBackend>
+}

@@ -1,0 +1,195 @@
+// BullMQ's job schedulers. Each is a sorted note, and has one delayed job. The worker that takes that job adds the next.
+
+import type { IQueueBackend, JobsOptions } from 'bullmq'
+import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { Change, ChangeResult, JobStatus } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../queue-library/errors.ts'
+import { addOf, type Fields, within } from './job-json.ts'
+import type { Conditions, Link } from './link.ts'
+import { rangeOf } from './lookups.ts'
+
+/** The field of the job that a scheduler waits for. Without that job it would never run again, so nothing cleans it away. */
+export const NEXT_RUN = 'isNextRun'
+const NOTE = 'scheduler '
+const SLOTS_TRIED = 32
+
+/** `fields`: those that BullMQ reads, such as `pattern`, `every` and `ic`, the count of its runs. */
+export type Scheduler = { readonly next: number; readonly fields: Fields }
+
+const jobIdOf = (id: string, at: number): string => `repeat:${id}:${at}`
+
+export function schedulerNote(id: string, scheduler: Scheduler): Change {
+  const value = within('job scheduler', JSON.stringify(scheduler), TRACKED_LIMITS.noteLength)
+  return { note: { name: `${NOTE}${id}`, value, sortKey: scheduler.next } }
+}
+
+type Timing = { readonly every: number; readonly offset: number; readonly startDate: number }
+
+/** Returns the next time of a scheduler with an interval. One that is late leaves out what it has missed. */
+function nextOf({ every, offset, startDate }: Timing, last: number | undefined, now: number): number {
+  const inPeriod = Math.floor(now / every) * every + offset
+  const aligned = inPeriod > now ? inPeriod : inPeriod + every
+  if (last !== undefined) return Math.floor(last + every < now ? aligned : last + every)
+  return Math.floor(startDate > 0 ? Math.max(startDate, now) : offset > 0 ? aligned : now)
+}
+
+function runOf(id: string, { next, fields }: Scheduler, given: JobsOptions, now: number): Change {
+  const opts = { ...given, jobId: jobIdOf(id, next), delay: Math.max(0, next - now) }
+  const { repeatJobKey: _, ...own } = opts as JobsOptions & { repeatJobKey?: string }
+  const add = addOf(
+    { name: fields.name!, data: fields.data ?? '{}', opts: own, timestamp: now, repeatJobKey: id },
+    opts.jobId,
+  )
+  return { add: { ...add, fields: { ...add.fields, [NEXT_RUN]: '1' } } }
+}
+
+export function schedulers(link: Link) {
+  async function find(
+    id: string,
+  ): Promise<{ readonly scheduler: Scheduler | null; readonly ifNotes: NonNullable<Conditions['ifNotes']> }> {
+    const name = `${NOTE}${within('id of the job scheduler', id, TRACKED_LIMITS.idLength - 30)}`
+    const value = (await link.note(name))?.value ?? null
+    return { scheduler: JSON.parse(value ?? 'null'), ifNotes: [{ name, value }] }
+  }
+
+  const asRead = (id: string, job: JobStatus | null) => ({ id, state: job?.state ?? null })
+  const released = (job: JobStatus | null): Change[] =>
+    job === null ? [] : [{ update: { id: job.id, fields: { [NEXT_RUN]: '' } } }]
+
+  /** Resolves with the first time from this one on that no job has. */
+  async function freeTime(
+    id: string,
+    first: number,
+    every: number,
+    removed: string | undefined,
+  ): Promise<number> {
+    for (let at = first, tried = 0; ; at += every, tried++) {
+      if (jobIdOf(id, at) === removed || (await link.status(jobIdOf(id, at))) === null) return at
+      if (every === 0)
+        throw new QueueError(
+          'JOB_ID_TAKEN',
+          'Cannot create job scheduler iteration - job ID already exists. addJobScheduler',
+        )
+      if (tried === SLOTS_TRIED)
+        throw new QueueError(
+          'JOB_ID_TAKEN',
+          'Cannot create job scheduler iteration - current and next time slots already have jobs. addJobScheduler',
+        )
+    }
+  }
+
+  return {
+    async addJobScheduler(id, ofPattern, data, template, given, opts) {
+      for (;;) {
+        const now = Date.now()
+        const { scheduler: before, ifNotes } = await find(id)
+        const last = before && (await link.status(jobIdOf(id, before.next)))
+        const isReplaced = last !== null && ['delayed', 'prioritized', 'waiting'].includes(last.state)
+        const every = Number(given.every ?? 0)
+        const timing = { every, offset: Number(given.offset ?? 0), startDate: Number(given.startDate ?? 0) }
+        const sameRhythm = before !== null && Number(before.fields.every) === every ? before.next : undefined
+        const wanted =
+          every === 0
+            ? ofPattern
+            : isReplaced && sameRhythm !== undefined
+              ? sameRhythm
+              : nextOf(timing, sameRhythm, now)
+        const next = await freeTime(id, wanted, every, isReplaced ? last.id : undefined)
+
+        const { name, tz, limit, pattern, startDate, endDate } = given
+        const offset = timing.offset || (every > 0 && !isReplaced ? wanted % every : before?.fields.offset)
+        const all = {
+          name,
+          tz,
+          limit,
+          pattern,
+          startDate,
+          endDate,
+          every: every || undefined,
+          offset,
+          data,
+          opts: JSON.stringify(template),
+          ic: before?.fields.ic ?? 1,
+        }
+        const fields = Object.entries(all).filter(
+          ([key, value]) => value != null && (value !== '{}' || key === 'name'),
+        )
+        const scheduler = {
+          next,
+          fields: Object.fromEntries(fields.map(([key, value]) => [key, `${value}`])),
+        }
+        const ifJobs = before === null ? [] : [asRead(jobIdOf(id, before.next), last)]
+        const changes = [
+          ...(isReplaced ? [{ remove: { id: last.id, isSilent: true } }] : released(last)),
+          schedulerNote(id, scheduler),
+          runOf(id, scheduler, opts, now),
+        ]
+        if ((await link.changeIf('manage', { ifNotes, ifJobs }, changes)) !== null)
+          return [jobIdOf(id, next), Math.max(0, next - now)]
+      }
+    },
+
+    async updateJobSchedulerNextMillis(id, ofPattern, _data, opts, producerId) {
+      for (;;) {
+        const now = Date.now()
+        const { scheduler: before, ifNotes } = await find(id)
+        if (before === null || producerId !== jobIdOf(id, before.next)) return null
+        const { every, offset = 0, startDate = 0, ic = 0 } = before.fields
+        const next =
+          every === undefined
+            ? ofPattern
+            : nextOf({ every: +every, offset: +offset, startDate: +startDate }, before.next, now)
+        const scheduler = { next, fields: { ...before.fields, ic: `${+ic + 1}` } }
+        const [last, known] = await Promise.all([link.status(producerId), link.status(jobIdOf(id, next))])
+        const run = runOf(id, scheduler, opts, now)
+        // Its add only tells of the duplicate.
+        const changes = known === null ? [...released(last), schedulerNote(id, scheduler), run] : [run]
+        const results: ChangeResult[] | null = await link.changeIf(
+          'manage',
+          { ifNotes, ifJobs: [asRead(producerId, last), asRead(jobIdOf(id, next), known)] },
+          changes,
+        )
+        if (results !== null) return known === null ? jobIdOf(id, next) : null
+      }
+    },
+
+    async removeJobScheduler(id) {
+      for (;;) {
+        const { scheduler, ifNotes } = await find(id)
+        if (scheduler === null) return 1
+        const jobId = jobIdOf(id, scheduler.next)
+        const last = await link.status(jobId)
+        const changes = [
+          ...(last?.state === 'delayed' ? [{ remove: { id: jobId } }] : released(last)),
+          { note: { name: ifNotes[0]!.name, value: null } },
+        ]
+        if ((await link.changeIf('manage', { ifNotes, ifJobs: [asRead(jobId, last)] }, changes)) !== null)
+          return 0
+      }
+    },
+
+    async getJobScheduler(id) {
+      const { scheduler } = await find(id)
+      return scheduler === null
+        ? [null, null]
+        : [Object.entries(scheduler.fields).flat(), `${scheduler.next}`]
+    },
+
+    isJobScheduler: async id => (await find(id)).scheduler !== null,
+    getJobSchedulerData: async id => (await find(id)).scheduler?.fields ?? {},
+    getJobSchedulersCount: async () => (await link.read({})).sortedNoteCount,
+
+    async getJobSchedulersRange(start, end, isAscending) {
+      const [first, last] = rangeOf(start, end, (await link.read({})).sortedNoteCount)
+      const all: string[] = []
+      for (let from = first, count = 1; from < last && count > 0; from += count) {
+        const { notes = [] } = await link.read({
+          sortedNotes: { from, limit: Math.min(TRACKED_LIMITS.page, last - from), isReversed: !isAscending },
+        })
+        for (const note of notes) if (note !== null) all.push(note.name.slice(NOTE.length), `${note.sortKey}`)
+        count = notes.length
+      }
+      return all
+    },
+  } satisfies Partial<IQueueBackend>
+}

@@ -1,0 +1,142 @@
+// What holds for a whole queue: its pause, its limits, and what BullMQ notes about it.
+
+import { randomUUID } from 'node:crypto'
+import type { IQueueBackend } from 'bullmq'
+import type { QueueView } from '../../shared/protocol/rest/queue-schemas.ts'
+import { requestOf } from '../../shared/protocol/rest/request.ts'
+import * as routes from '../../shared/protocol/rest/routes.ts'
+import { TRACKED_STATES, WINDOW_NOTES } from '../../shared/protocol/rest/tracked-limits.ts'
+import { QueueError } from '../queue-library/errors.ts'
+import { removeAll } from './job-changes.ts'
+import type { Fields } from './job-json.ts'
+import { CHANGE_MS, type Link } from './link.ts'
+
+const META = 'meta'
+
+/** As Redis tells the life of a key: -2 if no window is open. With `max`: 0 unless so many jobs have begun in it. */
+export async function windowLeftMs(link: Link, max?: number): Promise<number> {
+  const { notes = [], now } = await link.read({ notes: [WINDOW_NOTES.count] })
+  const [open] = notes
+  if (max !== undefined && Number(open?.value ?? 0) < max) return 0
+  return open == null ? -2 : Math.max(1, open.expiresAt! - now)
+}
+
+export function settings(link: Link) {
+  const view = (): Promise<QueueView> =>
+    link.ask('work', requestOf(routes.describeQueueAtStorage, { params: link.params }))
+  const stored = async (): Promise<Fields> => JSON.parse((await link.note(META))?.value ?? '{}')
+
+  /** An operator may have paused the queue, so only the queue itself knows that. */
+  async function fieldsOf(names: readonly string[] | null): Promise<Fields> {
+    const [fields, queue] = await Promise.all([
+      names?.join() === 'paused' ? {} : stored(),
+      names?.includes('paused') === false ? null : view(),
+    ])
+    return queue?.isPaused ? { ...fields, paused: '1' } : fields
+  }
+
+  /** Writes only what differs: each Queue tells its version when it is made. Resolves with how many fields have come or gone. */
+  async function changeFields(changeOf: (before: Fields) => Fields): Promise<number> {
+    for (;;) {
+      const value = (await link.note(META))?.value ?? null
+      const before: Fields = JSON.parse(value ?? '{}')
+      const after = changeOf(before)
+      if (JSON.stringify(after) === JSON.stringify(before)) return 0
+      if (after.concurrency !== before.concurrency) await limitRunning(Number(after.concurrency ?? 0))
+      const rule =
+        after.max && after.duration
+          ? JSON.stringify({ max: Math.floor(+after.max), ms: Math.floor(+after.duration) })
+          : null
+      const changes = [
+        { note: { name: META, value: JSON.stringify(after) } },
+        { note: { name: WINDOW_NOTES.rule, value: rule } },
+      ]
+      if ((await link.changeIf('send', { ifNotes: [{ name: META, value }] }, changes)) !== null)
+        return Math.abs(Object.keys(after).length - Object.keys(before).length)
+    }
+  }
+
+  async function limitRunning(maxRunning: number): Promise<void> {
+    const request = requestOf(routes.createQueueAtStorage, { body: { name: link.queue, maxRunning } })
+    if ((await link.ask('configure', request, CHANGE_MS)).keptLimits !== undefined)
+      throw new QueueError(
+        'INVALID_CONFIG',
+        `an operator has pinned the limits of ${link.queue}. They are changed with: dmq queue limit ${link.queue} --max-running ${maxRunning}`,
+      )
+  }
+
+  async function setPaused(isPaused: boolean): Promise<void> {
+    const request = requestOf(isPaused ? routes.pauseQueueAtStorage : routes.resumeQueueAtStorage, {
+      params: link.params,
+    })
+    // With a key, a request that arrives after its own repeat does not undo a later call.
+    await link.ask('configure', { ...request, headers: { 'idempotency-key': randomUUID() } }, CHANGE_MS)
+  }
+
+  return {
+    async pause(isPaused) {
+      await setPaused(isPaused)
+      await link.change('send', { publish: { event: isPaused ? 'paused' : 'resumed' } })
+    },
+
+    setQueueMeta: values =>
+      changeFields(before => ({
+        ...before,
+        ...Object.fromEntries(Object.entries(values).map(([name, value]) => [name, `${value}`])),
+      })),
+    removeQueueMetaFields: names =>
+      changeFields(before =>
+        Object.fromEntries(Object.entries(before).filter(([name]) => !names.includes(name))),
+      ),
+    getQueueMeta: () => fieldsOf(null),
+    getQueueMetaField: async name => (await fieldsOf([name]))[name] ?? null,
+    getQueueMetaFields: names => fieldsOf(names).then(fields => names.map(name => fields[name] ?? null)),
+    hasQueueMetaField: async name => (await fieldsOf([name]))[name] !== undefined,
+
+    async isMaxed() {
+      const { notes = [], counts } = await link.read({ notes: [META] })
+      return counts.active >= Number(JSON.parse(notes[0]?.value ?? '{}').concurrency)
+    },
+
+    async setRateLimit(ms) {
+      await link.change('send', {
+        note: {
+          name: WINDOW_NOTES.count,
+          value: `${Number.MAX_SAFE_INTEGER}`,
+          forMs: Math.max(0, Math.ceil(ms) || 0),
+        },
+      })
+    },
+
+    async removeRateLimitKey() {
+      const wasOpen = (await windowLeftMs(link)) > 0
+      await link.change('send', { note: { name: WINDOW_NOTES.count, value: null } })
+      return Number(wasOpen)
+    },
+
+    getRateLimitTtl: async max => windowLeftMs(link, max || Number((await stored()).max) || undefined),
+
+    // The queue itself stays, since workers may wait at it. BullMQ has paused it before this call.
+    async obliterate({ force }) {
+      if (!force && (await link.read({})).counts.active > 0)
+        throw new Error('Cannot obliterate queue with active jobs')
+      await changeFields(() => ({}))
+      for (let from = 0, left = 1; left > 0; ) {
+        const { count, passed } = await link.change('manage', { removeNotes: { from } })
+        left = count!
+        from = passed!
+      }
+      for (const state of TRACKED_STATES) await removeAll(link, { state })
+      // Records of other senders have no status while they wait.
+      if ((await view()).lag > 0)
+        await link.ask(
+          'manage',
+          requestOf(routes.purgeQueueAtStorage, { params: link.params, body: {} }),
+          CHANGE_MS,
+        )
+      await link.change('manage', { count: { lastId: 0 } })
+      await setPaused(false)
+      return 0
+    },
+  } satisfies Partial<IQueueBackend>
+}

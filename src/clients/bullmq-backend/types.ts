@@ -1,0 +1,24 @@
+import type { ConnectOptions } from '../queue-library/types.ts'
+
+export type BackendOptions = ConnectOptions & {
+  /** For the queues that are created at their first use. */
+  readonly newQueues?: NewQueueSettings | undefined
+}
+
+export type NewQueueSettings = {
+  /** Default: 3, or as many as there are brokers. */
+  readonly replicationFactor?: number | undefined
+  /** How many completed jobs are kept at most, and how many failed ones. Default: 100,000. */
+  readonly historyMax?: number | undefined
+  /** And for how long. Default: 7 days. */
+  readonly historyMs?: number | undefined
+}
+
+/** What was found in Redis. All of it is in DMQ now. */
+export type Moved = {
+  readonly waiting: number
+  readonly prioritized: number
+  readonly delayed: number
+  readonly failed: number
+  readonly schedulers: number
+}

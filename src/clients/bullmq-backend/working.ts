@@ -1,0 +1,194 @@
+// The beginning and the end of attempts.
+
+import { setTimeout as pause } from 'node:timers/promises'
+import type { IQueueBackend, JobsOptions, MinimalJob, WorkerOptions } from 'bullmq'
+import { TRACKED_LIMITS } from '../../shared/protocol/rest/tracked-limits.ts'
+import type { ChangeOf, ChangeResult } from '../../shared/protocol/rest/tracked-schemas.ts'
+import { QueueError } from '../queue-library/errors.ts'
+import { successorOf, withKey } from './adding.ts'
+import type { Claims } from './claims.ts'
+import type { Fetched, Fetcher } from './fetcher.ts'
+import { addOf, delayMsOf, failureFields, jobJsonOf, keepOf, within } from './job-json.ts'
+import { isRefusal, type Link } from './link.ts'
+import { missingJob, missingLock, noLifo, otherLock } from './refusals.ts'
+import { windowLeftMs } from './settings.ts'
+
+/** BullMQ asks again at once after an error. */
+const AFTER_ERROR_MS = 1_000
+const PASSING = /^(UNREACHABLE|COMMIT_TIMEOUT|HTTP_5\d\d|\w+_NOT_AVAILABLE|NOT_ENOUGH_REPLICAS\w*)$/
+
+type End = Omit<ChangeOf<'end'>, 'id' | 'lock'>
+type Next = [job: unknown, id: string | 0, heldMs: number, dueAt: 0]
+
+export type WorkingParts = {
+  readonly link: Link
+  readonly options: Partial<WorkerOptions>
+  readonly fetcher: Fetcher
+  readonly claims: Claims
+  readonly report: (error: unknown) => void
+  /** Aborts when the worker closes. */
+  readonly closing: AbortSignal
+}
+
+export function working({ link, options, fetcher, claims, report, closing }: WorkingParts) {
+  const stalled: string[] = []
+
+  async function begin({ job, heldMs }: Fetched, token: string): Promise<Next> {
+    if (job === null) return [0, 0, heldMs, 0]
+    const status = job.status!
+    const { id, stalls, fields } = status
+    const json = jobJsonOf(status, job.value)
+    if (stalls > Number(fields.stalls ?? 0)) {
+      if (!options.skipStalledCheck) stalled.push(id)
+      if (stalls > (options.maxStalledCount ?? 1) && json.repeatJobKey === undefined)
+        json.deferredFailure = 'job stalled more than allowable limit'
+    }
+    await claims.add(
+      id,
+      { token, lock: status.lock!, receipt: job.receipt, lockMs: job.lockMs, stalls },
+      status.starts,
+    )
+    return [json, id, 0, 0]
+  }
+
+  async function end(
+    id: string,
+    token: string | undefined,
+    command: string,
+    given: End,
+    opts?: JobsOptions,
+  ): Promise<number> {
+    const claim = await claims.find(id, token, command)
+    const fields = claim?.stalls ? { ...given.fields, stalls: `${claim.stalls}` } : given.fields
+    const change = { id, ...given, ...(claim && { lock: claim.lock }), ...(fields && { fields }) }
+    const { error, state, at } = await send(change, opts).catch(failure => {
+      if (!PASSING.test(failure.code)) throw failure
+      // BullMQ repeats a call that fails with this code. After any other it would fail a job whose handler has succeeded.
+      report(failure)
+      throw new QueueError('ECONNREFUSED', failure.message, { cause: failure })
+    })
+    claims.delete(id, claim)
+    if (error === undefined) return at!
+    throw error.code === 'UNKNOWN_JOB'
+      ? missingJob(id, command)
+      : state === 'active'
+        ? otherLock(id, command)
+        : missingLock(id, command)
+  }
+
+  /** The job that has waited for this one is added in the same commit. */
+  async function send(
+    change: ChangeOf<'end'>,
+    { deduplication: rule }: JobsOptions = {},
+  ): Promise<ChangeResult> {
+    if (!rule?.keepLastIfActive)
+      return link.tryChange(change.lock === undefined ? 'manage' : 'work', { end: change })
+    for (const name = successorOf(rule.id); ; ) {
+      const value = (await link.note(name))?.value ?? null
+      const next = value === null ? null : { ...JSON.parse(value), timestamp: Date.now() }
+      const following =
+        next === null
+          ? []
+          : [
+              { note: { name, value: null } },
+              { add: withKey(addOf(next, next.opts.jobId), next.opts.deduplication) },
+            ]
+      const results = await link.changeIf('manage', { ifNotes: [{ name, value }] }, [
+        { end: change },
+        ...following,
+      ])
+      if (results !== null) return results[0]!
+    }
+  }
+
+  /** A job that is fetched beside the end of the last shares its commits. An error of that fetch is left to the next. */
+  async function finish(job: MinimalJob, token: string, fetchesNext: boolean, given: End) {
+    const ending = end(job.id!, token, 'moveToFinished', given, job.opts)
+    const isBeside =
+      fetchesNext && claims.own(job.id!)?.token === token && !job.opts.deduplication?.keepLastIfActive
+    const fetch = (): Promise<Fetched | null> => fetcher.next(token).catch(() => null)
+    const fetching = isBeside ? fetch() : null
+    const finishedOn = await ending.catch(async error => {
+      const spare = (await fetching)?.job
+      if (spare != null) fetcher.keep(spare)
+      throw error
+    })
+    const fetched = fetchesNext ? await (fetching ?? fetch()) : null
+    return { finishedOn, result: fetched === null ? undefined : await begin(fetched, token) }
+  }
+
+  return {
+    async moveToActive(token) {
+      try {
+        return await begin(await fetcher.next(token), token)
+      } catch (error) {
+        await pause(AFTER_ERROR_MS, null, { signal: closing }).catch(() => {})
+        throw error
+      }
+    },
+
+    async waitForJob(seconds) {
+      try {
+        return !closing.aborted && (await fetcher.wait(1_000 * seconds)) ? { member: '0', score: 0 } : null
+      } catch (error) {
+        await pause(AFTER_ERROR_MS, null, { signal: closing }).catch(() => {})
+        throw error
+      }
+    },
+
+    async moveToCompleted(job, returned, removeOnComplete, token, fetchesNext) {
+      const json: string | undefined = JSON.stringify(returned)
+      const keep = keepOf(removeOnComplete, options.removeOnComplete)
+      const result =
+        json === undefined ? {} : { result: within('return value', json, TRACKED_LIMITS.resultLength) }
+      return finish(job, token, fetchesNext, { outcome: 'completed', ...result, ...(keep && { keep }) })
+    },
+
+    // The list of failed jobs is BullMQ's dead-letter queue. A second one would keep what has been retried or cleaned there.
+    async moveToFailed(job, reason, removeOnFail, token, fetchesNext, changed) {
+      const keep = keepOf(removeOnFail, options.removeOnFail)
+      const fields = failureFields(changed)
+      return finish(job, token, fetchesNext, {
+        outcome: 'failed',
+        reason: fields.failedReason ?? `${reason}`,
+        fields,
+        hasNoLetter: true,
+        ...(keep && { keep }),
+      })
+    },
+
+    async moveToDelayed(id, timestamp, delay, token, { skipAttempt, fieldsToUpdate, fetchNext } = {}) {
+      const fields: Record<string, string> = { ...failureFields(fieldsToUpdate), delay: `${delay}` }
+      const why = skipAttempt
+        ? ({ outcome: 'postponed' } as const)
+        : ({ outcome: 'retried', reason: fields.failedReason ?? '' } as const)
+      await end(id, token, 'moveToDelayed', {
+        ...why,
+        delayMs: delayMsOf(timestamp + delay - Date.now()),
+        fields,
+      })
+      const fetched = fetchNext ? await fetcher.next(token!).catch(() => null) : null
+      return fetched?.job ? begin(fetched, token!) : []
+    },
+
+    async retryJob(id, lifo, token, { fieldsToUpdate } = {}) {
+      if (lifo) throw noLifo()
+      const fields = failureFields(fieldsToUpdate)
+      await end(id, token, 'retryJob', { outcome: 'retried', reason: fields.failedReason ?? '', fields })
+    },
+
+    async moveJobFromActiveToWait(id, token) {
+      await end(id, token, 'moveJobFromActiveToWait', { outcome: 'postponed' })
+      return Math.max(
+        0,
+        await windowLeftMs(link).catch(error => (isRefusal(error) ? 0 : Promise.reject(error))),
+      )
+    },
+
+    // Locks end in the cluster. This only tells of the stalled jobs that this worker has got since.
+    moveStalledJobsToWait: async () => stalled.splice(0),
+
+    extendLock: async (id, token, ms) => 1 - (await claims.extend([id], [token], ms)).length,
+    extendLocks: (ids, tokens, ms) => claims.extend(ids, tokens, ms),
+  } satisfies Partial<IQueueBackend>
+}
