@@ -15,6 +15,7 @@ import { type StrikeOptions, strike } from './faults.ts'
 import { type History, LOCK_MS, QUEUE, violationsIn } from './job-history.ts'
 import { leaderOf, PARTITIONS, startWithTopics } from './partitions.ts'
 import type { Report } from './report.ts'
+import { Tracked } from './tracked.ts'
 
 const BURST = { jobs: 50, everyMs: 100 }
 const PATIENCE_MS = 300_000
@@ -31,7 +32,7 @@ export type QueuesOptions = StrikeOptions & {
 
 /**
  * Jobs are sent, some for later, and workers over HTTP and share consumers take them. Some jobs fail once, some always.
- * A second queue has limits, unique and repeating jobs. Meanwhile nodes meet the faults of the soak of records, and workers are killed, stopped and paused.
+ * A second queue has limits, unique and repeating jobs, and a third has tracked jobs. Meanwhile nodes meet the faults of the soak of records, and workers are killed, stopped and paused.
  */
 export async function queues(options: QueuesOptions): Promise<Report> {
   const { seed, jobs, faultsMax, clients, losesPower, hasTls = false, tell } = options
@@ -47,6 +48,7 @@ export async function queues(options: QueuesOptions): Promise<Report> {
   )
   await using connection = connect({ urls, ...tlsIn(cluster.home), timeoutMs: PATIENCE_MS })
   const controls = await Controls.start(connection)
+  const tracked = await Tracked.start(connection)
 
   const sent: History['sent'][number][] = []
   let parts = 0
@@ -66,7 +68,7 @@ export async function queues(options: QueuesOptions): Promise<Report> {
   await crew.calm()
 
   tell('waiting for the last jobs')
-  const unfinished = await Promise.all([drained(cluster), controls.finish()]).then(
+  const unfinished = await Promise.all([drained(cluster), controls.finish(), tracked.finish()]).then(
     () => [],
     (error: Error) => [error.message],
   )
@@ -75,7 +77,13 @@ export async function queues(options: QueuesOptions): Promise<Report> {
   const [http, share] = [crew.eventsOf('http'), crew.eventsOf('share')]
   const letters = await lettersOf(cluster)
   const history = { sent, events: [...http, ...share], dead: new Set(letters) }
-  const violations = [...unfinished, ...crew.crashes, ...controls.violations, ...violationsIn(history)]
+  const violations = [
+    ...unfinished,
+    ...crew.crashes,
+    ...controls.violations,
+    ...tracked.violations,
+    ...violationsIn(history),
+  ]
   const count = (events: History['events'], kind: string): number =>
     events.filter(one => one.kind === kind).length
   return {
@@ -88,6 +96,7 @@ export async function queues(options: QueuesOptions): Promise<Report> {
       'streams open at the end': streams,
       dead: { jobs: history.dead.size, letters: letters.length },
       'with limits': controls.figures,
+      tracked: tracked.figures,
       faults: { ...faults, ...crew.faults },
       violations: violations.length,
     },

@@ -13,6 +13,30 @@ function mutation(id: string, file: string, find: string, replace: string): Muta
 /** Bugs of queues and schedules, at least one for each of their invariants. */
 export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
+    'the result of a late worker overwrites that of its successor',
+    'storage-node/queues/tracked/status.ts',
+    "return status.claim?.lock === lock && !isFinished(status) ? 'end' : 'lockLost'",
+    "return 'end'",
+  ),
+  mutation(
+    'the record of a removed tracked job gets a new status',
+    'storage-node/delivery/tracked/attempts.ts',
+    "if (!job.isRedriven || isSameJob) return 'accept'",
+    "if (isSameJob) return 'accept'",
+  ),
+  mutation(
+    'a job in the queue is not taken back for a more urgent one',
+    'storage-node/delivery/tracked/priority-window.ts',
+    'if (offered === 0) return false',
+    'if (offered >= 0) return false',
+  ),
+  mutation(
+    'a new leader of a schedule counts its events from the beginning',
+    'storage-node/delivery/tracked/counters.ts',
+    'return { ...stored, eras:',
+    'return { ...stored, lastEvents: 0, eras:',
+  ),
+  mutation(
     'an acknowledgement is answered before it is committed',
     'storage-node/delivery/in-shares.ts',
     'if (await share.commit()) return',
@@ -57,8 +81,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a new leader of a schedule passes over tombstones',
     'storage-node/delivery/schedule/schedule-leader.ts',
-    'if (record?.key) this.#note',
-    'if (record?.value) this.#note',
+    'if (isOnlyTracked) return',
+    'if (isOnlyTracked || record.value === null) return',
   ),
   mutation(
     'a round delivers jobs that are nearly due',
@@ -104,13 +128,13 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   ),
   mutation(
     'a partition without a leader fails the acknowledgements of all',
-    'storage-node/rest-api/endpoints/jobs.ts',
+    'storage-node/rest-api/queues/acknowledge.ts',
     'if (isPartial) return { lost, undecided',
     'if (false) return { lost, undecided',
   ),
   mutation(
     'a worker of 0.4 takes undecided receipts for confirmed',
-    'storage-node/rest-api/endpoints/jobs.ts',
+    'storage-node/rest-api/queues/acknowledge.ts',
     'if (isPartial) return { lost, undecided',
     'return { lost, undecided',
   ),

@@ -29,5 +29,9 @@ export const QUEUE_COUNTERS = {
   jobsRemoved: 'must',
   jobsRetried: 'must',
   limitsReached: 'must',
+  resultsStored: 'must',
+  lateResultsRefused: 'must',
+  trackedJobsRemoved: 'must',
+  prioritiesKept: 'must',
   queuesDrained: 'must',
 } as const satisfies Record<string, 'must' | 'may'>

@@ -31,7 +31,7 @@ function waitingIn({ world }: QueuesRun): string | null {
     ...(process?.assembled?.jobs.schedules.all ?? []),
   ])
   const isEmpty =
-    schedulers.length === 2 &&
+    schedulers.length === 3 &&
     schedulers.every(({ schedule }) => schedule.isLoaded && schedule.jobs.size === 0)
   return isEmpty ? null : 'a schedule has jobs, or no leader'
 }

@@ -1,5 +1,6 @@
 import type { Chance } from '../../harness/chance.ts'
 import { countHosts } from '../../src/shared/base/hosts.ts'
+import { scheduleNameOf } from '../../src/shared/base/schedule-name.ts'
 import { SCHEDULES_DELIVER_ONCE } from '../../src/shared/metadata/features.ts'
 import { ownConfigOf } from '../../src/shared/metadata/own-config.ts'
 import { scheduleTopicConfig } from '../../src/shared/metadata/schedule-topic.ts'
@@ -14,12 +15,13 @@ import { Truth } from '../copies/truth.ts'
 import { type Delivery, QueueInvariants } from '../invariants/queues.ts'
 import type { Plan } from '../plan.ts'
 import type { RunOptions } from '../run.ts'
-import { Controls, LIMITED, LIMITED_CONFIG, LIMITED_SCHEDULE } from './controls.ts'
+import { Controls, LIMITED, LIMITED_CONFIG } from './controls.ts'
 import { queuesDrain, storedOf } from './liveness.ts'
 import { drawQueuePlan, groupConfigOf, JOBS, LETTERS, SCHEDULE } from './plan.ts'
 import { QueueOperator } from './queue-operator.ts'
 import { Senders } from './senders.ts'
 import { consumeShared } from './share-consumer.ts'
+import { TRACKED, TRACKED_CONFIG, Tracked } from './tracked.ts'
 import { Trials } from './trials.ts'
 import { Worker } from './worker.ts'
 
@@ -34,7 +36,7 @@ export type Queue = {
   readonly judges: readonly QueueInvariants[]
 }
 
-/** Beside groups and transactions: a queue with a schedule, one on the topic that the transactions write, and one with limits. */
+/** Beside groups and transactions: a queue with a schedule, one on the topic that the transactions write, one with limits, and one with tracked jobs. */
 export class QueuesRun extends ClientsRun {
   readonly queuePlan = drawQueuePlan(this.chance.fork())
   readonly truth = new Truth(this)
@@ -43,6 +45,7 @@ export class QueuesRun extends ClientsRun {
   readonly client = this.clients.newClient()
   readonly queues: Queue[] = []
   #controls: Controls | null = null
+  #tracked: Tracked | null = null
   isAtPeace = false
 
   /** Scheduled jobs wait for the controller's clock too. One that is an hour behind would outlast the run. */
@@ -102,14 +105,22 @@ export class QueuesRun extends ClientsRun {
     // Retention waits only for a group that exists, so nothing is written before there is one.
     await this.createTopic(JOBS, plan.partitions, plan.cleanup)
     await this.createTopic(SCHEDULE, 1, { ...COMPACTED, ...scheduleTopicConfig(JOBS), 'segment.ms': '1000' })
-    await this.createTopic(LIMITED, 1, {})
-    await this.createTopic(LIMITED_SCHEDULE, 1, {
-      ...COMPACTED,
-      ...scheduleTopicConfig(LIMITED),
-      'segment.ms': '1000',
-    })
-    for (const group of [JOBS, OUTPUT, LIMITED]) {
-      const body = { group, config: group === LIMITED ? LIMITED_CONFIG : groupConfigOf(plan) }
+    for (const name of [LIMITED, TRACKED]) {
+      await this.createTopic(name, 1, {})
+      await this.createTopic(scheduleNameOf(name), 1, {
+        ...COMPACTED,
+        ...scheduleTopicConfig(name),
+        'segment.ms': '1000',
+      })
+    }
+    const configs = {
+      [JOBS]: groupConfigOf(plan),
+      [OUTPUT]: groupConfigOf(plan),
+      [LIMITED]: LIMITED_CONFIG,
+      [TRACKED]: TRACKED_CONFIG,
+    }
+    for (const [group, config] of Object.entries(configs)) {
+      const body = { group, config }
       await this.askUntil(
         'PATCH',
         '/configs',
@@ -124,6 +135,8 @@ export class QueuesRun extends ClientsRun {
     this.#guard(this.#createLetters())
     this.#controls = new Controls(this, this.chance.fork())
     this.#guard(this.#controls.work())
+    this.#tracked = new Tracked(this, this.chance.fork())
+    this.#guard(this.#tracked.work())
     this.#lookLater()
   }
 
@@ -218,6 +231,7 @@ export class QueuesRun extends ClientsRun {
     this.isAtPeace = true
     await super.peace()
     await this.#runToEnd(this.#controls!.drain(), 'the queue with limits is drained')
+    await this.#runToEnd(this.#tracked!.drain(), 'the tracked jobs have ended')
     await queuesDrain(this)
   }
 }

@@ -1,0 +1,251 @@
+import type { Chance } from '../../harness/chance.ts'
+import type { AcknowledgeAnswer, ReceivedJob } from '../../src/shared/protocol/rest/job-schemas.ts'
+import type {
+  Change,
+  ChangeResult,
+  EventsAnswer,
+  ReadAnswer,
+} from '../../src/shared/protocol/rest/tracked-schemas.ts'
+import { TrackedInvariants } from '../invariants/tracked.ts'
+import { violated } from '../invariants/violation.ts'
+import type { QueuesRun } from './run.ts'
+
+/** A topic, and the queue on it. */
+export const TRACKED = 'tracked'
+
+const LOCK_MS = 2_000
+/** The first is shorter than a node's own patience, so that repeats meet requests that are still under way. */
+const TIMEOUTS_MS = [1_500, 8_000]
+const DRAIN_MS = 240_000
+/** Longer than the moment in which the window of priorities counts begins. */
+const QUIET_MS = 400
+
+export const TRACKED_CONFIG = {
+  'share.auto.offset.reset': 'earliest',
+  'share.delivery.count.limit': '1000',
+  'share.record.lock.duration.ms': `${LOCK_MS}`,
+  'share.release.backoff.mode': 'fixed',
+  'share.release.backoff.ms': '300',
+}
+
+type Client = { readonly id: string; request: number }
+
+/** Senders, workers, readers and an operator of tracked jobs, under all faults. Each repeats a request until it is answered. */
+export class Tracked {
+  readonly #run: QueuesRun
+  readonly #chance: Chance
+  readonly #judge: TrackedInvariants
+  #cursor = '0'
+  #sending: Promise<unknown> = Promise.resolve()
+  #working: Promise<unknown> = Promise.resolve()
+  #isDrained = false
+
+  constructor(run: QueuesRun, chance: Chance) {
+    this.#run = run
+    this.#chance = chance
+    this.#judge = new TrackedInvariants(() => run.timeline.now)
+  }
+
+  async work(): Promise<void> {
+    const run = this.#run
+    await run.queueOperator.setStates(TRACKED, () => [])
+    const steps = [this.#send, this.#send, this.#remove, this.#look].map(async step => {
+      for (
+        const client = { id: this.#chance.uuid(), request: 0 };
+        !run.isAtPeace;
+        await run.sleep(this.#chance.exponential(700))
+      )
+        await step.call(this, client)
+    })
+    const loops = [this.#runJobs, this.#runJobs, this.#follow].map(
+      async (step: (name: string) => Promise<unknown>) => {
+        for (const name = this.#chance.uuid(); !this.#isDrained; ) await step.call(this, name)
+      },
+    )
+    this.#sending = Promise.all(steps)
+    this.#working = Promise.all(loops)
+    await Promise.all([this.#sending, this.#working])
+  }
+
+  #send(client: Client): Promise<void> {
+    const chance = this.#chance
+    const jobs = Array.from({ length: chance.pick([1, 1, 4]) }, () => ({
+      priority: chance.pick([0, 0, 1, 2, 3]),
+      delayMs: chance.pick([0, 0, 0, 600]),
+    }))
+    return this.#add(client, jobs)
+  }
+
+  async #add(
+    client: Client,
+    jobs: readonly { readonly priority: number; readonly delayMs: number }[],
+  ): Promise<void> {
+    const adds = jobs.map(job => {
+      const id = `t${this.#judge.jobs.size}`
+      const attempts = this.#chance.between(1, 3)
+      this.#judge.sending(id, { priority: job.priority, isDelayed: job.delayMs > 0, attemptsMax: attempts })
+      return { id, value: id, attempts, ...job }
+    })
+    for (let open = adds; open.length > 0; await this.#run.sleep(open.length === 0 ? 0 : 500)) {
+      const results = await this.#change(
+        client,
+        open.map(add => ({ add })),
+      )
+      if (results.some(({ duplicateOf }) => duplicateOf))
+        violated('Q15', `a repeated send is called a duplicate: ${JSON.stringify(results)}`)
+      for (const { id } of results) if (id !== undefined) this.#judge.added(id)
+      // A disk may be full.
+      open = open.filter((_, i) => results[i]?.id === undefined)
+    }
+  }
+
+  #recentId(): string | undefined {
+    const id = `t${this.#judge.jobs.size - this.#chance.between(1, 12)}`
+    return this.#judge.jobs.has(id) ? id : undefined
+  }
+
+  async #remove(client: Client): Promise<void> {
+    const id = this.#recentId()
+    if (id === undefined || this.#chance.happens(0.5)) return
+    this.#judge.removing(id)
+    const [result] = await this.#change(client, [{ remove: { id, evenIfActive: true } }])
+    if (result!.error !== undefined) return
+    this.#judge.removed(id)
+    this.#run.coverage.add('trackedJobsRemoved')
+  }
+
+  async #look(): Promise<void> {
+    const id = this.#recentId()
+    const askedAt = this.#run.timeline.now
+    if (id !== undefined)
+      this.#judge.read(id, (await this.#ask<ReadAnswer>('tracked/read', { ids: [id] })).jobs[0]!, askedAt)
+  }
+
+  async #follow(): Promise<number> {
+    const { events, next, hasGap } = await this.#ask<EventsAnswer>('tracked/events', {
+      after: this.#cursor,
+      waitMs: 1_000,
+    })
+    if (hasGap) violated('Q17', `a reader that keeps up is told of a gap after ${this.#cursor}`)
+    for (const event of events) this.#judge.heard(event)
+    this.#cursor = next
+    await this.#run.sleep(this.#chance.exponential(100))
+    return events.length
+  }
+
+  async #receive(worker: string, max: number, waitMs: number): Promise<ReceivedJob[]> {
+    const askedAt = this.#run.timeline.now
+    const { records } = await this.#ask<{ records: ReceivedJob[] }>('receive', {
+      worker,
+      max,
+      waitMs,
+      requestId: this.#chance.uuid(),
+    })
+    for (const { status } of records) this.#judge.began(status!, askedAt)
+    return records
+  }
+
+  async #runJobs(worker: string): Promise<void> {
+    const run = this.#run
+    const chance = this.#chance
+    for (const job of await this.#receive(worker, chance.pick([1, 3]), chance.pick([200, 700]))) {
+      const how = run.isAtPeace
+        ? 'completes'
+        : chance.pick([
+            'completes',
+            'completes',
+            'completes',
+            'completes',
+            'fails',
+            'fails',
+            'rejects',
+            'isLate',
+            'crashes',
+          ])
+      await run.sleep(
+        how === 'isLate'
+          ? LOCK_MS + chance.exponential(LOCK_MS)
+          : chance.exponential(run.isAtPeace ? 10 : 80),
+      )
+      const failure = [{ receipt: job.receipt, reason: 'no good' }]
+      if (how === 'fails' || how === 'rejects')
+        await this.#ask('acknowledge', how === 'fails' ? { release: failure } : { reject: failure })
+      else if (how !== 'crashes') await this.#complete(job)
+    }
+  }
+
+  async #complete({ receipt, status }: ReceivedJob): Promise<void> {
+    const result = `${status!.id} by lock ${status!.lock}`
+    const { lost } = await this.#ask<AcknowledgeAnswer>('acknowledge', { complete: [{ receipt, result }] })
+    if (lost.length === 0) this.#judge.completed(status!.id, result)
+    this.#run.coverage.add(lost.length === 0 ? 'resultsStored' : 'lateResultsRefused')
+  }
+
+  /** After the last fault: each job comes to an end, of which its events tell, and an idle queue keeps the order of priorities. */
+  async drain(): Promise<void> {
+    const { timeline, truth } = this.#run
+    await this.#sending
+    for (const end = timeline.now + DRAIN_MS; ; await this.#run.sleep(500)) {
+      const { counts } = await this.#ask<ReadAnswer>('tracked/read', {})
+      if (counts.delayed + counts.prioritized + counts.waiting + counts.active === 0) break
+      if (timeline.now > end)
+        violated('Q6', `not within ${DRAIN_MS} ms of peace: tracked jobs are ${JSON.stringify(counts)}`)
+    }
+    this.#isDrained = true
+    await this.#working
+    await this.#runByPriority()
+    while ((await this.#follow()) > 0);
+    for (const ids = [...this.#judge.jobs.keys()]; ids.length > 0; ) {
+      const page = ids.splice(0, 500)
+      const { jobs } = await this.#ask<ReadAnswer>('tracked/read', { ids: page })
+      for (const [i, id] of page.entries()) {
+        this.#judge.read(id, jobs[i]!, timeline.now)
+        this.#judge.checkEnd(id, jobs[i]!)
+      }
+    }
+    this.#judge.checkOrder(
+      truth.committed({ topic: TRACKED, partition: 0 }).map(({ record }) => record.value),
+    )
+  }
+
+  async #runByPriority(): Promise<void> {
+    const client = { id: this.#chance.uuid(), request: 0 }
+    const priorities = [5, 4, 4, 2, 1]
+    for (const priority of priorities) {
+      await this.#run.sleep(QUIET_MS)
+      await this.#add(client, [{ priority, delayMs: 0 }])
+    }
+    await this.#run.sleep(QUIET_MS)
+    const ran: number[] = []
+    while (ran.length < priorities.length)
+      for (const job of await this.#receive(client.id, 1, 700)) {
+        if (job.status!.priority < (ran.at(-1) ?? 0))
+          violated('Q16', `in an idle queue, priority ${job.status!.priority} runs after ${ran}`)
+        ran.push(job.status!.priority)
+        await this.#complete(job)
+      }
+    this.#run.coverage.add('prioritiesKept')
+  }
+
+  async #change(client: Client, changes: Change[]): Promise<ChangeResult[]> {
+    client.request += 1
+    return (await this.#ask<{ results: ChangeResult[] }>('tracked/change', { client, changes })).results
+  }
+
+  async #ask<Body>(path: string, asked: object): Promise<Body> {
+    const run = this.#run
+    const request = {
+      method: 'POST',
+      path: `/api/v1/storage/queues/${TRACKED}/${path}`,
+      body: JSON.stringify(asked),
+    }
+    for (; ; await run.sleep(this.#chance.exponential(150))) {
+      const { id } = this.#chance.pick(run.world.machines)
+      const answer = await run.records.ask(id, request, this.#chance.pick(TIMEOUTS_MS))
+      run.trace.note(id, path, () => `${request.body} -> ${JSON.stringify(answer)}`)
+      // Some responses are lost on their last metres.
+      if (answer?.status === 200 && (run.isAtPeace || !this.#chance.happens(0.05))) return answer.body as Body
+      if (answer?.status === 500) violated('Q6', `${path} fails: ${JSON.stringify(answer.body)}`)
+    }
+  }
+}
