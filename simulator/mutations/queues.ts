@@ -21,8 +21,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'the record of a removed tracked job gets a new status',
     'storage-node/delivery/tracked/attempts.ts',
-    "if (!job.isRedriven || isSameJob) return 'accept'",
-    "if (isSameJob) return 'accept'",
+    'if (!job.isRedriven || isSameJob)',
+    'if (isSameJob)',
   ),
   mutation(
     'a job in the queue is not taken back for a more urgent one',
@@ -81,8 +81,8 @@ export const QUEUES_BUGS: readonly Mutation[] = [
   mutation(
     'a new leader of a schedule passes over tombstones',
     'storage-node/delivery/schedule/schedule-leader.ts',
-    'if (isOnlyTracked) return',
-    'if (isOnlyTracked || record.value === null) return',
+    'if (!record?.key) return',
+    'if (!record?.key || !record.value) return',
   ),
   mutation(
     'a round delivers jobs that are nearly due',

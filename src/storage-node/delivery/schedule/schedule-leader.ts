@@ -63,6 +63,7 @@ export class ScheduleLeader {
   readonly tracked = new TrackedIndex()
   readonly loading: Promise<void>
   isLoaded = false
+  #hasTracked = false
   /** Called when a job may be due earlier than before. */
   onJobs: () => void = () => {}
   readonly #broker: Broker
@@ -161,8 +162,13 @@ export class ScheduleLeader {
       if (++count % RECORDS_PER_TURN === 0) await nextTurn(this.#broker.clock)
     }
 
-    await this.#noteBetween(await this.#restoreTracked(), this.#indexedAt, true)
-    await this.#noteBetween(this.#indexedAt, this.#end, false)
+    await this.#eachFrom(this.#indexedAt, (opened, offset) => this.#noteStored(opened, offset))
+    // Only now is their last snapshot known. Compaction may have removed the one that the index names.
+    if (this.#hasTracked)
+      await this.#eachFrom(await this.#restoreTracked(), (opened, offset) => {
+        const record = opened.recordAt(offset)
+        if (record?.key && isTrackedKey(record.key)) this.tracked.note(offset, record)
+      })
     this.isLoaded = this.isOurs
     this.onJobs()
   }
@@ -181,21 +187,23 @@ export class ScheduleLeader {
     return isWhole ? snapshot.from : this.#start
   }
 
-  async #noteBetween(from: number, end: number, isOnlyTracked: boolean): Promise<void> {
-    for await (const piece of this.#piecesBetween(from, end)) {
+  async #eachFrom(from: number, note: (opened: OpenedBatch, offset: number) => void): Promise<void> {
+    for await (const piece of this.#piecesBetween(from, this.#end)) {
       const opened = await this.#source.open(piece)
       for (let offset = Math.max(piece.first, from); offset < piece.end; offset++) {
-        this.#noteStored(opened, offset, isOnlyTracked)
+        note(opened, offset)
         if (offset % RECORDS_PER_TURN === 0) await nextTurn(this.#broker.clock)
       }
     }
   }
 
-  #noteStored(opened: OpenedBatch, offset: number, isOnlyTracked = false): void {
+  #noteStored(opened: OpenedBatch, offset: number): void {
     const record = opened.recordAt(offset)
     if (!record?.key) return
-    if (isTrackedKey(record.key)) return this.tracked.note(offset, record)
-    if (isOnlyTracked) return
+    if (isTrackedKey(record.key)) {
+      this.#hasTracked = true
+      return this.tracked.noteSnapshot(offset, record)
+    }
     this.#note(offset, entryOf(record, record.timestamp))
     if (isBatchKey(record.key)) this.pending.load(offset, record)
   }

@@ -31,8 +31,12 @@ export class TrackedIndex {
           sortKey: placing.sortKey,
           turn: placing.turn,
         })
-    } else if (isOfKind(key, 'snapshot') && record.value !== null)
-      this.snapshot = { ...JSON.parse(record.value.toString()), offset }
+    } else this.noteSnapshot(offset, record)
+  }
+
+  noteSnapshot(offset: number, { key, value }: KeyAndValue): void {
+    if (isOfKind(key!, 'snapshot') && value !== null)
+      this.snapshot = { ...JSON.parse(value.toString()), offset }
   }
 
   /** Takes the rows of the last snapshot. Resolves with false, and an empty table, if a part of it is gone. */
