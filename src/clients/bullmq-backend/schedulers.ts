@@ -97,7 +97,7 @@ export function schedulers(link: Link) {
         const next = await freeTime(id, wanted, every, isReplaced ? last.id : undefined)
 
         const { name, tz, limit, pattern, startDate, endDate } = given
-        const offset = timing.offset || (every > 0 && !isReplaced ? wanted % every : before?.fields.offset)
+        const offset = timing.offset || (isReplaced ? before!.fields.offset : wanted % every || 0)
         const all = {
           name,
           tz,
