@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core'
 import { CHROMIUM, launch, Visit } from '../../harness/console/browser.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { unlessInstalled } from '../../harness/installed.ts'
+import { connect } from '../../src/clients/queue-library/index.ts'
 import { HOUR_MS, QueueScene } from '../queues/queue-scene.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)>'
@@ -26,6 +27,35 @@ describe('the console shows and changes queues', unlessInstalled(CHROMIUM), () =
     for (const id of ['remind-ada', 'remind-bob']) await scene.schedule('mails', id, HOUR_MS)
   })
   after(() => Promise.all([browser?.close(), cluster?.[Symbol.asyncDispose]()]))
+
+  test('a tracked job is followed from its progress to its result, and all that it tells stays text', async () => {
+    await using connection = connect({ urls: cluster.storage[0]!.url })
+    const queue = await connection.createQueue('reports', { backoff: 'off', track: true })
+    await queue.send(MARKUP, { id: '0:7', name: MARKUP })
+    const [half, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    queue.work(
+      async job => {
+        if (job.attempt === 1) throw new Error(MARKUP)
+        await Promise.all([job.log(MARKUP), job.progress(20), half.promise])
+        await Promise.all([job.progress(60), done.promise])
+        return { html: MARKUP }
+      },
+      { onError() {} },
+    )
+    await using visit = await Visit.open(browser, cluster.url, 'queues/reports/tracked')
+    await visit.rows('Tracked jobs', ([row]) => row?.[1] === MARKUP && row[6]!.includes('20 %'))
+    await visit.isAccessible()
+    await visit.page.getByRole('link', { name: '0:7' }).click()
+    await visit.sees(/Progress.*20 %.*Failed attempts.*<img src=x.*Log.*<img src=x/s, 'dialog')
+    half.resolve()
+    await visit.sees(/60 %/, 'dialog')
+    done.resolve()
+    await visit.sees(/completed.*Result.*"html": "<img src=x/s, 'dialog')
+    await visit.isAccessible()
+    await visit.go('queues/reports/tracked?state=completed')
+    await visit.rows('Tracked jobs', ([row]) => row?.at(-1) === JSON.stringify({ html: MARKUP }))
+    await scene.write('DELETE', '/queues/reports')
+  })
 
   test('a queue shows its jobs by state, and a dead one with its reason; it is paused and redriven', async () => {
     await using visit = await Visit.open(browser, cluster.url, 'queues')

@@ -1,0 +1,190 @@
+// Tracked jobs beside the other features: leaders that fail, Kafka's share consumers, copies, permissions, and the command line.
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { copy } from '../../harness/copying.ts'
+import { InnerCluster } from '../../harness/inner-cluster.ts'
+import { workShared } from '../../harness/kafka/share-worker.ts'
+import { until } from '../../harness/until.ts'
+import { connect, type Queue, Reject } from '../../src/clients/queue-library/index.ts'
+import { failureOf, HOUR_MS, PATIENTLY, QUIETLY, Scene } from '../queue-client/scene.ts'
+
+const connectTo = (cluster: InnerCluster) =>
+  connect({ urls: cluster.storage.map(({ url }) => url), timeoutMs: PATIENTLY.withinMs })
+const idsIn = async (queue: Queue<unknown>, state: 'completed' | 'failed') =>
+  (await queue.statuses({ state })).map(({ id }) => id).reverse()
+
+test('statuses, logs, results, priorities and the place of a reader of events survive each broker', async () => {
+  await using scene = await Scene.start({ brokers: 3 })
+  const queue = scene.connect().queue<number>(await scene.newQueue(), { track: true })
+  // So many that a new leader begins with a snapshot.
+  const ids = await queue.sendMany(
+    Array.from({ length: 6_000 }, (_, value) => ({ value, priority: 6_000 - value })),
+  )
+  const events = (await queue.events())[Symbol.asyncIterator]()
+  for (const [i, brokerId] of scene.cluster.brokers.entries()) {
+    const value = 5_999 - i
+    const [begun, goOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const worker = queue.work(async job => {
+      await job.log('before')
+      begun.resolve()
+      await goOn.promise
+      await job.log('after')
+      return job.value
+    }, QUIETLY)
+    await begun.promise
+    const [result, stopping] = [queue.result(ids[value]!), worker.stop({ graceMs: HOUR_MS })]
+    const leader = await scene.cluster.leader(`${queue.name}.scheduled`)
+    await leader.kill()
+    goOn.resolve()
+    assert.deepEqual([await result, await queue.log(ids[value]!)], [value, ['before', 'after']], brokerId)
+    await stopping
+    for (const event of ['active', 'completed'])
+      assert.deepEqual(await events.next().then(({ value }) => [value.event, value.id]), [event, ids[value]])
+    await leader.start()
+    await scene.cluster.settled(PATIENTLY)
+  }
+  const { prioritized, completed } = (await queue.counts()).tracked!
+  assert.deepEqual([prioritized, completed], [5_997, 3])
+})
+
+test('a share consumer gets tracked jobs by priority, and no removed one; their statuses follow', async () => {
+  await using cluster = await InnerCluster.start()
+  await using connection = connectTo(cluster)
+  const queue = await connection.createQueue<string>('mails', { partitions: 1 })
+  for (const [id, priority] of [
+    ['removed', 0],
+    ['third', 3],
+    ['second', 2],
+    ['first', 1],
+  ] as const)
+    await queue.send(id, { id, priority })
+  await queue.remove('removed')
+  await until(
+    'the most urgent job is in the topic',
+    async () => (await queue.jobs({ state: 'available' })).map(({ id }) => id).join() === 'first',
+  )
+
+  const [got, stop] = [[] as string[], new AbortController()]
+  const working = workShared({
+    ports: cluster.kafkaPorts,
+    group: 'mails',
+    topic: 'mails',
+    maxRecords: 10,
+    signal: stop.signal,
+    judge: records =>
+      records.map(record => ({
+        ...record,
+        type: got.push(JSON.parse(`${record.record!.value}`)) === 2 ? 'reject' : 'accept',
+      })),
+    confirmed() {},
+  })
+  assert.equal(await queue.result('third'), undefined)
+  stop.abort()
+  await working
+  assert.deepEqual(got, ['first', 'second', 'third'])
+  assert.match((await failureOf(queue.result('second'))).message, /share consumer has rejected it/)
+})
+
+for (const way of ['cluster', 'backup'])
+  test(`dmq copy takes tracked jobs in every state through a ${way}, and each unfinished one runs once`, async t => {
+    await using source = await InnerCluster.start()
+    await using target = await InnerCluster.start()
+    await using here = connectTo(source)
+    await using there = connectTo(target)
+    const queue = await here.createQueue<string>('mails', { partitions: 1, track: true })
+    await queue.sendMany(['done', 'dead'].map(id => ({ value: id, id })))
+    const worker = queue.work(
+      async ({ value, log }) =>
+        log('a line').then(() => (value === 'dead' ? Promise.reject(new Reject('no')) : 42)),
+      QUIETLY,
+    )
+    await failureOf(queue.result('dead'))
+    await worker.stop()
+    await queue.sendMany([
+      { value: 'late', id: 'late', priority: 9 },
+      { value: 'soon', id: 'soon', priority: 1 },
+      { value: 'now', id: 'now' },
+      { value: '', id: 'gone' },
+      { value: '', id: 'later', delay: '1h' },
+    ])
+    await queue.remove('gone')
+
+    const from = `--from kafka://localhost:${source.kafkaPorts[0]}`
+    if (way === 'cluster') await copy(`${from} --to ${target.url} --finish`)
+    else {
+      const folder = mkdtempSync(join(tmpdir(), 'dmq-tracked-'))
+      t.after(() => rmSync(folder, { recursive: true }))
+      await copy(`${from} --to ${folder}`)
+      await copy(`--from ${folder} --to ${target.url} --finish`)
+    }
+    const copied = there.queue<string>('mails')
+    assert.deepEqual(
+      [await copied.result('done'), await copied.log('done'), await idsIn(copied, 'failed')],
+      [42, ['a line'], ['dead']],
+    )
+    const ran: string[] = []
+    copied.work(({ value }) => void ran.push(value))
+    await copied.result('late')
+    assert.deepEqual(
+      [ran, (await copied.status('later'))?.state, await copied.status('gone')],
+      [['now', 'soon', 'late'], 'delayed', null],
+    )
+  })
+
+test('senders add, workers tell of their own jobs, and only --manage reads results; an operator sees no contents', async () => {
+  const users = {
+    sender: { password: 'secret', send: ['mails'] },
+    runner: { password: 'secret', work: ['mails'] },
+    manager: { password: 'secret', manage: ['mails'] },
+    operator: { password: 'secret', roles: ['operator'] },
+  } as const
+  await using scene = await Scene.start({ security: { users }, queues: { mails: {} } })
+  const as = (user: string) => scene.connect({ user, password: 'secret' }).queue('mails', { track: true })
+  const [sender, runner, manager, operator] = Object.keys(users).map(as) as [
+    Queue<unknown>,
+    Queue<unknown>,
+    Queue<unknown>,
+    Queue<unknown>,
+  ]
+  const [id, refused] = await Promise.all([
+    sender.send('private', { name: 'invoice' }),
+    failureOf(sender.purge({ state: 'completed' })),
+  ])
+  assert.equal(refused.code, 'TOPIC_AUTHORIZATION_FAILED')
+  await sender.send(1, { id: 'later', delay: '1h' })
+  await sender.cancel('later')
+  runner.work(job => job.progress('half').then(() => 'a secret'), { onError: assert.ifError })
+  assert.deepEqual([await manager.result(id), await manager.status('later')], ['a secret', null])
+
+  for (const queue of [sender, runner])
+    for (const call of [queue.status(id), queue.result(id), queue.events()].map(failureOf))
+      assert.equal((await call).code, 'TOPIC_AUTHORIZATION_FAILED')
+  assert.equal((await failureOf(runner.send(1))).code, 'TOPIC_AUTHORIZATION_FAILED')
+  for (const seen of [await operator.status(id), await operator.job(id)])
+    assert.doesNotMatch(JSON.stringify(seen), /private|invoice|half|secret/)
+  assert.equal((await operator.status(id))?.state, 'completed')
+  assert.equal((await failureOf(operator.result(id))).code, 'TOPIC_AUTHORIZATION_FAILED')
+})
+
+test('the command line sends a tracked job, and shows its status, log, result and events as text', async () => {
+  await using cluster = await InnerCluster.start()
+  await using connection = connectTo(cluster)
+  const dmq = (line: string) => cluster.dmq('queue', ...line.split(' '))
+  await dmq('create reports --track --history 1d')
+  assert.match(await dmq('send reports --value 5 --id may --job-name monthly --priority 2'), /1 job sent/)
+  assert.match(await dmq('tracked reports --state prioritized'), /1 prioritized.*may +monthly +2 /s)
+  connection.queue('reports').work(job => job.log('\x1b[2Jpage 1').then(() => ({ pages: 1 })))
+  assert.match(await dmq('result reports may --wait 2m'), /^\{"pages":1\}/)
+  assert.match(await dmq('job reports may'), /name +monthly.*state +completed.*result +\{"pages":1\}/s)
+  assert.match(await dmq('log reports may'), /^\\\w+\[2Jpage 1/)
+  assert.match(
+    await dmq('events reports --after 0 --no-follow'),
+    /added +may +monthly.*active +may.*completed +may/s,
+  )
+  assert.match(await dmq('describe reports'), /tracked .*1 completed.*tracks +all jobs/s)
+  assert.match(await dmq('remove reports may'), /had completed, and is removed/)
+})
