@@ -8,7 +8,11 @@ import { freePortsInRow } from '../harness/ports.ts'
 import { until } from '../harness/until.ts'
 
 /** What each sample prints, in the order of the page. */
-const PRINTS = [/sent to ada@example.com\nsent to bob@example.com/, /received \{"sum":12\}/]
+const PRINTS = [
+  /sent to ada@example.com\nsent to bob@example.com/,
+  /the result is 42/,
+  /received \{"sum":12\}/,
+]
 
 export async function tryReadme(clone: string): Promise<void> {
   const [metadata, , , storage, , , kafka] = (await freePortsInRow(9)).map(String)
