@@ -1,22 +1,29 @@
 // The other job queues are installed when a row first needs them, and are no dependencies of the package.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 
 const FOLDER = resolve('.dmq', 'queue-peers')
 const SERVERS = ['redis-server=8.8.0', 'rabbitmq-server=4.2.5']
-const CLIENTS = ['bullmq@6.9.0', 'ioredis@5.9.2', 'amqplib@2.4.4']
+const CLIENTS = [
+  'bullmq@6.9.0',
+  'bullmq-oldest@npm:bullmq@6.0.0',
+  'ioredis@5.9.2',
+  'pg@8.23.1',
+  'amqplib@2.4.4',
+]
 
 function installOnce(folder: string, program: string, args: readonly string[]): void {
   const done = `${folder}.done`
-  if (existsSync(done)) return
+  const wanted = args.filter(arg => arg !== folder).join(' ')
+  if (existsSync(done) && readFileSync(done, 'utf8') === wanted) return
   mkdirSync(FOLDER, { recursive: true })
   const { status, error } = spawnSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'] })
   if (status !== 0)
     throw new Error(`${program} ${args.join(' ')} has failed${error ? `; is ${program} installed?` : ''}`)
-  writeFileSync(done, '')
+  writeFileSync(done, wanted)
 }
 
 /** Returns the folder with the programs of Redis and RabbitMQ, from conda-forge. */
@@ -26,7 +33,7 @@ export function peerPrograms(): string {
   return join(folder, 'bin')
 }
 
-export function peerClient(name: 'bullmq' | 'amqplib'): any {
+export function peerClient(name: 'bullmq' | 'bullmq-oldest' | 'amqplib'): any {
   const folder = join(FOLDER, 'clients')
   installOnce(folder, 'npm', ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', ...CLIENTS])
   return createRequire(join(folder, 'package.json'))(name)

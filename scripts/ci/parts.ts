@@ -184,8 +184,8 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
   },
   {
     name: 'bullmq',
-    about: 'the same steps in DMQ and in BullMQ',
-    files: ['test/queue-client/bullmq.long.ts'],
+    about: 'the same steps in dmq-queue and in BullMQ, BullMQ on Redis and on DMQ, and the move between them',
+    files: ['test/queue-client/bullmq.long.ts', 'test/bullmq/*.long.ts'],
   },
   {
     name: 'cost',

@@ -16,6 +16,13 @@ test('packages: the server installs only what cannot be bundled, and the queue l
     Object.keys(manifestOf('packages/dmq-queue')).filter(key => /dependencies/i.test(key)),
     [],
   )
+  const bullmq = manifestOf('packages/dmq-bullmq')
+  assert.deepEqual(
+    Object.keys(bullmq)
+      .filter(key => /dependencies/i.test(key))
+      .map(key => [key, Object.keys(bullmq[key])]),
+    [['peerDependencies', ['bullmq']]],
+  )
 })
 
 test('packages: no package is loaded with require, which the bundler does not follow, unless it is installed', () => {

@@ -35,6 +35,7 @@ export async function surface(): Promise<string[]> {
   const libraries = [
     ...library('testing', 'testing', ['index', 'global', 'types']),
     ...library('queue', 'clients/queue-library', ['index', 'types']),
+    ...library('bullmq', 'clients/bullmq-backend', ['index', 'types']),
   ]
   return [
     ...new Set([

@@ -10,11 +10,12 @@ test('the lock file, the chart, the changelog, the manual and the examples have 
   const places: [string, RegExp][] = [
     ['package-lock.json', /"name": "dmq",\s+"version": "(.*)"/g],
     ['packages/dmq-queue/package.json', /"version": "(.*)"/g],
+    ['packages/dmq-bullmq/package.json', /"version": "(.*)"/g],
     ['deploy/helm/dmq/Chart.yaml', /^(?:version|appVersion): (.*)/gm],
     ['CHANGELOG.md', /(?<!\n## [\s\S]*)\n## (.*)/g],
     ...globSync(['README.md', '{docs,packages}/**/*.md', 'examples/*/package.json'], {
       cwd: PACKAGE_FOLDER,
-    }).map((file): [string, RegExp] => [file, /\bdmq(?:-queue)?[-:](\d+\.\d+\.\d+)/g]),
+    }).map((file): [string, RegExp] => [file, /\bdmq(?:-queue|-bullmq)?[-:](\d+\.\d+\.\d+)/g]),
   ]
   const found = places.flatMap(([file, pattern]) =>
     Array.from(read(file).matchAll(pattern), ([, version]) => ({ file, version })),

@@ -1,0 +1,264 @@
+// What the backend does beyond BullMQ's own behaviour. `beside-redis.long.ts` compares that.
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, afterEach, before, test } from 'node:test'
+import fc from 'fast-check'
+import { until } from '../../harness/until.ts'
+import { bundleBullMq } from '../../scripts/bundle.ts'
+import { dmqBackend, queueNameOf } from '../../src/clients/bullmq-backend/index.ts'
+import { topicNameFault } from '../../src/shared/metadata/topic.ts'
+import { failureOf, HOUR_MS, PATIENTLY, Scene } from '../queue-client/scene.ts'
+import { Application } from './application.ts'
+
+const users = {
+  root: { password: 'secret', roles: ['admin'] },
+  sender: { password: 'secret', send: ['guarded', 'missing'] },
+  runner: { password: 'secret', work: ['guarded'] },
+} as const
+const bullmq = createRequire(import.meta.url)('bullmq')
+const apps: Application[] = []
+let scene: Scene
+let app: Application
+let queues = 0
+
+function as(user: string, options = {}): Application {
+  const backend = dmqBackend({
+    urls: scene.cluster.urls,
+    user,
+    password: 'secret',
+    timeoutMs: PATIENTLY.withinMs,
+    ...options,
+  })
+  apps.push(new Application(bullmq, backend))
+  return apps.at(-1)!
+}
+const newName = () => `bull-${++queues}`
+const library = (name: string) => scene.connect({ user: 'root', password: 'secret' }).queue(name)
+
+before(async () => {
+  scene = await Scene.start({ security: { users } })
+  app = as('root')
+})
+afterEach(async () => {
+  for (const one of apps) await one.close()
+  await scene.clear()
+})
+after(() => scene?.[Symbol.asyncDispose]())
+
+test('dmq-bullmq: its bundle needs nothing but Node, and refuses wrong options at once', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'dmq-bullmq-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const sources = await bundleBullMq(folder)
+  assert.deepEqual(
+    sources.filter(
+      source =>
+        !/^(src\/(clients\/(queue-library|bullmq-backend)|shared\/(protocol|base))\/|lean-routes:)/.test(
+          source,
+        ),
+    ),
+    [],
+  )
+  assert.doesNotMatch(readFileSync(join(folder, 'index.cjs'), 'utf8'), /require\("(?!node:)/)
+  const built = createRequire(import.meta.url)(join(folder, 'index.cjs'))
+  assert.deepEqual(Object.keys(built), ['dmqBackend', 'moveFromRedis', 'queueNameOf'])
+  assert.throws(() => built.dmqBackend({ urls: undefined }), /needs urls/)
+  assert.throws(() => built.dmqBackend({ url: 'http://a' }), /has no option 'url'/)
+})
+
+test('any name and prefix gives a queue of its own, and usual names stay', () => {
+  assert.deepEqual(
+    [
+      queueNameOf('email_queue.v2'),
+      queueNameOf('{email-queue}'),
+      queueNameOf('mails', 'shop'),
+      queueNameOf('mails.scheduled'),
+      queueNameOf('dlq.mails'),
+    ],
+    ['email_queue.v2', '_x7bemail-queue_x7d', 'shop--mails', 'mails_x2escheduled', 'dlq_x2emails'],
+  )
+  const text = fc
+    .array(fc.constantFrom('a', '-', '_', '.', 'x', '2d', '_x2d', 'é', 'bull', 'z'.repeat(90)), {
+      minLength: 1,
+      maxLength: 4,
+    })
+    .map(parts => parts.join(''))
+  const owners = new Map<string, string>()
+  fc.assert(
+    fc.property(text, text, (name, prefix) => {
+      const queue = queueNameOf(name, prefix)
+      assert.ok(topicNameFault(queue) === null && queue.length <= 200 && !queue.startsWith('__'), queue)
+      assert.equal(owners.get(queue) ?? `${prefix}:${name}`, `${prefix}:${name}`)
+      owners.set(queue, `${prefix}:${name}`)
+    }),
+    { seed: 1, numRuns: 5_000 },
+  )
+})
+
+test('a queue appears at its first use; its jobs are jobs of DMQ, and time can be advanced', async () => {
+  const name = `{${newName()}}`
+  const [queue, events] = [app.queue(name, { prefix: 'shop' }), await app.events(name, { prefix: 'shop' })]
+  const job = await queue.add('welcome', { to: 'ada' }, { delay: HOUR_MS })
+  const result = job.waitUntilFinished(events)
+  app.worker(name, async ({ data }: any) => `sent to ${data.to}`, { prefix: 'shop' })
+  await scene.cluster.advance(HOUR_MS)
+  assert.equal(await result, 'sent to ada')
+  const status = await library(queueNameOf(name, 'shop')).status(job.id)
+  assert.deepEqual([status?.name, status?.value, status?.result], ['welcome', { to: 'ada' }, 'sent to ada'])
+  // The clocks differ by an hour now.
+  assert.equal(await (await queue.add('later', {}, { delay: 60_000 })).getState(), 'delayed')
+})
+
+test('a record of a Kafka producer reaches a worker, and one that is no JSON fails with that reason', async () => {
+  const name = newName()
+  await scene.cluster.createTopic(name, { partitions: 2 })
+  await scene.cluster.produce(
+    name,
+    { value: '{"n":1}', partition: 0, headers: { 'dmq-job-name': 'order' } },
+    { value: 'plain', partition: 0 },
+  )
+  const queue = app.queue(name)
+  app.worker(name, async (job: any) => [job.name, job.data])
+  const [failed] = await until(
+    'one has failed',
+    async () => (await queue.getFailedCount()) === 1 && queue.getFailed(),
+  )
+  assert.deepEqual([(await queue.getJob('0-0')).returnvalue, failed.data], [['order', { n: 1 }], 'plain'])
+  assert.match(failed.failedReason, /not valid JSON/)
+})
+
+test('what is left out fails at once, by its name, and the jobs beside it are added', async () => {
+  const queue = app.queue(newName())
+  const calls: [Promise<unknown>, RegExp][] = [
+    [queue.add('a', {}, { lifo: true }), /not support lifo/],
+    [queue.add('a', {}, { parent: { id: '1', queue: 'bull:other' } }), /not support flows/],
+    [queue.add('a', {}, { delay: 400 * 24 * HOUR_MS }), /over a year/],
+    [queue.add('a', {}, { priority: -1 }), /Priority should be/],
+    [queue.add('a', {}, { jobId: 'x'.repeat(501) }), /jobId has 501/],
+    [queue.add('a', 'x'.repeat(2 ** 20)), /max.message.bytes/],
+    [app.flows().add({ name: 'a', queueName: queue.name }), /not support flows/],
+  ]
+  const [errors] = await Promise.all([
+    Promise.all(calls.map(([call]) => failureOf(call))),
+    queue.add('good', {}),
+  ])
+  for (const [i, { message }] of errors.entries()) assert.match(message, calls[i]![1])
+  assert.throws(() => queue.getBackend().client, /not support Redis's client/)
+  assert.equal(await queue.count(), 1)
+})
+
+test('with logins, a refusal names the permission and the command that gives it', async () => {
+  await app.queue('guarded').waitUntilReady()
+  const sender = as('sender').queue('guarded')
+  const { id } = await sender.add('a', {})
+  assert.match(
+    (await failureOf(sender.getJob(id))).message,
+    /READ.*guarded.scheduled.*dmq acl add sender --manage guarded$/,
+  )
+  assert.match(
+    (await failureOf(sender.pause())).message,
+    /dmq acl add sender --group guarded --operation alter-configs$/,
+  )
+  assert.match(
+    (await failureOf(as('sender').queue('missing').add('a', {}))).message,
+    /does not exist.*dmq queue create missing --track/,
+  )
+  as('runner').worker('guarded', async (job: any) =>
+    Promise.all([job.updateProgress(1), job.log('a line')]).then(() => 'done'),
+  )
+  assert.equal(await library('guarded').result(id), 'done')
+})
+
+test('another process renews and finishes a job by its id and token, and a wrong token is refused', async () => {
+  const name = newName()
+  const { id } = await app.queue(name).add('a', {})
+  await app.worker(name, null, { lockDuration: HOUR_MS }).getNextJob('mine')
+  const job = await as('root').queue(name).getJob(id)
+  assert.deepEqual([await job.extendLock('mine', 5_000), await job.extendLock('other', 5_000)], [1, 0])
+  assert.match((await failureOf(job.moveToCompleted(1, 'other', false))).message, /Lock mismatch/)
+  await job.moveToCompleted(2, 'mine', false)
+  assert.equal(await library(name).result(id), 2)
+})
+
+test('a crash uses no attempt, and a job that stalls too often fails', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  await queue.addBulk([
+    { name: 'once', data: {} },
+    { name: 'twice', data: {} },
+  ])
+  for (const crashes of [2, 1]) {
+    const worker = app.worker(name, null, { lockDuration: HOUR_MS })
+    const jobs = [await worker.getNextJob('a'), await worker.getNextJob('b')]
+    if (crashes === 1)
+      await jobs
+        .find(job => job.name === 'once')
+        .moveToCompleted('done', jobs[0].name === 'once' ? 'a' : 'b', false)
+    await scene.cluster.advance(2 * HOUR_MS, { endLocks: true })
+  }
+  app.worker(name, async () => 'ran')
+  const [failed] = await until(
+    'one has failed',
+    async () => (await queue.getFailedCount()) === 1 && queue.getFailed(),
+  )
+  assert.deepEqual(
+    [failed.name, failed.failedReason, (await queue.getCompleted())[0].attemptsMade],
+    ['twice', 'job stalled more than allowable limit', 1],
+  )
+})
+
+test('a limiter lets its maximum begin in each window, among all workers', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  await queue.addBulk(Array.from({ length: 7 }, () => ({ name: 'a', data: {} })))
+  const options = { concurrency: 5, limiter: { max: 3, duration: HOUR_MS }, maximumRateLimitDelay: 20 }
+  for (let i = 0; i < 2; i++) app.worker(name, async () => {}, options)
+  for (const completed of [3, 6]) {
+    await until(`${completed} have run`, async () => (await queue.getCompletedCount()) >= completed)
+    assert.deepEqual(
+      [await queue.getJobCounts('completed', 'waiting'), (await queue.getRateLimitTtl(3)) > 0],
+      [{ completed, waiting: 7 - completed }, true],
+    )
+    await scene.cluster.advance(HOUR_MS)
+  }
+})
+
+test('jobs that were fetched for slots which a worker no longer has go back, and have not started', async () => {
+  const name = newName()
+  const queue = app.queue(name)
+  await queue.addBulk(Array.from({ length: 5 }, () => ({ name: 'a', data: {} })))
+  const goOn = Promise.withResolvers<void>()
+  const worker = app.worker(name, (job: any) => goOn.promise.then(() => job.attemptsStarted), {
+    concurrency: 5,
+    autorun: false,
+  })
+  worker.concurrency = 1
+  void worker.run()
+  await new Promise(resolve => worker.once('active', resolve))
+  await until('four wait again', async () => (await queue.getWaitingCount()) === 4)
+  goOn.resolve()
+  await until('all have run', async () => (await queue.getCompletedCount()) === 5)
+  assert.deepEqual(
+    (await queue.getCompleted()).map((job: any) => job.returnvalue),
+    [1, 1, 1, 1, 1],
+  )
+})
+
+test('a job whose outcome cannot be stored for a while is not failed for that', async () => {
+  const name = newName()
+  const relay = await scene.relay()
+  const { id } = await app.queue(name).add('a', {})
+  const worker = as('root', { urls: relay.url, timeoutMs: 3_000 }).worker(name, async () => 'done', {
+    runRetryDelay: 10,
+  })
+  relay.fate = ({ body }) => (body.includes('"end"') ? 'drop' : 'pass')
+  await until('the worker has given up once', async () =>
+    relay.bodiesOf('/change').some(({ client }) => client.request > 1),
+  )
+  relay.fate = () => 'pass'
+  assert.equal(await library(name).result(id), 'done')
+  await worker.close()
+})
