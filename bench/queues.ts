@@ -6,10 +6,11 @@
 import { rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { root } from '../harness/program.ts'
+import { peerClient } from '../harness/queue-peers.ts'
 import { withTargets } from './lib/kafka-targets.ts'
 import { machineLine } from './lib/machine.ts'
 import { benchOptions } from './lib/options.ts'
-import { startBullMq } from './lib/queues/bullmq.ts'
+import { bullMqOn, startBullMq } from './lib/queues/bullmq.ts'
 import { defineRepeats, latenessOfRuns, sendCost } from './lib/queues/controls.ts'
 import { DmqQueues } from './lib/queues/dmq.ts'
 import { type BenchQueue, costOf, idleLatencyOf, latenessOf, rateOf, workerApart } from './lib/queues/jobs.ts'
@@ -27,6 +28,7 @@ import {
 import { startRabbitMq } from './lib/queues/rabbitmq.ts'
 import { PARTITIONS, readFromStart, ShareGroup } from './lib/queues/share-groups.ts'
 import { slowSyncs } from './lib/queues/slow-sync.ts'
+import { fillTracked, loadTracked, lookUpCost } from './lib/queues/tracked.ts'
 import { built, checkoutOf } from './lib/releases.ts'
 import { type Figures, printRuns } from './lib/rows.ts'
 
@@ -47,6 +49,9 @@ const ROWS = {
   unique,
   repeating,
   prefetch,
+  tracked,
+  statuses,
+  backends,
 }
 const CONCURRENCY = 64
 const CUSTOMERS = 50
@@ -68,6 +73,7 @@ const values = benchOptions(
     jobs: [30_000, 'in a round; a tenth of them one at a time, and ten times as many at 500 a fetch'],
     finished: [10_000_000, 'jobs that a queue has behind it'],
     scheduled: [1_000_000, 'jobs that wait for a later time'],
+    statuses: [1_000_000, 'tracked jobs that wait'],
     keys: [10_000, 'keys for the order by key'],
     backlog: [50_000, 'jobs that are sent before a worker starts'],
     repeating: [10_000, 'repeating jobs'],
@@ -308,6 +314,54 @@ async function prefetch(folder: string): Promise<void> {
   await compare('a backlog, concurrency 1', both, queue =>
     backlogCost(queue, Math.ceil(values.jobs / 10), () => ({}), 1),
   )
+}
+
+async function tracked(folder: string): Promise<void> {
+  await using dmq = await startPresent(folder)
+  const both = [await dmq.newQueue('tracked', { track: true }), await dmq.newQueue('plain')]
+  await compare('tracked jobs, concurrency 64', both, rate)
+  await compareSingly('tracked jobs', both)
+}
+
+async function statuses(folder: string): Promise<void> {
+  await using dmq = await startPresent(folder, 3)
+  const sizes = [values.statuses, 1_000]
+  const both = await Promise.all(sizes.map(count => dmq.newQueue(`beside ${count} jobs`, { track: true })))
+  for (const [i, queue] of both.entries()) await fillTracked(queue, sizes[i]!)
+  await compare('a status by its id', both, queue => lookUpCost(queue, sizes[both.indexOf(queue)]!))
+  await compare(
+    `a new leader of ${values.statuses} tracked jobs`,
+    [both[0]!],
+    queue => loadTracked(dmq, queue),
+    0,
+  )
+}
+
+/** PostgreSQL is the server of `.ci/with-postgres`. Its processes are many, so it has no figure for the server's time. */
+async function backends(folder: string): Promise<void> {
+  const connectionString = process.env.DMQ_TEST_POSTGRES
+  if (connectionString === undefined) console.log('without PostgreSQL: run this under .ci/with-postgres')
+  await using dmq = await startPresent(folder)
+  const { dmqBackend } = await import(join(builtHere!, 'packages/dmq-bullmq/dist/index.js'))
+  await using ours = bullMqOn(
+    'on DMQ',
+    dmq.storage,
+    {},
+    dmqBackend({ urls: dmq.storage.map(({ url }) => url) }),
+  )
+  await using redis = await startBullMq(join(folder, 'redis'))
+  await using postgres =
+    connectionString === undefined
+      ? null
+      : bullMqOn(
+          'on PostgreSQL',
+          [],
+          { connectionString, migrate: true },
+          peerClient('bullmq').createPostgresBackend,
+        )
+  const all = [ours, { ...redis, name: 'on Redis with fsync' }, ...(postgres === null ? [] : [postgres])]
+  await compare('one program of BullMQ, concurrency 64', all, rate)
+  await compareSingly('one program of BullMQ', all)
 }
 
 const names = values.only.split(',')

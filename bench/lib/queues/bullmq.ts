@@ -7,13 +7,30 @@ export type BullQueue = BenchQueue &
 
 /** Finished jobs are removed, which is BullMQ's cheapest way. */
 export async function startBullMq(folder: string, { syncs = true } = {}): Promise<BullQueue> {
-  const { Queue, Worker } = peerClient('bullmq')
-  const { server: redis, connection } = await startRedis(folder, { syncs })
-  const queue = new Queue('bench', { connection, defaultJobOptions: { removeOnComplete: true } })
+  const { server, connection } = await startRedis(folder, { syncs })
+  const queue = bullMqOn(syncs ? 'BullMQ' : 'BullMQ without fsync', [server], connection)
   return {
-    name: syncs ? 'BullMQ' : 'BullMQ without fsync',
-    servers: [redis],
+    ...queue,
     address: { name: 'bench', redis: connection },
+    async [Symbol.asyncDispose]() {
+      await queue[Symbol.asyncDispose]()
+      await server.end('SIGKILL')
+    },
+  }
+}
+
+/** One program for every backend. `backend` left out: Redis. */
+export function bullMqOn(
+  name: string,
+  servers: BenchQueue['servers'],
+  connection: object,
+  backend?: unknown,
+): BullQueue {
+  const { Queue, Worker } = peerClient('bullmq')
+  const queue = new Queue('bench', { connection, defaultJobOptions: { removeOnComplete: true } }, backend)
+  return {
+    name,
+    servers,
     send: value =>
       queue.add(
         'job',
@@ -22,16 +39,15 @@ export async function startBullMq(folder: string, { syncs = true } = {}): Promis
       ),
     sendLater: (values, delay) => queue.addBulk(values.map(data => ({ name: 'job', data, opts: { delay } }))),
     async work(concurrency, handle) {
-      const worker = new Worker('bench', async ({ data }: { data: Value }) => void handle(data), {
-        connection,
-        concurrency,
-      })
+      const worker = new Worker(
+        'bench',
+        async ({ data }: { data: Value }) => void handle(data),
+        { connection, concurrency },
+        backend,
+      )
       await worker.waitUntilReady()
       return () => worker.close()
     },
-    async [Symbol.asyncDispose]() {
-      await queue.close()
-      await redis.end('SIGKILL')
-    },
+    [Symbol.asyncDispose]: () => queue.close(),
   }
 }

@@ -63,7 +63,7 @@ export class DmqQueues {
     }
     const url = `${await this.#metadataUrl()}/queues`
     await until('a queue', async () => [200, 201].includes((await request('POST', url, body)).status))
-    const queue = this.#connection.queue<Value>(body.name)
+    const queue = this.#connection.queue<Value>(body.name, settings.track ? { track: true } : {})
     let sent = 0
     return {
       name,

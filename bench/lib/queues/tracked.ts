@@ -1,0 +1,42 @@
+import { scheduleNameOf } from '../../../src/shared/base/schedule-name.ts'
+import type { Figures } from '../rows.ts'
+import type { DmqQueue, DmqQueues } from './dmq.ts'
+import { inBulks, residentMiB } from './own-rows.ts'
+
+const LOOK_UPS = 2_000
+
+/** Each job is its own id. Half of them have a priority, and wait in the schedule; the others wait in the topic. */
+export async function fillTracked({ queue }: DmqQueue, count: number): Promise<void> {
+  let n = 0
+  await inBulks(count, values =>
+    queue.sendMany(values.map(value => ({ value, id: `${n}`, priority: n++ % 2 }))),
+  )
+}
+
+/** Reads the statuses of random jobs, one at a time. */
+export async function lookUpCost({ queue }: DmqQueue, count: number): Promise<Figures> {
+  const began = performance.now()
+  for (let i = 0; i < LOOK_UPS; i++)
+    if ((await queue.status(`${Math.floor(Math.random() * count)}`)) === null)
+      throw new Error('a job has no status')
+  return { 'look-ups/s': (1_000 * LOOK_UPS) / (performance.now() - began) }
+}
+
+/** Kills the leader of the schedule, and measures until its successor answers. That has the log already, so it grows by the statuses. */
+export async function loadTracked(dmq: DmqQueues, { queue }: DmqQueue): Promise<Figures> {
+  const topic = scheduleNameOf(queue.name)
+  const leader = await dmq.leaderOf(topic)
+  const others = dmq.storage.filter(node => node !== leader)
+  const before = others.map(residentMiB)
+  const killedAt = performance.now()
+  await leader.end('SIGKILL')
+  if ((await queue.status('0')) === null) throw new Error('the new leader lacks a job')
+  const figures = {
+    'load s': (performance.now() - killedAt) / 1_000,
+    'grown MiB': Math.max(...others.map((node, i) => residentMiB(node) - before[i]!)),
+    'node MiB': Math.max(...others.map(residentMiB)),
+  }
+  leader.start()
+  await dmq.leaderOf(topic)
+  return figures
+}
