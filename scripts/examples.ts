@@ -63,7 +63,8 @@ function fetchNode(version: string): string {
 }
 
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
-for (const packed of ['.', './packages/dmq-queue']) npm(['pack', packed, '--pack-destination', folder], root)
+for (const packed of ['.', './packages/dmq-queue', './packages/dmq-bullmq'])
+  npm(['pack', packed, '--pack-destination', folder], root)
 const packedAs = (name: string): string => `${name}@file:${join(folder, `${name}-${version}.tgz`)}`
 cpSync(join(root, 'examples'), join(folder, 'examples'), {
   recursive: true,
@@ -73,7 +74,7 @@ const nodes = [['', dirname(process.execPath)], ...OTHER_NODES.map(one => [one, 
 for (const name of readdirSync(join(folder, 'examples'))) {
   const project = join(folder, 'examples', name)
   const { dependencies = {} } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8'))
-  const own = 'dmq-queue' in dependencies ? ['dmq', 'dmq-queue'] : ['dmq']
+  const own = ['dmq', ...Object.keys(dependencies).filter(one => one.startsWith('dmq-'))]
   npm(['install', '--no-package-lock', ...own.map(packedAs)], project)
   for (const [other, path] of ON_EVERY_NODE.includes(name) ? nodes : nodes.slice(0, 1)) {
     npm(['test'], project, path)

@@ -1,0 +1,33 @@
+import 'reflect-metadata'
+import { BullMQAdapter } from '@bull-board/api/bullMQAdapter'
+import { ExpressAdapter } from '@bull-board/express'
+import { BullBoardModule } from '@bull-board/nestjs'
+import { BullModule } from '@nestjs/bullmq'
+import { type INestApplication, Module } from '@nestjs/common'
+import { NestFactory } from '@nestjs/core'
+import { setDefaultBackendFactory } from 'bullmq'
+import { dmqBackend } from 'dmq-bullmq'
+import { BROKERS, Orders } from './orders.js'
+import { Receipts } from './receipts.js'
+
+type Settings = { urls: string | string[]; brokers: string[]; port: number }
+
+export async function startShop({ urls, brokers, port }: Settings): Promise<INestApplication> {
+  // The only line that an application on Redis lacks. It must run before the first queue is made.
+  setDefaultBackendFactory(dmqBackend({ urls }))
+
+  @Module({
+    imports: [
+      BullModule.forRoot({ connection: {} }),
+      BullModule.registerQueue({ name: 'receipts' }),
+      BullBoardModule.forRoot({ route: '/queues', adapter: ExpressAdapter }),
+      BullBoardModule.forFeature({ name: 'receipts', adapter: BullMQAdapter }),
+    ],
+    providers: [Orders, Receipts, { provide: BROKERS, useValue: brokers }],
+  })
+  class Shop {}
+
+  const app = await NestFactory.create(Shop, { logger: ['error', 'warn'] })
+  await app.listen(port, '127.0.0.1')
+  return app
+}
