@@ -29,3 +29,11 @@ export const MapOf = <T extends Type.TSchema>(
 
 /** Value of a config of a topic, or of all brokers. */
 export const ConfigValue = Type.Union([Type.String({ maxLength: 32_767 }), Type.Number(), Type.Boolean()])
+
+/** Returns a shared schema with the description of one field. A spread would lose the hidden properties by which TypeBox knows it. */
+export function described<T extends Type.TSchema>(schema: T, description: string): T {
+  return Object.create(Object.getPrototypeOf(schema), {
+    ...Object.getOwnPropertyDescriptors(schema),
+    description: { value: description, enumerable: true, writable: true, configurable: true },
+  })
+}

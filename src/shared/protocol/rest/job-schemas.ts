@@ -1,7 +1,7 @@
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
 import { JOBS_MAX, QUEUES_MAX } from './job-limits.ts'
-import { Content } from './record-schemas.ts'
+import { recordContent } from './record-schemas.ts'
 import { JobStatus, RateWindow, Result } from './tracked-schemas.ts'
 
 /** What workers and storage nodes say to each other. */
@@ -16,9 +16,13 @@ export const QueueParams = Type.Object({
   }),
 })
 
-const Receipt = Type.String({ maxLength: 200 })
+const Receipt = Type.String({ maxLength: 200, description: 'the receipt that came with the job' })
 const Reason = Type.String({ description: 'what went wrong; the first 1,024 characters are kept' })
-const Topic = Type.String({ minLength: 1, maxLength: 249, description: 'left out: the name of the queue' })
+const Topic = Type.String({
+  minLength: 1,
+  maxLength: 249,
+  description: 'the topic that holds the jobs. Left out: the name of the queue',
+})
 const Worker = Type.String({
   minLength: 1,
   maxLength: 100,
@@ -93,7 +97,13 @@ export type AcknowledgeAnswer = Static<typeof AcknowledgeAnswer>
 
 const receiving = {
   worker: Type.Optional(Worker),
-  max: Type.Optional(Type.Integer({ minimum: 1, maximum: JOBS_MAX, description: 'left out: 1' })),
+  max: Type.Optional(
+    Type.Integer({
+      minimum: 1,
+      maximum: JOBS_MAX,
+      description: 'the maximum number of jobs to lock. Left out: 1',
+    }),
+  ),
   waitMs: Type.Optional(
     Type.Integer({
       minimum: 0,
@@ -105,7 +115,7 @@ const receiving = {
     Type.Integer({
       minimum: LOCK_MS_MIN,
       maximum: LOCK_MS_MAX,
-      description: 'left out: share.record.lock.duration.ms of the group',
+      description: 'the lock duration. Left out: share.record.lock.duration.ms of the group',
     }),
   ),
   requestId: Type.Optional(
@@ -147,15 +157,15 @@ export const ReceiveInOrderBody = Type.Object(
 export type ReceiveInOrderBody = Static<typeof ReceiveInOrderBody>
 
 export const ReceivedJob = Type.Object({
-  receipt: Type.String(),
-  partition: Type.Integer(),
-  offset: Type.Integer(),
+  receipt: Type.String({
+    description: 'names this delivery of the job. Pass it to accept, complete, renew, release or reject',
+  }),
+  partition: Type.Integer({ description: 'the partition of its record' }),
+  offset: Type.Integer({ description: 'the offset of its record' }),
   deliveryCount: Type.Integer({ description: '1 at the first attempt' }),
   lockMs: Type.Integer({ description: 'the lock ends after this time, unless it is renewed' }),
   timestamp: Type.Integer({ description: 'of the record, in epoch milliseconds' }),
-  key: Content,
-  value: Content,
-  headers: Type.Array(Type.Object({ name: Type.String(), value: Content })),
+  ...recordContent,
   attemptsMax: Type.Optional(
     Type.Integer({ description: 'if the attempt with this deliveryCount fails, the job is dead' }),
   ),
@@ -164,14 +174,23 @@ export const ReceivedJob = Type.Object({
 export type ReceivedJob = Static<typeof ReceivedJob>
 
 export const ReceiveAnswer = Type.Object({
-  records: Type.Array(ReceivedJob),
+  records: Type.Array(ReceivedJob, {
+    description: 'the jobs that are now locked for the worker; empty: none came within waitMs',
+  }),
   lost,
   undecided,
   heldMs: Type.Optional(Type.Integer({ description: 'jobs wait, and the `window` is full for this long' })),
 })
 
 export const ReceiveInOrderAnswer = Type.Object({
-  queues: Type.Array(Type.Object({ records: Type.Array(ReceivedJob) }), {
-    description: 'one for each queue of the request',
-  }),
+  queues: Type.Array(
+    Type.Object({
+      records: Type.Array(ReceivedJob, {
+        description: 'the jobs of this queue that are now locked for the worker',
+      }),
+    }),
+    {
+      description: 'one for each queue of the request',
+    },
+  ),
 })

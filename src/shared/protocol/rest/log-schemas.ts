@@ -1,5 +1,5 @@
 import { type Static, Type } from 'typebox'
-import { closed, Id, Nullable, Text, Time } from './fields.ts'
+import { closed, described, Id, Nullable, Text, Time } from './fields.ts'
 import { CompactionDelaySchema } from './storage-health.ts'
 
 /** Content of the partition logs of a cluster. Only storage nodes know it: they are asked whenever a client wants to know. */
@@ -14,17 +14,19 @@ export const LogsBody = Type.Object(
 )
 
 const LogSize = {
-  startOffset: Offset,
+  startOffset: described(Offset, 'the log start offset: the first offset that can be read'),
   endOffset: Type.Integer({ description: 'the offset after the last committed record' }),
-  bytes: Bytes,
-  lastRecordAt: Nullable(Time),
+  bytes: described(Bytes, 'the size of the log'),
+  lastRecordAt: Nullable(
+    described(Time, 'the time of its last record, in epoch milliseconds; null: there is none'),
+  ),
   localStartOffset: Type.Optional(
     Type.Integer({ description: 'of a tiered partition: the first offset on the disk of its leader' }),
   ),
   remoteEndOffset: Type.Optional(
     Type.Integer({ description: 'the offset after the last record in the bucket' }),
   ),
-  remoteBytes: Type.Optional(Bytes),
+  remoteBytes: Type.Optional(described(Bytes, 'of a tiered partition: its size in the bucket')),
   uploadLagBytes: Type.Optional(
     Type.Integer({ description: 'committed bytes that are not in the bucket yet' }),
   ),
@@ -77,9 +79,12 @@ export const LogEndsAnswer = Type.Object({
 export type LogEndsAnswer = Static<typeof LogEndsAnswer>
 
 export const TopicLogs = Type.Object({
-  partitions: Type.Array(Type.Object({ partition: Id, ...LogSize }), {
-    description: 'those whose leaders have answered',
-  }),
+  partitions: Type.Array(
+    Type.Object({ partition: described(Id, 'the number of the partition'), ...LogSize }),
+    {
+      description: 'those whose leaders have answered',
+    },
+  ),
 })
 export type TopicLogs = Static<typeof TopicLogs>
 

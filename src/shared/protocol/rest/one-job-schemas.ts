@@ -15,7 +15,13 @@ const which = {
     Type.String({ minLength: 1, maxLength: 10_000, description: 'what its send has returned' }),
   ),
   partition: Type.Optional(Type.Integer({ minimum: 0, description: 'with offset, in the place of id' })),
-  offset: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
+  offset: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      maximum: Number.MAX_SAFE_INTEGER,
+      description: 'the offset of its record, with partition',
+    }),
+  ),
   before: Before,
 }
 
@@ -29,9 +35,9 @@ export const FoundJob = Type.Object({
     description: 'done: it was accepted, removed or purged',
   }),
   partition: Nullable(Type.Integer({ description: 'null: it is scheduled' })),
-  offset: Nullable(Type.Integer()),
+  offset: Nullable(Type.Integer({ description: 'the offset of its record; null: it is scheduled' })),
   attempts: Nullable(Type.Integer({ description: 'null: it is done, and they are forgotten' })),
-  worker: Nullable(Type.String()),
+  worker: Nullable(Type.String({ description: 'the name of the worker that holds it, if it is running' })),
   runningSince: Time('when its attempt began'),
   dueAt: Time('when it is due, or its backoff ends'),
   diedAt: Time('when its last attempt has failed'),
@@ -88,8 +94,8 @@ export const OutcomesQuery = Type.Object(
 export const Outcomes = Type.Object({
   jobs: Type.Array(
     Type.Object({
-      partition: Type.Integer(),
-      offset: Type.Integer(),
+      partition: Type.Integer({ description: 'the partition of the job' }),
+      offset: Type.Integer({ description: 'the offset of the job' }),
       outcome: Type.Enum(['unfinished', 'dead', 'done', 'unknown'], {
         description:
           'done: it was accepted, removed or purged. unknown: it is finished, and the search for its dead letter has ended early',

@@ -1,5 +1,5 @@
 import Type, { type Static } from 'typebox'
-import { closed, Id, Nullable, Text, Time, Version } from './fields.ts'
+import { closed, described, Id, Nullable, Text, Time, Version } from './fields.ts'
 import { FindingsSchema, PartitionState } from './history-schemas.ts'
 import { NameQuery } from './named-path.ts'
 import { StrangerList } from './node-schemas.ts'
@@ -155,12 +155,13 @@ export type RightsView = Static<typeof RightsView>
 export const TopicConfigs = Type.Object({
   configs: Type.Array(
     Type.Object({
-      name: Type.String(),
-      value: Type.String(),
-      source: OneOf('topic', 'cluster', 'default'),
+      name: Type.String({ description: 'the name of the config, such as retention.ms' }),
+      value: Type.String({ description: 'the value in force' }),
+      source: described(OneOf('topic', 'cluster', 'default'), 'where the value comes from'),
       otherwise: Type.String({ description: 'the value if the topic sets none' }),
-      purpose: Type.String(),
+      purpose: Type.String({ description: 'what the config does' }),
     }),
+    { description: 'all topic configs, also those that have their default' },
   ),
 })
 export type TopicConfigs = Static<typeof TopicConfigs>

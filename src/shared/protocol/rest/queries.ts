@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import { Version } from './fields.ts'
+import { described, Version } from './fields.ts'
 
 /** Parameters that many requests have in common. */
 export const wait = {
@@ -8,7 +8,12 @@ export const wait = {
   ),
 }
 export const read = {
-  minVersion: Type.Optional(Version),
+  minVersion: Type.Optional(
+    described(
+      Version,
+      'waits until the node has at least this version of the metadata, such as X-Metadata-Version of an earlier response',
+    ),
+  ),
   consistency: Type.Optional(
     Type.Unsafe<'local' | 'linearizable'>({
       type: 'string',

@@ -1,8 +1,8 @@
 import Type, { type Static } from 'typebox'
 import { BACKOFF_MS_MAX, LOCK_MS_MAX, LOCK_MS_MIN } from '../../metadata/share-config.ts'
-import { ConfigValue, closed, MapOf, Nullable, Version } from './fields.ts'
+import { ConfigValue, closed, described, MapOf, Nullable, Version } from './fields.ts'
 import { NameQuery } from './named-path.ts'
-import { Content } from './record-schemas.ts'
+import { recordContent } from './record-schemas.ts'
 import { TrackedSummary } from './tracked-schemas.ts'
 
 /** What operators ask about queues, and do with them. `job-schemas.ts` has the requests of workers. */
@@ -33,9 +33,19 @@ const limits = {
     }),
   ),
   maxRunning: Type.Optional(
-    Type.Integer({ minimum: 0, maximum: 10_000, description: 'in all workers together. 0: no limit' }),
+    Type.Integer({
+      minimum: 0,
+      maximum: 10_000,
+      description: 'the maximum number of running jobs in all workers together. 0: no limit',
+    }),
   ),
-  maxRunningPerKey: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000, description: '0: no limit' })),
+  maxRunningPerKey: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      maximum: 1_000,
+      description: 'the maximum number of running jobs with one key. 0: no limit',
+    }),
+  ),
 }
 
 export const CreateQueueBody = Type.Object(
@@ -44,14 +54,54 @@ export const CreateQueueBody = Type.Object(
     topic: Type.Optional(
       Type.String({ ...Name, description: 'left out: the one that the queue has, or else its name' }),
     ),
-    partitions: Type.Optional(Type.Integer({ minimum: 1, maximum: 10_000 })),
-    replicationFactor: Type.Optional(Type.Integer({ minimum: 1, maximum: 30 })),
+    partitions: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 10_000,
+        description:
+          'of a new topic. Left out: num.partitions of the cluster, or 1 if the queue has a rate or maxRunning',
+      }),
+    ),
+    replicationFactor: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 30,
+        description: 'of new topics. Left out: 3, or the number of brokers if there are fewer',
+      }),
+    ),
     from: Type.Optional(From),
-    attempts: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000, description: 'left out: 5' })),
-    lockMs: Type.Optional(Type.Integer({ minimum: LOCK_MS_MIN, maximum: LOCK_MS_MAX })),
-    backoff: Type.Optional(oneOf(['off', 'fixed', 'exponential'], 'left out: exponential')),
-    backoffMs: Type.Optional(Type.Integer({ minimum: 0, maximum: BACKOFF_MS_MAX })),
-    backoffMaxMs: Type.Optional(Type.Integer({ minimum: 0, maximum: BACKOFF_MS_MAX })),
+    attempts: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 1_000,
+        description: 'the maximum attempts before a job goes to the dead-letter queue. Left out: 5',
+      }),
+    ),
+    lockMs: Type.Optional(
+      Type.Integer({
+        minimum: LOCK_MS_MIN,
+        maximum: LOCK_MS_MAX,
+        description:
+          'the lock duration (visibility timeout): a job is redelivered if its worker is silent this long. Left out: 30 s',
+      }),
+    ),
+    backoff: Type.Optional(
+      oneOf(['off', 'fixed', 'exponential'], 'how the retry delay grows. Left out: exponential'),
+    ),
+    backoffMs: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: BACKOFF_MS_MAX,
+        description: 'the first retry delay. Left out: 2 s',
+      }),
+    ),
+    backoffMaxMs: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: BACKOFF_MS_MAX,
+        description: 'the maximum retry delay. Left out: 1 min, or backoffMs if that is longer',
+      }),
+    ),
     order: Type.Optional(oneOf(['none', 'key'], 'key: one job at a time for each key')),
     ...limits,
     track: Type.Optional(
@@ -63,9 +113,11 @@ export const CreateQueueBody = Type.Object(
         description: 'how many completed tracked jobs are kept, and how many failed ones. Left out: 100,000',
       }),
     ),
-    historyMs: Type.Optional(Type.Integer({ minimum: 0, description: 'and for how long. Left out: 7 days' })),
-    config: Type.Optional(Config),
-    topicConfig: Type.Optional(Config),
+    historyMs: Type.Optional(
+      Type.Integer({ minimum: 0, description: 'how long a finished tracked job is kept. Left out: 7 days' }),
+    ),
+    config: Type.Optional(described(Config, 'further configs of the share group, by name')),
+    topicConfig: Type.Optional(described(Config, 'configs of the topic, by name')),
   },
   { ...closed, description: '`config` has configs of the share group, and `topicConfig` those of the topic' },
 )
@@ -85,12 +137,14 @@ export const LimitsBody = Type.Object(
 export type LimitsBody = Static<typeof LimitsBody>
 
 export const CreatedQueue = Type.Object({
-  name: Type.String(),
-  topic: Type.String(),
-  letterTopic: Nullable(Type.String()),
-  scheduleTopic: Type.String(),
+  name: Type.String({ description: 'the name of the queue' }),
+  topic: Type.String({ description: 'the topic that holds its jobs' }),
+  letterTopic: Nullable(
+    Type.String({ description: 'the topic of its dead-letter queue; null: it has none' }),
+  ),
+  scheduleTopic: Type.String({ description: 'the topic that holds its delayed, unique and repeating jobs' }),
   isNew: Type.Boolean({ description: 'false: its share group was there already' }),
-  createdTopics: Type.Array(Type.String()),
+  createdTopics: Type.Array(Type.String(), { description: 'the topics that this request has created' }),
   keptLimits: Type.Optional(
     Type.Array(Type.String(), {
       description: 'configs that were given and not changed, since the limits are pinned',
@@ -146,8 +200,8 @@ const limitsAndTotals = {
 }
 
 export const QueuePartition = Type.Object({
-  topic: Type.String(),
-  partition: Type.Integer(),
+  topic: Type.String({ description: 'the topic of the partition' }),
+  partition: Type.Integer({ description: 'the number of the partition' }),
   ...counts,
   ...limitsAndTotals,
   start: Nullable(count('the first offset that is not done')),
@@ -159,7 +213,10 @@ export const QueuePartition = Type.Object({
   ),
   longestLine: Nullable(
     Type.Object(
-      { offset: count('of the job that they wait for'), jobs: Type.Integer() },
+      {
+        offset: count('of the job that they wait for'),
+        jobs: Type.Integer({ description: 'the number of jobs that wait for it' }),
+      },
       { description: 'the key with the most blocked jobs' },
     ),
   ),
@@ -170,21 +227,23 @@ export const QueuePartition = Type.Object({
 export type QueuePartition = Static<typeof QueuePartition>
 
 export const QueueRow = Type.Object({
-  name: Type.String(),
-  coordinator: Type.Integer(),
-  topics: Type.Array(Type.String()),
-  isPaused: Type.Boolean(),
+  name: Type.String({ description: 'the name of the queue' }),
+  coordinator: Type.Integer({ description: 'the id of the broker that coordinates its share group' }),
+  topics: Type.Array(Type.String(), { description: 'the topics that hold its jobs' }),
+  isPaused: Type.Boolean({ description: 'true: workers get no jobs until the queue is resumed' }),
   isComplete: Type.Boolean({ description: 'false: a leader does not answer, so there may be more jobs' }),
   ...counts,
   ...limitsAndTotals,
-  letterTopic: Nullable(Type.String()),
+  letterTopic: Nullable(
+    Type.String({ description: 'the topic of its dead-letter queue; null: it has none' }),
+  ),
   letterFault: QueuePartition.properties.letterFault,
-  tracked: Type.Optional(TrackedSummary),
+  tracked: Type.Optional(described(TrackedSummary, 'its tracked jobs; left out if it never had one')),
   dead: Nullable(count('letters that were not redriven yet; null: not known')),
   schedule: Nullable(
     Type.Object(
       {
-        topic: Type.String(),
+        topic: Type.String({ description: 'the topic that holds its delayed, unique and repeating jobs' }),
         count: Nullable(count('jobs that wait for their time; null: its leader does not answer')),
         nextDueAt: Nullable(count('epoch milliseconds')),
         lateMs: count('for so long the first job has been due'),
@@ -210,21 +269,43 @@ export const QueueView = Type.Object({
   settings: Nullable(
     Type.Object(
       {
-        attempts: Type.Integer(),
-        lockMs: Type.Integer(),
-        locksMax: Type.Integer(),
-        backoff: Type.String(),
-        backoffMs: Type.Integer(),
-        backoffMaxMs: Type.Integer(),
-        order: Type.String(),
-        rate: Type.Optional(Nullable(Type.String())),
-        burst: Type.Optional(Nullable(Type.Integer())),
-        maxRunning: Type.Optional(Nullable(Type.Integer())),
-        maxRunningPerKey: Type.Optional(Nullable(Type.Integer())),
-        areLimitsPinned: Type.Optional(Type.Boolean()),
-        track: Type.Optional(Type.Boolean()),
-        historyMax: Type.Optional(Type.Integer()),
-        historyMs: Type.Optional(Type.Integer()),
+        attempts: Type.Integer({ description: 'the maximum number of attempts of a job' }),
+        lockMs: Type.Integer({
+          description: 'the lock duration: a job is redelivered if its worker is silent this long',
+        }),
+        locksMax: Type.Integer({ description: 'the maximum number of locked jobs in one partition' }),
+        backoff: Type.String({ description: 'how the retry delay grows: off, fixed or exponential' }),
+        backoffMs: Type.Integer({ description: 'the first retry delay' }),
+        backoffMaxMs: Type.Integer({ description: 'the maximum retry delay' }),
+        order: Type.String({ description: 'none, or key: one job at a time for each key' }),
+        rate: Type.Optional(
+          Nullable(Type.String({ description: 'the rate limit, such as 100/1m; null: it has none' })),
+        ),
+        burst: Type.Optional(
+          Nullable(Type.Integer({ description: 'how many jobs of the rate limit may start at once' })),
+        ),
+        maxRunning: Type.Optional(
+          Nullable(
+            Type.Integer({
+              description: 'the maximum number of running jobs in all workers together; null: no limit',
+            }),
+          ),
+        ),
+        maxRunningPerKey: Type.Optional(
+          Nullable(
+            Type.Integer({ description: 'the maximum number of running jobs with one key; null: no limit' }),
+          ),
+        ),
+        areLimitsPinned: Type.Optional(
+          Type.Boolean({ description: 'true: creating the queue again changes none of its limits' }),
+        ),
+        track: Type.Optional(
+          Type.Boolean({ description: 'true: every job is tracked, at the latest when a worker takes it' }),
+        ),
+        historyMax: Type.Optional(
+          Type.Integer({ description: 'how many completed tracked jobs are kept, and how many failed ones' }),
+        ),
+        historyMs: Type.Optional(Type.Integer({ description: 'how long a finished tracked job is kept' })),
       },
       { description: 'null: the caller may not see the configs of the group' },
     ),
@@ -232,27 +313,35 @@ export const QueueView = Type.Object({
   isCoordinatorFull: Type.Boolean({ description: 'the memory for jobs at the coordinator is used up' }),
   workers: Type.Array(
     Type.Object({
-      name: Type.String(),
+      name: Type.String({ description: 'the name of the worker' }),
       protocol: oneOf(['http', 'kafka'], 'kafka: a member of the share group'),
       running: Type.Integer({ description: '0: it is idle' }),
     }),
     { description: 'members, and the workers over HTTP that hold jobs or wait for some' },
   ),
-  partitions: Type.Array(QueuePartition),
+  partitions: Type.Array(QueuePartition, { description: 'its jobs by state in each partition' }),
 })
 export type QueueView = Static<typeof QueueView>
 
 export const QueueList = Type.Object({
-  queues: Type.Array(QueueRow),
+  queues: Type.Array(QueueRow, { description: 'the queues that the caller may describe' }),
   silent: Type.Optional(Type.Array(Type.Integer(), { description: 'brokers whose queues are missing' })),
 })
 
 export const LISTED_MAX = 1_000
-const limit = Type.Optional(Type.Integer({ minimum: 1, maximum: LISTED_MAX, description: 'left out: 100' }))
+const limit = Type.Optional(
+  Type.Integer({
+    minimum: 1,
+    maximum: LISTED_MAX,
+    description: 'the maximum number of jobs in the response. Left out: 100',
+  }),
+)
 
 const page = {
   ...NameQuery.properties,
-  partition: Type.Optional(Type.Integer({ minimum: 0 })),
+  partition: Type.Optional(
+    Type.Integer({ minimum: 0, description: 'lists only this partition. Left out: all' }),
+  ),
   from: Type.Optional(Type.Integer({ minimum: 0, description: 'the lowest offset' })),
   limit,
 }
@@ -305,7 +394,7 @@ export const ReasonCounts = Type.Object({
         description:
           'without its stack frames, and with words such as <id> in the place of ids, addresses and numbers',
       }),
-      count: Type.Integer(),
+      count: Type.Integer({ description: 'the number of dead jobs with this reason' }),
       lastDiedAt: count('epoch milliseconds'),
     }),
     { description: 'the 1,000 newest, the most frequent first' },
@@ -324,10 +413,8 @@ export const JobsQuery = Type.Object(
 )
 
 export const ShownRecord = Type.Object({
-  timestamp: Type.Integer(),
-  key: Content,
-  value: Content,
-  headers: Type.Array(Type.Object({ name: Type.String(), value: Content })),
+  timestamp: Type.Integer({ description: 'of the record, in epoch milliseconds' }),
+  ...recordContent,
   isCut: Type.Boolean({ description: 'true: only the beginning of a long record is shown' }),
 })
 export type ShownRecord = Static<typeof ShownRecord>
@@ -338,13 +425,13 @@ const jobId = Type.Optional(
 
 export const JobView = Type.Object({
   id: jobId,
-  topic: Type.String(),
-  partition: Type.Integer(),
-  offset: Type.Integer(),
+  topic: Type.String({ description: 'the topic of its record' }),
+  partition: Type.Integer({ description: 'the partition of its record' }),
+  offset: Type.Integer({ description: 'the offset of its record' }),
   state: oneOf(JOB_STATES, 'as the counts of a queue have them'),
   sentAt: Nullable(count('the timestamp of its record; null: that cannot be read now')),
-  deliveryCount: Type.Integer(),
-  worker: Nullable(Type.String()),
+  deliveryCount: Type.Integer({ description: 'how often it was delivered to a worker' }),
+  worker: Nullable(Type.String({ description: 'the name of the worker that holds it, if it is running' })),
   runningSince: Type.Optional(Nullable(count('epoch milliseconds at which its attempt began'))),
   until: Nullable(count('epoch milliseconds at which its lock or its backoff ends')),
   failure: Nullable(
@@ -356,35 +443,51 @@ export type JobView = Static<typeof JobView>
 
 export const JobList = Type.Object({
   jobs: Type.Array(JobView, { description: 'by partition and offset' }),
-  hasMore: Type.Boolean(),
+  hasMore: Type.Boolean({ description: 'true: more jobs match than `limit`' }),
 })
 export type JobList = Static<typeof JobList>
 
 export const LetterView = Type.Object({
   id: jobId,
-  partition: Type.Integer(),
-  offset: Type.Integer(),
+  partition: Type.Integer({ description: 'the partition of the dead letter in the dead-letter queue' }),
+  offset: Type.Integer({ description: 'the offset of the dead letter' }),
   diedAt: count('epoch milliseconds'),
-  job: Type.Object({ topic: Type.String(), partition: Type.Integer(), offset: Type.Integer() }),
-  deliveryCount: Type.Integer(),
-  reason: Type.String(),
+  job: Type.Object(
+    {
+      topic: Type.String({ description: 'the topic of the job' }),
+      partition: Type.Integer({ description: 'the partition of the job' }),
+      offset: Type.Integer({ description: 'the offset of the job' }),
+    },
+    { description: 'the position of the original record' },
+  ),
+  deliveryCount: Type.Integer({ description: 'how often the job was delivered before it died' }),
+  reason: Type.String({ description: 'why its last attempt failed' }),
   omitted: Nullable(Type.String({ description: 'why the dead letter has no whole copy of its record' })),
-  record: ShownRecord,
+  record: described(ShownRecord, "the copy of the job's record"),
 })
 export type LetterView = Static<typeof LetterView>
 
 export const LetterList = Type.Object({
   letters: Type.Array(LetterView, { description: 'by partition and offset, or the newest first' }),
-  hasMore: Type.Boolean(),
+  hasMore: Type.Boolean({ description: 'true: this page is not the last one' }),
   next: Type.Optional(searchedOn),
 })
 export type LetterList = Static<typeof LetterList>
 
 const RedrivePlace = Type.Object(
   {
-    node: Type.String({ maxLength: 100 }),
-    letterTopicId: Type.String({ maxLength: 100 }),
-    ends: Type.Array(Type.Integer({ minimum: 0 })),
+    node: Type.String({
+      maxLength: 100,
+      description: 'the process that has served the last request; pass it back unchanged',
+    }),
+    letterTopicId: Type.String({
+      maxLength: 100,
+      description: 'the id of the topic of the dead-letter queue; pass it back unchanged',
+    }),
+    ends: Type.Array(Type.Integer({ minimum: 0 }), {
+      description:
+        'by partition, the offset in the dead-letter queue at which the redrive ends; pass it back unchanged',
+    }),
   },
   { ...closed, description: 'how far a redrive has come' },
 )
@@ -441,7 +544,11 @@ export const PurgeBody = Type.Object(
   closed,
 )
 export const Purged = Type.Object(
-  { jobs: Type.Integer(), scheduled: Type.Integer(), dead: Type.Integer() },
+  {
+    jobs: Type.Integer({ description: 'the number of unfinished jobs that are dropped' }),
+    scheduled: Type.Integer({ description: 'the number of scheduled jobs that are dropped' }),
+    dead: Type.Integer({ description: 'the number of dead jobs that are dropped' }),
+  },
   { description: 'counted just before the purge' },
 )
 
@@ -467,6 +574,6 @@ export const DeleteQueueQuery = Type.Object(
   closed,
 )
 export const DeletedQueue = Type.Object({
-  deletedTopics: Type.Array(Type.String()),
-  keptTopics: Type.Array(Type.String()),
+  deletedTopics: Type.Array(Type.String(), { description: 'the topics that are deleted with the queue' }),
+  keptTopics: Type.Array(Type.String(), { description: 'its topics that are not deleted' }),
 })

@@ -1,15 +1,24 @@
 import Type, { type Static } from 'typebox'
+import { described } from './fields.ts'
 
 /** Records that are read and written one by one, as lines of JSON. */
 const closed = { additionalProperties: false }
 
 export const LINES = 'application/x-ndjson'
 
-export const RecordsParams = Type.Object({ topic: Type.String({ minLength: 1, maxLength: 249 }) })
+export const RecordsParams = Type.Object({
+  topic: Type.String({ minLength: 1, maxLength: 249, description: 'the name of the topic' }),
+})
 
 export const RecordsQuery = Type.Object(
   {
-    partition: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000_000 })),
+    partition: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: 1_000_000,
+        description: 'reads only this partition. Left out: all',
+      }),
+    ),
     from: Type.Optional(
       Type.String({
         maxLength: 100_000,
@@ -72,21 +81,34 @@ export type RecordsQuery = Static<typeof RecordsQuery>
 /** Content of a key, value or header. Bytes that are valid UTF-8 are sent as text, others as `{ "base64": "..." }`. Null: there is no content. */
 export const Content = Type.Union([
   Type.String(),
-  Type.Object({ base64: Type.String() }, closed),
+  Type.Object({ base64: Type.String({ description: 'bytes that are not valid UTF-8, in Base64' }) }, closed),
   Type.Null(),
 ])
 export type Content = Static<typeof Content>
 
-/** Headers by name; a name may come twice. */
-const Headers = Type.Array(Type.Object({ name: Type.String(), value: Content }, closed))
+const header = {
+  name: Type.String({ description: 'the name of the header' }),
+  value: described(Content, 'its value, as text or Base64'),
+}
+const HEADERS = 'the headers of the record; a name may come twice'
+
+/** The fields of every record and job. */
+export const recordContent = {
+  key: described(Content, 'the key of the record: text if it is valid UTF-8, else Base64; null: it has none'),
+  value: described(
+    Content,
+    'the value of the record: text if it is valid UTF-8, else Base64; null: it has none',
+  ),
+  headers: Type.Array(Type.Object(header), { description: HEADERS }),
+}
 
 /** A key or a value that names a schema. */
 export const Decoded = Type.Union([
   Type.Object({
-    id: Type.Integer(),
-    subject: Type.String(),
-    version: Type.Integer(),
-    schemaType: Type.String(),
+    id: Type.Integer({ description: 'the id of the schema' }),
+    subject: Type.String({ description: 'a subject that has the schema' }),
+    version: Type.Integer({ description: 'its version in that subject' }),
+    schemaType: Type.String({ description: 'AVRO, JSON or PROTOBUF' }),
     json: Type.String({ description: 'JSON as text, so that no parser rounds its numbers' }),
   }),
   Type.Object({ error: Type.String({ description: 'why it is not decoded' }) }),
@@ -94,46 +116,86 @@ export const Decoded = Type.Union([
 export type Decoded = Static<typeof Decoded>
 
 export const RecordLine = Type.Object({
-  partition: Type.Integer(),
-  offset: Type.Integer(),
+  partition: Type.Integer({ description: 'the partition of the record' }),
+  offset: Type.Integer({ description: 'its offset in that partition' }),
   timestamp: Type.Integer({ description: 'epoch milliseconds' }),
-  key: Content,
-  value: Content,
-  headers: Headers,
+  ...recordContent,
+  headers: Type.Array(Type.Object(header, closed), { description: HEADERS }),
   cut: Type.Optional(
     Type.Object(
-      { key: Type.Integer(), value: Type.Integer(), headers: Type.Integer() },
+      {
+        key: Type.Integer({ description: 'the bytes of the whole key' }),
+        value: Type.Integer({ description: 'the bytes of the whole value' }),
+        headers: Type.Integer({ description: 'the number of all headers' }),
+      },
       {
         description:
           'the line is not the whole record: the bytes of its key and value, and the number of its headers',
       },
     ),
   ),
-  decoded: Type.Optional(Type.Object({ key: Type.Optional(Decoded), value: Type.Optional(Decoded) })),
+  decoded: Type.Optional(
+    Type.Object(
+      {
+        key: Type.Optional(described(Decoded, 'the decoded key')),
+        value: Type.Optional(described(Decoded, 'the decoded value')),
+      },
+      { description: 'only with `decode`: the key and the value, if they name a schema' },
+    ),
+  ),
   unreadable: Type.Optional(Type.String({ description: 'why nobody can read the batch that begins here' })),
 })
 export type RecordLine = Static<typeof RecordLine>
 
-/**
- * A line about the progress: the first one, the last one, and one now and then while no record is found. `read`: number of records that were looked at.
- * `next`: the place from which another request can go on (`from`). It is missing while the newest records are searched for.
- */
-export type ReadingLine = {
-  readonly state: 'reading' | 'end' | 'limit' | 'bytes' | 'time'
-  readonly read: number
-  readonly next?: string
-  /** While reading: the topic that `next` is a place in. A later topic of the same name has another id. */
-  readonly topicId?: string
-  /** Newest first: all that is newer than this time was looked at. */
-  readonly backTo?: number
-  /** Records that a sample has left out so far. */
-  readonly leftOut?: number
-  /** In the last line: offsets from the last stable one on. They are not read until a transaction ends. */
-  readonly unstable?: number
-  /** The first value that a search has left out and could not decode: its partition and offset, and the reason. */
-  readonly undecoded?: string
+/** A line about the progress: the first one, the last one, and one now and then while no record is found. */
+const ReadingLine = Type.Object({
+  state: Type.Enum(['reading', 'end', 'limit', 'bytes', 'time'], {
+    description: 'only in a line about the progress. The last line says why reading has ended',
+  }),
+  read: Type.Integer({ description: 'the number of records that were looked at' }),
+  next: Type.Optional(
+    Type.String({
+      description: 'pass as `from` to continue. It is missing while the newest records are searched for',
+    }),
+  ),
+  topicId: Type.Optional(
+    Type.String({
+      description: 'the topic that `next` refers to. A later topic with the same name has another id',
+    }),
+  ),
+  backTo: Type.Optional(
+    Type.Integer({
+      description: 'with newestFirst: all records after this time were looked at, in epoch milliseconds',
+    }),
+  ),
+  leftOut: Type.Optional(
+    Type.Integer({ description: 'the number of records that `perSecond` has left out so far' }),
+  ),
+  unstable: Type.Optional(
+    Type.Integer({
+      description: 'in the last line: the number of offsets that cannot be read until a transaction ends',
+    }),
+  ),
+  undecoded: Type.Optional(
+    Type.String({
+      description:
+        'the first value that a search has left out and could not decode: its partition and offset, and the reason',
+    }),
+  ),
+})
+export type ReadingLine = Static<typeof ReadingLine>
+
+const failure = {
+  code: Type.String({ description: 'an error code of the REST API' }),
+  message: Type.String({ description: 'what went wrong' }),
 }
-export type ReadLine = RecordLine | ReadingLine | { readonly error: { code: string; message: string } }
+
+export const ReadLine = Type.Union([
+  RecordLine,
+  ReadingLine,
+  Type.Object({ error: Type.Object(failure, { description: 'why reading has failed' }) }),
+])
+export type ReadLine = Static<typeof ReadLine>
 
 /**
  * A record that is to be written. Lines that were read can be written again: if a line has an `offset`, its key decides the partition, and its
@@ -157,10 +219,23 @@ export const RecordWriteQuery = Type.Object({
   ),
 })
 
-/** Result for each record, in their order. `line` counts from 1, blank lines too. */
-export type WrittenLine =
-  | { readonly partition: number; readonly offset: number }
-  | { readonly error: { readonly code: string; readonly message: string; readonly line: number } }
+/** Result for each record, in their order. */
+export const WrittenLine = Type.Union([
+  Type.Object({
+    partition: Type.Integer({ description: 'the partition to which the record was written' }),
+    offset: Type.Integer({ description: 'its offset in that partition' }),
+  }),
+  Type.Object({
+    error: Type.Object(
+      {
+        ...failure,
+        line: Type.Integer({ description: 'the line of the request, counted from 1, blank lines too' }),
+      },
+      { description: 'why this record has failed' },
+    ),
+  }),
+])
+export type WrittenLine = Static<typeof WrittenLine>
 
 export const DeletionQuery = Type.Object(
   {
@@ -168,7 +243,13 @@ export const DeletionQuery = Type.Object(
       maxLength: 100,
       description: 'an offset, a time as 2026-12-24T18:00:00Z, or latest for all records',
     }),
-    partition: Type.Optional(Type.Integer({ minimum: 0, maximum: 1_000_000 })),
+    partition: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: 1_000_000,
+        description: 'deletes only in this partition. Left out: in all',
+      }),
+    ),
     validateOnly: Type.Optional(Type.Boolean({ description: 'true: says what would be deleted' })),
   },
   closed,
@@ -177,10 +258,11 @@ export const DeletionQuery = Type.Object(
 export const DeletedRecords = Type.Object({
   partitions: Type.Array(
     Type.Object({
-      partition: Type.Integer(),
+      partition: Type.Integer({ description: 'the number of the partition' }),
       from: Type.Integer({ description: 'the offset at which it began' }),
       to: Type.Integer({ description: 'the offset at which it begins now' }),
     }),
+    { description: 'the log start offset of each partition, before and after' },
   ),
 })
 export type DeletedRecords = Static<typeof DeletedRecords>

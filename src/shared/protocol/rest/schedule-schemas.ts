@@ -1,12 +1,15 @@
 import Type, { type Static } from 'typebox'
-import { closed, Nullable } from './fields.ts'
+import { closed, described, Nullable } from './fields.ts'
 import { UNIQUE_JOBS_MAX } from './job-limits.ts'
-import { Content } from './record-schemas.ts'
+import { recordContent } from './record-schemas.ts'
 
 /** Unique and repeating jobs. */
 
 const Time = Type.Integer({ description: 'epoch milliseconds' })
-const Headers = Type.Array(Type.Object({ name: Type.String(), value: Content }), { maxItems: 1_000 })
+const Headers = Type.Array(recordContent.headers.items, {
+  maxItems: 1_000,
+  description: 'the headers of the job; a name may come twice',
+})
 const Duration = (description: string) =>
   Type.Union([Type.Number(), Type.String({ maxLength: 100 })], { description })
 const Queue = Type.Optional(
@@ -16,11 +19,15 @@ const Queue = Type.Optional(
     description: 'the queue that has to finish a job. Left out: the one with the name of the target',
   }),
 )
-const job = { value: Content, key: Type.Optional(Content), headers: Type.Optional(Headers) }
+const job = {
+  value: recordContent.value,
+  key: Type.Optional(recordContent.key),
+  headers: Type.Optional(Headers),
+}
 
 export const UniqueJob = Type.Object(
   {
-    id: Type.String({ minLength: 1 }),
+    id: Type.String({ minLength: 1, description: 'the id by which duplicates are recognised' }),
     ...job,
     unique: Duration('how long the id stays taken after the job is due, such as 24h; or untilDone'),
     sendId: Type.Optional(
@@ -39,13 +46,24 @@ export const UniqueJob = Type.Object(
 export type UniqueJob = Static<typeof UniqueJob>
 
 export const UniqueJobsBody = Type.Object(
-  { queue: Queue, jobs: Type.Array(UniqueJob, { maxItems: UNIQUE_JOBS_MAX }) },
+  {
+    queue: Queue,
+    jobs: Type.Array(UniqueJob, { maxItems: UNIQUE_JOBS_MAX, description: 'the jobs to send' }),
+  },
   closed,
 )
 
 export const UniqueResult = Type.Union([
   Type.Object({ isDuplicate: Type.Boolean({ description: 'true: its id is taken, and it is not stored' }) }),
-  Type.Object({ error: Type.Object({ code: Type.String(), message: Type.String() }) }),
+  Type.Object({
+    error: Type.Object(
+      {
+        code: Type.String({ description: 'an error code of the REST API' }),
+        message: Type.String({ description: 'what is wrong with the job' }),
+      },
+      { description: 'why this job was refused' },
+    ),
+  }),
 ])
 export type UniqueResult = Static<typeof UniqueResult>
 
@@ -105,28 +123,29 @@ export const RunRepeatBody = Type.Object(
   closed,
 )
 
-const Run = Type.Object({ dueAt: Time, partition: Type.Integer(), offset: Type.Integer() })
+const Run = Type.Object({
+  dueAt: described(Time, 'when the run was due, in epoch milliseconds'),
+  partition: Type.Integer({ description: 'the partition of its job in the queue' }),
+  offset: Type.Integer({ description: 'the offset of its job' }),
+})
 
 export const RepeatView = Type.Object({
-  name: Type.String(),
-  cron: Nullable(Type.String()),
-  zone: Nullable(Type.String()),
-  everyMs: Nullable(Type.Integer()),
+  name: Type.String({ description: 'the name of the repeating job' }),
+  cron: Nullable(Type.String({ description: 'its cron pattern; null: it has an interval' })),
+  zone: Nullable(Type.String({ description: 'the time zone of its cron pattern' })),
+  everyMs: Nullable(Type.Integer({ description: 'its interval; null: it has a cron pattern' })),
   overlap: Overlap,
   queue: Type.Optional(
     Type.String({ description: 'that has defined it. All queues of a topic share its schedule' }),
   ),
-  isPaused: Type.Optional(Type.Boolean()),
+  isPaused: Type.Optional(Type.Boolean({ description: 'true: its runs are skipped until it is resumed' })),
   nextRuns: Type.Array(Time, { description: 'the next three. In a pause: those that a resume would bring' }),
-  lastRun: Nullable(Run),
+  lastRun: Nullable(described(Run, 'its latest run; null: it has not run yet')),
   lastRuns: Type.Optional(Type.Array(Run, { description: 'up to five, the newest first' })),
   skipped: Type.Integer({ description: 'runs that were left out, since the one before was unfinished' }),
   skippedInARow: Type.Integer({ description: 'those of them since the last run' }),
   job: Nullable(
-    Type.Object(
-      { key: Content, value: Content, headers: Headers },
-      { description: 'it needs READ on the schedule' },
-    ),
+    Type.Object({ ...recordContent, headers: Headers }, { description: 'it needs READ on the schedule' }),
   ),
 })
 export type RepeatView = Static<typeof RepeatView>
@@ -145,8 +164,20 @@ export const RepeatsQuery = Type.Object(
   {
     name: Type.Optional(named.name),
     queue: Owner,
-    after: Type.Optional(Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })),
-    limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000, description: 'left out: 1000' })),
+    after: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: Number.MAX_SAFE_INTEGER,
+        description: 'the `next` of the page before',
+      }),
+    ),
+    limit: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 1_000,
+        description: 'the maximum number in the response. Left out: 1000',
+      }),
+    ),
   },
   closed,
 )

@@ -1,7 +1,7 @@
 import { type Static, Type } from 'typebox'
 import { DAMAGED_MAX } from '../../metadata/commands/register-broker.ts'
 import type { Reassignment } from '../../metadata/replication.ts'
-import { ConfigValue, closed, Id, MapOf, Nullable, open, Text, Time, Version } from './fields.ts'
+import { ConfigValue, closed, described, Id, MapOf, Nullable, open, Text, Time, Version } from './fields.ts'
 import { ExpandIsr } from './isr-schemas.ts'
 import { MinIsrNotes } from './move-schemas.ts'
 import { MetadataProcess } from './node-schemas.ts'
@@ -40,11 +40,26 @@ const PartitionCount = Type.Integer({ minimum: 1, maximum: 10_000 })
 export const CreateTopicBody = Type.Object(
   {
     topicName: TopicName,
-    numPartitions: Type.Optional(PartitionCount),
-    replicationFactor: Type.Optional(Type.Integer({ minimum: 1, maximum: 30 })),
+    numPartitions: Type.Optional(
+      described(PartitionCount, 'the number of partitions. Left out: num.partitions of the cluster'),
+    ),
+    replicationFactor: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 30,
+        description: 'replicas of each partition. Left out: default.replication.factor of the cluster',
+      }),
+    ),
     assignments: Type.Optional(Assignments),
-    config: Type.Optional(MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 })),
-    validateOnly: Type.Optional(Type.Boolean()),
+    config: Type.Optional(
+      described(
+        MapOf(ConfigValue, { keyLengthMax: 200, entriesMax: 100 }),
+        "topic configs by Kafka's names, such as retention.ms",
+      ),
+    ),
+    validateOnly: Type.Optional(
+      Type.Boolean({ description: 'true: checks the request, and creates nothing' }),
+    ),
   },
   closed,
 )
@@ -52,9 +67,18 @@ export type CreateTopicBody = Static<typeof CreateTopicBody>
 
 export const UpdateTopicBody = Type.Object(
   {
-    config: Type.Optional(MapOf(Nullable(ConfigValue), { keyLengthMax: 200, entriesMax: 100 })),
-    replicationFactor: Type.Optional(Type.Integer({ minimum: 1, maximum: 30 })),
-    validateOnly: Type.Optional(Type.Boolean()),
+    config: Type.Optional(
+      described(
+        MapOf(Nullable(ConfigValue), { keyLengthMax: 200, entriesMax: 100 }),
+        'topic configs to change; null returns one to its default',
+      ),
+    ),
+    replicationFactor: Type.Optional(
+      Type.Integer({ minimum: 1, maximum: 30, description: 'the new number of replicas of each partition' }),
+    ),
+    validateOnly: Type.Optional(
+      Type.Boolean({ description: 'true: checks the configs, and changes nothing' }),
+    ),
   },
   { ...closed, minProperties: 1 },
 )
@@ -64,7 +88,7 @@ export const CreatePartitionsBody = Type.Object(
   {
     numPartitions: Type.Integer({ minimum: 1, maximum: 1_000_000, description: 'the new total' }),
     assignments: Type.Optional(Assignments),
-    validateOnly: Type.Optional(Type.Boolean()),
+    validateOnly: Type.Optional(Type.Boolean({ description: 'true: checks the request, and adds nothing' })),
   },
   closed,
 )
@@ -192,8 +216,19 @@ export type StorageStatus = {
 export const ListTopicsQuery = Type.Object(
   {
     ...read,
-    limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 10_000 })),
-    after: Type.Optional(Type.String({ maxLength: 249 })),
+    limit: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 10_000,
+        description: 'the maximum number of topics in the response',
+      }),
+    ),
+    after: Type.Optional(
+      Type.String({
+        maxLength: 249,
+        description: 'lists the topics after this name: the `next` of the page before',
+      }),
+    ),
   },
   closed,
 )
@@ -206,13 +241,22 @@ export const ListBrokersQuery = Type.Object(
 export type ListBrokersQuery = Static<typeof ListBrokersQuery>
 
 /** `force`: delete although something is lost. */
-export const DeleteQuery = Type.Object({ ...wait, force: Type.Optional(Type.Boolean()) }, closed)
+export const DeleteQuery = Type.Object(
+  {
+    ...wait,
+    force: Type.Optional(Type.Boolean({ description: 'true: deletes it even if data is lost with it' })),
+  },
+  closed,
+)
 export type DeleteQuery = Static<typeof DeleteQuery>
 
 const TopicNameParam = Type.String({ minLength: 1, maxLength: 1_000 })
-export const TopicParams = Type.Object({ name: TopicNameParam })
+export const TopicParams = Type.Object({ name: described(TopicNameParam, 'the name of the topic') })
 export type TopicParams = Static<typeof TopicParams>
-export const PartitionParams = Type.Object({ name: TopicNameParam, id: Id })
+export const PartitionParams = Type.Object({
+  name: described(TopicNameParam, 'the name of the topic'),
+  id: described(Id, 'the number of the partition'),
+})
 export type PartitionParams = Static<typeof PartitionParams>
 export const BrokerParams = Type.Object({ brokerId: Id })
 export type BrokerParams = Static<typeof BrokerParams>
@@ -223,35 +267,50 @@ export const NotModified = Type.Null({ description: 'the client has this version
 export const ReadinessSchema = Type.Object({ status: Type.String(), reasons: Type.Array(Type.String()) })
 
 export const PartitionSchema = Type.Object({
-  id: Id,
-  leader: Nullable(Id),
-  leaderEpoch: Version,
-  partitionEpoch: Version,
-  replicas: Type.Array(Id),
-  isr: Type.Array(Id),
-  elr: Type.Array(Id),
-  lastKnownLeader: Nullable(Id),
-  offlineReplicas: Type.Array(Id),
-  addingReplicas: Type.Array(Id),
-  removingReplicas: Type.Array(Id),
-  reassignment: Nullable(
-    Type.Object({
-      target: Type.Array(Id),
-      cause: Type.Unsafe<Reassignment['cause']>(Type.String()),
-      startedAt: Time,
-      waiting: Type.Optional(Type.Literal(true, { description: 'it has not begun: others are moved first' })),
-    }),
+  id: described(Id, 'the number of the partition'),
+  leader: Nullable(described(Id, 'the id of the broker that leads it; null: it has no leader')),
+  leaderEpoch: described(Version, 'rises with each change of its leader'),
+  partitionEpoch: described(Version, 'rises with each change of its leader, replicas or ISR'),
+  replicas: Type.Array(Id, { description: 'the brokers that have a replica, the preferred leader first' }),
+  isr: Type.Array(Id, { description: 'the brokers whose replicas are in sync' }),
+  elr: Type.Array(Id, {
+    description: 'eligible leader replicas: brokers outside the ISR that have all committed records',
+  }),
+  lastKnownLeader: Nullable(
+    described(Id, 'for a partition without a leader: the broker that led it last, if that is known'),
   ),
-  createdAt: Time,
-  modifiedAt: Time,
+  offlineReplicas: Type.Array(Id, { description: 'the replicas whose brokers are offline' }),
+  addingReplicas: Type.Array(Id, { description: 'the brokers that a running reassignment adds' }),
+  removingReplicas: Type.Array(Id, { description: 'the brokers that a running reassignment removes' }),
+  reassignment: Nullable(
+    Type.Object(
+      {
+        target: Type.Array(Id, { description: 'the replicas that it will have' }),
+        cause: described(
+          Type.Unsafe<Reassignment['cause']>(Type.String()),
+          'what has asked for the reassignment',
+        ),
+        startedAt: described(
+          Time,
+          'when it began, or was requested if it still waits, in epoch milliseconds',
+        ),
+        waiting: Type.Optional(
+          Type.Literal(true, { description: 'it has not begun: others are moved first' }),
+        ),
+      },
+      { description: 'its running or waiting reassignment; null: it has none' },
+    ),
+  ),
+  createdAt: described(Time, 'when the partition was created, in epoch milliseconds'),
+  modifiedAt: described(Time, 'when it last changed, in epoch milliseconds'),
 })
 export type PartitionView = Static<typeof PartitionSchema>
 
 const topicRow = {
-  topicName: Type.String(),
-  topicId: Type.String(),
-  numPartitions: Type.Integer(),
-  replicationFactor: Type.Integer(),
+  topicName: Type.String({ description: 'the name of the topic' }),
+  topicId: Type.String({ description: 'its unique id; a later topic with the same name gets another' }),
+  numPartitions: Type.Integer({ description: 'the number of partitions' }),
+  replicationFactor: Type.Integer({ description: 'the number of replicas of each partition' }),
   config: Type.Record(Type.String(), Type.String(), {
     description: 'its own configs, and min.insync.replicas where that is 2 by default',
   }),
@@ -260,19 +319,24 @@ const topicRow = {
       description: 'only the configs that were set for the topic',
     }),
   ),
-  createdAt: Time,
-  modifiedAt: Time,
+  createdAt: described(Time, 'when the topic was created, in epoch milliseconds'),
+  modifiedAt: described(Time, 'when it last changed, in epoch milliseconds'),
 }
-export const TopicSchema = Type.Object({ ...topicRow, partitions: Type.Array(PartitionSchema) })
+export const TopicSchema = Type.Object({
+  ...topicRow,
+  partitions: Type.Array(PartitionSchema, { description: 'its partitions, with their leaders and replicas' }),
+})
 export type TopicView = Static<typeof TopicSchema>
 export const UpdatedTopicSchema = Type.Object({ ...TopicSchema.properties, notes: MinIsrNotes })
 export const ValidTopicSchema = Type.Object(
-  { valid: Type.Boolean() },
+  { valid: Type.Boolean({ description: 'always true: an invalid request gets an error' }) },
   { description: 'validateOnly: it could be created' },
 )
 export const TopicListSchema = Type.Object({
-  version: Version,
-  topics: Type.Array(Type.Object(topicRow)),
+  version: described(Version, 'the version of the metadata that was read'),
+  topics: Type.Array(Type.Object(topicRow), {
+    description: 'the topics that the caller may describe, ordered by name',
+  }),
   next: Type.Optional(Type.String({ description: 'pass as `after` for the next page' })),
 })
 
@@ -359,10 +423,10 @@ export const ClusterSummarySchema = Type.Object({
 export type ClusterSummary = Static<typeof ClusterSummarySchema>
 
 export const LeaderSchema = Type.Object({
-  brokerId: Id,
-  host: Type.String(),
-  port: Type.Integer(),
-  leaderEpoch: Version,
+  brokerId: described(Id, 'the id of the broker that leads the partition'),
+  host: Type.String({ description: 'the host of that broker' }),
+  port: Type.Integer({ description: 'its REST port' }),
+  leaderEpoch: described(Version, 'rises with each change of the leader'),
 })
 
 export const HeartbeatAnswer = Type.Object({

@@ -240,7 +240,9 @@ function pausing<const Verb extends string>(verb: Verb, summary: string) {
       summary,
       params: QueueParams,
       querystring: PassedOnQuery,
-      response: { 200: Type.Object({ isPaused: Type.Boolean() }) },
+      response: {
+        200: Type.Object({ isPaused: Type.Boolean({ description: 'whether the queue is paused now' }) }),
+      },
     },
   } as const
 }
@@ -263,7 +265,11 @@ export const limitQueue = metadataRoute({
     params: QueueParams,
     querystring: NameQuery,
     body: LimitsBody,
-    response: { 200: Type.Object({ isPinned: Type.Boolean() }) },
+    response: {
+      200: Type.Object({
+        isPinned: Type.Boolean({ description: 'true: creating the queue again changes none of its limits' }),
+      }),
+    },
   },
 })
 

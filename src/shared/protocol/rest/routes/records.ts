@@ -1,4 +1,4 @@
-import Type from 'typebox'
+import Type, { type Static, type TSchema } from 'typebox'
 import {
   CopiedGroupsAnswer,
   CopiedGroupsBody,
@@ -15,17 +15,20 @@ import {
   DeletedRecords,
   DeletionQuery,
   LINES,
-  type ReadLine,
+  ReadLine,
   RecordsParams,
   RecordsQuery,
   RecordWriteQuery,
-  type WrittenLine,
+  WrittenLine,
 } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
 
-function linesOf<Line>(description: string): LinesResponse<Line> {
-  return { description, content: { [LINES]: { schema: Type.String() } } }
+function linesOf<Line extends TSchema>(line: Line, description: string): LinesResponse<Static<Line>> {
+  return {
+    description,
+    content: { [LINES]: { schema: Type.String({ contentMediaType: LINES, contentSchema: line }) } },
+  }
 }
 
 export const copyRecords = storageRoute({
@@ -94,7 +97,7 @@ export const readRecords = storageRoute({
       'The oldest first, as consumers of what is committed see them. The last line says why reading ended: `end`, `limit` (1000 records, unless another limit is given), `bytes` or `time`. Its `next` is the place `from` which another request can go on. `unstable` counts the offsets that wait for an open transaction, if there is one.',
     params: RecordsParams,
     querystring: RecordsQuery,
-    response: { 200: linesOf<ReadLine>('a record in each line') },
+    response: { 200: linesOf(ReadLine, 'each line is a record, the progress, or an error') },
   },
 })
 
@@ -113,7 +116,7 @@ export const writeRecords = storageRoute({
     params: RecordsParams,
     querystring: RecordWriteQuery,
     body: Type.String({ description: 'lines of JSON' }),
-    response: { 200: linesOf<WrittenLine>('partition and offset in each line') },
+    response: { 200: linesOf(WrittenLine, 'partition and offset in each line') },
   },
 })
 

@@ -1,8 +1,9 @@
 import Type, { type Static } from 'typebox'
 import type { Access } from '../../../security/access.ts'
 import { type Need, onCluster, onTopic } from '../../../security/acl.ts'
+import { described } from '../fields.ts'
 import { rights, textIn, topicRight } from '../needs.ts'
-import { Content, RecordsParams } from '../record-schemas.ts'
+import { Content, RecordsParams, recordContent } from '../record-schemas.ts'
 import { WRITE_BYTES_MAX } from '../record-writes.ts'
 import { metadataRoute, storageRoute } from '../route.ts'
 import {
@@ -20,29 +21,40 @@ const closed = { additionalProperties: false }
 const Id = Type.String({ description: 'the id of a job, which is the key of its record' })
 const Time = Type.Integer({ description: 'epoch milliseconds' })
 
+const ScheduleParams = Type.Object({
+  topic: described(RecordsParams.properties.topic, 'the topic of the schedule: `scheduleTopic` of its queue'),
+})
+
 const ScheduleView = Type.Object({
   target: Type.String({ description: 'the topic that gets the jobs' }),
   count: Type.Integer({ description: 'jobs that wait' }),
-  nextDueAt: Type.Union([Time, Type.Null()]),
+  nextDueAt: Type.Union([Time, Type.Null()], {
+    description: 'when the next job is due, in epoch milliseconds; null: no job waits',
+  }),
   lateMs: Type.Integer({ description: 'for so long the first job has been due' }),
   fault: Type.Union([Type.String(), Type.Null()], { description: 'why due jobs are not delivered' }),
-  refused: Type.Array(Type.Object({ id: Content, reason: Type.String() }), {
-    description:
-      'up to 100 jobs that the target refuses. Their ids are null for a caller who may not read the schedule',
-  }),
+  refused: Type.Array(
+    Type.Object({
+      id: described(Content, 'the id of the job'),
+      reason: Type.String({ description: 'why the target refuses it' }),
+    }),
+    {
+      description:
+        'up to 100 jobs that the target refuses. Their ids are null for a caller who may not read the schedule',
+    },
+  ),
   repeating: Type.Optional(Type.Integer({ description: 'repeating jobs' })),
   takenIds: Type.Optional(
     Type.Integer({ description: 'ids of unique jobs that were delivered, and are still taken' }),
   ),
   jobs: Type.Array(
     Type.Object({
-      id: Content,
-      dueAt: Time,
-      scheduledAt: Time,
-      key: Content,
-      value: Content,
-      headers: Type.Array(Type.Object({ name: Type.String(), value: Content })),
+      id: described(Content, 'the id of the job'),
+      dueAt: described(Time, 'when it is due, in epoch milliseconds'),
+      scheduledAt: described(Time, 'when it was scheduled, in epoch milliseconds'),
+      ...recordContent,
     }),
+    { description: 'the job with `id`, or up to `limit` jobs that are due next' },
   ),
 })
 export type ScheduleView = Static<typeof ScheduleView>
@@ -59,7 +71,7 @@ const SHOW = {
     summary: 'The state of a schedule, and the jobs that wait in it.',
     description:
       'Any storage node serves it. With id or limit it returns jobs, and needs READ on the schedule.',
-    params: RecordsParams,
+    params: ScheduleParams,
     querystring: Type.Object(
       {
         id: Type.Optional(Id),
@@ -91,7 +103,7 @@ export const moveScheduledJob = storageRoute({
     summary: 'Gives a scheduled job another time.',
     description:
       'It answers UNKNOWN_JOB if no job waits with this id: it was delivered or cancelled, or is on its way. With the header `X-Schedule-Version`, a request that arrives late changes nothing: send 0, and then the `version` in the details of VERSION_CHANGED.',
-    params: RecordsParams,
+    params: ScheduleParams,
     body: Type.Object(
       {
         id: Id,
@@ -108,7 +120,9 @@ export const moveScheduledJob = storageRoute({
       },
       closed,
     ),
-    response: { 200: Type.Object({ dueAt: Time }) },
+    response: {
+      200: Type.Object({ dueAt: described(Time, 'when the job is due now, in epoch milliseconds') }),
+    },
   },
 })
 
@@ -124,9 +138,13 @@ export const sendUniqueJobs = storageRoute({
     summary: 'Sends jobs, unless their ids are taken.',
     description:
       'An id is taken while a job with it waits in the schedule. That of a unique job stays taken for the given time, or until the job is finished. The response has a result for each job.',
-    params: RecordsParams,
+    params: ScheduleParams,
     body: UniqueJobsBody,
-    response: { 200: Type.Object({ results: Type.Array(UniqueResult) }) },
+    response: {
+      200: Type.Object({
+        results: Type.Array(UniqueResult, { description: 'one for each job, in the order of the request' }),
+      }),
+    },
   },
 })
 
@@ -145,7 +163,7 @@ const LIST_REPEATS = {
   }),
   schema: {
     summary: 'The repeating jobs of a schedule, with their next runs.',
-    params: RecordsParams,
+    params: ScheduleParams,
     querystring: RepeatsQuery,
     response: { 200: RepeatList },
   },
@@ -166,9 +184,14 @@ export const defineRepeat = storageRoute({
     summary: 'Defines a repeating job, by a cron pattern or an interval.',
     description:
       'An unchanged definition changes nothing. A new value keeps the next time, and a new pattern, zone or interval counts from now.',
-    params: RecordsParams,
+    params: ScheduleParams,
     body: RepeatBody,
-    response: { 200: Type.Object({ ...RepeatView.properties, isChanged: Type.Boolean() }) },
+    response: {
+      200: Type.Object({
+        ...RepeatView.properties,
+        isChanged: Type.Boolean({ description: 'false: it was already defined like this' }),
+      }),
+    },
   },
 })
 
@@ -179,9 +202,13 @@ const STOP_REPEAT = {
   path: '/schedules/:topic/repeats/stop',
   schema: {
     summary: 'Deletes a repeating job. Its runs that are in the queue stay.',
-    params: RecordsParams,
+    params: ScheduleParams,
     body: StopRepeatBody,
-    response: { 200: Type.Object({ wasRepeating: Type.Boolean() }) },
+    response: {
+      200: Type.Object({
+        wasRepeating: Type.Boolean({ description: 'false: there was no repeating job with this name' }),
+      }),
+    },
   },
 } as const
 export const stopRepeat = storageRoute(STOP_REPEAT)
@@ -194,7 +221,7 @@ const RUN_REPEAT = {
   path: '/schedules/:topic/repeats/run',
   schema: {
     summary: 'Runs a repeating job now, beside its usual times, even if its last run is unfinished.',
-    params: RecordsParams,
+    params: ScheduleParams,
     body: RunRepeatBody,
     response: { 200: Type.Object({}) },
   },
@@ -211,9 +238,13 @@ function pausing<const Verb extends string>(verb: Verb, summary: string) {
     path: `/schedules/:topic/repeats/${verb}`,
     schema: {
       summary,
-      params: RecordsParams,
+      params: ScheduleParams,
       body: StopRepeatBody,
-      response: { 200: Type.Object({ isPaused: Type.Boolean() }) },
+      response: {
+        200: Type.Object({
+          isPaused: Type.Boolean({ description: 'whether the repeating job is paused now' }),
+        }),
+      },
     },
   } as const
 }
