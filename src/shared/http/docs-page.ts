@@ -1,67 +1,62 @@
-type Schema = Record<string, unknown> & {
-  type?: string
-  properties?: Record<string, Schema>
-  required?: string[]
-  items?: Schema
-  anyOf?: Schema[]
-  const?: unknown
-  description?: string
-}
-type Operation = {
-  summary?: string
-  description?: string
-  parameters?: { name: string; in: string; required?: boolean; schema?: Schema }[]
-  requestBody?: { content: Record<string, { schema: Schema }> }
-  responses?: Record<string, { description?: string }>
-}
+import { byPath, type Part, type RouteReference } from '../protocol/rest/route-reference.ts'
+import { bySubject, INTERNAL } from '../protocol/rest/route-subjects.ts'
+import type { Field } from '../protocol/rest/schema-fields.ts'
 
-/** A readable page of the OpenAPI document: no script, nothing loaded from elsewhere. */
-export function docsPage(document: unknown): string {
-  const { info, paths = {} } = document as {
-    info: { title: string; version: string }
-    paths?: Record<string, Record<string, Operation>>
+type Info = { readonly title: string; readonly version: string }
+
+/**
+ * Yields a readable page about the routes of a node: no script, nothing loaded from elsewhere. It comes in pieces, so that
+ * the node can do other work between them.
+ */
+export function* docsPage({ title, version }: Info, routes: readonly RouteReference[]): Generator<string> {
+  const subjects = bySubject(routes.toSorted(byPath))
+  yield `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<title>${html(title)}</title><style>${STYLE}</style>
+<main><h1 id="top">${html(title)} <small>${html(version)}</small></h1>
+<p>The same contract for programs: <a href="/openapi.json">/openapi.json</a>. A response with a status of 4xx or 5xx is <code>{"error": {"code", "message", "details"?}}</code>.</p>
+<nav><ul>${subjects.map(([subject]) => `<li><a href="#${anchorOf(subject)}">${html(subject)}</a>`).join('')}</ul></nav>\n`
+  for (const [subject, ofSubject] of subjects) {
+    yield indexOf(subject, ofSubject)
+    for (const route of ofSubject) yield section(route)
   }
-  const sections = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, operation]) => section(method.toUpperCase(), path, operation)),
+  yield '</main></html>'
+}
+
+function indexOf(subject: string, routes: readonly RouteReference[]): string {
+  const note =
+    subject === INTERNAL ? '<p>Nodes call these routes on each other. Applications do not need them.</p>' : ''
+  const rows = routes.map(
+    route => `<tr><td><a href="#${anchorOfRoute(route)}">${nameOf(route)}</a><td>${html(route.summary)}`,
   )
-  return `<!doctype html><html lang="en"><meta charset="utf-8"><title>${html(info.title)}</title><style>${STYLE}</style>
-<h1>${html(info.title)} <small>${html(info.version)}</small></h1>
-<p>The same contract for programs: <a href="/openapi.json">/openapi.json</a>. Errors are <code>{"error": {"code", "message", "details"?}}</code>.</p>
-${sections.join('\n')}</html>`
+  return `<h2 id="${anchorOf(subject)}">${html(subject)}</h2><p><a href="#top">All subjects</a></p>${note}<table class="index">${rows.join('')}</table>\n`
 }
 
-function section(
-  method: string,
-  path: string,
-  { summary, description, parameters = [], requestBody, responses = {} }: Operation,
-): string {
-  const body = Object.values(requestBody?.content ?? {})[0]?.schema
-  const rows = [
-    ...parameters.map(parameter =>
-      row(parameter.in, parameter.name, parameter.schema, parameter.required === true),
-    ),
-    ...Object.entries(body?.properties ?? {}).map(([name, schema]) =>
-      row('body', name, schema, body?.required?.includes(name) === true),
-    ),
-  ]
-
-  const table = rows.length === 0 ? '' : `<table>${rows.join('')}</table>`
-  const statuses = Object.keys(responses).join(', ')
-  return `<section><h2><b>${method}</b> <code>${html(path)}</code></h2>
-<p>${html(summary ?? '')} ${html(description ?? '')}</p>${table}<p class="status">answers ${html(statuses)}</p></section>`
+function section(route: RouteReference): string {
+  return `<section><h3 id="${anchorOfRoute(route)}">${nameOf(route)}</h3>
+<p>${html(route.summary)} ${html(route.description)}</p>${route.parts.map(part).join('')}</section>\n`
 }
 
-function row(place: string, name: string, schema: Schema | undefined, required: boolean): string {
-  const note = required ? '' : ' <i>optional</i>'
-  return `<tr><td>${place}<td><code>${html(name)}</code>${note}<td>${html(typeOf(schema))}<td>${html(schema?.description ?? '')}`
+function part({ title, note, fields }: Part): string {
+  const head = '<tr><th>field<th>type<th>description'
+  const table = fields.length === 0 ? '' : `<table>${head}${fields.map(row).join('')}</table>`
+  return `<h4>${html(title)} <i>${html(note)}</i></h4>${table}`
 }
 
-function typeOf(schema: Schema | undefined): string {
-  if (schema === undefined) return ''
-  if (schema.const !== undefined) return JSON.stringify(schema.const)
-  if (schema.anyOf !== undefined) return schema.anyOf.map(typeOf).join(' or ')
-  if (schema.items !== undefined) return `list of ${typeOf(schema.items)}`
-  return schema.type ?? 'any'
+function row({ path, type, isOptional, description }: Field): string {
+  const name = html(path).replaceAll('.', '.<wbr>')
+  return `<tr><td><code>${name}</code>${isOptional ? ' <i>optional</i>' : ''}<td>${html(type)}<td>${html(description)}`
+}
+
+function nameOf({ method, path }: RouteReference): string {
+  return `<b>${html(method)}</b> <code>${html(path)}</code>`
+}
+
+function anchorOfRoute({ method, path }: RouteReference): string {
+  return anchorOf(`${method} ${path}`)
+}
+
+function anchorOf(text: string): string {
+  return (text.toLowerCase().match(/\w+/g) ?? []).join('-')
 }
 
 function html(text: string): string {
@@ -73,6 +68,8 @@ function html(text: string): string {
 }
 
 const STYLE =
-  'body{font:15px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem;color:#222}' +
-  'h2{font-size:1rem;margin:2rem 0 .3rem;border-top:1px solid #ddd;padding-top:1rem}b{color:#0a6}' +
-  'table{border-collapse:collapse}td{padding:.1rem .8rem .1rem 0;vertical-align:top}.status,i{color:#777}'
+  'body{font:15px/1.5 system-ui,sans-serif;max-width:70rem;margin:2rem auto;padding:0 1rem;color:#222}' +
+  'nav ul{columns:20rem}h2{margin:3rem 0 0}b{color:#075}i{color:#666;font-weight:400}h4{margin:1rem 0 .2rem}' +
+  'h3{font-size:1rem;margin:2rem 0 .3rem;border-top:1px solid #bbb;padding-top:1rem}h3,td{overflow-wrap:anywhere}' +
+  'table{border-collapse:collapse;table-layout:fixed;width:100%}th{text-align:left}th:not(:last-child){width:27%}' +
+  'td{padding:.15rem .8rem .15rem 0;vertical-align:top;border-top:1px solid #eee}.index a{text-decoration:none}'

@@ -1,5 +1,7 @@
 import fastify, { type FastifyInstance, type FastifySchema, type RouteOptions } from 'fastify'
 import { nodeClock } from '../io/node-clock.ts'
+import type { Schemas } from '../protocol/rest/route.ts'
+import { type RouteReference, referenceOf } from '../protocol/rest/route-reference.ts'
 import { ErrorBody } from '../protocol/rest/schemas.ts'
 import { docsPage } from './docs-page.ts'
 
@@ -40,16 +42,31 @@ export class OpenApi {
     })
 
     // Other work of the node comes between the steps: all together take 100 ms.
-    for (const { method, url, schema, handler } of this.#routes) {
-      app.route({ method, url, schema: schema!, handler })
+    const references: RouteReference[] = []
+    for (const route of this.#routes) {
+      const { method, url, schema, handler } = route
+      if (schema?.hide === true) continue
+      const reference = referenceOfServed(route)
+      references.push(reference)
+      app.route({ method, url, schema: { ...schema, tags: [reference.subject] }, handler })
       await nextTurn()
     }
     await app.ready()
     await nextTurn()
 
-    const document = app.swagger()
-    return { json: Buffer.from(JSON.stringify(document)), page: Buffer.from(docsPage(document)) }
+    const json = Buffer.from(JSON.stringify(app.swagger()))
+    const pieces: Buffer[] = []
+    for (const piece of docsPage(this.#info, references)) {
+      pieces.push(Buffer.from(piece))
+      await nextTurn()
+    }
+    return { json, page: Buffer.concat(pieces) }
   }
+}
+
+function referenceOfServed({ method, url, schema, config }: RouteOptions): RouteReference {
+  const address = { method: String(method), url, needs: config?.needs, isOfRegistry: config?.isOfRegistry }
+  return referenceOf(address, schema as Schemas, schema?.consumes?.[0])
 }
 
 function nextTurn(): Promise<void> {
