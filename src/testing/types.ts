@@ -24,7 +24,7 @@ export type ClusterOptions = {
 
 export type SecurityOptions = { readonly users?: Readonly<Record<string, UserOptions>> }
 
-/** A user with its rights, as `dmq user create` gives them. A name that ends with `*` is a prefix. */
+/** A user with its permissions, as `dmq user create` gives them. A name that ends with `*` is a prefix. */
 export type UserOptions = {
   /** Default: its name and `-secret`. */
   readonly password?: string
@@ -365,7 +365,7 @@ export type SeenRequest = {
 export interface Cluster extends AsyncDisposable {
   /** Addresses for any Kafka client. */
   readonly brokers: string[]
-  /** Address of the REST API, as `dmq -b` takes it: with several controllers, that of each, with commas. */
+  /** Address of the REST API, as the option `--bootstrap` of the commands takes it: with several controllers, that of each, with commas. */
   readonly restUrl: string
   /** The address for the serializers of a schema registry. */
   readonly schemaRegistryUrl: string
@@ -382,7 +382,7 @@ export interface Cluster extends AsyncDisposable {
   /** Writes records as a producer with acks=all. Resolves with their positions. */
   produce(topic: string, ...records: NewRecord[]): Promise<Position[]>
   /**
-   * Returns all records of a topic, in the order of partitions and offsets. `atLeast` waits for so many. If they do not come, the error says
+   * Returns all records of a topic, in the order of partitions and offsets. `atLeast` waits for that number. If they do not come, the error says
    * what was there, and what the cluster did meanwhile. With `decode`, a key or a value that fits a schema of the registry is its JSON.
    */
   records(
@@ -403,7 +403,7 @@ export interface Cluster extends AsyncDisposable {
   drained(queue: string, within?: Within): Promise<void>
   /** Waits until workers have done all that they can do now. Jobs in a backoff may be left. */
   idle(queue: string, within?: Within): Promise<void>
-  /** Returns the dead letters of a queue, the oldest first. `atLeast` waits for so many. */
+  /** Returns the dead letters of a queue, the oldest first. `atLeast` waits for that number. */
   deadLetters(queue: string, query?: Within & { readonly atLeast?: number }): Promise<DeadLetter[]>
   /** Returns the last lines that the nodes have logged, the newest last. */
   logs(): Promise<string[]>

@@ -26,7 +26,7 @@ type ReceiveFlags = {
 }
 
 const SEND_EXAMPLES = `
-Each line is one job, as JSON. Blank lines are skipped, and sending stops at a line that is no JSON.
+Each line is one job, as JSON. Blank lines are skipped, and sending stops at a line that is not valid JSON.
 
 Examples:
   dmq queue send emails --value '{"to":"ada@example.com"}'
