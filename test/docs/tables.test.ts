@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { configRows } from '../../scripts/reference/config-rows.ts'
 import type { OptionSpec } from '../../src/server/options/options.ts'
 import { OPTIONS } from '../../src/server/options/options.ts'
 import { ERRORS } from '../../src/shared/base/errors.ts'
 import { LOG_EVENTS } from '../../src/shared/base/log-events.ts'
 import { LISTED_APIS } from '../../src/storage-node/kafka-api/kafka-api.ts'
-import { configRows } from './config-rows.ts'
 
 const root = join(import.meta.dirname, '..', '..')
 
@@ -57,7 +57,8 @@ test('the page of log events lists the rows of their table', () => {
 
 test('the page of configs lists every config, and those without effect', () => {
   const page = readFileSync(join(root, 'docs/reference/configs.md'), 'utf8')
-  for (const rows of Object.values(configRows())) assert.ok(page.includes(rows), rows)
+  for (const rows of Object.values(configRows()))
+    assert.ok(page.includes(rows), `run: npm run reference\n${rows}`)
 })
 
 test('the page of invariants states every rule that the simulator names', () => {

@@ -1,0 +1,11 @@
+// npm run reference: writes the pages of docs/reference/ that are made from the types, the commands, the routes and the configs.
+
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from '../harness/program.ts'
+import { PAGES } from './reference/pages.ts'
+
+for (const [path, textOf] of Object.entries(PAGES)) {
+  writeFileSync(join(root, path), textOf())
+  console.log(`wrote ${path}`)
+}

@@ -1,0 +1,12 @@
+import type { Route } from '../../src/shared/protocol/rest/route.ts'
+import { byPath, type RouteReference, referenceOf } from '../../src/shared/protocol/rest/route-reference.ts'
+import * as routes from '../../src/shared/protocol/rest/routes.ts'
+
+/** Returns the routes of both kinds of node, ordered by path. */
+export function routeReferences(): RouteReference[] {
+  return Object.values<Route>(routes)
+    .map(({ method, prefix, path, needs, isOfRegistry, schema, bodyType }) =>
+      referenceOf({ method, url: prefix + path, needs, isOfRegistry }, schema, bodyType),
+    )
+    .sort(byPath)
+}
