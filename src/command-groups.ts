@@ -13,6 +13,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'quorum',
     'config',
     'quota',
+    'tier',
     'features',
   ],
   'Backup and recovery:': ['copy', 'clone', 'recover', 'log'],

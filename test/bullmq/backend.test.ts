@@ -6,7 +6,7 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
-import fc from 'fast-check'
+import fc from '../../harness/fast-check.ts'
 import { until } from '../../harness/until.ts'
 import { bundleBullMq } from '../../scripts/bundle.ts'
 import { dmqBackend, queueNameOf } from '../../src/clients/bullmq-backend/index.ts'
@@ -94,7 +94,7 @@ test('any name and prefix gives a queue of its own, and usual names stay', () =>
       assert.equal(owners.get(queue) ?? `${prefix}:${name}`, `${prefix}:${name}`)
       owners.set(queue, `${prefix}:${name}`)
     }),
-    { seed: 1, numRuns: 5_000 },
+    { numRuns: 5_000 },
   )
 })
 

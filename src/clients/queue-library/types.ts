@@ -57,14 +57,21 @@ export type QueueOptions<Value> = {
 }
 
 export type QueueSettings = {
+  /** Of a new queue. Default: `num.partitions` of the cluster, or 1. */
   readonly partitions?: number | undefined
+  /** Of a new queue. Default: 3, or as many as there are brokers. */
   readonly replicationFactor?: number | undefined
   /** Attempts of a job before it is dead. Default: 5. */
   readonly attempts?: number | undefined
+  /** A job is delivered again if its worker is silent for this long. Default: 30,000. */
   readonly lockMs?: number | undefined
+  /** How the wait before a retry grows. Default: exponential. */
   readonly backoff?: 'off' | 'fixed' | 'exponential' | undefined
+  /** The first wait. Default: 2,000. */
   readonly backoffMs?: number | undefined
+  /** The longest wait. Default: 60,000, or the first if that is longer. */
   readonly backoffMaxMs?: number | undefined
+  /** `key`: jobs with one key run one after the other. Default: none. */
   readonly order?: 'none' | 'key' | undefined
   /** The most jobs that begin in a time, in all workers together, such as `100/1m`. Empty: no limit. */
   readonly rate?: string | undefined

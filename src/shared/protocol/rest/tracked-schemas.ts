@@ -3,7 +3,7 @@
 import Type, { type Static, type TProperties } from 'typebox'
 import { DELAY_MS_MAX } from '../../base/due-time.ts'
 import { closed, Nullable } from './fields.ts'
-import { Content } from './record-schemas.ts'
+import { recordContent } from './record-schemas.ts'
 import { TRACKED_LIMITS as LIMITS, TRACKED_STATES, WINDOW_NOTES } from './tracked-limits.ts'
 
 const optional = Type.Optional
@@ -20,7 +20,7 @@ export const State = Type.Enum([...TRACKED_STATES], {
   description: 'delayed: also in a backoff. prioritized: it waits, and has a priority',
 })
 const NoteName = Type.String({ minLength: 1, maxLength: 1_000, description: 'of the note' })
-const Headers = Type.Array(Type.Object({ name: Type.String(), value: Content }), {
+const Headers = Type.Array(recordContent.headers.items, {
   maxItems: 1_000,
   description: 'as those of a record',
 })
@@ -67,7 +67,7 @@ export const JobStatus = Type.Object({
   worker: Nullable(Type.String({ description: 'of its last attempt' })),
   position: Nullable(
     Type.Object(
-      { partition: Type.Integer(), offset: Type.Integer() },
+      { partition: whole('of the topic'), offset: whole('in that partition') },
       { description: 'of its last record in the queue; null: it has none now' },
     ),
   ),
@@ -78,7 +78,7 @@ export const JobStatus = Type.Object({
   logLines: whole('in its log'),
   fields: Fields,
   data: optional(
-    Type.Object({ key: Content, value: Content, headers: Headers }, { description: 'if that was asked for' }),
+    Type.Object({ ...recordContent, headers: Headers }, { description: 'if that was asked for' }),
   ),
 })
 export type JobStatus = Static<typeof JobStatus>
@@ -86,8 +86,8 @@ export type JobStatus = Static<typeof JobStatus>
 const Add = object('adds a job, unless one with its id is still known', {
   id: optional(Type.String({ ...TrackedId, description: 'left out: the next number' })),
   name: optional(text('says what kind of job it is', 1_000)),
-  value: Content,
-  key: optional(Content),
+  value: recordContent.value,
+  key: optional(recordContent.key),
   headers: optional(Headers),
   priority: optional(Priority),
   ...when,
@@ -167,7 +167,7 @@ export const Change = Type.Object(
       object('changes a job in any state', {
         id: TrackedId,
         lock: Lock,
-        value: optional(Content),
+        value: optional(recordContent.value),
         progress: optional(text('usually a number or an object, as JSON', LIMITS.progressLength)),
         fields: optional(Fields),
       }),
@@ -280,7 +280,10 @@ export const ChangeResult = Type.Object({
   ids: optional(Type.Array(Type.String(), { description: 'of the jobs that were moved or removed' })),
   error: optional(
     Type.Object(
-      { code: Type.String(), message: Type.String() },
+      {
+        code: Type.String({ description: 'such as UNKNOWN_JOB, WRONG_JOB_STATE or LOCK_LOST' }),
+        message: Type.String({ description: 'for people' }),
+      },
       { description: 'nothing of this change is done' },
     ),
   ),
@@ -354,10 +357,10 @@ export const TrackedSummary = Type.Object(
 export type TrackedSummary = Static<typeof TrackedSummary>
 
 const Note = Type.Object({
-  name: Type.String(),
-  value: Type.String(),
+  name: NoteName,
+  value: Type.String({ description: 'as it was set' }),
   expiresAt: Nullable(time('when it expires')),
-  sortKey: Nullable(Type.Number()),
+  sortKey: Nullable(Type.Number({ description: 'its place among the sorted notes' })),
 })
 export type Note = Static<typeof Note>
 
@@ -415,7 +418,7 @@ export const JobEvent = Type.Object({
 export type JobEvent = Static<typeof JobEvent>
 
 export const EventsAnswer = Type.Object({
-  events: Type.Array(JobEvent),
+  events: Type.Array(JobEvent, { description: 'the oldest first' }),
   next: Type.String({ description: 'pass it as `after`' }),
   hasGap: Type.Boolean({
     description: 'true: events before these are no longer kept. Read the statuses that you wait for',
