@@ -37,15 +37,7 @@ type Declaration = { readonly holder: OptionHolder; readonly scope: string; read
 /** Resolves the names and options of a parsed file, as `protoc` does, and checks it. */
 export function link({ file, options }: ParsedFile, imports: Imports): LinkedFile {
   const declarations = [...declarationsOf(file)]
-  const symbols = new Symbols()
-  for (const imported of visibleFiles(file, imports)) symbols.add(imported, declarationsOf(imported))
-  symbols.add(file, declarations)
-  for (const { holder, scope, name } of declarations) {
-    if (holder.$typeName === 'google.protobuf.FieldDescriptorProto') linkField(holder, scope, symbols)
-    if (holder.$typeName !== 'google.protobuf.MethodDescriptorProto') continue
-    holder.inputType = symbols.message(holder.inputType, scope, name!)[0]
-    holder.outputType = symbols.message(holder.outputType, scope, name!)[0]
-  }
+  const symbols = linkNames(file, declarations, imports)
 
   // Options may use what this file declares, and they change how its fields are encoded. So it is described twice.
   const undeclared: string[] = []
@@ -69,6 +61,42 @@ export function link({ file, options }: ParsedFile, imports: Imports): LinkedFil
       checkEnum(holder, name!, registry.getEnum(name!)!.open)
   }
   return { file: registry.getFile(file.name)!, registry, undeclared, flaws }
+}
+
+/**
+ * Gives a descriptor the full names and the types of fields that `protoc` writes. Other writers, such as Confluent's Java library,
+ * name a type as a file does, and leave open whether it is a message or an enum.
+ */
+export function linkDescriptor(file: FileDescriptorProto, imports: Imports): void {
+  const declarations = [...declarationsOf(file)]
+  const stated = declarations.flatMap(({ holder, name }) =>
+    holder.$typeName === 'google.protobuf.FieldDescriptorProto' && states(holder, 'type')
+      ? [{ field: holder, name, type: holder.type }]
+      : [],
+  )
+  linkNames(file, declarations, imports)
+  for (const { field, name, type } of stated)
+    if (field.type !== type && (type === Type.MESSAGE || type === Type.ENUM))
+      throw invalidSchema(
+        `${name}: its type is ${Type[type]}; expected ${Type[field.type]}, as ${field.typeName.slice(1)} is`,
+      )
+}
+
+function linkNames(
+  file: FileDescriptorProto,
+  declarations: readonly Declaration[],
+  imports: Imports,
+): Symbols {
+  const symbols = new Symbols()
+  for (const imported of visibleFiles(file, imports)) symbols.add(imported, declarationsOf(imported))
+  symbols.add(file, declarations)
+  for (const { holder, scope, name } of declarations) {
+    if (holder.$typeName === 'google.protobuf.FieldDescriptorProto') linkField(holder, scope, symbols)
+    if (holder.$typeName !== 'google.protobuf.MethodDescriptorProto') continue
+    holder.inputType = symbols.message(holder.inputType, scope, name!)[0]
+    holder.outputType = symbols.message(holder.outputType, scope, name!)[0]
+  }
+  return symbols
 }
 
 /**

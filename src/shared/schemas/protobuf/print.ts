@@ -6,6 +6,7 @@ import {
   type FileDescriptorProto,
   type ServiceDescriptorProto,
   SymbolVisibility,
+  type UninterpretedOption,
 } from '@bufbuild/protobuf/wkt'
 import {
   declaredWith,
@@ -164,18 +165,42 @@ class Printer {
     ])
   }
 
+  #options(holder: OptionHolder): string[] {
+    return [
+      ...optionTexts(holder, this.#registry),
+      ...(holder.options?.uninterpretedOption ?? []).map(writtenOption),
+    ]
+  }
+
   #statements(holder: OptionHolder): string[] {
-    return optionTexts(holder, this.#registry).map(text => `option ${text};`)
+    return this.#options(holder).map(text => `option ${text};`)
   }
 
   #list(holder: OptionHolder, first: readonly string[] = []): string {
-    const options = [...first, ...optionTexts(holder, this.#registry)]
+    const options = [...first, ...this.#options(holder)]
     return options.length === 0 ? '' : ` [${options.join(', ')}]`
   }
 }
 
 function block(head: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [`${head} {}`] : [`${head} {`, ...lines.map(line => `  ${line}`), '}']
+}
+
+/** A parser that does not link leaves an option as the file had it. */
+function writtenOption(option: UninterpretedOption): string {
+  const path = option.name.map(({ namePart, isExtension }) => (isExtension ? `(${namePart})` : namePart))
+  return `${path.join('.')} = ${writtenValue(option)}`
+}
+
+function writtenValue(option: UninterpretedOption): string {
+  if (states(option, 'stringValue')) return `"${escaped(option.stringValue)}"`
+  if (states(option, 'aggregateValue')) return `{ ${option.aggregateValue} }`
+  const number = (['positiveIntValue', 'negativeIntValue', 'doubleValue'] as const).find(key =>
+    states(option, key),
+  )
+  return number === undefined
+    ? option.identifierValue
+    : `${option[number]}`.replace('Infinity', 'inf').toLowerCase()
 }
 
 function typeOf(field: FieldDescriptorProto): string {

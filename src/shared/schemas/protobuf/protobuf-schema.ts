@@ -8,8 +8,16 @@ import type { Quantities } from '../quantities.ts'
 import { invalidSchema, isDescriptor, quoted, type Schema, type SchemaSource, type Sides } from '../schema.ts'
 import { builtIn } from './built-in.ts'
 import { protobufIncompatibilities } from './compatibility.ts'
-import { states } from './descriptors.ts'
-import { declarationsOf, describe, describeMeta, type Imports, type LinkedFile, link } from './link.ts'
+import { qualified, states, Type } from './descriptors.ts'
+import {
+  declarationsOf,
+  describe,
+  describeMeta,
+  type Imports,
+  type LinkedFile,
+  link,
+  linkDescriptor,
+} from './link.ts'
 import { hasUnknownOptions } from './options.ts'
 import { parseProto } from './parse.ts'
 import { decodeMessage, encodeMessage } from './payload.ts'
@@ -98,13 +106,21 @@ function asProto(text: string, imports: Imports, flaws: string[] = []): string {
     throw invalidSchema('it is neither a .proto file, nor a FileDescriptorProto in base64')
   }
   file.name = FILE_NAME
+  linkDescriptor(file, imports)
   const registry = createRegistry(describeMeta(imports), describe(file, imports))
   for (const { holder, name, scope } of declarationsOf(file))
     if (hasUnknownOptions(holder, registry))
       flaws.push(
         `${name ?? (scope || 'the file')} has an option that no import declares, and would lose it; import its file, and name that among the references`,
       )
+  for (const { holder, name, scope } of declarationsOf(file))
+    if ('extendee' in holder && holder.type === Type.GROUP && !isDeclaredIn(scope, holder.typeName))
+      flaws.push(`${name} is a group, and would become a plain message; declare its type beside it`)
   return printProto(file, registry)
+}
+
+function isDeclaredIn(scope: string, typeName: string): boolean {
+  return typeName === `.${qualified(scope, typeName.slice(typeName.lastIndexOf('.') + 1))}`
 }
 
 function base64Of(file: FileDescriptorProto): string {
