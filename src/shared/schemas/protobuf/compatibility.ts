@@ -63,8 +63,12 @@ function oneofFaults(reader: DescMessage, writer: DescMessage, sides: Sides): st
   const faults = reader.oneofs.flatMap(({ name, fields }) => {
     const path = `${reader.typeName}.${name}`
     const numbers = new Set(fields.map(({ number }) => number))
-    const lost = namesakes.get(name)?.fields.filter(({ number }) => !numbers.has(number)) ?? []
     const written = fields.flatMap(({ number }) => theirs.get(number) ?? [])
+    // No record has the name of a oneof. So one that was renamed is known by its fields.
+    const earlier = new Set([namesakes.get(name), ...written.map(({ oneof }) => oneof)])
+    const lost = [...earlier]
+      .flatMap(oneof => oneof?.fields ?? [])
+      .filter(({ number }) => !numbers.has(number))
     const apart = [...Map.groupBy(written, field => field.oneof ?? field).values()].map(
       ([field]) => field!.name,
     )

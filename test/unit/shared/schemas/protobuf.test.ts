@@ -64,6 +64,7 @@ test('changes that keep the wire format are compatible', () => {
     ['enum E { Z = 0; Y = 1; } E a = 1;', 'uint64 a = 1;'],
     ['string a = 1;', 'repeated string a = 1; message N {}'],
     ['int32 a = 1;', 'oneof o { int32 a = 1; int32 b = 2; }'],
+    ['oneof o { int32 a = 1; int32 b = 2; }', 'oneof renamed { int32 a = 1; int32 b = 2; }'],
     ['int32 a = 1;', 'optional int32 a = 1;'],
     ['map<int32, string> a = 1;', 'map<int64, bytes> renamed = 1;'],
   ]
@@ -89,6 +90,11 @@ test('other changes are named by their field', () => {
       'oneof o { int32 a = 1; int32 b = 2; }',
       'oneof o { int32 a = 1; }',
       'shop.M.o: in the new this oneof lacks b (2) of the old',
+    ],
+    [
+      'oneof o { int32 a = 1; int32 b = 2; }',
+      'oneof renamed { int32 a = 1; }',
+      'shop.M.renamed: in the new this oneof lacks b (2) of the old',
     ],
     [
       'int32 a = 1; int32 b = 2;',
