@@ -266,7 +266,7 @@ describe("Confluent's API", () => {
   test('metadata and rules are stored, found without being sent, and passed on to the next version', async () => {
     const annotations = {
       metadata: { properties: { owner: 'shop' } },
-      ruleSet: { domainRules: [{ name: 'encrypt' }] },
+      ruleSet: { domainRules: [{ name: 'encrypt', type: 'ENCRYPT' }] },
     }
     const plain = await registry.register('s', order())
     const ruled = await registry.register('s', order(), annotations)
@@ -274,6 +274,85 @@ describe("Confluent's API", () => {
     assert.deepEqual(await registry.register('s', order()), ruled)
     assert.partialDeepStrictEqual(await registry.register('s', order(optional('a'))), annotations)
     assert.equal((await registry.register('t', order())).id, plain.id)
+  })
+
+  test('a malformed rule is refused in a new version, unless the config says otherwise', async () => {
+    const rule = { name: 'r', type: 'CEL' }
+    const cases: [object, RegExp][] = [
+      [{ domainRules: rule }, /domainRules is not a list/],
+      [{ domainRules: [null] }, /domainRules is not a list of objects/],
+      [{ domainRules: [{ ...rule, name: '1st' }] }, /the name is "1st"/],
+      [{ domainRules: [{ name: 'r' }] }, /domainRules\[0\]: the type is missing/],
+      [{ migrationRules: [{ ...rule, mode: 'READ' }] }, /the mode is "READ"; expected one of UPGRADE/],
+      [{ encodingRules: [{ ...rule, mode: 'UPDOWN' }] }, /the mode is "UPDOWN"; expected one of WRITE/],
+      [{ domainRules: [rule], encodingRules: [rule] }, /another rule has the name "r"/],
+      [{ domainRules: [{ ...rule, mode: 'READ', onFailure: 'ERROR,NONE' }] }, /READ takes one/],
+    ]
+    for (const [ruleSet, reason] of cases)
+      assert.match(await registry.refused(42201, ...post('s', order(), { ruleSet })), reason)
+    const both = { ...rule, mode: 'UPDOWN', onFailure: 'ERROR,NONE' }
+    await registry.register('s', order(), { ruleSet: { migrationRules: [both], domainRules: null } })
+
+    const untyped = { ruleSet: { domainRules: [{ name: 'r' }] } }
+    await registry.ok('PUT', '/config/s', { validateNewSchemas: false })
+    const stored = await registry.register('s', order(), untyped)
+    await registry.ok('DELETE', '/config/s')
+    assert.deepEqual(await registry.register('s', order(), untyped), stored)
+    assert.partialDeepStrictEqual(await registry.register('s', order(optional('a'))), untyped)
+  })
+
+  test('a config shows the flags that were set, and takes unsupported settings that are off', async () => {
+    await registry.ok('PUT', '/config', { normalize: true, validateNewSchemas: true })
+    await registry.ok('PUT', '/config/s', { normalize: false })
+    const usual = { compatibilityLevel: 'BACKWARD', normalize: true, validateNewSchemas: true }
+    assert.deepEqual(await registry.get('/config/s'), { ...usual, normalize: false })
+    for (const body of [{ validateFields: false }, { alias: null }])
+      await registry.ok('PUT', '/config/t', body)
+    assert.deepEqual(await registry.get('/config/t'), usual)
+    for (const body of [{}, { validateFields: true }, { validateFields: false, compatibility: 'SIDEWAYS' }])
+      await registry.refused(42203, 'PUT', '/config/t', body)
+  })
+
+  test('the mode null clears a mode, and a missing one does not', async () => {
+    for (const path of ['/mode/s', '/mode']) {
+      await registry.ok('PUT', path, { mode: 'READONLY' })
+      await registry.refused(42204, 'PUT', path, {})
+      await registryAt(cluster.schemaRegistryUrl).ok('PUT', path, { mode: null })
+      assert.deepEqual(await registry.get(`${path}?defaultToGlobal=true`), { mode: 'READWRITE' })
+    }
+    await registry.refused(40409, 'GET', '/mode/s')
+  })
+
+  test('the default context has the settings of the registry, and the list of contexts has pages', async () => {
+    await registry.ok('PUT', '/config/:.:', { compatibility: 'FULL' })
+    for (const path of ['/config', '/config/:.:'])
+      assert.deepEqual(await registry.get(path), { compatibilityLevel: 'FULL' })
+    assert.deepEqual(await registry.get('/mode/:.:'), { mode: 'READWRITE' })
+    await registry.refused(42208, ...post(':.:', order()))
+    assert.deepEqual(await registry.get('/contexts?limit=1'), ['.'])
+    assert.deepEqual(await registry.get('/contexts?offset=1'), [])
+  })
+
+  test('an import is not normalized', async () => {
+    const schema = '{"type":"string","minLength":1}'
+    await registry.ok('PUT', '/config/t', { normalize: true })
+    await registry.ok('PUT', '/mode', { mode: 'IMPORT' })
+    const imported = (path: string, text: string, id: number) =>
+      registry.ok('POST', path, { schema: text, schemaType: 'JSON', id, version: 1 })
+    assert.equal((await imported('/subjects/s/versions?normalize=true', schema, 9_001)).schema, schema)
+    assert.equal((await imported('/subjects/t/versions', schema, 9_002)).schema, schema)
+  })
+
+  test('a verbose check calls an invalid schema incompatible, and a plain one refuses it', async () => {
+    await registry.register('s', order())
+    for (const path of ['/compatibility/subjects/s/versions', '/compatibility/subjects/s/versions/1'])
+      for (const schema of ['{', order({ name: 'note', type: 'string', default: null })]) {
+        const reason = await registry.refused(42201, 'POST', path, registry.bodyOf(schema))
+        assert.deepEqual(await registry.ok('POST', `${path}?verbose=true`, registry.bodyOf(schema)), {
+          is_compatible: false,
+          messages: [reason],
+        })
+      }
   })
 
   test('Protobuf comes as a descriptor, and goes back as text or as a descriptor', async () => {

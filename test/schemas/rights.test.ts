@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { until } from '../../harness/until.ts'
+import { settingsRight } from '../../src/shared/protocol/rest/subject-rights.ts'
+import { onCluster, onTopic } from '../../src/shared/security/acl.ts'
 import { startCluster } from '../../src/testing/index.ts'
 import { framed, order, registriesOf, registryAt } from './registry-client.ts'
 
@@ -51,7 +53,7 @@ test('subjects follow the rights on their topics, at storage nodes and through m
     await shop.refused(40301, 'POST', '/subjects/orders-key/versions', { schema: '"int"', id: 99 })
     await shop.refused(40301, 'POST', '/subjects/orders-value/versions?force=True', { schema: '"int"' })
     await shop.refused(40301, 'DELETE', '/subjects/orders-value')
-    for (const path of ['/config', '/config/orders-value', '/mode'])
+    for (const path of ['/config', '/config/orders-value', '/mode', '/config/:.:', '/mode/:.:'])
       await shop.refused(40301, 'PUT', path, { compatibility: 'NONE', mode: 'READONLY' })
     await admin.ok('PUT', '/config/orders-value', { compatibility: 'FULL' })
 
@@ -85,4 +87,10 @@ test('subjects follow the rights on their topics, at storage nodes and through m
       'User:shop POST /subjects/:subject/versions orders',
     ],
   )
+})
+
+test("the settings of the default context need the right on the cluster, as the registry's do", () => {
+  assert.deepEqual(settingsRight(':.:'), onCluster('ALTER_CONFIGS'))
+  assert.deepEqual(settingsRight(':.::.:'), onCluster('ALTER_CONFIGS'))
+  assert.deepEqual(settingsRight(':.:orders-value'), onTopic('ALTER_CONFIGS', 'orders'))
 })

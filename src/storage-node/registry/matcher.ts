@@ -91,7 +91,9 @@ export class Matcher {
     const normalize = wantsNormalized || this.#subjects.config(subject).normalize
     const source = this.#subjects.sourceOf({ ...given, references })
     const { text, identity, outline, flaws } = await this.#formats.call('spellings', source)
-    const content = contentOf({ ...given, references, schema: normalize ? text.normalized : text.plain })
+    // An import keeps its text, and with it the GUID that its records may name.
+    const isRewritten = normalize && this.#subjects.mode(subject) !== 'IMPORT'
+    const content = contentOf({ ...given, references, schema: isRewritten ? text.normalized : text.plain })
     return {
       content,
       source,

@@ -6,6 +6,7 @@ import { statedVersion, withStatedVersion } from './annotations.ts'
 import { type Decision, notPermitted, requireWritable, type State } from './changes.ts'
 import { incompatibilities } from './compatibility.ts'
 import type { Candidate } from './matcher.ts'
+import { ruleSetFault } from './rule-set.ts'
 import { contentOf, guidOf, isId, recordOf } from './stored.ts'
 import { bytesOf, type Subjects } from './subjects.ts'
 
@@ -107,6 +108,7 @@ async function evolved(
       `only the mode IMPORT takes a given id or version, and ${quoted(subject)} is in ${subjects.mode(subject)}`,
     )
   await requireFlawless(state, subject, given)
+  requireValidRules(subjects, subject, given.content)
   const earlier = subjects.versions(subject)
   const level = force ? 'NONE' : subjects.config(subject).compatibilityLevel
   const messages = await incompatibilities(given.source, earlier, level, state)
@@ -138,8 +140,17 @@ export async function requireFlawless(
     content: contentOf({ ...candidate.content, metadata: undefined, ruleSet: undefined }),
   }
   if ((await matcher.among(subjects.versions(subject, true), bare)) ?? (await matcher.anywhere(bare))) return
-  throw invalidSchema(
-    `${candidate.flaws.join('; ')}. Correct the schema, or set "validateNewSchemas": false in the config of ${quoted(subject)}`,
+  throw flawed(subject, candidate.flaws.join('; '))
+}
+
+function requireValidRules(subjects: Subjects, subject: string, { ruleSet }: SchemaContent): void {
+  const fault = subjects.config(subject).validateNewSchemas ? ruleSetFault(ruleSet) : null
+  if (fault !== null) throw flawed(subject, fault)
+}
+
+function flawed(subject: string, flaw: string): DmqError {
+  return invalidSchema(
+    `${flaw}. Correct the schema, or set "validateNewSchemas": false in the config of ${quoted(subject)}`,
   )
 }
 

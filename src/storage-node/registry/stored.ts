@@ -20,7 +20,7 @@ export type Config = {
 }
 
 /** Settings of Confluent's registry that would have no effect here. */
-const UNSUPPORTED_SETTINGS = [
+export const UNSUPPORTED_SETTINGS: readonly string[] = [
   'alias',
   'aliasForDeks',
   'compatibilityGroup',

@@ -169,9 +169,15 @@ async function check(
   file: string,
   options: FileOptions,
 ): Promise<void> {
-  const call = { params: { subject }, query: { verbose: 'true' }, body: readSchemaFile(file, options) }
+  const call = { params: { subject }, body: readSchemaFile(file, options) }
+  // A verbose check calls an invalid schema incompatible, so the plain one comes first.
   const { messages = [] } = await client
-    .call(routes.checkSchema, call)
+    .call(routes.checkSchema, { ...call, query: {} })
+    .then(verdict =>
+      verdict.is_compatible
+        ? verdict
+        : client.call(routes.checkSchema, { ...call, query: { verbose: 'true' } }),
+    )
     .catch(error => Promise.reject(ofFile(file, subject, error)))
   if (messages.length > 0)
     throw ofFile(file, subject, new RequestFailed('INCOMPATIBLE_SCHEMA', '', { messages }))

@@ -1,11 +1,21 @@
 import type { Access } from '../../security/access.ts'
-import { type Need, type Operation, onTopic } from '../../security/acl.ts'
+import { type Need, type Operation, onCluster, onTopic } from '../../security/acl.ts'
 
 const OF_A_TOPIC = /^(.+)-(?:key|value)$/s
 
 /** Returns a subject without the name of the default context, `:.:`, which some clients put before it. */
 export function plainSubject(given: string): string {
   return given.replace(/^(:\.:)+/, '')
+}
+
+/** True for `:.:` alone. There is no other context, so its settings are those of the whole registry. */
+export function isDefaultContext(given: string): boolean {
+  return given !== '' && plainSubject(given) === ''
+}
+
+/** Returns the right to change the config or the mode of a subject, or of the default context. */
+export function settingsRight(given: string): Need {
+  return isDefaultContext(given) ? onCluster('ALTER_CONFIGS') : subjectRight('ALTER_CONFIGS', given)
 }
 
 /** `orders-key` and `orders-value` follow the rights on the topic `orders`, and other subjects those on a topic of their name. */

@@ -23,7 +23,7 @@ type ByVersion = Call<{ subject: string; version: string }, RegistryQuery>
 const OTHER_FORMATS = { AVRO: 'resolved', PROTOBUF: 'serialized', JSON: undefined } as const
 
 export const READS = [
-  storageEndpoint(routes.listContexts, () => ['.']),
+  storageEndpoint(routes.listContexts, (_context, { query }) => pageOf(['.'], query)),
   storageEndpoint(routes.listSchemaTypes, () => SCHEMA_TYPES),
   storageEndpoint(routes.registryIdentity, ({ node: { clusterId } }) => ({
     scope: {

@@ -2,9 +2,10 @@ import { DmqError } from '../../../shared/base/errors.ts'
 import { LEVELS, MODES, type RegistryQuery } from '../../../shared/protocol/rest/registry-schemas.ts'
 import type { BodyOf } from '../../../shared/protocol/rest/route.ts'
 import * as routes from '../../../shared/protocol/rest/routes.ts'
+import { isDefaultContext } from '../../../shared/protocol/rest/subject-rights.ts'
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { quoted } from '../../../shared/schemas/schema.ts'
-import { unsupportedSettingsIn } from '../../registry/stored.ts'
+import { UNSUPPORTED_SETTINGS, unsupportedSettingsIn } from '../../registry/stored.ts'
 import { type StorageContext, storageEndpoint } from '../context.ts'
 import { isSet, subjectIn } from './parameters.ts'
 
@@ -24,7 +25,7 @@ export const SETTINGS = [
 
 function scopeOf({ params }: SettingCall): string | null {
   const { subject } = params as { subject?: string }
-  return subject === undefined ? null : subjectIn({ subject })
+  return subject === undefined || isDefaultContext(subject) ? null : subjectIn({ subject })
 }
 
 async function showConfig({ registry }: StorageContext, call: SettingCall) {
@@ -35,11 +36,11 @@ async function showConfig({ registry }: StorageContext, call: SettingCall) {
       'NO_SUBJECT_CONFIG',
       `subject ${quoted(subject)} has no compatibility level of its own`,
     )
-  const { compatibilityLevel, normalize, validateNewSchemas } = subjects.config(subject)
+  // Tools compare this with what they have set, so a flag is shown also if it has its default.
   return {
-    compatibilityLevel,
-    ...(normalize && { normalize }),
-    ...(!validateNewSchemas && { validateNewSchemas }),
+    ...subjects.ownConfig(null),
+    ...subjects.ownConfig(subject),
+    compatibilityLevel: subjects.config(subject).compatibilityLevel,
   }
 }
 
@@ -59,7 +60,8 @@ async function setConfig(
     ...(normalize != null && { normalize }),
     ...(validateNewSchemas != null && { validateNewSchemas }),
   }
-  if (level === undefined && (compatibility != null || Object.keys(flags).length === 0))
+  const isEmpty = Object.keys(flags).length === 0 && !UNSUPPORTED_SETTINGS.some(name => name in call.body)
+  if (level === undefined && (compatibility != null || isEmpty))
     throw new DmqError(
       'INVALID_COMPATIBILITY_LEVEL',
       `compatibility is ${quoted(compatibility)}; expected one of ${LEVELS.join(', ')}`,
@@ -86,7 +88,7 @@ async function showMode({ registry }: StorageContext, call: SettingCall) {
 }
 
 async function setMode({ registry }: StorageContext, call: SettingCall<{ mode?: string | null }>) {
-  const mode = MODES.find(known => known === call.body.mode?.toUpperCase())
+  const mode = call.body.mode === null ? null : MODES.find(known => known === call.body.mode?.toUpperCase())
   if (mode === undefined)
     throw new DmqError(
       'INVALID_REGISTRY_MODE',

@@ -9,6 +9,7 @@ import type { Call } from '../../../shared/rest/endpoint.ts'
 import { isDescriptor, quoted } from '../../../shared/schemas/schema.ts'
 import type { State } from '../../registry/changes.ts'
 import { incompatibilities } from '../../registry/compatibility.ts'
+import type { Candidate } from '../../registry/matcher.ts'
 import { completed, registered, requireFlawless } from '../../registry/register.ts'
 import type { Registry } from '../../registry/registry.ts'
 import { storageEndpoint } from '../context.ts'
@@ -72,8 +73,16 @@ async function verdict(
   earlier: readonly SchemaVersion[],
 ): Promise<{ is_compatible: boolean; messages?: string[] }> {
   const { subject, content, normalize } = completed(state.subjects, registrationIn(call))
-  const candidate = await state.matcher.candidate(subject, content, normalize)
-  await requireFlawless(state, subject, candidate)
+  let candidate: Candidate
+  try {
+    candidate = await state.matcher.candidate(subject, content, normalize)
+    await requireFlawless(state, subject, candidate)
+  } catch (error) {
+    // Only a verbose verdict has a place for the reason.
+    if (isSet(call.query.verbose) && error instanceof DmqError && error.code === 'INVALID_SCHEMA')
+      return { is_compatible: false, messages: [error.message] }
+    throw error
+  }
   const messages = await incompatibilities(
     candidate.source,
     earlier,

@@ -20,7 +20,7 @@ import {
   VersionParams,
 } from '../registry-schemas.ts'
 import { metadataRoute, registryRoute, storageRoute } from '../route.ts'
-import { readingRights, subjectRight } from '../subject-rights.ts'
+import { readingRights, settingsRight, subjectRight } from '../subject-rights.ts'
 
 const Names = Type.Array(Type.String())
 const Numbers = Type.Array(Type.Integer())
@@ -30,6 +30,7 @@ const SENDS_SCHEMA = { method: 'POST', bodyBytesMax: 4 * 1024 * 1024, isIdempote
 
 const onSubject = (operation: Operation) =>
   rights(({ params }) => [subjectRight(operation, textIn(params.subject))])
+const CHANGES_SETTINGS = rights(({ params }) => [settingsRight(textIn(params.subject))])
 const READS_SUBJECT = rights(request => [
   ...readingRights(textIn(request.params.subject)),
   ...ofReferences(request),
@@ -82,7 +83,11 @@ export const listContexts = registryRoute({
   method: 'GET',
   path: '/contexts',
   needs: 'login',
-  schema: { summary: 'Schema registry: only the default context exists.', response: { 200: Names } },
+  schema: {
+    summary: 'Schema registry: only the default context exists.',
+    querystring,
+    response: { 200: Names },
+  },
 })
 
 export const listSchemaTypes = registryRoute({
@@ -377,7 +382,7 @@ export const setSubjectConfig = registryRoute({
   name: 'setSubjectConfig',
   method: 'PUT',
   path: '/config/:subject',
-  needs: onSubject('ALTER_CONFIGS'),
+  needs: CHANGES_SETTINGS,
   schema: {
     summary: 'Sets the compatibility level of a subject.',
     params: SubjectParams,
@@ -391,7 +396,7 @@ export const resetSubjectConfig = registryRoute({
   name: 'resetSubjectConfig',
   method: 'DELETE',
   path: '/config/:subject',
-  needs: onSubject('ALTER_CONFIGS'),
+  needs: CHANGES_SETTINGS,
   schema: {
     summary: 'Removes the compatibility level of a subject, and answers with what it was.',
     params: SubjectParams,
@@ -451,7 +456,7 @@ export const setSubjectMode = registryRoute({
   method: 'PUT',
   path: '/mode/:subject',
   needs: rights(({ params, body }) => [
-    subjectRight('ALTER_CONFIGS', textIn(params.subject)),
+    settingsRight(textIn(params.subject)),
     ...ofImport(textIn(body.mode).toUpperCase() === 'IMPORT'),
   ]),
   isIdempotent: true,
@@ -468,7 +473,7 @@ export const resetSubjectMode = registryRoute({
   name: 'resetSubjectMode',
   method: 'DELETE',
   path: '/mode/:subject',
-  needs: onSubject('ALTER_CONFIGS'),
+  needs: CHANGES_SETTINGS,
   schema: {
     summary: 'Removes the mode of a subject, and answers with what it was.',
     params: SubjectParams,
