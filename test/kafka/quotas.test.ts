@@ -42,6 +42,16 @@ async function described(filter: { entityType: string; matchType: number; match:
   return entries!.map(({ entity, values }) => [entity[0]!.entityName, values[0]!.key, values[0]!.value])
 }
 
+test('answers name the client id of a quota before its user', async () => {
+  const [clientId, user] = ['client-id', 'user'].map(entityType => ({ entityType, entityName: 'both' }))
+  const altered = await alter([user!, clientId!], 'producer_byte_rate', 1_000_000)
+  const components = [{ entityType: 'user', matchType: MATCH.exact, match: 'both' }]
+  const { entries } = await client.ask(describeClientQuotas, 1, { components, strict: false })
+  await alter([user!, clientId!], 'producer_byte_rate', 0)
+  assert.deepEqual(altered.entries[0]!.entity, [clientId, user])
+  assert.deepEqual(entries![0]!.entity, [clientId, user])
+})
+
 test('quotas are set, found by client id, and refused for entities and limits that do not exist', async () => {
   await alter([{ ...CLIENTS, entityName: 'reports' }], 'consumer_byte_rate', 1_000_000)
   await alter([CLIENTS], 'producer_byte_rate', 2_000_000)

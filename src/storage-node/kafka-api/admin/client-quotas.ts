@@ -13,10 +13,10 @@ import { onCluster } from '../../../shared/security/acl.ts'
 import { handler, type KafkaContext } from '../handler.ts'
 import { change, DONE, isRepeated, type Outcome, REPEATED, refusal } from './controller-change.ts'
 
-/** Kafka's entity types, each with the field of a quota that holds it. */
+/** Kafka's entity types, each with the field of a quota that holds it. Kafka answers in this order, and clients count on it. */
 const FIELDS: ReadonlyMap<string, keyof QuotaEntity> = new Map([
-  ['user', 'user'],
   ['client-id', 'clientId'],
+  ['user', 'user'],
 ])
 
 export const handleDescribeClientQuotas = handler(
@@ -84,11 +84,16 @@ export const handleAlterClientQuotas = handler(
     entries: await Promise.all(
       entries.map(async entry => ({
         ...(await altered(context, entry, validateOnly)),
-        entity: entry.entity,
+        entity: inOrder(entry.entity),
       })),
     ),
   }),
 )
+
+function inOrder(entity: readonly EntityPart[]): EntityPart[] {
+  const types = [...FIELDS.keys()]
+  return entity.toSorted((a, b) => types.indexOf(a.entityType) - types.indexOf(b.entityType))
+}
 
 type Alteration = {
   readonly entity: readonly EntityPart[]
