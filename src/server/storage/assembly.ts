@@ -1,5 +1,6 @@
 // The one place where the rooms of a storage node are put together.
 
+import { resolve } from 'node:path'
 import type { HttpClient } from '../../shared/io/http-client.ts'
 import { PRODUCER_IDS_ARE_GIVEN, PRODUCER_IDS_ARE_UNIQUE, supports } from '../../shared/metadata/features.ts'
 import { SCHEMAS_TOPIC } from '../../shared/metadata/schemas-topic.ts'
@@ -197,7 +198,7 @@ export class AssembledNode {
       requestServer: world.network.requestServer,
       security: world.security,
       gate: world.gate,
-      disk: { folder: recordsFolder(options.self.folder), space: world.diskSpace },
+      disk: { folder: resolve(recordsFolder(options.self.folder)), space: world.diskSpace },
       quorum: () => quorumAt(node.controller.url, { http, key, clock, nodes: options.services.metadata }),
       onBug: events.onBug,
       onClosing: events.onClosing,
