@@ -76,15 +76,15 @@ export function needsOnAll(
   return [EVERY, ...denied].map(resourceName => ({ operation, resourceType, resourceName }))
 }
 
-/** True if a user may change users, ACLs and the mode, from some address. Rules that deny are left aside. */
-export function mayAdminister(table: SecurityTable, name: string): boolean {
+/** Returns what lets a user change users, ACLs and the mode, from some address; null: nothing. Rules that deny are left aside. */
+export function administersBy(table: SecurityTable, name: string): Verdict['by'] {
   const subject = { principal: `${USER}${name}`, address: '' }
   const roles = rolesOf(table, subject)
-  const allowsAlter = (principal: string): boolean =>
-    [...table.acls.about(principal, 'CLUSTER', CLUSTER_NAME)].some(
-      acl => acl.permission === 'ALLOW' && coversOperation(acl, 'ALTER'),
-    )
-  return roles.includes(ADMIN) || principalsOf(subject, roles).some(allowsAlter)
+  if (roles.includes(ADMIN)) return { role: ADMIN }
+  const rules = principalsOf(subject, roles).flatMap(principal => [
+    ...table.acls.about(principal, 'CLUSTER', CLUSTER_NAME),
+  ])
+  return rules.find(acl => acl.permission === 'ALLOW' && coversOperation(acl, 'ALTER')) ?? null
 }
 
 export function implies(given: Operation, wanted: Operation): boolean {

@@ -9,7 +9,7 @@ import type { ScramBody, UserList, UserView } from '../../../shared/protocol/res
 import type { Call } from '../../../shared/rest/endpoint.ts'
 import { requirePrivate } from '../../../shared/rest/rights/judge.ts'
 import { principalWarnings, roleWarnings } from '../../../shared/security/acl-principals.ts'
-import { mayAdminister } from '../../../shared/security/authorizer.ts'
+import { administersBy, verdictText } from '../../../shared/security/authorizer.ts'
 import { ROLE, USER } from '../../../shared/security/caller.ts'
 import { credentialsOf, newSecret } from '../../../shared/security/passwords.ts'
 import { BUILT_IN_ROLES } from '../../../shared/security/roles.ts'
@@ -68,8 +68,9 @@ export const handleDeleteUser = metadataEndpoint(routes.deleteUser, async (conte
 export const handleChangeScram = metadataEndpoint(routes.changeScram, async (context, call) => {
   const { name } = call.body
   const { security, metadata } = context
-  if (call.caller.via !== undefined && mayAdminister(security.table, name)) {
-    const cause = `${name} is an administrator, whose credentials a storage node may not change. Use dmq user password`
+  const by = call.caller.via === undefined ? null : administersBy(security.table, name)
+  if (by !== null) {
+    const cause = `${name} may administer the cluster (${verdictText({ isAllowed: true, by })}), so a storage node may not change its credentials. Use dmq user password`
     security.audit.turnedAway(call.caller, cause)
     throw new DmqError('CLUSTER_AUTHORIZATION_FAILED', cause)
   }

@@ -2,9 +2,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from '../../../../harness/fast-check.ts'
 import type { Acl, Operation, ResourceType } from '../../../../src/shared/security/acl.ts'
-import { aclKey, OPERATIONS, onCluster, onGroup, onTopic } from '../../../../src/shared/security/acl.ts'
+import {
+  aclKey,
+  CLUSTER_NAME,
+  OPERATIONS,
+  onCluster,
+  onGroup,
+  onTopic,
+} from '../../../../src/shared/security/acl.ts'
 import { aclCommand, suggestedAcls } from '../../../../src/shared/security/acl-commands.ts'
-import { authorize } from '../../../../src/shared/security/authorizer.ts'
+import { administersBy, authorize } from '../../../../src/shared/security/authorizer.ts'
 import { allow, deny, ORIGIN, SecurityScene } from './scene.ts'
 
 function enforced(...acls: Acl[]): SecurityScene {
@@ -203,4 +210,10 @@ test('the audit log stays bounded when a stranger chooses ever new names', () =>
   const scene = enforced()
   for (let i = 0; i < 12_000; i++) reads(scene, 'x', `topic-${i}`)
   assert.deepEqual([scene.lines.length, scene.security.audit.refusals.length], [1_000, 10_000])
+})
+
+test('what makes a user an administrator is named, also if it is a rule for all users', () => {
+  const rule: Acl = { ...allow('*', 'ALL', CLUSTER_NAME), resourceType: 'CLUSTER' }
+  assert.deepEqual(administersBy(enforced(rule).image.security, 'nobody'), rule)
+  assert.equal(administersBy(enforced({ ...rule, operation: 'DESCRIBE' }).image.security, 'nobody'), null)
 })
