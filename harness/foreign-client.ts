@@ -42,6 +42,8 @@ export type ClientSpec = Program & {
   readonly codecs: readonly Codec[]
   /** True if it can create, configure and delete topics. */
   readonly hasAdmin: boolean
+  /** Set if it creates and deletes topics, but has no calls for their configs. */
+  readonly lacksConfigs?: true
   /** Protocols of groups that are tested with it. */
   readonly groups: readonly GroupProtocol[]
   readonly lacksTokens?: true
@@ -63,7 +65,7 @@ export const CONFLUENT: ClientSpec = {
   hasShareGroups: true,
 }
 
-/** Clients, and what they can do. docs/using/clients.md has the same table. `.ci/clients` installs those that are no packages of npm. */
+/** Clients, and what they can do. docs/using/clients.md has the same table. `.ci/clients` installs those that package.json does not. */
 export const CLIENTS: readonly ClientSpec[] = [
   {
     name: 'kcat',
@@ -89,6 +91,15 @@ export const CLIENTS: readonly ClientSpec[] = [
     codecs: CODECS,
     hasAdmin: true,
     groups: ['classic'],
+  },
+  {
+    name: '@confluentinc/kafka-javascript',
+    command: [process.execPath, program('confluent-javascript.ts')],
+    isInstalled: () => existsSync(built('confluent-javascript/done')),
+    codecs: CODECS,
+    hasAdmin: true,
+    lacksConfigs: true,
+    groups: ['classic', 'consumer'],
   },
   CONFLUENT,
   {

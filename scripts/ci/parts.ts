@@ -78,7 +78,7 @@ const SHARED: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'clients',
     about: "foreign clients, and Kafka's own tools",
-    install: '.ci/clients debian python kaskade go kafka',
+    install: '.ci/clients debian python kaskade go javascript kafka',
     files: ['test/compat/*.test.ts', 'test/copy/old-kafka.long.test.ts'],
   },
   {
@@ -149,7 +149,7 @@ const NIGHTLY: readonly Omit<Part, 'stage'>[] = [
   {
     name: 'endurance',
     about: "copies from and to Apache Kafka, and the stalls of a large cluster's requests",
-    install: '.ci/clients debian python go kafka',
+    install: '.ci/clients debian python go javascript kafka',
     files: ['test/copy/kafka.long.ts', 'test/long/stalls.long.ts'],
   },
   {

@@ -17,8 +17,9 @@ const PADDING = '-'.repeat(500)
 
 test('docs/using/clients.md says what is tested with each client', () => {
   const page = readFileSync(join(root, 'docs', 'using', 'clients.md'), 'utf8')
-  const rows = CLIENTS.map(({ name, codecs, hasAdmin, groups }) => {
-    const cells = [name, codecs.join(', '), hasAdmin ? 'yes' : 'no', groups.join(', ') || 'no']
+  const rows = CLIENTS.map(({ name, codecs, hasAdmin, lacksConfigs, groups }) => {
+    const admin = lacksConfigs ? 'creates and deletes' : 'yes'
+    const cells = [name, codecs.join(', '), hasAdmin ? admin : 'no', groups.join(', ') || 'no']
     return `| ${cells.join(' | ')} |\n`
   })
   assert.ok(page.includes(rows.join('')), rows.join(''))
@@ -87,11 +88,13 @@ describe('unmodified clients', () => {
         assert.deepEqual(await read(2, { time }), ['late', 'later'])
 
         if (!spec.hasAdmin) return
-        // A client may read the value back from another broker than the one at which it has set it.
-        const configure = () => client.call('configure', { topic, name: 'retention.ms', value: '7000' })
-        await configure()
-        await knownToAll(cluster.metadata[0]!.url)
-        assert.equal(await configure(), '7000')
+        if (!spec.lacksConfigs) {
+          // A client may read the value back from another broker than the one at which it has set it.
+          const configure = () => client.call('configure', { topic, name: 'retention.ms', value: '7000' })
+          await configure()
+          await knownToAll(cluster.metadata[0]!.url)
+          assert.equal(await configure(), '7000')
+        }
         await client.call('delete', { topic })
         await until('it is gone', async () => !(await client.call('topics')).includes(topic))
       },

@@ -194,7 +194,7 @@ describe('dmq copy and Apache Kafka', unlessInstalled(APACHE_KAFKA), () => {
   test('a group that has committed leader epoch 50 reads on at the target', async t => {
     await create('epochs', 1)
     await writeNumbers(theirs!, 'epochs', 0, 5)
-    const readers = CLIENTS.filter(({ name }) => /java|confluent/i.test(name))
+    const readers = CLIENTS.filter(({ name }) => /Java|^confluent/.test(name))
     assert.equal(readers.length, 2)
     const clients = await Promise.all(members.map(({ port }) => RawClient.connect(port)))
     const topics = [
