@@ -3,10 +3,12 @@ import { type Checked, type ConfigRule, INT32_MAX, type IntegerRule, OTHER_TOPIC
 import {
   CONFIGS_HAVE_OWNERS,
   FEATURES,
+  GROUP_BOUNDS_CAN_BE_SET,
   GROUPS_HAVE_A_SIZE,
   SHARE_GROUPS_HAVE_DEFAULTS,
   TOPICS_ARE_QUEUES,
 } from './features.ts'
+import { TIMING_CONFIG } from './group-timing.ts'
 import { MIN_INSYNC } from './min-isr.ts'
 import { SHARE_CONFIG, SHARE_DEFAULTS } from './share-config.ts'
 import type { Topic } from './topic.ts'
@@ -75,6 +77,7 @@ export const CLUSTER_CONFIG: Readonly<Record<string, ConfigRule>> = {
     default: USUAL_LETTER_PREFIX,
     since: TOPICS_ARE_QUEUES,
   },
+  ...TIMING_CONFIG,
   'group.max.session.timeout.ms': integer(1, INT32_MAX, 1_800_000),
   'group.max.size': { ...integer(1, INT32_MAX, INT32_MAX), since: GROUPS_HAVE_A_SIZE },
   'group.min.session.timeout.ms': integer(1, INT32_MAX, 6_000),
@@ -109,7 +112,10 @@ export function checkClusterConfig(
   value: string | null,
   level: number = FEATURES['metadata.version'].max,
 ): Checked | { readonly value: null } {
-  const rule = Object.hasOwn(CLUSTER_CONFIG, name) ? CLUSTER_CONFIG[name] : undefined
+  // The defaults of share groups are older than the bounds, and have Kafka's ranges until then.
+  const rules =
+    level >= GROUP_BOUNDS_CAN_BE_SET && Object.hasOwn(TIMING_CONFIG, name) ? TIMING_CONFIG : CLUSTER_CONFIG
+  const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
   if (rule !== undefined) return value === null ? { value } : checkedAt(level, name, value, rule)
   const names = Object.keys(CLUSTER_CONFIG).sort().join(', ')
   return { fault: `${JSON.stringify(name)} cannot be set for all brokers; what can is ${names}` }

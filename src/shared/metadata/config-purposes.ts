@@ -1,4 +1,5 @@
 import { brokerNameOf } from './cluster-config.ts'
+import { TIMING_SETTINGS } from './group-timing.ts'
 import { GROUP_HEARTBEAT, GROUP_SESSION } from './own-config.ts'
 import type { SHARE_CONFIG } from './share-config.ts'
 import { SHARE_DEFAULTS } from './share-config.ts'
@@ -88,6 +89,13 @@ const OF_BROKERS: Readonly<Record<string, string>> = {
     'Dead letters are written only to topics whose names begin so. Empty: to any.',
   'follower.replication.throttled.rate':
     'Bytes per second that a broker may receive for partitions that move to it.',
+  ...Object.fromEntries(
+    TIMING_SETTINGS.flatMap(({ own, usual, min, max }) => [
+      [usual, `The default of ${own} for groups.`],
+      [min, `The lowest ${own} that a group may have.`],
+      [max, `The highest ${own} that a group may have.`],
+    ]),
+  ),
   'group.max.session.timeout.ms':
     'The longest session timeout that a member of a consumer group may ask for.',
   'group.max.size': 'The largest number of members that a group of the classic protocol may have.',

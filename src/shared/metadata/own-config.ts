@@ -1,7 +1,15 @@
-import { BROKER_CONFIG, type ClusterConfig, integer } from './cluster-config.ts'
+import { BROKER_CONFIG, type ClusterConfig } from './cluster-config.ts'
 import type { ClusterRow } from './cluster-row.ts'
 import { type Checked, type ConfigRule, checkedValue } from './config-rule.ts'
-import { FEATURES } from './features.ts'
+import { FEATURES, GROUP_BOUNDS_CAN_BE_SET } from './features.ts'
+import {
+  boundedRule,
+  boundsHint,
+  HEARTBEAT_RULE,
+  SESSION_RULE,
+  type Timing,
+  timingOf,
+} from './group-timing.ts'
 import { SHARE_CONFIG } from './share-config.ts'
 
 /** A consumer group by its id, or a broker by its id as text. It need not exist. */
@@ -15,8 +23,8 @@ export const GROUP_HEARTBEAT = 'consumer.heartbeat.interval.ms'
 
 /** Configs of a group whose partitions the coordinator assigns (KIP-848), in the ranges that Kafka allows by default, and of a share group. */
 export const GROUP_CONFIG: Readonly<Record<string, ConfigRule>> = {
-  [GROUP_HEARTBEAT]: integer(5_000, 15_000, 5_000),
-  [GROUP_SESSION]: integer(45_000, 60_000, 45_000),
+  [GROUP_HEARTBEAT]: HEARTBEAT_RULE,
+  [GROUP_SESSION]: SESSION_RULE,
   ...SHARE_CONFIG,
 }
 
@@ -29,18 +37,32 @@ export function ownConfigOf(
   return ownConfigs?.find(one => one.kind === kind && one.name === name)?.config
 }
 
+/** Returns the session and the heartbeat interval that are in force for the members of a group. */
+export function groupTimingOf(
+  cluster: ClusterRow,
+  kind: 'consumer' | 'share',
+  name: string,
+  usualHeartbeatMs?: number,
+): Timing {
+  return timingOf(kind, cluster.config, ownConfigOf(cluster, { kind: 'group', name }), usualHeartbeatMs)
+}
+
 /** Returns the configs that are set at one broker: its own, and for the others those of all brokers. */
 export function configAtBroker(cluster: ClusterRow, brokerId: number): ClusterConfig | undefined {
   const own = cluster.ownConfigs && ownConfigOf(cluster, { kind: 'broker', name: `${brokerId}` })
   return own === undefined ? cluster.config : { ...cluster.config, ...own }
 }
 
-/** Returns the value as it is stored, or what is wrong with it. Null stays null: the config is set no more. */
+/**
+ * Returns the value as it is stored, or what is wrong with it. Null stays null: the config is set no more.
+ * `ofAll`: the configs of all brokers, which bound some of a group's.
+ */
 export function checkOwnConfig(
   kind: ConfigOwner['kind'],
   name: string,
   value: string | null,
   level: number = FEATURES['metadata.version'].max,
+  ofAll: ClusterConfig = {},
 ): Checked | { readonly value: null } {
   if (!Object.hasOwn(RULES[kind], name))
     return {
@@ -49,5 +71,9 @@ export function checkOwnConfig(
   const { since = 1 } = RULES[kind][name]!
   if (since > level)
     return { fault: `${name} is taken from metadata.version ${since} on (dmq features upgrade)` }
-  return value === null ? { value } : checkedValue(name, value, RULES[kind][name]!, level)
+  if (value === null) return { value }
+  const checked = checkedValue(name, value, boundedRule(name, RULES[kind][name]!, ofAll), level)
+  return 'fault' in checked && level >= GROUP_BOUNDS_CAN_BE_SET
+    ? { fault: checked.fault + boundsHint(name) }
+    : checked
 }

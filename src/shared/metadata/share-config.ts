@@ -10,6 +10,7 @@ import {
   RATES_TAKE_LONG_NUMBERS,
   TOPICS_ARE_QUEUES,
 } from './features.ts'
+import { HEARTBEAT_RULE, SESSION_RULE } from './group-timing.ts'
 
 const since = TOPICS_ARE_QUEUES
 const HOUR_MS = 3_600_000
@@ -17,7 +18,6 @@ const DAY_MS = 24 * HOUR_MS
 
 export const LOCK_MS_MIN = 1_000
 export const LOCK_MS_MAX = 12 * HOUR_MS
-export const SESSION_MS_MAX = 60_000
 export const BACKOFF_MS_MAX = DAY_MS
 
 /** The durations of ISO 8601 that Java's `Duration` reads, without signs. */
@@ -73,7 +73,7 @@ export const SHARE_CONFIG = {
     since,
   },
   'share.delivery.count.limit': integer(1, 1_000, 5),
-  'share.heartbeat.interval.ms': integer(5_000, 15_000, 5_000),
+  'share.heartbeat.interval.ms': { ...HEARTBEAT_RULE, since },
   'share.isolation.level': choice('read_uncommitted', 'read_committed'),
   'share.partition.max.record.locks': integer(1, 10_000, 2_000),
   'share.record.lock.duration.ms': integer(LOCK_MS_MIN, LOCK_MS_MAX, 30_000),
@@ -81,7 +81,7 @@ export const SHARE_CONFIG = {
   'share.release.backoff.mode': choice('off', 'fixed', 'exponential'),
   'share.release.backoff.ms': integer(0, BACKOFF_MS_MAX, 2_000),
   'share.renew.acknowledge.enable': choice('true', 'false'),
-  'share.session.timeout.ms': integer(45_000, SESSION_MS_MAX, 45_000),
+  'share.session.timeout.ms': { ...SESSION_RULE, since },
 } as const satisfies Record<string, ConfigRule>
 
 export type Backoff = {
@@ -118,8 +118,6 @@ export type ShareRules = {
   /** Null: a record that dies is dropped. */
   readonly letterTopic: string | null
   readonly copiesRecords: boolean
-  readonly sessionMs: number
-  readonly heartbeatMs: number
   /** False: jobs whose workers fell silent are delivered like any other. */
   readonly isolatesSuspects: boolean
   /** False below the level at which all nodes know accepted jobs that still run, and remember deaths. */
@@ -156,8 +154,6 @@ export function shareRulesFrom(
     history: { count: Number(text('dmq.share.history.max')), ms: Number(text('dmq.share.history.ms')) },
     letterTopic: text('errors.deadletterqueue.topic.name') || null,
     copiesRecords: text('errors.deadletterqueue.copy.record.enable') === 'true',
-    sessionMs: Number(text('share.session.timeout.ms')),
-    heartbeatMs: Number(text('share.heartbeat.interval.ms')),
     isolatesSuspects: true,
     countsLateAcceptances: level >= LATE_ACCEPTANCES_COUNT,
   }
@@ -189,7 +185,7 @@ export const SHARE_DEFAULTS = {
 } as const
 
 /** Returns the defaults that the configs of all brokers give to groups, by the names of the groups' configs. */
-export function shareDefaultsOf({ config = {} }: Pick<ClusterRow, 'config'>): Record<string, string> {
+function shareDefaultsOf({ config = {} }: Pick<ClusterRow, 'config'>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(SHARE_DEFAULTS).flatMap(([name, ofGroup]) =>
       config[name] === undefined ? [] : [[ofGroup, config[name]]],

@@ -1,5 +1,6 @@
 import { shellWord } from '../../../shared/base/shell-word.ts'
 import { checkClusterConfig } from '../../../shared/metadata/cluster-config.ts'
+import { TIMING_CONFIG } from '../../../shared/metadata/group-timing.ts'
 import { MIN_INSYNC } from '../../../shared/metadata/min-isr.ts'
 import { describeAcls } from '../../../shared/protocol/kafka/apis/acls.ts'
 import { describeClientQuotas } from '../../../shared/protocol/kafka/apis/client-quotas.ts'
@@ -77,8 +78,19 @@ export async function clusterSettings(client: KafkaClient): Promise<string[]> {
     ...limits,
     ...unread('configs', defaults?.errorCode),
     // Kafka 4 sets this by itself. Here it would take the second replica from new topics.
-    ...configs
-      .filter(({ name, value }) => !(name === MIN_INSYNC && value === '1'))
-      .map(({ name, value }) => `dmq config set ${shellWord(`${name}=${value}`)}`),
+    ...configCommands(configs.filter(({ name, value }) => !(name === MIN_INSYNC && value === '1'))),
   ]
+}
+
+/** The timings of groups bound each other, so one command sets them all. */
+export function configCommands(
+  configs: readonly { readonly name: string; readonly value: string | null }[],
+): string[] {
+  const commands = Map.groupBy(configs, ({ name }) =>
+    Object.hasOwn(TIMING_CONFIG, name) ? TIMING_CONFIG : name,
+  )
+  return Array.from(
+    commands.values(),
+    some => `dmq config set ${some.map(({ name, value }) => shellWord(`${name}=${value}`)).join(' ')}`,
+  )
 }

@@ -1,5 +1,6 @@
 import { DmqError } from '../../../shared/base/errors.ts'
 import { checkClusterConfig } from '../../../shared/metadata/cluster-config.ts'
+import type { ClusterRow } from '../../../shared/metadata/cluster-row.ts'
 import type { ConfigOwner } from '../../../shared/metadata/own-config.ts'
 import { checkOwnConfig } from '../../../shared/metadata/own-config.ts'
 import type { ChangeConfigsBody } from '../../../shared/protocol/rest/config-schemas.ts'
@@ -21,7 +22,7 @@ export const handleChangeConfigs = metadataEndpoint(routes.changeConfigs, async 
   const { proposer } = context.controller.duties
   const config = configTexts(call.body.config)
   const owner = ownerIn(call.body)
-  assertPossible(owner, config)
+  assertPossible(context.metadata.image.cluster, owner, config)
 
   const decide = (): Intent =>
     owner === null
@@ -40,9 +41,16 @@ function ownerIn({ broker, group }: ChangeConfigsBody): ConfigOwner | null {
 }
 
 /** Refuses impossible configs before they get to the log. */
-function assertPossible(owner: ConfigOwner | null, config: Readonly<Record<string, string | null>>): void {
+function assertPossible(
+  cluster: ClusterRow,
+  owner: ConfigOwner | null,
+  config: Readonly<Record<string, string | null>>,
+): void {
   for (const [name, value] of Object.entries(config)) {
-    const checked = owner === null ? checkClusterConfig(name, value) : checkOwnConfig(owner.kind, name, value)
+    const checked =
+      owner === null
+        ? checkClusterConfig(name, value)
+        : checkOwnConfig(owner.kind, name, value, undefined, cluster.config)
     if ('fault' in checked) throw new DmqError('INVALID_CONFIG', checked.fault)
   }
 }

@@ -54,7 +54,7 @@ export function planQueue(image: Image, body: CreateQueueBody, topics: readonly 
   checkTopic(image, name, topic, topics)
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
   const prefix = letterPrefixOf(image)
-  const asked = changesIn(before, givenConfig(body))
+  const asked = changesIn(before, givenConfig(image, body))
   const pinned: readonly string[] = before[LIMITS_PINNED] === 'true' ? Object.values(LIMIT_CONFIGS) : []
   const keptLimits = pinned.filter(key => key in asked)
   const changes = Object.entries(asked).filter(([key]) => !keptLimits.includes(key))
@@ -132,7 +132,7 @@ export function planLimits(
   { isPinned, ...limits }: LimitsBody,
 ): Config {
   const before = ownConfigOf(image.cluster, { kind: 'group', name }) ?? {}
-  const changes = changesIn(before, givenConfig({ name, ...limits }))
+  const changes = changesIn(before, givenConfig(image, { name, ...limits }))
   if (Object.keys(changes).length > 0)
     checkLimits(image, { name, config: { ...before, ...changes } }, topics.join(' and '), partitions.length)
   if (isPinned === undefined || isPinned === (before[LIMITS_PINNED] === 'true')) return changes
@@ -214,7 +214,7 @@ function usualConfig(name: string, prefix: string): Config {
   }
 }
 
-function givenConfig(body: CreateQueueBody): Config {
+function givenConfig({ cluster }: Image, body: CreateQueueBody): Config {
   const settings = Object.entries({
     'share.delivery.count.limit': body.attempts,
     'share.record.lock.duration.ms': body.lockMs,
@@ -235,7 +235,7 @@ function givenConfig(body: CreateQueueBody): Config {
     throw new DmqError('INVALID_REQUEST', `${twice[0]} is given as a setting and as a config; give it once`)
 
   const all = [...settings, ...Object.entries(configTexts(body.config ?? {}))].map(([key, text]) => {
-    const checked = checkOwnConfig('group', key, text)
+    const checked = checkOwnConfig('group', key, text, undefined, cluster.config)
     if ('fault' in checked) throw new DmqError('INVALID_CONFIG', checked.fault)
     return [key, checked.value!]
   })

@@ -3,6 +3,7 @@ import { CLUSTER_CONFIG, checkClusterConfig } from '../cluster-config.ts'
 import type { Moment } from '../decision.ts'
 import { type Decision, reject } from '../decision.ts'
 import { levelOf } from '../features.ts'
+import { timingFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
 import { type ClusterSettings, MIN_INSYNC, minIsrSetting } from '../min-isr.ts'
 import { underRules } from '../replication.ts'
@@ -28,6 +29,8 @@ export function decide(image: Image, command: ChangeClusterConfigCommand, moment
     if (checked.value === null) delete after[name]
     else after[name] = checked.value
   }
+  const contradiction = timingFault(after)
+  if (contradiction !== null) return reject('INVALID_CONFIG', contradiction)
 
   // Sorted, so that all nodes hash the same state.
   const entries = Object.entries(after).sort(([a], [b]) => (a < b ? -1 : 1))

@@ -1,5 +1,6 @@
 import { type Decision, reject } from '../decision.ts'
 import { LIMITS_ARE_SHARED_OUT, levelOf, supports, TOPICS_ARE_QUEUES } from '../features.ts'
+import { heartbeatFault } from '../group-timing.ts'
 import type { Image } from '../image.ts'
 import { type ConfigOwner, checkOwnConfig, ownConfigOf } from '../own-config.ts'
 import { LIMIT_CONFIGS, queueLimitFault, queueLimitIn } from '../queue-limits.ts'
@@ -23,11 +24,15 @@ export function decide(image: Image, { kind, name, config }: ChangeOwnConfigComm
   const before = ownConfigOf(cluster, { kind, name }) ?? {}
   const after: Record<string, string> = { ...before }
   for (const [key, given] of Object.entries(config)) {
-    const checked = checkOwnConfig(kind, key, given, levelOf(cluster))
+    const checked = checkOwnConfig(kind, key, given, levelOf(cluster), cluster.config)
     if ('fault' in checked) return reject('INVALID_CONFIG', checked.fault)
     if (checked.value === null) delete after[key]
     else after[key] = checked.value
   }
+
+  // A fault that a change of all brokers has brought must not stop other changes of this group, such as a pause.
+  const [earlier, late] = [before, after].map(own => heartbeatFault(cluster.config ?? {}, own))
+  if (late != null && late !== earlier) return reject('INVALID_CONFIG', late)
 
   const isNewlyLimited = queueLimitIn(before) === null && queueLimitIn(after) !== null
   const { maxRunning } = LIMIT_CONFIGS

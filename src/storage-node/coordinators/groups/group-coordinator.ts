@@ -4,6 +4,7 @@ import { clusterNumber } from '../../../shared/metadata/cluster-config.ts'
 import { supports, TOPICS_ARE_QUEUES } from '../../../shared/metadata/features.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUPS_TOPIC } from '../../../shared/metadata/internal-topics.ts'
+import { groupTimingOf } from '../../../shared/metadata/own-config.ts'
 import type { Broker } from '../../broker/broker.ts'
 import type { LocalPartition } from '../../broker/local-partition.ts'
 import type { GroupError } from '../../groups/classic/messages.ts'
@@ -79,6 +80,7 @@ export class GroupCoordinator extends Shards<GroupShard> {
         shareEvents: shareStore,
         hasShareGroups: () => supports(broker.clusterView.image.cluster, TOPICS_ARE_QUEUES),
         isCurrent: offset => isCurrent(broker.clusterView.image, offset),
+        sessionMsOf: (kind, id) => groupTimingOf(broker.clusterView.image.cluster, kind, id).sessionMs,
         retentionMs: () =>
           MINUTE_MS * clusterNumber(broker.clusterView.image.cluster.config, 'offsets.retention.minutes'),
       })

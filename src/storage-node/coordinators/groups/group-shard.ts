@@ -53,6 +53,8 @@ export type GroupShardParts = Pick<ShareGroupsParts, 'shareEvents' | 'hasShareGr
   readonly isCurrent: (offset: TopicPartition & CommittedOffset) => boolean
   /** Kafka's `offsets.retention.minutes`, in milliseconds. Offsets that nobody needed for this long are forgotten. */
   readonly retentionMs: () => number
+  /** The session of a group's members. Those that an earlier coordinator has stored have it to find this one. */
+  readonly sessionMsOf: (kind: 'consumer' | 'share', id: string) => number
 }
 
 /**
@@ -118,11 +120,11 @@ export class GroupShard implements Shard {
     const { clock } = this.#parts
     const groups = await readGroups(this.#withoutShares(entries), this.#pending)
     this.shares.loaded()
-    this.shareMembers.loaded()
+    this.shareMembers.loaded(id => this.#parts.sessionMsOf('share', id))
     // Sessions begin anew now, however long this coordinator has read.
     const now = clock.monotonic()
     for (const [id, written] of groups)
-      this.#members.settle(this.#keep(id, this.#groupOf(written, now), written))
+      this.#members.settle(this.#keep(id, this.#groupOf(id, written, now), written))
   }
 
   /** Hands the records of share groups to those, and yields the others. */
@@ -161,9 +163,9 @@ export class GroupShard implements Shard {
     return this.log.write({ records, transaction: null }, { written, committed })
   }
 
-  #groupOf({ stored, consumer }: WrittenGroup, now: number): Group | ConsumerGroup {
-    const { initialDelayMs, topics } = this.#parts
-    if (consumer !== null) return ConsumerGroup.from(consumer, topics, now)
+  #groupOf(id: string, { stored, consumer }: WrittenGroup, now: number): Group | ConsumerGroup {
+    const { initialDelayMs, topics, sessionMsOf } = this.#parts
+    if (consumer !== null) return ConsumerGroup.from(consumer, topics, now, sessionMsOf('consumer', id))
     return stored === null ? new Group(initialDelayMs) : Group.from(stored, initialDelayMs, now)
   }
 

@@ -61,8 +61,14 @@ export class ConsumerGroup {
   }
 
   /** Restores a group that an earlier coordinator has stored. */
-  static from({ epoch, members }: StoredConsumerGroup, topics: Topics, now: number): ConsumerGroup {
+  static from(
+    { epoch, members }: StoredConsumerGroup,
+    topics: Topics,
+    now: number,
+    sessionMs: number = SESSION_MS,
+  ): ConsumerGroup {
     const group = new ConsumerGroup(topics, epoch)
+    group.#sessionMs = sessionMs
     for (const [id, stored] of members) {
       const member = { ...newConsumerMember(id), ...stored }
       member.heldSince = heldSinceOf(member)

@@ -1,5 +1,6 @@
 import { BROKER_CONFIG, CLUSTER_CONFIG, DECIDED_BY_TOPICS } from '../../../shared/metadata/cluster-config.ts'
 import { INTERNAL_PARTITIONS } from '../../../shared/metadata/internal-topics.ts'
+import { GROUP_HEARTBEAT } from '../../../shared/metadata/own-config.ts'
 import { TOPIC_CONFIG } from '../../../shared/metadata/topic-config.ts'
 import { topicDefaults } from '../../../shared/metadata/topic-defaults.ts'
 import {
@@ -29,7 +30,12 @@ export function brokerConfigs(context: KafkaContext): DescribedConfig[] {
       image.cluster,
       brokerId,
       name,
-      defaultOf(image.cluster, name, rule, replicationFactor),
+      defaultOf(
+        image.cluster,
+        name,
+        name === `group.${GROUP_HEARTBEAT}` ? { ...rule, default: `${context.groups.heartbeatMs}` } : rule,
+        replicationFactor,
+      ),
     )
     const inForce = name === 'default.replication.factor' ? cappedAt(replicationFactor, values) : values
     return { ...configOfValues(name, typeOf(rule), inForce), readOnly: !Object.hasOwn(BROKER_CONFIG, name) }

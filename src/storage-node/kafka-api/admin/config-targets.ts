@@ -52,7 +52,7 @@ export function targetOf(
     return {
       owner: { group: name },
       before: ownOf('group'),
-      fault: faultBy((key, value) => checkOwnConfig('group', key, value)),
+      fault: faultBy((key, value) => checkOwnConfig('group', key, value, undefined, image.cluster.config)),
     }
 
   const topic = image.topic(name)

@@ -3,7 +3,6 @@ import { purposeOf } from '../../../shared/metadata/config-purposes.ts'
 import type { Image } from '../../../shared/metadata/image.ts'
 import { GROUP_CONFIG, GROUP_HEARTBEAT, ownConfigOf } from '../../../shared/metadata/own-config.ts'
 import { settledReplicas } from '../../../shared/metadata/reassignment.ts'
-import { shareDefaultsOf } from '../../../shared/metadata/share-config.ts'
 import {
   type DescribedConfig,
   describeConfigs,
@@ -92,7 +91,7 @@ const WITHOUT_DEFAULT_AT_BROKERS = /^(dmq\.|errors\.|share\.(auto\.offset\.reset
 
 function groupConfigs({ broker, groups }: KafkaContext, groupId: string): DescribedConfig[] {
   const own = ownConfigOf(broker.clusterView.image.cluster, { kind: 'group', name: groupId }) ?? {}
-  const ofCluster = shareDefaultsOf(broker.clusterView.image.cluster)
+  const { config: ofAll = {} } = broker.clusterView.image.cluster
   return Object.entries(GROUP_CONFIG).map(([name, rule]) => {
     const usual = {
       name: WITHOUT_DEFAULT_AT_BROKERS.test(name) ? name : `group.${name}`,
@@ -101,7 +100,7 @@ function groupConfigs({ broker, groups }: KafkaContext, groupId: string): Descri
     }
     return configOfValues(name, typeOf(rule), [
       ...(name in own ? [{ name, value: own[name]!, source: SOURCE.group }] : []),
-      ...(name in ofCluster ? [{ ...usual, value: ofCluster[name]!, source: SOURCE.cluster }] : []),
+      ...(usual.name in ofAll ? [{ ...usual, value: ofAll[usual.name]!, source: SOURCE.cluster }] : []),
       usual,
     ])
   })

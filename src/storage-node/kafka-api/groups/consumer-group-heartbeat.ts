@@ -1,9 +1,4 @@
-import {
-  GROUP_CONFIG,
-  GROUP_HEARTBEAT,
-  GROUP_SESSION,
-  ownConfigOf,
-} from '../../../shared/metadata/own-config.ts'
+import { groupTimingOf } from '../../../shared/metadata/own-config.ts'
 import type { RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { consumerGroupHeartbeat } from '../../../shared/protocol/kafka/apis/consumer-group-heartbeat.ts'
 import { KAFKA_ERRORS } from '../../../shared/protocol/kafka/error-codes.ts'
@@ -35,10 +30,8 @@ export const handleConsumerGroupHeartbeat = handler(
     if (typeof shard === 'string') return refused(groupCodeOf(shard))
 
     const memberId = request.memberId || groups.newMemberId(call.clientId ?? '')
-    const config = {
-      ...ownConfigOf(broker.clusterView.image.cluster, { kind: 'group', name: request.groupId }),
-    }
-    const sessionMs = Number(config[GROUP_SESSION] ?? GROUP_CONFIG[GROUP_SESSION]!.default)
+    const { cluster } = broker.clusterView.image
+    const { sessionMs, heartbeatMs } = groupTimingOf(cluster, 'consumer', request.groupId, groups.heartbeatMs)
     const answer = await shard.consumerHeartbeat(request.groupId, {
       ...heartbeatOf({ ...request, memberId }, call),
       sessionMs,
@@ -51,7 +44,7 @@ export const handleConsumerGroupHeartbeat = handler(
       errorMessage: null,
       memberId,
       memberEpoch,
-      heartbeatIntervalMs: memberEpoch < 0 ? 0 : Number(config[GROUP_HEARTBEAT] ?? groups.heartbeatMs),
+      heartbeatIntervalMs: memberEpoch < 0 ? 0 : heartbeatMs,
       assignment: assigned && { topicPartitions: wireListOf(assigned) },
     }
   },

@@ -1,5 +1,5 @@
 import { clusterNumber } from '../../../shared/metadata/cluster-config.ts'
-import { shareRulesOf } from '../../../shared/metadata/share-config.ts'
+import { groupTimingOf } from '../../../shared/metadata/own-config.ts'
 import type { ApiError, RequestOf } from '../../../shared/protocol/kafka/apis/api.ts'
 import { shareGroupHeartbeat } from '../../../shared/protocol/kafka/apis/share-groups.ts'
 import { onGroup, onTopic } from '../../../shared/security/acl.ts'
@@ -28,7 +28,7 @@ export const handleShareGroupHeartbeat = shareHandler(
     if (typeof shard === 'string') return refused(shareRefusal(shard))
 
     const { cluster } = broker.clusterView.image
-    const { sessionMs, heartbeatMs } = shareRulesOf(cluster, groupId)
+    const { sessionMs, heartbeatMs } = groupTimingOf(cluster, 'share', groupId)
     const answer = await shard.shareMembers.heartbeat(groupId, {
       memberId,
       epoch: memberEpoch,

@@ -1,5 +1,4 @@
 import type { Timer } from '../../../../shared/io/clock.ts'
-import { SESSION_MS_MAX } from '../../../../shared/metadata/share-config.ts'
 import type { ShareRecord } from '../../../../shared/protocol/kafka/group-records.ts'
 import type { HeartbeatAnswer } from '../../../groups/consumer/messages.ts'
 import {
@@ -27,10 +26,10 @@ export class ShareMembers {
     this.#parts = parts
   }
 
-  loaded(): void {
-    const endsAt = this.#parts.clock.monotonic() + SESSION_MS_MAX
+  loaded(sessionMsOf: (id: string) => number): void {
+    const now = this.#parts.clock.monotonic()
     for (const group of this.#groups.groups) {
-      group.beginSessions(endsAt)
+      group.beginSessions(now + sessionMsOf(group.id))
       this.#wakeAt(group.deadline)
     }
   }

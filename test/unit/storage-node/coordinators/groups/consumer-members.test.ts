@@ -250,3 +250,14 @@ test('a session of a member ends while nobody else speaks', async () => {
   await one.clock.pass(45_000)
   assert.equal(one.shard.group('g')!.group.state, 'Empty')
 })
+
+test('at a new coordinator, a member has the session of its group', async () => {
+  const one = await coordinator()
+  await one.shard.consumerHeartbeat('g', heartbeat('a', 0))
+  one.sessionMs = 10_000
+  await one.next()
+  await one.clock.pass(9_999)
+  assert.notEqual(one.shard.group('g')!.group.state, 'Empty')
+  await one.clock.pass(1)
+  assert.equal(one.shard.group('g')!.group.state, 'Empty')
+})

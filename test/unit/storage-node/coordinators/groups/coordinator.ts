@@ -21,6 +21,8 @@ export class Coordinator {
   readonly clock = new FakeClock()
   readonly held: HeldPartition
   readonly deletedTopics = new Set<string>()
+  /** What the configs say, for members that a new leader finds. */
+  sessionMs = 45_000
   shard: GroupShard
 
   private constructor(machine: Machine, held: HeldPartition) {
@@ -61,6 +63,7 @@ export class Coordinator {
       initialDelayMs: 0,
       isCurrent,
       topics,
+      sessionMsOf: () => this.sessionMs,
       retentionMs: () => RETENTION_MS,
     })
   }

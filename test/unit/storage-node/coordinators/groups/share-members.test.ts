@@ -116,3 +116,14 @@ test('share groups: an id is taken while an open transaction has offsets for it'
     'GROUP_ID_NOT_FOUND',
   )
 })
+
+test('share members: at a new coordinator they have the session of their group', async () => {
+  const one = await coordinator()
+  await beat(one, 'a', 0)
+  one.sessionMs = 90_000
+  await one.next()
+  await one.clock.pass(89_999)
+  assert.deepEqual(membersOf(one), ['a'])
+  await one.clock.pass(1)
+  assert.deepEqual(membersOf(one), [])
+})
