@@ -149,13 +149,15 @@ function pausedRepeats(queue: QueueRow): Finding[] {
   return [finding('REPEATS_PAUSED', `${topic} has ${counted(paused, 'paused repeating job')}`, { remedy })]
 }
 
-export function fullSchedule({ schedule }: QueueRow): Finding[] {
+export function fullSchedule({ schedule, tracked }: QueueRow): Finding[] {
   if (schedule?.isFull !== true) return []
   const { topic, count, takenIds = 0, repeating = 0 } = schedule
-  const what = `a schedule refuses new ids: ${topic} has ${counted(count ?? 0, 'job')}, ${counted(takenIds, 'taken id')} and ${counted(repeating, 'repeating job')}, and its leader has no room for more`
+  const waiting = tracked === undefined ? 0 : tracked.prioritized + tracked.waiting
+  const ofTracked = waiting === 0 ? '' : `${counted(waiting, 'tracked job')} that no worker has taken, `
+  const what = `a schedule refuses new ids: ${topic} has ${ofTracked}${counted(count ?? 0, 'job')}, ${counted(takenIds, 'taken id')} and ${counted(repeating, 'repeating job')}, and its leader has no room for more`
   return [
     finding('SCHEDULE_FULL', what, {
-      remedy: 'give unique jobs a shorter time, or give that node more --memory',
+      remedy: `${waiting === 0 ? 'give unique jobs a shorter time' : 'start more workers'}, or give that node more --memory`,
     }),
   ]
 }

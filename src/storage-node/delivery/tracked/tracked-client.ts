@@ -100,7 +100,10 @@ export class TrackedClient {
     mayRepeat = body.client !== undefined,
   ): Promise<Changed | Unknown> {
     const changed = await this.#change({ topicId, body }, mayRepeat ? undefined : 0)
-    return changed === UNKNOWN || (await this.followUp(queue, changed.followUps)) ? changed : UNKNOWN
+    if (changed === UNKNOWN) return changed
+    const following = this.followUp(queue, changed.followUps)
+    // The record of an attempt that has ended is passed over if it comes again, so nobody need wait until the queue has heard of it.
+    return changed.followUps.every(({ type }) => type === 'accept') || (await following) ? changed : UNKNOWN
   }
 
   begin(
