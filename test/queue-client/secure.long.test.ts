@@ -113,8 +113,11 @@ test('a stream: counts against the quota of its user', async () => {
   await using cluster = await SecureCluster.start(1, 1)
   await cluster.change('POST', '/queues', { name: 'mails', replicationFactor: 1 })
   const user = await cluster.user('mailer', { send: ['mails'] })
-  const set = await cluster.dmq(['quota', 'set', '--user', 'mailer', 'producer_byte_rate=1'], cluster.admin)
-  assert.equal(set.code, 0, set.err)
+  const tracker = await cluster.user('tracker', { send: ['mails'] })
+  for (const name of ['mailer', 'tracker']) {
+    const set = await cluster.dmq(['quota', 'set', '--user', name, 'producer_byte_rate=1'], cluster.admin)
+    assert.equal(set.code, 0, set.err)
+  }
   await cluster.known()
   const headers = { authorization: `Basic ${btoa(`mailer:${user.password}`)}` }
   using stream = await RawStream.open(
@@ -127,4 +130,18 @@ test('a stream: counts against the quota of its user', async () => {
   assert.equal((await write()).status, 200)
   const held = await write()
   assert.deepEqual([held.status, Number(held.headers['retry-after']) > 0], [429, true])
+
+  const login = { authorization: `Basic ${btoa(`tracker:${tracker.password}`)}` }
+  using other = await RawStream.open(
+    cluster.nodes.storage[0]!.url.replace('http:', 'https:'),
+    login,
+    cluster.ca,
+  )
+  const add = () =>
+    other.call(
+      'changeTrackedJobs',
+      '/queues/mails/tracked/change',
+      JSON.stringify({ changes: [{ add: { value: 'x'.repeat(100_000) } }] }),
+    )
+  assert.deepEqual([(await add()).status, (await add()).status], [200, 429])
 })

@@ -8,5 +8,13 @@ const { program, skip } = installed(LAST_RELEASE)
 test(
   'a rolling upgrade from the last release loses and doubles no job or schema, and takes no node for a stranger',
   { skip },
-  () => upgradeUnderLoad({ program, library: 'clients/queue-library', laterCalls: () => [] }),
+  () =>
+    upgradeUnderLoad({
+      program,
+      library: 'clients/queue-library',
+      laterCalls: dmq => [
+        () => dmq.createQueue('later', { track: true }),
+        () => dmq.queue('later').send(1, { priority: 1 }),
+      ],
+    }),
 )

@@ -155,6 +155,23 @@ describe('the audit log', () => {
     return out.split('\n').flatMap(line => line.split('  change ')[1] ?? [])
   }
 
+  test('the log tells who has added, read and removed tracked jobs', async () => {
+    for (const words of [
+      'queue create bills',
+      'queue send bills --value 1 --id bill-7 --track',
+      'queue tracked bills',
+    ])
+      assert.equal((await cluster.dmq(words.split(' '), cluster.admin)).code, 0, words)
+    for (const type of ['write', 'read'] as const)
+      await eventLike({ type, resourceName: 'bills.scheduled', principal: 'User:admin' })
+    await cluster.dmq(['queue', 'remove', 'bills', 'bill-7'], cluster.admin)
+    await eventLike({
+      action: 'POST /queues/:groupId/remove',
+      resourceName: 'bills',
+      principal: 'User:admin',
+    })
+  })
+
   test('a search for a topic finds its creation and deletion with a queue, and a cancelled job', async () => {
     const run = async (words: string) =>
       assert.equal((await cluster.dmq(words.split(' '), cluster.admin)).code, 0, words)
