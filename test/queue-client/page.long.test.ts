@@ -37,7 +37,7 @@ const reasons = async () => (await cluster.deadLetters('emails')).map(({ reason 
 
 test('the first worker of the page runs its jobs, and its process ends by itself after SIGTERM', async () => {
   const file = join(folder, 'emails.mjs')
-  writeFileSync(file, `${example('emails.work(')}\n${example('emails.reschedule(')}\nprocess.send('sent')`)
+  writeFileSync(file, `${example('emails.work(')}\nprocess.send('sent')`)
   const child = spawn(process.execPath, [file], { stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
   endWithUs(child)
   const ended = once(child, 'exit')
