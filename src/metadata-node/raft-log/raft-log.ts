@@ -52,4 +52,4 @@ export class DamagedLog extends Error {
 export const BEGIN_ANEW =
   'Do not put back an older copy, nor delete parts of it. While a majority of the metadata nodes runs, the cluster goes on without this ' +
   'node: remove it (dmq quorum remove), empty its data directory, and add it again (dmq quorum add). Where there is no majority, see ' +
-  '"A lost majority" in docs/operating/backup-and-recovery.md.'
+  '"A lost majority" in docs/operating/metadata-recovery.md.'

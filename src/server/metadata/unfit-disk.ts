@@ -16,7 +16,7 @@ const REMEDIES: Partial<Record<Refusal['reason'], string>> = {
     'empty the folder, and add the node again (dmq quorum add).',
   rewoundQuorum:
     'The metadata nodes that lead were put back from older copies, and have lost what was acknowledged; this one still has it. Keep a ' +
-    'copy of this folder. docs/operating/backup-and-recovery.md, "Backup and restore", tells how to go on from it, or from theirs.',
+    'copy of this folder. docs/operating/metadata-recovery.md, "Backup and restore", tells how to go on from it, or from theirs.',
 }
 
 /** Returns why a node must not go on with the data directory that it has. Null: the refused message says nothing against it. */

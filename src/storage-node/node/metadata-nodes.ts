@@ -73,6 +73,6 @@ export function deposedText(
 ): string {
   return (
     `the one at ${url} is of term ${term}, and this node has followed one of term ${known}. Either it was deposed, and ` +
-    'has not heard of it; or the metadata nodes were put back from a backup without dmq recover: see docs/operating/backup-and-recovery.md, "Backup and restore"'
+    'has not heard of it; or the metadata nodes were put back from a backup without dmq recover: see docs/operating/metadata-recovery.md, "Backup and restore"'
   )
 }
