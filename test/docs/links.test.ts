@@ -51,6 +51,39 @@ test('every page can be reached from the README', () => {
   )
 })
 
+test('the index links every page for users and operators', () => {
+  const linked = linksOf('docs/README.md').map(({ path }) => path)
+  const manual = globSync(['docs/*.md', 'docs/{using,operating,reference}/*.md'], { cwd: root })
+  assert.deepEqual(
+    manual.filter(page => page !== 'docs/README.md' && !linked.includes(page)),
+    [],
+  )
+})
+
+/** The pages that messages and packages name, from release 0.3 on. One that moves leaves a page with a link behind. */
+const NAMED_BY_RELEASES = [
+  'internals/sync',
+  'operating/backup-and-recovery',
+  'operating/containers',
+  'operating/securing',
+  'operating/sizing',
+  'operating/stolen',
+  'operating/troubleshooting',
+  'reference/errors',
+  'reference/kafka-compatibility',
+  'reference/limits',
+  'reference/metrics',
+  'reference/options',
+  'using/queues',
+]
+
+test('every page that an earlier release names still exists', () => {
+  assert.deepEqual(
+    NAMED_BY_RELEASES.filter(page => !existsSync(join(root, 'docs', `${page}.md`))),
+    [],
+  )
+})
+
 test('every source file that a page names exists', () => {
   const files = globSync('{src,test,harness,simulator,referee,soak,bench,scripts}/**/*.ts', {
     cwd: root,
