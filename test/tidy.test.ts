@@ -181,6 +181,18 @@ const DIALECT: readonly (readonly [RegExp, string])[] = [
   [/(?<!there )\bis no (address|voter|member|JSON|host|list|number|offset)\b/i, 'is not a ...'],
   [/(?<!set |[`.])\brights\b(?![`=:])/i, 'permissions, or ACLs'],
   [/\bpartition lacks\b/, 'consumer lag'],
+  [/\bhabits?\b/i, 'behaviour'],
+  [/\blate originals?\b/i, 'a request that arrives after its retry'],
+  [/\bplaces? (is|are) free\b/i, 'concurrency slot'],
+  [/\bis promised what\b/i, 'has the same guarantees as'],
+]
+
+/** More such words, which the help texts and the reference that is made from them still have. */
+const DIALECT_OF_GUIDES: typeof DIALECT = [
+  [/\b(its|their) kin\b/i, 'the related ...'],
+  [/\btaken ids?\b/i, 'reserved ids of unique jobs'],
+  [/\bthose of \d+ ms\b/i, 'as many as the rate allows in ...'],
+  [/\basks nobody\b/i, 'sends no request'],
 ]
 
 /** Returns the sentences in the strings and the markup of a source file. */
@@ -190,13 +202,17 @@ function sentencesIn(source: string): string[] {
 }
 
 test('what users read has the words of the field', () => {
-  const pages = globSync(['README.md', 'docs/*.md', 'docs/{using,operating,reference}/*.md'], { cwd: root })
+  const pages = globSync(['{README,CHANGELOG}.md', 'docs/*.md', 'docs/{using,operating,reference}/*.md'], {
+    cwd: root,
+  })
   const found = [...files, ...pages].flatMap(file => {
     const text = readFileSync(join(root, file), 'utf8')
+    const isGuide = file.endsWith('.md') && !file.startsWith('docs/reference/')
+    const dialect = isGuide ? [...DIALECT, ...DIALECT_OF_GUIDES] : DIALECT
     return (file.endsWith('.md') ? text.split('\n') : sentencesIn(text)).flatMap(sentence =>
-      DIALECT.filter(([word]) => word.test(sentence)).map(
-        ([, better]) => `${file}: say "${better}" in ${sentence}`,
-      ),
+      dialect
+        .filter(([word]) => word.test(sentence))
+        .map(([, better]) => `${file}: say "${better}" in ${sentence}`),
     )
   })
   assert.deepEqual(found, [])
