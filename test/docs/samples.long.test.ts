@@ -29,7 +29,9 @@ function sampleOf(page: string): string {
 type Sample = { readonly child: ChildProcess; prints(...lines: string[]): Promise<void> }
 
 function run(t: TestContext, page: string, env: NodeJS.ProcessEnv = {}): Sample {
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', sampleOf(page)], { env })
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', sampleOf(page)], {
+    env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE, ...env },
+  })
   endWithUs(child)
   t.after(() => child.kill('SIGKILL'))
   let printed = ''
