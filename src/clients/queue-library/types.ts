@@ -75,7 +75,7 @@ export type QueueSettings = {
   readonly order?: 'none' | 'key' | undefined
   /** The most jobs that begin in a time, in all workers together, such as `100/1m`. Empty: no limit. */
   readonly rate?: string | undefined
-  /** How many jobs of the rate may begin at once after a pause. Default: those of 100 ms, and one at least. */
+  /** How many jobs of the rate may begin at once after a pause. Default: as many as the rate allows in 100 ms, and at least one. */
   readonly burst?: number | undefined
   /** The most jobs that run at a time, in all workers together; and with one key. 0: no limit. */
   readonly maxRunning?: number | undefined
@@ -191,7 +191,7 @@ export type NewJob<Value> = SendOptions & { readonly value: Value }
 
 /** Either `cron` or one of the intervals. */
 export type RepeatOptions = Pick<SendOptions, 'key' | 'headers'> & {
-  /** Minute, hour, day, month and weekday, such as `30 2 * * mon-fri`; or `@daily` and its kin. */
+  /** Minute, hour, day, month and weekday, such as `30 2 * * mon-fri`; or a shortcut such as `@daily`. */
   readonly cron?: string | undefined
   /** Of `cron`, such as `Europe/Berlin`. Default: UTC. */
   readonly zone?: string | undefined
@@ -453,7 +453,7 @@ export interface Worker extends AsyncDisposable {
   /** Begins no more jobs until `resume`, and gives back those that it has prefetched. Resolves when its running jobs have ended, or it is resumed. */
   pause(): Promise<void>
   resume(): void
-  /** Asks nobody, so a probe may call it often. */
+  /** Sends no request, so a probe may call it often. */
   status(): WorkerStatus
   /** Takes no more jobs. Resolves when each of its jobs is acknowledged or given back. A second call may shorten the grace. */
   stop(options?: StopOptions): Promise<void>

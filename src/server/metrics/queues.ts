@@ -151,7 +151,7 @@ export function deliveryMetrics(exposition: Exposition, delivery: Delivery, sche
   exposition.gauge(
     {
       name: 'dmq_schedule_room',
-      help: 'For how many more scheduled, tracked and repeating jobs and taken ids this node has room.',
+      help: 'For how many more scheduled, tracked and repeating jobs and ids of unique jobs this node has room.',
     },
     () => Math.max(0, schedules.room),
   )

@@ -138,7 +138,7 @@ const OF_SHARE_GROUPS: Readonly<Record<keyof typeof SHARE_CONFIG, string>> = {
   'dmq.share.rate':
     'The most jobs that begin in a time, such as 100/1m. It is shared out among the partitions. Empty: no limit.',
   'dmq.share.rate.burst':
-    'How many jobs of the rate may begin at once after a pause. 0: those of 100 ms, and one at least.',
+    'How many jobs of the rate may begin at once after a pause. 0: as many as the rate allows in 100 ms, and at least one.',
   'dmq.share.order': 'key: a record waits while an earlier one with its key is unfinished.',
   'dmq.share.paused': 'true: no records are delivered. Those that are running can still be acknowledged.',
   'errors.deadletterqueue.copy.record.enable':

@@ -14,7 +14,7 @@ export function limitOptions(command: Command): Command {
     .option('--rate <jobs/time>', "rate limit for all workers together, such as 100/1m or 5/s; '' removes it")
     .option(
       '--burst <n>',
-      'how many jobs of the rate may begin at once (default: those of 100 ms)',
+      'how many jobs of the rate may begin at once (default: as many as the rate allows in 100 ms)',
       wholeNumber,
     )
     .option(

@@ -41,7 +41,7 @@ export function repeatCommands(group: Command): void {
     'reports poll --every 5m',
   )
     .argument('<name>', 'the id of each of its runs')
-    .option('--cron <pattern>', 'minute, hour, day, month and weekday; or @daily and its kin')
+    .option('--cron <pattern>', 'minute, hour, day, month and weekday; or a shortcut such as @daily')
     .option('--zone <name>', 'the time zone of the pattern, such as Europe/Berlin (default: UTC)')
     .option('--every <duration>', 'an interval in the place of a pattern, such as 5m')
     .addOption(

@@ -29,7 +29,7 @@ const limits = {
     Type.Integer({
       minimum: 0,
       maximum: 1_000_000,
-      description: 'jobs of the rate that may begin at once. 0: those of 100 ms',
+      description: 'jobs of the rate that may begin at once. 0: as many as the rate allows in 100 ms',
     }),
   ),
   maxRunning: Type.Optional(
