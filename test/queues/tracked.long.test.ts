@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { copy } from '../../harness/copying.ts'
+import { ask } from '../../harness/http.ts'
 import { InnerCluster } from '../../harness/inner-cluster.ts'
 import { workShared } from '../../harness/kafka/share-worker.ts'
 import { until } from '../../harness/until.ts'
@@ -167,6 +168,15 @@ test('senders add, workers tell of their own jobs, and only --manage reads resul
   for (const seen of [await operator.status(id), await operator.job(id)])
     assert.doesNotMatch(JSON.stringify(seen), /private|invoice|half|secret/)
   assert.equal((await operator.status(id))?.state, 'completed')
+  const change = (one: object) =>
+    ask(
+      'POST',
+      `${scene.cluster.urls[0]}/api/v1/storage/queues/mails/tracked/change`,
+      { changes: [one] },
+      { authorization: `Basic ${btoa('operator:secret')}` },
+    )
+  assert.equal((await change({ update: { id, value: 'forged' } })).status, 403)
+  assert.equal((await change({ move: { id, priority: 3 } })).status, 200)
   assert.equal((await failureOf(operator.result(id))).code, 'TOPIC_AUTHORIZATION_FAILED')
 })
 

@@ -45,9 +45,10 @@ export const handleReadTrackedJobs = storageEndpoint(
     const answer = await context.jobs.tracked.read(schedule, call.body)
     if (answer === UNKNOWN) throw statusesNotServed(schedule, 'COORDINATOR_NOT_AVAILABLE')
     nameLeader(context, call, schedule)
-    return context.security.accessOf(call.caller).sees(onTopic('READ', schedule.name))
-      ? answer
-      : withoutContent(answer)
+    const read = onTopic('READ', schedule.name)
+    if (!context.security.accessOf(call.caller).sees(read)) return withoutContent(answer)
+    context.security.audit.used(call.caller, read)
+    return answer
   },
 )
 

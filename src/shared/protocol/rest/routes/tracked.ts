@@ -14,6 +14,7 @@ import {
 } from '../tracked-schemas.ts'
 
 const BODY_BYTES_MAX = 16 * 1024 * 1024
+const MOVES = ['move', 'moveAll', 'remove', 'removeAll']
 const ONLY_WRITE = ['add', 'note', 'publish']
 
 /** An operator handles jobs without seeing what is in them. */
@@ -21,26 +22,27 @@ function onStatuses(access: Access, operation: 'READ' | 'WRITE', queue: string):
   return onTopic(access.isGranted(onCluster('ALTER')) ? 'DESCRIBE' : operation, scheduleNameOf(queue))
 }
 
-/** Senders add, and workers change the jobs whose locks they name. All else is for those who may also read the statuses. */
+type Kind = 'send' | 'work' | 'operate' | 'manage'
+
+/** Senders add, and workers change the jobs whose locks they name. An operator moves and removes jobs, and writes nothing into them. */
+function kindOf(name: string, given: unknown): Kind {
+  const { lock, fields } = (given ?? {}) as { lock?: unknown; fields?: unknown }
+  if (ONLY_WRITE.includes(name)) return 'send'
+  if (MOVES.includes(name)) return fields === undefined ? 'operate' : 'manage'
+  return lock === undefined ? 'manage' : 'work'
+}
+
 function needsOfChanges(access: Access, queue: string, changes: unknown): Need[] {
-  const kinds = new Set(
-    (Array.isArray(changes) && changes.length > 0 ? changes : [null]).flatMap(change =>
-      Object.entries(change ?? { unknown: null }).map(([name, fields]) =>
-        ONLY_WRITE.includes(name)
-          ? 'send'
-          : (fields as { lock?: unknown } | null)?.lock === undefined
-            ? 'manage'
-            : 'work',
-      ),
-    ),
-  )
-  return [
-    ...(kinds.has('send') ? [onTopic('WRITE', scheduleNameOf(queue))] : []),
-    ...(kinds.has('work') ? [onGroup('READ', queue), onTopic('READ', queue)] : []),
-    ...(kinds.has('manage') || kinds.size === 0
-      ? [onStatuses(access, 'READ', queue), onStatuses(access, 'WRITE', queue)]
-      : []),
-  ]
+  const all = Array.isArray(changes) ? changes.flatMap(change => Object.entries(change ?? {})) : []
+  const kinds = new Set<Kind>(all.length === 0 ? ['manage'] : all.map(([name, given]) => kindOf(name, given)))
+  const schedule = scheduleNameOf(queue)
+  const needs: Record<Kind, Need[]> = {
+    send: [onTopic('WRITE', schedule)],
+    work: [onGroup('READ', queue), onTopic('READ', queue)],
+    operate: [onStatuses(access, 'READ', queue), onStatuses(access, 'WRITE', queue)],
+    manage: [onTopic('READ', schedule), onTopic('WRITE', schedule)],
+  }
+  return [...kinds].flatMap(kind => needs[kind])
 }
 
 export const changeTrackedJobs = storageRoute({
