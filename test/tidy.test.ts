@@ -171,6 +171,9 @@ test('only broker/ reaches past the face of a partition into its replica, its lo
 
 /** Words that users of Kafka and BullMQ do not search for, each with the one that they do. */
 const DIALECT: readonly (readonly [RegExp, string])[] = [
+  [/\b(its|their) kin\b/i, 'the related ...'],
+  [/\bthose of \d+ ms\b/i, 'as many as the rate allows in ...'],
+  [/\basks nobody\b/i, 'sends no request'],
   [/\bmend(s|ed)?\b/i, 'fix, or repair'],
   [/\banew\b/, 'again'],
   [/\bso many\b/, 'maximum number of'],
@@ -188,12 +191,7 @@ const DIALECT: readonly (readonly [RegExp, string])[] = [
 ]
 
 /** More such words, which the help texts and the reference that is made from them still have. */
-const DIALECT_OF_GUIDES: typeof DIALECT = [
-  [/\b(its|their) kin\b/i, 'the related ...'],
-  [/\btaken ids?\b/i, 'reserved ids of unique jobs'],
-  [/\bthose of \d+ ms\b/i, 'as many as the rate allows in ...'],
-  [/\basks nobody\b/i, 'sends no request'],
-]
+const DIALECT_OF_GUIDES: typeof DIALECT = [[/\btaken ids?\b/i, 'reserved ids of unique jobs']]
 
 /** Returns the sentences in the strings and the markup of a source file. */
 function sentencesIn(source: string): string[] {
