@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { KeptShare } from '../../src/storage-node/coordinators/groups/share/share-groups.ts'
 import { violated } from '../invariants/violation.ts'
 import { JOBS } from './plan.ts'
@@ -60,8 +61,10 @@ function leftIn(run: QueuesRun, queue: Queue, partition: number): string | null 
   const lag = stored.lagAt(Math.max(led.log.end, run.truth.committed({ topic, partition }).length))
   if (lag > 0)
     return `${name} has a lag of ${lag}, with the jobs ${JSON.stringify([...stored.jobs].slice(0, 3))}`
-  const [here, there] = [led.partition.state, stored].map(state => JSON.stringify(state.whole()))
-  return here === there ? null : `the leader of ${name} has ${here}, and the coordinator ${there}`
+  const [here, there] = [led.partition.state, stored].map(state => JSON.parse(JSON.stringify(state.whole())))
+  return isDeepStrictEqual(here, there)
+    ? null
+    : `the leader of ${name} has ${JSON.stringify(here)}, and the coordinator ${JSON.stringify(there)}`
 }
 
 function checkAllFinished(run: QueuesRun, queue: Queue, partition: number): void {
