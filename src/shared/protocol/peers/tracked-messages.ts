@@ -85,9 +85,10 @@ const Begun = Type.Union([
   Type.Object({ status: JobStatus, value: Type.Optional(Content) }),
 ])
 export type Begun = Static<typeof Begun>
+/** `wanted`: how many jobs the worker has asked for, if it has got fewer; else 0. */
 export const beginRuns = toSchedule(
   'tracked-begin',
-  { worker: Type.String(), window: Type.Optional(RateWindow), jobs: Type.Array(Beginning) },
+  { worker: Type.String(), window: Type.Optional(RateWindow), wanted: number, jobs: Type.Array(Beginning) },
   Type.Array(Begun),
 )
 

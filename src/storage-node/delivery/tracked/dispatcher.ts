@@ -49,7 +49,14 @@ export class Dispatcher {
   }
 
   get #shouldRecall(): boolean {
-    return this.window.count(0, this.#monotonic) < RECALLS_BELOW && this.window.isOvertaken(this.#store.table)
+    const { window } = this
+    const now = this.#monotonic
+    // Where slots are free, all jobs in the queue begin together.
+    return (
+      window.count(0, now) < RECALLS_BELOW &&
+      window.demand(now) === 0 &&
+      window.isOvertaken(this.#store.table)
+    )
   }
 
   get #nextMs(): number {

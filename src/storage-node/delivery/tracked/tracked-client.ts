@@ -47,9 +47,7 @@ export class TrackedClient {
       await schedules.makeRoom(tracked.store.schedule, body.changes.filter(({ add }) => add).length)
       return tracked.change(body)
     })
-    this.#begin = this.#call(messages.beginRuns, (tracked, { worker, jobs, window }) =>
-      tracked.begin(worker, jobs, window),
-    )
+    this.#begin = this.#call(messages.beginRuns, (tracked, request) => tracked.begin(request))
     this.#flush = this.#call(messages.flushRuns, tracked => tracked.flush())
     this.#end = this.#call(messages.endRuns, (tracked, { endings }) => tracked.end(endings))
     this.#read = this.#call(messages.readTracked, (tracked, { body }) => tracked.read(body))

@@ -1,18 +1,12 @@
 import { within } from '../../../shared/io/clock.ts'
 import type { MOVE_RESULTS } from '../../../shared/protocol/peers/job-codes.ts'
+import type { RequestIn } from '../../../shared/protocol/peers/message.ts'
 import * as messages from '../../../shared/protocol/peers/messages.ts'
-import type {
-  Beginning,
-  Begun,
-  Changed,
-  Ending,
-  FollowUp,
-} from '../../../shared/protocol/peers/tracked-messages.ts'
+import type { Begun, Changed, Ending, FollowUp } from '../../../shared/protocol/peers/tracked-messages.ts'
 import type {
   ChangeResult,
   ChangesBody,
   EventsAnswer,
-  RateWindow,
   ReadAnswer,
   ReadBody,
   TrackedSummary,
@@ -41,6 +35,7 @@ const UPKEEP_MS = 1_000
 const SETTLE_MS = { min: 20, max: 2_000 }
 /** What the stored response takes for each change. */
 const RESULT_BYTES = 200
+const SUCCESSOR_CHANGES = 4
 
 export type TrackedParts = {
   readonly broker: Broker
@@ -101,7 +96,13 @@ export class TrackedJobs {
         if ((status === undefined ? null : stateOf(status)) !== state) return { results: [], followUps: [] }
       }
 
-      const results = await this.#applyAll(transaction, changes, (ifNotes ?? ifJobs) !== undefined)
+      // A running job that cannot add its successor would end a whole series, and room is only freed by jobs that go on.
+      const isSuccessor =
+        ifJobs?.some(({ state }) => state === 'active') === true &&
+        changes.length <= SUCCESSOR_CHANGES &&
+        changes.filter(({ add }) => add).length === 1
+      const noRoom = isSuccessor ? () => null : this.#roomCheck()
+      const results = await this.#applyAll(transaction, changes, (ifNotes ?? ifJobs) !== undefined, noRoom)
       const followUps = [...transaction.followUps]
       if (client !== undefined && !transaction.isEmpty) {
         const stored: StoredRequest = { request: client.request, results, followUps }
@@ -127,8 +128,8 @@ export class TrackedJobs {
     transaction: Transaction,
     changes: ChangesBody['changes'],
     isWhole: boolean,
+    noRoom: RoomCheck,
   ): Promise<ChangeResult[]> {
-    const noRoom = this.#roomCheck()
     const results: ChangeResult[] = []
     const applyNext = async (): Promise<void> => {
       const followUps = transaction.followUps.length
@@ -173,12 +174,13 @@ export class TrackedJobs {
     }
   }
 
-  async begin(worker: string, jobs: readonly Beginning[], window?: RateWindow): Promise<Begun[]> {
+  async begin({ worker, jobs, window, wanted }: RequestIn<typeof messages.beginRuns>): Promise<Begun[]> {
     const noRoom = this.#roomCheck()
     const beginner = { worker, window, hasRoom: () => noRoom(true) === null }
     // One that does not fit into a write has no status yet, and goes without.
     const results = jobs.map((): Begun => 'untracked')
     const since = this.store.schedule.held.end
+    this.#noteDemand(Math.min(wanted, window?.max ?? wanted))
     await this.store.writeEach(
       [...jobs.keys()],
       (transaction, i) => begin(transaction, jobs[i]!, beginner),
@@ -186,6 +188,15 @@ export class TrackedJobs {
     )
     await this.store.confirmed(since)
     return results
+  }
+
+  /** A worker of a queue that is at a limit has free slots too. Jobs for those would only get in the way of more urgent ones. */
+  #noteDemand(wanted: number): void {
+    if (wanted === 0) return
+    const { rules, table, broker } = this.store
+    const byRate = rules.rate === null ? wanted : Math.floor(1e6 / rules.rate.intervalUs)
+    const byRunning = rules.runningMax === 0 ? wanted : rules.runningMax - table.count('active') - 1
+    this.dispatcher.window.want(Math.min(wanted, byRate, byRunning), broker.clock.monotonic())
   }
 
   async end(endings: readonly Ending[]): Promise<Changed> {

@@ -113,7 +113,11 @@ async function receive(
       received[i] = jobs.map(job => receivedJob(group, topic.id, job, rules.deliveriesMax))
       if (jobs.length === 0 || !(tracks || received[i].some(hasRun))) continue
       const locked = jobs.map((job, at) => ({ job, received: received[i]![at]! }))
-      const begun = await beginTracked(context, { group, topic, worker, tracks, window: body.window }, locked)
+      const begun = await beginTracked(
+        context,
+        { group, topic, worker, tracks, window: body.window, max: body.max ?? 1 },
+        locked,
+      )
       received[i] = begun.jobs
       heldMs ||= begun.heldMs
       if (begun.isUndecided) undecided = group

@@ -25,6 +25,8 @@ export type Taker = {
   readonly topic: Topic
   readonly worker: string
   readonly tracks: boolean
+  /** How many jobs it has asked for. */
+  readonly max: number
   readonly window: RateWindow | undefined
 }
 
@@ -92,7 +94,7 @@ function forOtherQueue(locked: Locked): Begun {
 async function begin(
   context: StorageContext,
   schedule: Topic,
-  { worker, tracks, window }: Taker,
+  { worker, tracks, window, max }: Taker,
   all: readonly Locked[],
 ): Promise<Begun[]> {
   const { clock } = context
@@ -105,7 +107,7 @@ async function begin(
     const jobs = indexes.map(i => beginningOf(all[i]!, wanted === 'needsRecord'))
     const begun = await context.jobs.tracked.begin(
       schedule,
-      { worker, jobs, ...(window && { window }) },
+      { worker, jobs, wanted: all.length < max ? max : 0, ...(window && { window }) },
       Math.min(RETRY_TIMEOUT_MS, end - clock.monotonic()),
     )
     for (const [j, i] of indexes.entries()) results[i] = begun === UNKNOWN ? UNKNOWN : begun[j]!
